@@ -6,8 +6,8 @@
 use super::datagram::DatagramRoute;
 use super::endpoint::{BrowserContext, Computer, Endpoint, Pending, Timer};
 use super::fetch::{
-    INTERNAL_ERROR, INVALID_FUNCTION, ListQuestion, ListSessions, ListSource, NO_BROWSERS,
-    NOT_ACCEPTED, ServerEntry, SessionOutput,
+    INTERNAL_ERROR, INVALID_FUNCTION, ListQuestion, ListResponse, ListSessions, ListSource,
+    NO_BROWSERS, NOT_ACCEPTED, SessionOutput,
 };
 use super::io::{BrowserInput, BrowserOutput, BrowserRole, ElectionCause, ListKind};
 use super::list::{BrowseEntry, BrowseList};
@@ -312,7 +312,8 @@ impl ListSource for OwnLists<'_> {
         adapter: u8,
         ListQuestion { types, domain }: ListQuestion,
         first: &[u8],
-    ) -> Result<Box<dyn Iterator<Item = ServerEntry<'_>> + '_>, u16> {
+        response: &mut ListResponse,
+    ) -> Result<(), u16> {
         // Samba answers in any role, listing itself and its master (measured).
         let answers = |own: &&Endpoint| own.role >= BrowserRole::Backup || own.nmbd.is_some();
         let own = self.1.get(usize::from(adapter)).filter(answers).ok_or(NOT_ACCEPTED)?;
@@ -326,11 +327,11 @@ impl ListSource for OwnLists<'_> {
             }
             false => ListKind::Servers,
         };
-        let fits = move |entry: &&BrowseEntry| {
-            (entry.is_local() || !types.contains(ServerType::LOCAL_LIST_ONLY))
-                && (wanted == ServerType::NONE || entry.server_type.intersects(wanted))
+        let fits = |entry: &&BrowseEntry| {
+            wanted == ServerType::NONE || entry.server_type.intersects(wanted)
         };
-        let all = own.served_list(kind).beginning_at(first).iter();
+        let only_local = types.contains(ServerType::LOCAL_LIST_ONLY);
+        let all = own.served_list(kind).beginning_at(first, only_local);
         let entries = all.clone().filter(fits);
         if let Some(limit) = self.0.config.profile.listed_name_max
             && kind == ListKind::Servers
@@ -338,11 +339,12 @@ impl ListSource for OwnLists<'_> {
         {
             return Err(INTERNAL_ERROR);
         }
-        Ok(match types {
+        match wanted {
             // Without a filter the iterator knows its length, which every part of a long response
             // must state.
-            ServerType::NONE => Box::new(all.map(BrowseEntry::as_server_entry)),
-            _ => Box::new(entries.map(BrowseEntry::as_server_entry)),
-        })
+            ServerType::NONE => response.set_entries(all.map(BrowseEntry::as_server_entry)),
+            _ => response.set_entries(entries.map(BrowseEntry::as_server_entry)),
+        }
+        Ok(())
     }
 }

@@ -42,7 +42,7 @@ pub use io::{
     BrowseFailure, BrowserEvent, BrowserInput, BrowserObservation, BrowserOutput, BrowserRole,
     ElectionCause, ElectionGround, ElectionStep, ListKind,
 };
-pub use list::{BrowseEntry, BrowseList, EntrySource};
+pub use list::{BrowseEntries, BrowseEntry, BrowseList, EntrySource};
 pub use profile::{BrowserConfig, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList};
 pub use topics::topic_of;
 

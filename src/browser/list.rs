@@ -1,10 +1,10 @@
 //! A browse list: servers or domains sorted by name, each with its source and expiry time.
 
-use super::fetch::ServerEntry;
-use crate::wire::browse::{ServerType, to_netbios_name};
-use std::cmp::Ordering;
+use super::fetch::{FetchedList, ServerEntry};
+use crate::wire::browse::{PaddedName, ServerType, to_netbios_name};
+use std::iter::Peekable;
 use std::net::Ipv4Addr;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, earliest, sort_by_key};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// Names that were added (`true`) or removed (`false`).
@@ -45,7 +45,7 @@ impl BrowseEntry {
     #[inline]
     pub(super) fn new(entry: ServerEntry<'_>, from: EntrySource, expires: SimTime) -> BrowseEntry {
         BrowseEntry {
-            name: to_netbios_name(entry.name, Suffix::WORKSTATION),
+            name: entry.name.name(Suffix::WORKSTATION),
             server_type: entry.server_type.without(ServerType::LOCAL_LIST_ONLY),
             from,
             expires,
@@ -54,11 +54,22 @@ impl BrowseEntry {
         }
     }
 
+    /// Overwrites this entry with a fetched entry of the same name.
+    #[inline]
+    fn update(&mut self, entry: ServerEntry<'_>, from: EntrySource, expires: SimTime) {
+        self.server_type = entry.server_type.without(ServerType::LOCAL_LIST_ONLY);
+        (self.from, self.expires, self.os_version) = (from, expires, entry.os_version);
+        let may_differ = self.comment.is_some() || !entry.comment.is_empty();
+        if may_differ && self.as_server_entry().comment != entry.comment {
+            *self = BrowseEntry::new(entry, from, expires);
+        }
+    }
+
     /// Returns the entry in the form that is sent to clients.
     #[inline]
     pub(crate) fn as_server_entry(&self) -> ServerEntry<'_> {
         ServerEntry {
-            name: self.name.base(),
+            name: PaddedName::of(self.name),
             os_version: self.os_version,
             server_type: self.server_type,
             comment: self.comment.as_deref().map_or(&[], |comment| comment),
@@ -77,138 +88,207 @@ impl BrowseEntry {
 
 /// A list of servers or domains.
 ///
-/// The entries are kept in one sorted vector, because whole lists are merged and served far more
-/// often than single names are added.
+/// Announcements change single entries, whereas fetched entries are merged and served in bulk and
+/// are far more numerous in a large domain. The two kinds are therefore kept in separate sorted
+/// vectors, so that the cost of an announcement does not depend on the other subnets.
 #[derive(Clone, Debug, Default)]
 pub struct BrowseList {
-    entries: Vec<BrowseEntry>,
-    /// The number of entries that were announced on this subnet.
-    local: u32,
+    /// The entries that were announced on this subnet.
+    local: Vec<BrowseEntry>,
+    /// All other entries. No name is in both vectors.
+    fetched: Vec<BrowseEntry>,
+    /// The earliest expiry time in `fetched`, or `None` if it has to be searched for.
+    fetched_expiry: Option<SimTime>,
     /// The time at which the list is next checked for expired entries. No entry expires earlier.
     /// Refreshing an entry leaves this time unchanged; it is recomputed by the check.
     sweep_at: Option<SimTime>,
 }
 
+/// An iterator over the entries of a [`BrowseList`], sorted by name.
+#[derive(Clone, Debug)]
+pub struct BrowseEntries<'a> {
+    local: &'a [BrowseEntry],
+    fetched: &'a [BrowseEntry],
+}
+
+impl<'a> Iterator for BrowseEntries<'a> {
+    type Item = &'a BrowseEntry;
+
+    #[inline]
+    fn next(&mut self) -> Option<&'a BrowseEntry> {
+        match (self.local, self.fetched) {
+            ([local, ..], [fetched, ..]) if local.name < fetched.name => {
+                self.local.split_off_first()
+            }
+            (_, []) => self.local.split_off_first(),
+            _ => self.fetched.split_off_first(),
+        }
+    }
+
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        let len = self.local.len() + self.fetched.len();
+        (len, Some(len))
+    }
+}
+
+impl ExactSizeIterator for BrowseEntries<'_> {}
+
 impl BrowseList {
     /// Returns the entries, sorted by name.
-    pub fn entries(&self) -> &[BrowseEntry] {
-        &self.entries
+    pub fn entries(&self) -> BrowseEntries<'_> {
+        BrowseEntries { local: &self.local, fetched: &self.fetched }
+    }
+
+    /// Returns the number of entries.
+    pub fn len(&self) -> usize {
+        self.entries().len()
+    }
+
+    /// Returns `true` if the list has no entries.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
     }
 
     /// Returns the entry for `name`, ignoring the suffix.
     pub fn get(&self, name: NetbiosName) -> Option<&BrowseEntry> {
-        self.search(name).ok().map(|index| &self.entries[index])
+        let mut parts = [&self.local, &self.fetched].into_iter();
+        parts.find_map(|part| Some(&part[search(part, name).ok()?]))
     }
 
-    fn search(&self, name: NetbiosName) -> Result<usize, usize> {
-        let name = name.with_suffix(Suffix::WORKSTATION);
-        self.entries.binary_search_by(|entry| entry.name.cmp(&name))
+    /// Returns the entries from the name `first` onwards, or all entries if `first` is empty. With
+    /// `only_local`, returns only those that were announced on this subnet.
+    pub(super) fn beginning_at(&self, first: &[u8], only_local: bool) -> BrowseEntries<'_> {
+        let name = to_netbios_name(first, Suffix::WORKSTATION);
+        let fetched = if only_local { &[] } else { &self.fetched[..] };
+        let [local, fetched] = [&self.local[..], fetched].map(|part| {
+            let (Ok(index) | Err(index)) = search(part, name);
+            &part[if first.is_empty() { 0 } else { index }..]
+        });
+        BrowseEntries { local, fetched }
     }
 
-    /// Returns the entries from the name `first` onwards, or all entries if `first` is empty.
-    pub(super) fn beginning_at(&self, first: &[u8]) -> &[BrowseEntry] {
-        let (Ok(index) | Err(index)) = self.search(to_netbios_name(first, Suffix::WORKSTATION));
-        &self.entries[if first.is_empty() { 0 } else { index }..]
-    }
-
-    /// Returns the number of entries that were announced on this subnet.
-    pub(super) fn local_count(&self) -> u32 {
-        self.local
+    /// Returns the entries that were announced on this subnet, sorted by name.
+    pub(super) fn local(&self) -> &[BrowseEntry] {
+        &self.local
     }
 
     pub(super) fn sweep_at(&self) -> Option<SimTime> {
         self.sweep_at
     }
 
-    /// Inserts or replaces `entry`. A new name is dropped if the list already has `limit` entries.
+    /// Inserts or replaces an announced entry. A new name is dropped if the list already has `limit`
+    /// entries.
     pub(super) fn put(&mut self, entry: BrowseEntry, limit: u32) -> ListChanges {
-        let (name, index) = (entry.name, self.search(entry.name));
-        if index.is_err() && self.entries.len() >= limit as usize {
-            return Vec::new();
-        }
-        self.count(entry.is_local(), entry.expires);
-        match index {
-            Ok(index) => {
-                self.local -=
-                    u32::from(std::mem::replace(&mut self.entries[index], entry).is_local());
-                Vec::new()
-            }
+        debug_assert!(entry.is_local());
+        let (name, expires, mut changes) = (entry.name, entry.expires, Vec::new());
+        match search(&self.local, name) {
+            Ok(index) => self.local[index] = entry,
             Err(index) => {
-                self.entries.insert(index, entry);
-                vec![(name, true)]
+                if !self.remove_fetched(name) {
+                    if self.len() >= limit as usize {
+                        return changes;
+                    }
+                    changes.push((name, true));
+                }
+                self.local.insert(index, entry);
             }
         }
-    }
-
-    pub(super) fn remove(&mut self, name: NetbiosName) -> ListChanges {
-        let Ok(index) = self.search(name) else { return Vec::new() };
-        self.local -= u32::from(self.entries.remove(index).is_local());
-        vec![(name, false)]
-    }
-
-    /// Retains the entries for which `keeps` returns `true`. The closure may modify them.
-    pub(super) fn retain(
-        &mut self,
-        mut keeps: impl FnMut(&mut BrowseEntry) -> bool,
-    ) -> ListChanges {
-        let gone = self.entries.extract_if(.., |entry| !keeps(entry));
-        let changes = gone.map(|entry| (entry.name, false)).collect();
-        self.recount();
+        self.sweep_at = earliest(&[self.sweep_at, Some(expires)]);
         changes
     }
 
-    /// Merges a fetched list into this one.
+    pub(super) fn remove(&mut self, name: NetbiosName) -> ListChanges {
+        let was_local = search(&self.local, name).map(|index| self.local.remove(index)).is_ok();
+        Vec::from_iter((was_local || self.remove_fetched(name)).then_some((name, false)))
+    }
+
+    /// Removes all entries.
+    pub(super) fn clear(&mut self) -> ListChanges {
+        std::mem::take(self).entries().map(|entry| (entry.name, false)).collect()
+    }
+
+    /// Marks every entry as fetched from upstream, so that the next fetch replaces it.
+    pub(super) fn mark_as_upstream(&mut self) {
+        insert_sorted(&mut self.fetched, std::mem::take(&mut self.local));
+        self.fetched.iter_mut().for_each(|entry| entry.from = EntrySource::Upstream);
+        self.fetched_expiry = None;
+        self.schedule_sweep();
+    }
+
+    /// Removes the entries that expire at or before `now`.
+    pub(super) fn expire(&mut self, now: SimTime) -> ListChanges {
+        let mut changes = Vec::new();
+        let mut sweep = |part: &mut Vec<BrowseEntry>| {
+            let gone = part.extract_if(.., |entry| entry.expires <= now);
+            changes.extend(gone.map(|entry| (entry.name, false)));
+        };
+        sweep(&mut self.local);
+        if self.fetched_expiry.is_none_or(|first| first <= now) {
+            sweep(&mut self.fetched);
+            self.fetched_expiry = None;
+        }
+        self.schedule_sweep();
+        sort_by_key(&mut changes, |change| change.0);
+        changes
+    }
+
+    /// Merges a list that was fetched `from` another browser into this one.
     ///
-    /// Entries announced on this subnet are not overwritten. Entries whose source is `replaces` are
-    /// removed if the fetched list lacks them.
+    /// Entries announced on this subnet are not overwritten. With `replaces`, earlier entries from
+    /// the same source are removed if the fetched list lacks them.
     pub(super) fn merge(
         &mut self,
-        mut fetched: Vec<BrowseEntry>,
-        replaces: Option<EntrySource>,
+        list: &FetchedList,
+        from: EntrySource,
+        expires: SimTime,
+        replaces: bool,
         limit: u32,
     ) -> ListChanges {
-        if !fetched.is_sorted_by(|a, b| a.name < b.name) {
-            fetched.sort_by_key(|entry| entry.name);
-            fetched.dedup_by_key(|entry| entry.name);
+        let mut names = Vec::from_iter(list.names().zip(0..u32::MAX));
+        if !names.is_sorted_by(|a, b| a.0 < b.0) {
+            sort_by_key(&mut names, |name| name.0);
+            names.dedup_by_key(|name| name.0);
         }
-        let (mut fetched, mut new) = (fetched.into_iter(), Vec::new());
-        let mut changes = self.retain(|own| {
-            while let Some(next) = fetched.as_slice().first() {
-                match next.name.cmp(&own.name) {
-                    Ordering::Less => new.extend(fetched.next()),
-                    Ordering::Equal => {
-                        if let Some(entry) = fetched.next().filter(|_| !own.is_local()) {
-                            *own = entry;
-                        }
-                        return true;
-                    }
-                    Ordering::Greater => break,
+        let (mut rest, mut new, mut changes) = (&names[..], Vec::new(), Vec::new());
+        let mut first_expiry = SimTime::MAX;
+        self.fetched.retain_mut(|own| {
+            while let Some(&(name, index)) = rest.first().filter(|next| next.0 <= own.name) {
+                rest = &rest[1..];
+                if name == own.name {
+                    own.update(list.entry(index as usize), from, expires);
+                    first_expiry = first_expiry.min(expires);
+                    return true;
                 }
+                new.push((name, index));
             }
-            Some(own.from) != replaces
+            let is_replaced = replaces && own.from == from;
+            match is_replaced {
+                true => changes.push((own.name, false)),
+                false => first_expiry = first_expiry.min(own.expires),
+            }
+            !is_replaced
         });
-        new.extend(fetched);
-        new.truncate((limit as usize).saturating_sub(self.entries.len()));
+        new.extend_from_slice(rest);
+        let mut local = self.local.iter().map(|entry| entry.name).peekable();
+        new.retain(|&(name, _)| !skip_past(&mut local, name));
+        new.truncate((limit as usize).saturating_sub(self.len()));
         if !new.is_empty() {
-            changes.extend(new.iter().map(|entry| (entry.name, true)));
-            self.entries.reserve_exact(new.len());
-            self.entries.append(&mut new);
-            // Two sorted runs: the stable sort merges them in one pass.
-            self.entries.sort_by_key(|entry| entry.name);
-            self.recount();
+            changes.extend(new.iter().map(|&(name, _)| (name, true)));
+            let entry =
+                |&(_, index): &_| BrowseEntry::new(list.entry(index as usize), from, expires);
+            insert_sorted(&mut self.fetched, new.iter().map(entry).collect());
+            first_expiry = first_expiry.min(expires);
         }
+        self.fetched_expiry = Some(first_expiry);
+        self.schedule_sweep();
         changes
     }
 
     /// Replaces the contents with a copy of `other` and returns the changes.
     pub(super) fn copy_from(&mut self, other: &BrowseList) -> ListChanges {
         let only_in = |a: &BrowseList, b: &BrowseList, is_new| {
-            // Both lists are sorted, so one pass over each finds the differences.
-            let mut others = b.entries.iter().map(|entry| entry.name).peekable();
-            let missing = a.entries.iter().filter(|entry| {
-                while others.next_if(|&other| other < entry.name).is_some() {}
-                others.next_if_eq(&entry.name).is_none()
-            });
+            let mut others = b.entries().map(|entry| entry.name).peekable();
+            let missing = a.entries().filter(|entry| !skip_past(&mut others, entry.name));
             Vec::from_iter(missing.map(|entry| (entry.name, is_new)))
         };
         let changes = [only_in(self, other, false), only_in(other, self, true)].concat();
@@ -216,17 +296,48 @@ impl BrowseList {
         changes
     }
 
-    fn count(&mut self, is_local: bool, expires: SimTime) {
-        self.local += u32::from(is_local);
-        if expires < self.sweep_at.unwrap_or(SimTime::MAX) {
-            self.sweep_at = Some(expires);
-        }
+    /// Removes the fetched entry for `name`. Returns `false` if there is none.
+    fn remove_fetched(&mut self, name: NetbiosName) -> bool {
+        let Ok(index) = search(&self.fetched, name) else { return false };
+        self.fetched.remove(index);
+        self.fetched_expiry = None;
+        true
     }
 
-    fn recount(&mut self) {
-        (self.local, self.sweep_at) = (0, None);
-        for index in 0..self.entries.len() {
-            self.count(self.entries[index].is_local(), self.entries[index].expires);
+    /// Sets `sweep_at` to the earliest expiry time of all entries.
+    fn schedule_sweep(&mut self) {
+        let fetched = *self.fetched_expiry.get_or_insert_with(|| first_expiry(&self.fetched));
+        debug_assert_eq!(fetched, first_expiry(&self.fetched));
+        self.sweep_at = earliest(&[Some(fetched), Some(first_expiry(&self.local))]);
+    }
+}
+
+fn search(entries: &[BrowseEntry], name: NetbiosName) -> Result<usize, usize> {
+    let name = name.with_suffix(Suffix::WORKSTATION);
+    entries.binary_search_by(|entry| entry.name.cmp(&name))
+}
+
+fn first_expiry(entries: &[BrowseEntry]) -> SimTime {
+    entries.iter().fold(SimTime::MAX, |first, entry| first.min(entry.expires))
+}
+
+/// Advances the sorted `names` past `name`. Returns `true` if `name` was among them.
+fn skip_past(names: &mut Peekable<impl Iterator<Item = NetbiosName>>, name: NetbiosName) -> bool {
+    while names.next_if(|&other| other < name).is_some() {}
+    names.next_if_eq(&name).is_some()
+}
+
+/// Merges `new` into `entries`. Both are sorted by name, and have no name in common.
+fn insert_sorted(entries: &mut Vec<BrowseEntry>, new: Vec<BrowseEntry>) {
+    let mut unmoved = entries.len();
+    // The copies only make room. The merge runs backwards, so that no entry is moved twice.
+    entries.reserve_exact(new.len());
+    entries.extend_from_slice(&new);
+    for (before, entry) in new.into_iter().enumerate().rev() {
+        while unmoved > 0 && entries[unmoved - 1].name > entry.name {
+            entries.swap(unmoved - 1, unmoved + before);
+            unmoved -= 1;
         }
+        entries[unmoved + before] = entry;
     }
 }

@@ -281,6 +281,7 @@ impl HostContext<'_> {
         }
         let new = address.unwrap_or(Ipv4Addr::UNSPECIFIED);
         if std::mem::replace(&mut host.address, new) != new {
+            self.world.update_unaddressed(self.h);
             self.world.pending.push_back((self.h, PendingNotification::Address(self.slot)));
         }
         true

@@ -14,7 +14,7 @@ use super::shared::SharedBus;
 use super::world::World;
 use crate::net::{PacketHeader, SubnetId, TopologyError};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{DurationRange, Scheduler, SimDuration, SimTime, TimerPhase};
+use winstorm_base::{DurationRange, Scheduler, SimDuration, SimTime, SortedSet, TimerPhase};
 
 /// Host lifecycle.
 impl World {
@@ -47,6 +47,25 @@ impl World {
         self.rng_factory.stream(&path).duration(range.low, range.high)
     }
 
+    /// Returns the hosts that have booted but have no address, each after its subnet.
+    pub fn hosts_without_address(&self) -> &SortedSet<(SubnetId, HostId)> {
+        debug_assert!((0..).zip(&self.hosts).all(|(id, host)| {
+            let is_listed = self.unaddressed.contains(&(host.subnet, HostId(id)));
+            is_listed == (host.is_up() && host.address.is_unspecified())
+        }));
+        &self.unaddressed
+    }
+
+    /// Updates [`World::hosts_without_address`] after the state or address of host `h` has changed.
+    pub(super) fn update_unaddressed(&mut self, h: usize) {
+        let host = &self.hosts[h];
+        let key = (host.subnet, HostId(h as u32));
+        match host.is_up() && host.address.is_unspecified() {
+            true => self.unaddressed.insert(key),
+            false => self.unaddressed.remove(&key),
+        };
+    }
+
     pub(super) fn start_services(&mut self, h: usize, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
         host.state = HostState::On;
@@ -58,6 +77,7 @@ impl World {
             // Load the registry before any service reads it.
             system.hives.load();
         }
+        self.update_unaddressed(h);
         self.emit(h, HostEventKind::Up, sched);
         self.with_host_bus(h, |bus, me, now| drop(bus.boot(me, now)), sched);
         self.hosts[h].started = 0;
@@ -170,6 +190,7 @@ impl World {
                 hardware.disk.apply_loss(loss, sched.now(), rng)
             });
         }
+        self.update_unaddressed(h);
         self.call_all(h, sched, |service, cx| service.on_host_down(how, cx));
         self.end_work(h, None, sched);
         self.stop_bus_node(h, how, sched);
@@ -242,6 +263,8 @@ impl World {
         if !is_supplied {
             self.hosts[h].address = address;
         }
+        self.unaddressed.remove(&(from, id));
+        self.update_unaddressed(h);
         self.emit(h, HostEventKind::Moved, sched);
         self.call_all(h, sched, |service, cx| service.moved(from, cx));
         self.rearm(h, sched);

@@ -88,6 +88,8 @@ pub struct World {
     /// The timer phase of each host that has one, until the host first goes down, with the index of
     /// its first service that has never started.
     pub(super) timer_phases: SortedMap<usize, (TimerPhase, usize)>,
+    /// See [`World::hosts_without_address`].
+    pub(super) unaddressed: SortedSet<(SubnetId, HostId)>,
     pub(super) ports: Ports,
     pub(super) pending: VecDeque<(usize, PendingNotification)>,
     /// The service crashes and restarts that wait for a paused host to resume, each with the name
@@ -115,6 +117,7 @@ impl World {
             buses: Vec::new(),
             rng_factory: streams,
             timer_phases: SortedMap::new(),
+            unaddressed: SortedSet::new(),
             ports: Ports::default(),
             pending: VecDeque::new(),
             deferred_controls: Vec::new(),

@@ -68,7 +68,7 @@ impl BrowserContext<'_> {
         ServerAnnouncement {
             update_count: if self.profile.nt_family { 0 } else { self.own.update_count },
             period_ms: u32::try_from(period.nanos() / 1_000_000).unwrap_or(u32::MAX),
-            name: PaddedName::new(self.host.name.base()),
+            name: PaddedName::of(self.host.name),
             os_version: self.profile.os_version,
             server_type: self.server_type(),
             browser_version: self.profile.browser_version,
@@ -146,7 +146,7 @@ impl BrowserContext<'_> {
             true => (self.own_period(), self.profile.server_type),
             false => (SimDuration::ZERO, ServerType::NONE),
         };
-        let name = PaddedName::new(name.base());
+        let name = PaddedName::of(name);
         let body = ServerAnnouncement { name, server_type, ..self.announcement(period, b"") };
         if self.is_master() {
             self.record_announcement(ListKind::Servers, &body);
@@ -192,7 +192,7 @@ impl BrowserContext<'_> {
         let (master, os_bits) =
             (self.host.name, ServerType::NT | ServerType::WFW | ServerType::WINDOWS_95);
         let mut body = self.announcement(self.domain_period(), master.base());
-        body.name = PaddedName::new(self.host.domain.base());
+        body.name = PaddedName::of(self.host.domain);
         body.server_type =
             ServerType(self.profile.server_type.0 & os_bits.0) | ServerType::DOMAIN_ENUM;
         if self.profile.nt_family {

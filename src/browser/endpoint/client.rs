@@ -54,9 +54,9 @@ impl BrowserContext<'_> {
     fn advance_browse(&mut self, mut browse: OpenBrowse) {
         let OpenBrowse { request, domain, .. } = browse;
         let purpose = FetchPurpose::User { request, domain };
-        let own = self.own.served_list(ListKind::Servers).entries();
+        let own = self.own.served_list(ListKind::Servers);
         if domain == self.host.domain && self.own.role >= BrowserRole::Backup && !own.is_empty() {
-            let list = own.iter().map(BrowseEntry::as_server_entry).collect();
+            let list = own.entries().map(BrowseEntry::as_server_entry).collect();
             return self.finish_browse(&browse, Ok(list));
         }
         let known = Vec::from_iter(self.own.browsers.iter().copied().filter(|it| it.0 == domain));

@@ -10,9 +10,9 @@ use super::state::{Fetch, FetchPurpose, Pending, ScheduledFetch, Timer};
 use crate::datagram::DatagramRoute;
 use crate::fetch::{FetchRequest, FetchResult, FetchedList, ListQuestion, ServerEntry};
 use crate::io::{BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ListKind};
-use crate::list::{BrowseEntry, EntrySource};
+use crate::list::EntrySource;
 use crate::profile::MaintainServerList;
-use crate::wire::browse::{BrowseFrame, ServerType};
+use crate::wire::browse::{BrowseFrame, PaddedName, ServerType};
 use crate::wire::datagram::PORT;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::SimDuration;
@@ -89,7 +89,7 @@ impl BrowserContext<'_> {
         if self.own.role == BrowserRole::Backup && self.own.master.replace(master) != Some(master) {
             self.own.failures = 0;
             // A new master may have requested announcements, so wait until all hosts have answered.
-            let has_list = !self.servers().entries().is_empty();
+            let has_list = !self.servers().is_empty();
             let wait = if has_list {
                 self.profile.announcement_request_delay.high
             } else {
@@ -239,7 +239,7 @@ impl BrowserContext<'_> {
 
     pub(crate) fn merge_fetched_lists(&mut self, from: EntrySource, lists: &[FetchedList]) {
         for (kind, list) in self.fetch_order().into_iter().zip(lists) {
-            self.merge(kind, list.iter(), from);
+            self.merge(kind, list, from);
         }
     }
 
@@ -264,7 +264,7 @@ impl BrowserContext<'_> {
     /// Merges the domains that the domain master has learned from WINS (Q140064).
     pub(crate) fn found_domains(&mut self, masters: &[FoundDomainMaster]) {
         let entries = masters.iter().map(|found| ServerEntry {
-            name: found.domain.base(),
+            name: PaddedName::of(found.domain),
             os_version: [0; 2],
             server_type: ServerType::DOMAIN_ENUM,
             comment: found.computer.base(),
@@ -272,22 +272,16 @@ impl BrowserContext<'_> {
         // WINS knows at least this domain, so an empty result means that it did not answer. Earlier
         // entries then age out.
         if !masters.is_empty() {
-            self.merge(ListKind::Domains, entries, EntrySource::Wins);
+            self.merge(ListKind::Domains, &entries.collect(), EntrySource::Wins);
         }
     }
 
-    fn merge<'e>(
-        &mut self,
-        kind: ListKind,
-        all: impl Iterator<Item = ServerEntry<'e>>,
-        from: EntrySource,
-    ) {
+    fn merge(&mut self, kind: ListKind, fetched: &FetchedList, from: EntrySource) {
         let profile = self.profile;
         let expires =
             self.now.time + profile.max_ttl.unwrap_or(profile.backup_periodicity) * PERIODS_KEPT;
-        let entries = all.map(|entry| BrowseEntry::new(entry, from, expires)).collect();
         self.modify_list(kind, |list| {
-            list.merge(entries, (!profile.nmbd).then_some(from), profile.entries_max)
+            list.merge(fetched, from, expires, !profile.nmbd, profile.entries_max)
         });
     }
 }

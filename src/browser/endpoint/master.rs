@@ -47,7 +47,7 @@ impl BrowserContext<'_> {
             }
             _ => self.now.time + period * PERIODS_KEPT,
         };
-        let entry = ServerEntry { name: body.name.text(), os_version, server_type, comment };
+        let entry = ServerEntry { name: body.name, os_version, server_type, comment };
         let entry = BrowseEntry::new(entry, EntrySource::Subnet, expires);
         self.modify_list(kind, |list| list.put(entry, self.profile.entries_max));
         if self.servers().get(name).is_some() {
@@ -66,7 +66,7 @@ impl BrowserContext<'_> {
         let clock = self.clock;
         for kind in [ListKind::Servers, ListKind::Domains] {
             if self.own.lists[kind as usize].sweep_at().is_some_and(|at| at <= clock) {
-                self.modify_list(kind, |list| list.retain(|entry| entry.expires > clock));
+                self.modify_list(kind, |list| list.expire(clock));
                 let servers = &self.own.lists[ListKind::Servers as usize];
                 self.own.backups.retain(|&backup| servers.get(backup).is_some());
                 self.promote_backup();
@@ -106,7 +106,7 @@ impl BrowserContext<'_> {
         let servers = self.servers();
         let backups = self.own.backups.iter().filter_map(|&backup| servers.get(backup));
         let promoted = backups.filter(|entry| entry.is_potential_browser()).count();
-        let wanted = 1 + servers.local_count() / self.profile.servers_per_backup.max(1);
+        let wanted = 1 + servers.local().len() as u32 / self.profile.servers_per_backup.max(1);
         self.own.backups.len() - promoted < PERMANENT_BACKUPS_ENOUGH
             && (promoted as u32) < wanted.min(self.profile.backups_max.into())
     }
@@ -119,11 +119,10 @@ impl BrowserContext<'_> {
             return;
         }
         let active = ServerType::BACKUP_BROWSER | ServerType::MASTER_BROWSER;
-        let candidates = self.servers().entries().iter().filter(|entry| {
-            entry.is_local()
-                && entry.is_potential_browser()
-                && !entry.server_type.intersects(active)
-        });
+        let candidates =
+            self.servers().local().iter().filter(|entry| {
+                entry.is_potential_browser() && !entry.server_type.intersects(active)
+            });
         let Some(name) = candidates.max_by_key(|entry| entry.expires).map(|entry| entry.name)
         else {
             return;
@@ -134,8 +133,8 @@ impl BrowserContext<'_> {
 
     /// Answers a client's backup list request with this browser's name and those of its backups.
     pub(crate) fn send_backup_list(&mut self, count: u8, token: u32, message: &MailslotMessage) {
-        let limit =
-            if self.servers().local_count() < self.profile.alone_below { 1 } else { count.max(1) };
+        let is_alone = (self.servers().local().len() as u32) < self.profile.alone_below;
+        let limit = if is_alone { 1 } else { count.max(1) };
         let all = std::iter::once(&self.host.name).chain(&self.own.backups).take(limit.into());
         let mut buffer = Vec::new();
         let names = BackupNames::new(all.map(NetbiosName::base), &mut buffer);

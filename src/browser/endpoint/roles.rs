@@ -8,7 +8,6 @@ use crate::injected_bugs::InjectedBug;
 use crate::io::{
     BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ElectionStep, ListKind,
 };
-use crate::list::EntrySource;
 use crate::profile::{DomainRole, MaintainServerList};
 use crate::wire::browse::{
     BrowseFrame, RESET_CLEAR_ALL, RESET_STOP_MASTER, ServerAnnouncement, ServerType,
@@ -158,10 +157,11 @@ impl BrowserContext<'_> {
     fn keep_lists(&mut self, keeps: bool) {
         for kind in [ListKind::Servers, ListKind::Domains] {
             self.modify_list(kind, |list| {
-                list.retain(|entry| {
-                    entry.from = EntrySource::Upstream;
-                    keeps
-                })
+                if !keeps {
+                    return list.clear();
+                }
+                list.mark_as_upstream();
+                Vec::new()
             });
         }
     }
@@ -237,7 +237,7 @@ impl BrowserContext<'_> {
     }
 
     fn become_master(&mut self) {
-        let known = self.servers().entries().len();
+        let known = self.servers().len();
         self.take_role(BrowserRole::Master);
         (self.own.election.refusals, self.own.domain_announcements) = (0, 0);
         self.list_itself();

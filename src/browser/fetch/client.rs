@@ -2,6 +2,7 @@
 //! to `IPC$`, and one call per list.
 
 use super::io::{FetchFailure, FetchRequest, FetchedList, SessionProfile};
+use crate::wire::browse::PaddedName;
 use crate::wire::session::SessionPacket;
 use crate::wire::smb::rap::ServerEnum;
 use crate::wire::smb::{self, SmbHeader, SmbMessage, compose, rap};
@@ -108,12 +109,13 @@ impl ListClient {
         let Some(question) = question else { return Some(std::mem::take(&mut self.lists)) };
         let header = self.next(smb::TRANSACTION);
         self.calls += 1;
+        let last = self.list.iter().next_back().map(|last| last.name);
         let call = ServerEnum {
             has_details: true,
             buffer: u16::MAX,
             types: question.types,
             domain: question.domain.as_ref().map_or(&[], NetbiosName::base),
-            first: self.list.iter().next_back().map(|last| last.name),
+            first: last.as_ref().map(PaddedName::text),
         };
         compose::transaction(header, &call.encode(), out);
         None
@@ -126,10 +128,12 @@ impl ListClient {
         out: &mut Vec<u8>,
     ) -> Result<Option<Vec<FetchedList>>, FetchFailure> {
         let part = message.transaction_part()?;
-        for (received, (fragment, offset)) in self.answer.iter_mut().zip(part.fragments) {
+        let fragments = part.fragments.into_iter().zip(part.totals);
+        for (received, ((fragment, offset), total)) in self.answer.iter_mut().zip(fragments) {
             if !fragment.is_empty() && usize::from(offset) != received.len() {
                 return Err(FetchFailure::Broken);
             }
+            received.reserve_exact(usize::from(total).saturating_sub(received.len()));
             received.extend_from_slice(fragment);
         }
         if self
@@ -148,10 +152,11 @@ impl ListClient {
             return Err(FetchFailure::Code(status));
         }
         let before = self.list.iter().len();
-        let last = self.list.iter().next_back().map(|last| last.name.to_vec());
-        entries
-            .skip_while(|entry| Some(entry.name) == last.as_deref())
-            .for_each(|entry| self.list.push(entry));
+        // A continued list begins with the last entry of the previous response.
+        let last = self.list.iter().next_back().map(|last| last.name);
+        let is_last = |name: PaddedName| last.is_some_and(|last| last.text() == name.text());
+        let repeated = entries.clone().take_while(|entry| is_last(entry.name)).count();
+        self.list.extend(entries.skip(repeated));
         self.list.is_truncated = status != 0;
         let can_continue =
             profile.long_lists && self.list.iter().len() > before && self.calls < CALLS_MAX;

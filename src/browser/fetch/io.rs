@@ -1,12 +1,12 @@
 //! Inputs and outputs of a host's list sessions.
 
-use crate::wire::browse::ServerType;
+use crate::wire::browse::{PaddedName, ServerType};
 use crate::wire::smb::MalformedSmb;
-use crate::wire::smb::rap::{NO_BROWSERS, NOT_ACCEPTED, ServerEntry};
+use crate::wire::smb::rap::{ListResponse, NO_BROWSERS, NOT_ACCEPTED, ServerEntry};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use thiserror::Error;
 use winstorm_base::{ByteRange, SimDuration};
-use winstorm_wire::NetbiosName;
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// The lowest ID that is given to a stream opened by this host. The caller must assign IDs below
 /// this value to the streams that it accepts from peers.
@@ -130,8 +130,8 @@ impl From<MalformedSmb> for FetchFailure {
 
 /// The source of the lists that a host serves.
 pub trait ListSource {
-    /// Returns the entries of an adapter's list that match `question`, in order, starting at the
-    /// name `first`.
+    /// Gives `response` the entries of an adapter's list that match `question`, in order, starting
+    /// at the name `first`.
     ///
     /// # Errors
     ///
@@ -141,7 +141,8 @@ pub trait ListSource {
         adapter: u8,
         question: ListQuestion,
         first: &[u8],
-    ) -> Result<Box<dyn Iterator<Item = ServerEntry<'_>> + '_>, u16>;
+        response: &mut ListResponse,
+    ) -> Result<(), u16>;
 }
 
 /// A browse list as it was received from a server.
@@ -150,47 +151,57 @@ pub struct FetchedList {
     /// Whether the list is truncated because the server has more entries.
     pub is_truncated: bool,
     entries: Vec<StoredEntry>,
-    /// The names and comments of all entries.
-    texts: Vec<u8>,
+    /// The comments of all entries.
+    comments: Vec<u8>,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 struct StoredEntry {
-    /// The offset of the name in [`FetchedList::texts`]. The comment follows the name.
-    at: u32,
-    /// The lengths in bytes of the name and of the comment.
-    lens: [u8; 2],
+    name: PaddedName,
     os_version: [u8; 2],
     server_type: ServerType,
+    /// The offset of the comment in [`FetchedList::comments`].
+    comment_at: u32,
+    comment_len: u8,
 }
 
 impl FetchedList {
     /// Returns the entries in the order received.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = ServerEntry<'_>> + ExactSizeIterator {
-        self.entries.iter().map(
-            |&StoredEntry { at, lens: [name, comment], os_version, server_type }| {
-                let (name, rest) = self.texts[at as usize..].split_at(name.into());
-                ServerEntry { name, os_version, server_type, comment: &rest[..comment.into()] }
-            },
-        )
+        (0..self.entries.len()).map(|index| self.entry(index))
     }
 
-    /// Appends an entry, truncating its name and comment to 255 bytes each.
+    /// Returns the names of the entries in the order received, with suffix `<00>`.
+    pub fn names(&self) -> impl ExactSizeIterator<Item = NetbiosName> {
+        self.entries.iter().map(|entry| entry.name.name(Suffix::WORKSTATION))
+    }
+
     #[inline]
-    pub(super) fn push(&mut self, entry: ServerEntry<'_>) {
-        let at = self.texts.len() as u32;
-        let lens = [entry.name.len().min(255) as u8, entry.comment.len().min(255) as u8];
-        self.texts.extend_from_slice(&entry.name[..lens[0].into()]);
-        self.texts.extend_from_slice(&entry.comment[..lens[1].into()]);
-        let ServerEntry { os_version, server_type, .. } = entry;
-        self.entries.push(StoredEntry { at, lens, os_version, server_type });
+    pub(crate) fn entry(&self, index: usize) -> ServerEntry<'_> {
+        let StoredEntry { name, os_version, server_type, comment_at, comment_len } =
+            self.entries[index];
+        let comment = &self.comments[comment_at as usize..][..comment_len.into()];
+        ServerEntry { name, os_version, server_type, comment }
+    }
+
+    /// Appends entries, truncating each comment to 255 bytes.
+    pub(super) fn extend<'a>(&mut self, entries: impl Iterator<Item = ServerEntry<'a>>) {
+        self.entries.extend(entries.map(|entry| {
+            let ServerEntry { name, os_version, server_type, comment } = entry;
+            let (comment_at, comment_len) =
+                (self.comments.len() as u32, comment.len().min(255) as u8);
+            if comment_len > 0 {
+                self.comments.extend_from_slice(&comment[..comment_len.into()]);
+            }
+            StoredEntry { name, os_version, server_type, comment_at, comment_len }
+        }));
     }
 }
 
 impl<'a> FromIterator<ServerEntry<'a>> for FetchedList {
     fn from_iter<I: IntoIterator<Item = ServerEntry<'a>>>(entries: I) -> FetchedList {
         let mut list = FetchedList::default();
-        entries.into_iter().for_each(|entry| list.push(entry));
+        list.extend(entries.into_iter());
         list
     }
 }

@@ -12,7 +12,7 @@ mod server;
 
 pub use crate::wire::session::PORT as SESSION_PORT;
 pub(crate) use crate::wire::smb::rap::{INTERNAL_ERROR, NO_BROWSERS};
-pub use crate::wire::smb::rap::{INVALID_FUNCTION, NOT_ACCEPTED, ServerEntry};
+pub use crate::wire::smb::rap::{INVALID_FUNCTION, ListResponse, NOT_ACCEPTED, ServerEntry};
 pub use io::{
     FIRST_OWN_STREAM, FetchFailure, FetchRequest, FetchResult, FetchedList, ListQuestion,
     ListSource, SessionEvent, SessionOutput, SessionProfile,
@@ -103,7 +103,7 @@ impl ListSessions {
         now: SimTime,
         out: &mut SessionOutbox,
     ) {
-        let Some(mut session) = self.take(stream) else {
+        let Some(session) = self.open.get_mut(&stream) else {
             return match event {
                 SessionEvent::Accepted { .. } if self.open.len() >= STREAMS_MAX => {
                     out.push(SessionOutput::Close { stream })
@@ -116,27 +116,27 @@ impl ListSessions {
                 _ => {}
             };
         };
-        let mut reply = Vec::new();
-        let done = match (event, &session.side) {
+        let (mut done, mut fetched) = (Ok(()), None);
+        let bytes = out.write(|reply| match (event, &session.side) {
             (SessionEvent::Data(bytes), _) => {
-                session.unread.extend_from_slice(bytes);
-                session.read(&self.profile, lists, &mut reply, out)
+                done = session.read(bytes, &self.profile, lists, reply, &mut fetched)
             }
             (SessionEvent::Connected, SessionSide::Client(client)) => {
-                client.connected(self.computer, &self.scope, &mut reply);
-                Ok(())
+                client.connected(self.computer, &self.scope, reply)
             }
-            (SessionEvent::Closed, SessionSide::Client(client)) => Err(client.refusal()),
-            _ => Err(FetchFailure::Broken),
-        };
+            (SessionEvent::Closed, SessionSide::Client(client)) => done = Err(client.refusal()),
+            _ => done = Err(FetchFailure::Broken),
+        });
+        out.items.extend(fetched);
         if let Err(why) = done {
-            return session.end(stream, why, out);
+            return self.take(stream).expect("the session is open").end(stream, why, out);
         }
-        if !reply.is_empty() {
-            let bytes = out.write(|buf| buf.append(&mut reply));
+        if !out.bytes(bytes).is_empty() {
             out.push(SessionOutput::Send { stream, bytes });
         }
-        self.keep(stream, session.side, session.unread, now);
+        let until = now + session.side.timeout(&self.profile);
+        self.deadlines.remove(&(std::mem::replace(&mut session.until, until), stream));
+        self.deadlines.insert((until, stream));
     }
 
     /// Ends the sessions that have been silent or idle for too long.
@@ -174,45 +174,58 @@ impl ListSessions {
     }
 
     fn keep(&mut self, stream: u32, side: SessionSide, unread: Vec<u8>, now: SimTime) {
-        let until = now
-            + match &side {
-                SessionSide::Client(client) if client.is_idle => self.profile.keep_connection,
-                SessionSide::Server(server) if server.buffer.is_some() => AUTO_DISCONNECT,
-                _ => self.profile.timeout,
-            };
+        let until = now + side.timeout(&self.profile);
         self.deadlines.insert((until, stream));
         self.open.insert(stream, ListSession { side, unread, until });
     }
 }
 
+impl SessionSide {
+    /// Returns how long the session may be silent in its current state.
+    fn timeout(&self, profile: &SessionProfile) -> SimDuration {
+        match self {
+            SessionSide::Client(client) if client.is_idle => profile.keep_connection,
+            SessionSide::Server(server) if server.buffer.is_some() => AUTO_DISCONNECT,
+            _ => profile.timeout,
+        }
+    }
+}
+
 impl ListSession {
-    /// Handles all complete packets in the receive buffer.
+    /// Handles the packets that `bytes` completes, and appends the replies to `reply`. If a packet
+    /// completes the client's fetch, stores the result in `fetched`.
     fn read(
         &mut self,
+        bytes: &[u8],
         profile: &SessionProfile,
         lists: &dyn ListSource,
         reply: &mut Vec<u8>,
-        out: &mut SessionOutbox,
+        fetched: &mut Option<SessionOutput>,
     ) -> Result<(), FetchFailure> {
-        let mut read = 0;
+        let is_continued = !self.unread.is_empty();
+        if is_continued {
+            self.unread.extend_from_slice(bytes);
+        }
+        let mut rest = if is_continued { &self.unread[..] } else { bytes };
+        let reply_max = reply.len() + ANSWERS_MAX;
         while let Some((packet, len)) =
-            SessionPacket::decode(&self.unread[read..]).map_err(|_| FetchFailure::Broken)?
+            SessionPacket::decode(rest).map_err(|_| FetchFailure::Broken)?
         {
-            read += len;
+            rest = &rest[len..];
             match &mut self.side {
-                _ if packet == SessionPacket::KeepAlive => {}
-                _ if reply.len() > ANSWERS_MAX => return Err(FetchFailure::Broken),
+                _ if matches!(packet, SessionPacket::KeepAlive) => {}
+                _ if reply.len() > reply_max => return Err(FetchFailure::Broken),
                 SessionSide::Server(server) => server.on_packet(&packet, profile, lists, reply)?,
                 SessionSide::Client(client) => {
                     if let Some(lists) = client.on_packet(&packet, profile, reply)? {
                         let request = client.fetch.request;
-                        out.push(SessionOutput::Fetched { request, lists: Ok(lists) });
+                        *fetched = Some(SessionOutput::Fetched { request, lists: Ok(lists) });
                     }
                 }
             }
         }
-        if read > 0 {
-            self.unread = self.unread[read..].to_vec();
+        if !is_continued || rest.len() < self.unread.len() {
+            self.unread = rest.to_vec();
         }
         Ok(())
     }

@@ -3,7 +3,7 @@
 use super::io::{FetchFailure, ListQuestion, ListSource, SessionProfile};
 use crate::wire::browse::to_netbios_name;
 use crate::wire::session::SessionPacket;
-use crate::wire::smb::rap::ServerEnum;
+use crate::wire::smb::rap::{ListResponse, ServerEnum};
 use crate::wire::smb::{self, SmbHeader, SmbMessage, TransactionRequest, compose, rap};
 use winstorm_wire::Suffix;
 
@@ -76,7 +76,9 @@ impl ListServer {
         let domain =
             (!call.domain.is_empty()).then(|| to_netbios_name(call.domain, Suffix::WORKSTATION));
         let question = ListQuestion { types: call.types, domain };
-        let entries = lists.list(self.adapter, question, call.first.unwrap_or_default())?;
-        Ok(ServerEnum { buffer: call.buffer.min(request.data_max), ..call }.answer(entries))
+        let mut response =
+            ListResponse::new(&ServerEnum { buffer: call.buffer.min(request.data_max), ..call });
+        lists.list(self.adapter, question, call.first.unwrap_or_default(), &mut response)?;
+        Ok((response.parameters, response.data))
     }
 }

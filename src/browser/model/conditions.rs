@@ -11,9 +11,11 @@ use super::metrics::requests::ExpectedServers;
 use super::plan::{BrowserPlanExt, BrowsingHosts, ElectorateFilter};
 use super::questions::BrowserCheck;
 use super::service::{browser_statuses, lists};
+use super::stranded::LeasedBrowsers;
 use super::targets::{browsers_in, group, listed_servers, named_browsers, read_filter};
 use crate::wire::browse::FrameKind;
 use crate::{BrowserRole, ListKind};
+use std::sync::Arc;
 use winstorm_base::EnumNames;
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Entry, Span, Table, Toml};
@@ -230,24 +232,17 @@ fn electorate_condition(
         all.filter(move |it| filter.matches(&it.electorate) && it.mastership.members > 0)
     }
     let is_leased = |it: &HostRef| !allows_stranded && plan.hosts[it.index()].obtains_address;
-    let leased = Vec::from_iter(plan.browsers().filter(is_leased));
+    let leased = Arc::new(LeasedBrowsers::new(plan, plan.browsers().filter(is_leased), filter));
     let stranded = move |view: &View<'_>| {
-        leased.iter().copied().find(|&browser| {
-            let host = view.world.host(browser.id());
-            let own = || ElectorateFilter {
-                group: Some(view.plan.workgroup_of(browser)),
-                subnet: Some(host.subnet()),
-            };
-            host.is_running()
-                && host.address().is_unspecified()
-                && filter.subnet.is_none_or(|subnet| subnet == host.subnet())
-                && (filter.group.is_none() || filter.group == own().group)
-                && selected(own(), view).next().is_none()
-        })
+        leased.first_stranded(&view.seen::<BrowserCollector>()?.census, view.world)
     };
     let same = stranded.clone();
     let now = move |view: &View<'_>| {
-        Some(selected(filter, view).map(fits).min() == Some(true) && same(view).is_none())
+        Some(
+            selected(filter, view).next().is_some()
+                && selected(filter, view).all(fits)
+                && same(view).is_none(),
+        )
     };
     let concerns = move |what: &HostEventKind<'_>| {
         matches!(what, HostEventKind::Up | HostEventKind::Down(_) | HostEventKind::Moved)

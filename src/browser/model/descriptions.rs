@@ -1,10 +1,10 @@
 //! Text descriptions of browser roles, elections, frames and events.
 
 use super::events::{BrowserStatus, Electorate};
+use crate::fetch::FetchedList;
 use crate::{BrowseFailure, BrowserEvent, BrowserRole};
 use winstorm_scenario::{WorldPlan, amounts};
 use winstorm_sim::LogEntry;
-use winstorm_wire::NetbiosName;
 
 /// Describes an electorate (the hosts that elect one master browser) by its workgroup and subnet,
 /// for example `CORP on east`.
@@ -43,9 +43,9 @@ pub(super) fn describe_status_change(
     }
 }
 
-pub(super) fn describe_browse_outcome(outcome: &Result<Vec<NetbiosName>, BrowseFailure>) -> String {
+pub(super) fn describe_browse_outcome(outcome: &Result<FetchedList, BrowseFailure>) -> String {
     match outcome {
-        Ok(servers) => format!("sees {}", amounts::plural(servers.len(), "server")),
+        Ok(servers) => format!("sees {}", amounts::plural(servers.iter().len(), "server")),
         Err(why) => format!("receives no browse list: {why}"),
     }
 }

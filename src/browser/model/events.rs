@@ -1,6 +1,6 @@
 //! Events that simulated browsers emit to collectors, oracles and the trace.
 
-use crate::fetch::FetchFailure;
+use crate::fetch::{FetchFailure, FetchedList};
 use crate::wire::browse::FrameKind;
 use crate::{BrowseFailure, BrowserRole, ElectionCause, ElectionStep, ListKind};
 use winstorm_base::SimDuration;
@@ -90,7 +90,7 @@ pub(super) enum BrowseRequestEvent {
     /// The request with this ID started.
     Started(u32),
     /// The request with this ID finished, with the servers shown or the reason for failure.
-    Finished(u32, Result<Vec<NetbiosName>, BrowseFailure>),
+    Finished(u32, Result<FetchedList, BrowseFailure>),
 }
 
 impl ProtocolEvent for BrowseRequestEvent {}

@@ -23,6 +23,7 @@ mod setup;
 mod sniffing;
 mod state;
 mod steps;
+mod stranded;
 mod targets;
 
 use plan::BrowserPlanExt;

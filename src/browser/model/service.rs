@@ -10,9 +10,9 @@ use super::plan::BrowserPlan;
 use super::registry::configured;
 use super::sessions::SessionStreams;
 use super::sniffing::Sniffing;
-use crate::fetch::{SESSION_PORT, ServerEntry, SessionEvent};
+use crate::fetch::{SESSION_PORT, SessionEvent};
 use crate::host::RunningSettings;
-use crate::wire::browse::{FrameKind, peek_frame, to_netbios_name};
+use crate::wire::browse::{FrameKind, peek_frame};
 use crate::wire::datagram::PORT;
 use crate::{
     BrowseFailure, BrowseList, BrowserConfig, BrowserHost, BrowserInput, BrowserObservation,
@@ -238,10 +238,7 @@ impl BrowserService {
                 bound.sniffing.count(0, bound.at.1, cx);
             }
             BrowserOutput::Browsed { request, servers } => {
-                let name =
-                    |entry: ServerEntry<'_>| to_netbios_name(entry.name, Suffix::WORKSTATION);
-                let shown = servers.map(|list| list.iter().map(name).collect());
-                cx.emit_event(BrowseRequestEvent::Finished(request, shown));
+                cx.emit_event(BrowseRequestEvent::Finished(request, servers));
             }
             BrowserOutput::Observed(adapter, seen) => self.observed(adapter, seen, cx),
         }
@@ -297,7 +294,7 @@ impl BrowserService {
         let list = machine.list(adapter, ListKind::Servers).filter(|_| status.keeps_list());
         emit(EventKind::Status(Some(status)));
         if let Some(list) = list {
-            let all = list.entries().iter().map(|entry| (entry.name, true));
+            let all = list.entries().map(|entry| (entry.name, true));
             emit(EventKind::Listed(ListKind::Servers, all.collect()));
         }
     }

@@ -128,8 +128,7 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[keyword(
             format!("servers in the browse list of {}", builder.describer().hosts(&hosts));
         let lines = hosts.iter().map(|&host| builder.plan.name_of(host).to_string()).collect();
         let source = ProbeSource::World(Box::new(move |_, world| {
-            let length =
-                |&host| lists(host, ListKind::Servers, world).map(|it| it.entries().len()).max();
+            let length = |&host| lists(host, ListKind::Servers, world).map(|it| it.len()).max();
             hosts.iter().map(|host| length(host).map_or(f64::NAN, |n| n as f64)).collect()
         }));
         Some(Probe { lines, ..Probe::new(description, "servers", source) })

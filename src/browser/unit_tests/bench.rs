@@ -164,7 +164,7 @@ impl Bench {
     /// Returns the names in a list, separated by spaces.
     pub(super) fn list(&self, n: usize, kind: ListKind) -> String {
         let list = self.hosts[n].1.as_ref().and_then(|host| host.list(0, kind)).expect("it lives");
-        Vec::from_iter(list.entries().iter().map(|entry| entry.name.text())).join(" ")
+        Vec::from_iter(list.entries().map(|entry| entry.name.text())).join(" ")
     }
 
     /// Returns the frames of one kind that host `n` has sent.

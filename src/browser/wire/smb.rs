@@ -94,7 +94,9 @@ pub(crate) struct TransactionPart<'a> {
 }
 
 fn push_words(words: &[u16], out: &mut Vec<u8>) {
-    out.extend(words.iter().flat_map(|word| word.to_le_bytes()));
+    for word in words {
+        out.extend_from_slice(&word.to_le_bytes());
+    }
 }
 
 impl SmbHeader {

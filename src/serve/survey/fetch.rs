@@ -11,7 +11,7 @@ use std::io;
 use std::net::Ipv4Addr;
 use winstorm_base::{Outbox, SimDuration};
 use winstorm_browser::fetch::{
-    FetchFailure, FetchRequest, ListQuestion, ListSessions, ListSource, NOT_ACCEPTED, ServerEntry,
+    FetchFailure, FetchRequest, ListQuestion, ListResponse, ListSessions, ListSource, NOT_ACCEPTED,
     SessionOutput, SessionProfile,
 };
 use winstorm_browser::wire::browse::ServerType;
@@ -25,12 +25,7 @@ const FETCH_ROUNDS: u64 = 20;
 struct NoLists;
 
 impl ListSource for NoLists {
-    fn list(
-        &self,
-        _: u8,
-        _: ListQuestion,
-        _: &[u8],
-    ) -> Result<Box<dyn Iterator<Item = ServerEntry<'_>> + '_>, u16> {
+    fn list(&self, _: u8, _: ListQuestion, _: &[u8], _: &mut ListResponse) -> Result<(), u16> {
         Err(NOT_ACCEPTED)
     }
 }

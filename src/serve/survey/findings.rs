@@ -5,7 +5,7 @@ use serde::Serialize;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedMap, SortedSet, sort_by_key};
 use winstorm_browser::fetch::{FetchFailure, FetchedList};
-use winstorm_browser::wire::browse::{ServerType, to_netbios_name};
+use winstorm_browser::wire::browse::{PaddedName, ServerType};
 use winstorm_wire::name_service::NodeStatusName;
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
@@ -76,7 +76,7 @@ impl BrowserLists {
     /// Converts the fetched server list and workgroup list, given in that order.
     pub(super) fn new(lists: &[FetchedList], page: CodePage) -> BrowserLists {
         let entries = |place| lists.get(place).into_iter().flat_map(FetchedList::iter);
-        let name = |text| to_netbios_name(text, Suffix::WORKSTATION);
+        let name = |field: PaddedName| field.name(Suffix::WORKSTATION);
         let letter = |&byte: &u8| page.decode(byte).filter(|c| !c.is_control()).unwrap_or('?');
         let servers = entries(0usize)
             .map(|it| (name(it.name), (it.server_type, it.comment.iter().map(letter).collect())));

@@ -9,7 +9,7 @@ use winstorm_base::{
     Machine, Now, Outbox, RngFactory, SimDuration, SimTime, SuspendedRngStream, WallTime,
 };
 use winstorm_browser::fetch::*;
-use winstorm_browser::wire::browse::{ServerType, peek_frame, to_netbios_name};
+use winstorm_browser::wire::browse::{PaddedName, ServerType, peek_frame, to_netbios_name};
 use winstorm_browser::wire::datagram::{DatagramBody, DatagramPacket};
 use winstorm_browser::wire::mailslot::{BROWSE, MailslotStyle, MailslotWrite};
 use winstorm_browser::*;
@@ -123,14 +123,16 @@ impl ListSource for TwoServers {
         _: u8,
         _: ListQuestion,
         _: &[u8],
-    ) -> Result<Box<dyn Iterator<Item = ServerEntry<'_>> + '_>, u16> {
+        response: &mut ListResponse,
+    ) -> Result<(), u16> {
         let entry = |name| ServerEntry {
-            name,
+            name: PaddedName::new(name),
             os_version: [4, 0],
             server_type: ServerType::SERVER,
             comment: b"here",
         };
-        Ok(Box::new([&b"ONE"[..], b"TWO"].into_iter().map(entry)))
+        response.set_entries([&b"ONE"[..], b"TWO"].into_iter().map(entry));
+        Ok(())
     }
 }
 

@@ -6,7 +6,7 @@ use crate::support::files::read_file;
 
 use winstorm_base::{Outbox, SimDuration, SimTime};
 use winstorm_browser::fetch::*;
-use winstorm_browser::wire::browse::{ServerType, to_netbios_name};
+use winstorm_browser::wire::browse::{PaddedName, ServerType, to_netbios_name};
 use winstorm_wire::Suffix;
 
 /// The lists that winstorm held when smbclient's session was recorded.
@@ -14,7 +14,7 @@ struct RecordedLists;
 
 fn entry<'a>(name: &'a str, os_version: [u8; 2], bits: u32, comment: &'a str) -> ServerEntry<'a> {
     ServerEntry {
-        name: name.as_bytes(),
+        name: PaddedName::new(name.as_bytes()),
         os_version,
         server_type: ServerType(bits),
         comment: comment.as_bytes(),
@@ -27,7 +27,8 @@ impl ListSource for RecordedLists {
         _: u8,
         question: ListQuestion,
         _: &[u8],
-    ) -> Result<Box<dyn Iterator<Item = ServerEntry<'_>> + '_>, u16> {
+        response: &mut ListResponse,
+    ) -> Result<(), u16> {
         let entries = match question.types {
             ServerType::ALL => vec![
                 entry("OURS", [5, 2], 0x0084_9003, "made here"),
@@ -35,7 +36,8 @@ impl ListSource for RecordedLists {
             ],
             _ => vec![entry("BENCH", [3, 10], 0x8000_1000, "OURS")],
         };
-        Ok(Box::new(entries.into_iter()))
+        response.set_entries(entries.into_iter());
+        Ok(())
     }
 }
 

@@ -104,7 +104,7 @@ impl<'a> Case<'a, '_> {
         let (host, most) = (browser.host, self.profile(browser.host).entries_max);
         machine_of(host, self.world)?
             .list(browser.adapter, kind)
-            .filter(|it| it.entries().len() >= most as usize)?;
+            .filter(|it| it.len() >= most as usize)?;
         let summary =
             format!("The browse list of {} is full: `entries_max` is {most}.", self.name(host));
         let suspect = self.key(host, "entries_max", most, 100_000);

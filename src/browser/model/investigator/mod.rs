@@ -15,6 +15,7 @@ use super::metrics::{self, requests};
 use super::plan::{BrowserPlanExt, ElectorateFilter};
 use super::questions::BrowserCheck;
 use super::service::browser_statuses;
+use crate::fetch::FetchedList;
 use crate::wire::browse::FrameKind;
 use crate::{BrowserRole, ElectionStep, ListKind};
 use case::{Case, History};
@@ -50,10 +51,10 @@ impl Investigator for BrowserInvestigator {
         match (kind.protocol_event(), kind.protocol_event()) {
             (Some(BrowseRequestEvent::Started(_)), _) => history.foreign_domain = None,
             (Some(BrowseRequestEvent::Finished(_, outcome)), _) => {
-                let shown = |all: &Vec<NetbiosName>| {
-                    all.iter().copied().filter(|name| self.looked_for.contains(name)).collect()
+                let shown = |all: &FetchedList| {
+                    all.names().filter(|name| self.looked_for.contains(name)).collect()
                 };
-                history.browsed_count = outcome.as_ref().map_or(0, Vec::len);
+                history.browsed_count = outcome.as_ref().map_or(0, |all| all.iter().len());
                 history.browsed = Some((at, outcome.as_ref().map(shown).map_err(|why| *why)));
             }
             (_, Some(&ForeignRequest(domain))) => history.foreign_domain = Some(domain),

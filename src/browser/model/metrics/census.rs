@@ -5,11 +5,12 @@ use super::masters::Mastership;
 use crate::BrowserRole;
 use crate::model::events::{BrowserId, BrowserStatus, Electorate};
 use crate::model::plan::BrowserPlanExt;
-use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
+use winstorm_base::{NameInterner, SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_sim::HostId;
-use winstorm_wire::{NetbiosName, Suffix};
+use winstorm_sim::net::SubnetId;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// The statistics collected for one electorate: the hosts of a domain or workgroup on one subnet,
 /// which elect one master browser.
@@ -31,6 +32,8 @@ pub(in crate::model) struct BrowserCensus {
     /// clusters, sorted. Elsewhere in the metrics, a server is identified by its index in this
     /// vector.
     pub names: Vec<NetbiosName>,
+    /// The index of each name in `names`.
+    numbers: NameInterner,
     server_of: SortedMap<HostId, usize>,
     /// The names of the workgroups and domains that have a domain master browser or could get one.
     domains: SortedSet<NetbiosName>,
@@ -41,6 +44,8 @@ pub(in crate::model) struct BrowserCensus {
     /// The backup browsers that have not finished a fetch since they took that role.
     unfetched: SortedSet<BrowserId>,
     pub electorates: Vec<ElectorateState>,
+    /// The index of each electorate in `electorates`.
+    indices: SortedMap<Electorate, usize>,
     /// The time at which each server last stopped announcing itself.
     left_at: Vec<Option<SimTime>>,
     stale_times: Distribution,
@@ -69,7 +74,9 @@ impl BrowserCensus {
             plan.virtual_servers().iter().map(|it| it.name.with_suffix(Suffix::WORKSTATION));
         let names = plan.browsers().map(|host| plan.listed_as(host)).chain(clustered);
         let names = Vec::from_iter(SortedSet::from_iter(names));
-        let number = |host| names.partition_point(|name| *name < plan.listed_as(host));
+        let mut numbers = NameInterner::default();
+        names.iter().for_each(|name| _ = numbers.intern(name.as_bytes()));
+        let mut number = |host| numbers.intern(plan.listed_as(host).as_bytes());
         let domain_masters = plan.browsers().filter(|&host| plan.may_be_domain_master(host));
         BrowserCensus {
             run: plan.duration,
@@ -80,9 +87,11 @@ impl BrowserCensus {
             isolated: SortedSet::new(),
             unfetched: SortedSet::new(),
             electorates: Vec::new(),
+            indices: SortedMap::new(),
             left_at: vec![None; names.len()],
             stale_times: Distribution::default(),
             names,
+            numbers,
         }
     }
 
@@ -146,6 +155,14 @@ impl BrowserCensus {
         all.any(|(&id, (_, index))| self.electorates[*index].lists.is_served_by(id))
     }
 
+    /// Returns `true` if a browser of the workgroup `group` is running on `subnet`, in any scope.
+    pub(in crate::model) fn has_members(&self, subnet: SubnetId, group: NetbiosName) -> bool {
+        let lowest = Electorate { subnet, group, scope: ScopeId::none(), is_link_local: false };
+        let all = self.indices.range(lowest..);
+        all.take_while(|(it, _)| (it.subnet, it.group) == (subnet, group))
+            .any(|(_, &index)| self.electorates[index].mastership.members > 0)
+    }
+
     /// Applies a `change` that concerns the browsers of `host`, and updates their electorates.
     fn change_host(&mut self, at: SimTime, host: HostId, change: impl FnOnce(&mut Self)) {
         let all = self.statuses.range((host, 0)..=(host, u8::MAX));
@@ -195,7 +212,8 @@ impl BrowserCensus {
     /// Records that servers were added to or removed from a browser's list.
     pub(super) fn listed(&mut self, at: SimTime, id: BrowserId, changes: &[(NetbiosName, bool)]) {
         let Some(&(_, index)) = self.statuses.get(&id) else { return };
-        let known = |(name, is_in): &_| Some((self.names.binary_search(name).ok()?, *is_in));
+        let known =
+            |&(name, is_in): &(NetbiosName, _)| Some((self.numbers.find(name.as_bytes())?, is_in));
         let gone = self.electorates[index].lists.listed(id, changes.iter().filter_map(known));
         self.electorates[index].sample(at);
         self.lingered(at, gone);
@@ -217,7 +235,7 @@ impl BrowserCensus {
             return Vec::new();
         }
         let clustered =
-            status.virtual_names.iter().filter_map(|it| self.names.binary_search(it).ok());
+            status.virtual_names.iter().filter_map(|it| self.numbers.find(it.as_bytes()));
         clustered.chain([self.server_of[&id.0]]).collect()
     }
 
@@ -239,8 +257,7 @@ impl BrowserCensus {
     /// Returns the index of an electorate (the hosts that elect one master browser). An unknown
     /// electorate is added first, and is told about the servers that are already running.
     fn electorate_index(&mut self, electorate: &Electorate) -> usize {
-        let known = self.electorates.iter().position(|known| known.electorate == *electorate);
-        known.unwrap_or_else(|| {
+        self.indices.get(electorate).copied().unwrap_or_else(|| {
             let mut new = ElectorateState {
                 electorate: electorate.clone(),
                 spans_subnets: self.domains.contains(&electorate.group),
@@ -252,6 +269,7 @@ impl BrowserCensus {
                     new.announced(server, &status.electorate, true);
                 }
             }
+            self.indices.insert(electorate.clone(), self.electorates.len());
             self.electorates.push(new);
             self.electorates.len() - 1
         })

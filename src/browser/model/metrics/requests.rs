@@ -58,8 +58,9 @@ impl BrowseRequests {
                 self.times.record_since(self.open.remove(&(host, *request)), at);
                 self.ended += 1;
                 self.succeeded += u64::from(outcome.is_ok());
-                let kept = outcome.as_ref().map(|shown| {
-                    shown.iter().copied().filter(|name| self.looked_for.contains(name)).collect()
+                let kept = outcome.as_ref().map(|shown| match self.looked_for.is_empty() {
+                    true => SortedSet::new(),
+                    false => shown.names().filter(|name| self.looked_for.contains(name)).collect(),
                 });
                 self.latest.insert(HostRef(host.0), kept.map_err(|why| *why));
             }

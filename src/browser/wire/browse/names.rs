@@ -3,7 +3,7 @@
 use std::fmt;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The 16-byte name field of an announcement.
+/// The 16-byte name field of an announcement or of a list entry.
 ///
 /// XP and later leave stale memory after the NUL, and Samba fills all 16 bytes if the host name is
 /// long. Compare [`PaddedName::text`] or [`PaddedName::name`] rather than the raw bytes.
@@ -26,6 +26,7 @@ pub fn to_netbios_name(text: &[u8], suffix: Suffix) -> NetbiosName {
 }
 
 /// Returns the bytes before the first NUL, or all of `bytes` if there is no NUL.
+#[inline]
 pub(in crate::wire) fn before_nul(bytes: &[u8]) -> &[u8] {
     &bytes[..bytes.iter().position(|&b| b == 0).unwrap_or(bytes.len())]
 }
@@ -37,6 +38,14 @@ pub(super) fn push_text(text: &[u8], out: &mut Vec<u8>) {
     out.push(0);
 }
 
+/// Returns a word of 16 equal bytes.
+///
+/// Name fields are converted as one word rather than byte by byte, because a large run transfers
+/// tens of millions of list entries.
+const fn repeated(byte: u8) -> u128 {
+    u128::from_le_bytes([byte; 16])
+}
+
 impl PaddedName {
     /// Creates a name field from the first 16 bytes of `text`, padded with zeros.
     pub fn new(text: &[u8]) -> PaddedName {
@@ -45,14 +54,34 @@ impl PaddedName {
         PaddedName(bytes)
     }
 
+    /// Creates a name field from the [base](NetbiosName::base) of `name`.
+    #[inline]
+    pub fn of(name: NetbiosName) -> PaddedName {
+        let word = u128::from_le_bytes(*name.as_bytes());
+        // Only a space and a NUL have no other bit than that of a space.
+        let letters = word & (repeated(!b' ') >> 8);
+        let base = u128::MAX.checked_shr(letters.leading_zeros() / 8 * 8).unwrap_or(0);
+        PaddedName((word & base).to_le_bytes())
+    }
+
     /// Returns the bytes before the first NUL.
     pub fn text(&self) -> &[u8] {
         before_nul(&self.0)
     }
 
-    /// Converts the field to a NetBIOS name with [`to_netbios_name`].
+    /// Converts the field's text to a NetBIOS name, as [`to_netbios_name`] does.
+    #[inline]
     pub fn name(&self, suffix: Suffix) -> NetbiosName {
-        to_netbios_name(self.text(), suffix)
+        let word = u128::from_le_bytes(self.0);
+        // The lowest bit that is set here is the high bit of the first NUL.
+        let nuls = word.wrapping_sub(repeated(1)) & !word & repeated(0x80);
+        let text = ((nuls & nuls.wrapping_neg()) >> 7).wrapping_sub(1);
+        // Adding to the low seven bits of a byte sets its high bit if the byte reaches the bound.
+        let at_least = |bound: u8| (word & repeated(0x7F)) + repeated(0x80 - bound);
+        let lower_case = at_least(b'a') & !at_least(b'z' + 1) & !word & repeated(0x80);
+        let padded = ((word ^ (lower_case >> 2)) & text) | (repeated(b' ') & !text);
+        let name = (padded & (u128::MAX >> 8)) | (u128::from(suffix.0) << 120);
+        NetbiosName::from_bytes(name.to_le_bytes())
     }
 }
 
@@ -76,5 +105,29 @@ impl<'a> BackupNames<'a> {
     /// Returns the names in order, without their NULs.
     pub fn iter(&self) -> impl Iterator<Item = &'a [u8]> + Clone + use<'a> {
         self.0.split_inclusive(|&b| b == 0).map(before_nul)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn conversions_by_word_agree_with_conversions_by_byte(
+            bytes in prop::array::uniform16(prop_oneof![
+                prop::sample::select(&b"\0\x01 `az{A\x80\xE1"[..]),
+                any::<u8>(),
+            ]),
+            len in 0..=16usize,
+        ) {
+            let field = PaddedName::new(&bytes[..len]);
+            let name = to_netbios_name(field.text(), Suffix::SERVER);
+            prop_assert_eq!(field.name(Suffix::SERVER), name);
+            for name in [name, NetbiosName::from_bytes(field.0)] {
+                prop_assert_eq!(PaddedName::of(name), PaddedName::new(name.base()));
+            }
+        }
     }
 }

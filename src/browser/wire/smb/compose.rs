@@ -100,6 +100,7 @@ pub(crate) fn transaction_response(
 ) {
     let at = data_offset(10) as u16 + 1;
     let fragment_max = usize::from(buffer.max(CLIENT_BUFFER_MIN) - at - 8);
+    out.reserve(data.len() + (data.len() / fragment_max + 1) * usize::from(at + 12));
     for done in (0..data.len().max(1)).step_by(fragment_max) {
         let fragment = &data[done..data.len().min(done + fragment_max)];
         let count = if done == 0 { 8 } else { 0 };

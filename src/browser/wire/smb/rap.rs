@@ -2,7 +2,7 @@
 //! at a time.
 
 use super::{MalformedSmb, SmbReader, push_words};
-use crate::wire::browse::{ServerType, before_nul};
+use crate::wire::browse::{PaddedName, ServerType, before_nul};
 
 /// ERROR_INVALID_FUNCTION: the request asked for both domains and servers.
 pub const INVALID_FUNCTION: u16 = 1;
@@ -24,11 +24,11 @@ const NAME_LEN: usize = 16;
 /// The length in bytes of a level 1 entry, excluding its comment.
 const ENTRY_LEN: usize = 26;
 
-/// A server or domain in a browse list. Strings exclude their NUL.
+/// A server or domain in a browse list. The comment excludes its NUL.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ServerEntry<'a> {
-    /// The server or domain name, at most 16 bytes.
-    pub name: &'a [u8],
+    /// The server or domain name.
+    pub name: PaddedName,
     /// The operating system version, major and minor.
     pub os_version: [u8; 2],
     /// The services that the server offers.
@@ -50,6 +50,16 @@ pub(crate) struct ServerEnum<'a> {
     pub domain: &'a [u8],
     /// The name at which a NetServerEnum3 listing resumes; `None` for NetServerEnum2.
     pub first: Option<&'a [u8]>,
+}
+
+/// The response to a list request.
+#[derive(Debug)]
+pub struct ListResponse {
+    has_details: bool,
+    /// The maximum length of `data` in bytes.
+    buffer: u16,
+    pub(crate) parameters: [u8; 8],
+    pub(crate) data: Vec<u8>,
 }
 
 fn text<'a>(reader: &mut SmbReader<'a>) -> Result<&'a [u8], MalformedSmb> {
@@ -93,42 +103,51 @@ impl<'a> ServerEnum<'a> {
         }
         out
     }
+}
 
-    /// Returns the parameters and data of a response that holds as many of `entries` as fit in the
-    /// client's buffer.
-    pub(crate) fn answer<'e>(
-        &self,
-        mut entries: impl Iterator<Item = ServerEntry<'e>>,
-    ) -> ([u8; 8], Vec<u8>) {
-        let most = entries.size_hint().0.min(usize::from(self.buffer) / ENTRY_LEN);
-        let (mut fitting, mut len, mut left) = (Vec::with_capacity(most), 0, 0);
-        while let Some(entry) = entries.next() {
-            len += if self.has_details { ENTRY_LEN + entry.comment.len() + 1 } else { NAME_LEN };
-            if len > self.buffer.into() {
-                let (least, most) = entries.size_hint();
-                left = 1 + if most == Some(least) { least } else { entries.count() };
+impl ListResponse {
+    /// Creates a response to `request` that has no entries.
+    pub(crate) fn new(request: &ServerEnum<'_>) -> ListResponse {
+        let ServerEnum { has_details, buffer, .. } = *request;
+        let parameters = response_parameters(0, 0, 0);
+        ListResponse { has_details, buffer, parameters, data: Vec::new() }
+    }
+
+    /// Encodes as many of `entries` as fit in the client's buffer, and counts the others.
+    pub fn set_entries<'a>(&mut self, entries: impl Iterator<Item = ServerEntry<'a>> + Clone) {
+        let (mut rest, mut count, mut len, mut left) = (entries.clone(), 0, 0, 0);
+        while let Some(entry) = rest.next() {
+            let more =
+                if self.has_details { ENTRY_LEN + entry.comment.len() + 1 } else { NAME_LEN };
+            if len + more > self.buffer.into() {
+                let (least, most) = rest.size_hint();
+                left = 1 + if most == Some(least) { least } else { rest.count() };
                 break;
             }
-            fitting.push(entry);
+            (count, len) = (count + 1, len + more);
         }
-        let (mut data, mut comments) = (Vec::with_capacity(len), Vec::new());
-        for entry in &fitting {
-            let end = data.len() + NAME_LEN;
-            data.extend_from_slice(entry.name);
-            data.resize(end, 0);
-            if self.has_details {
-                data.extend_from_slice(&entry.os_version);
-                data.extend_from_slice(&entry.server_type.0.to_le_bytes());
-                let comment_at = (fitting.len() * ENTRY_LEN + comments.len()) as u32;
-                data.extend_from_slice(&comment_at.to_le_bytes());
-                comments.extend_from_slice(entry.comment);
-                comments.push(0);
-            }
-        }
-        data.append(&mut comments);
-        let available = u16::try_from(fitting.len() + left).unwrap_or(u16::MAX);
+        let available = u16::try_from(count + left).unwrap_or(u16::MAX);
         let status = if left > 0 { MORE_DATA } else { 0 };
-        (response_parameters(status, fitting.len() as u16, available), data)
+        self.parameters = response_parameters(status, count as u16, available);
+        self.data = vec![0; len];
+        if !self.has_details {
+            let names = self.data.as_chunks_mut::<NAME_LEN>().0.iter_mut();
+            return names.zip(entries).for_each(|(name, entry)| *name = entry.name.0);
+        }
+        let (fixed, comments) = self.data.split_at_mut(count * ENTRY_LEN);
+        let mut comment_at = 0;
+        for (fixed, entry) in fixed.as_chunks_mut::<ENTRY_LEN>().0.iter_mut().zip(entries) {
+            let pointer = (count * ENTRY_LEN + comment_at) as u32;
+            fixed[..16].copy_from_slice(&entry.name.0);
+            fixed[16..18].copy_from_slice(&entry.os_version);
+            fixed[18..22].copy_from_slice(&entry.server_type.0.to_le_bytes());
+            fixed[22..].copy_from_slice(&pointer.to_le_bytes());
+            // Most comments are empty, and even an empty copy is a function call.
+            if !entry.comment.is_empty() {
+                comments[comment_at..][..entry.comment.len()].copy_from_slice(entry.comment);
+            }
+            comment_at += entry.comment.len() + 1;
+        }
     }
 }
 
@@ -142,19 +161,19 @@ impl<'a> ServerEnum<'a> {
 pub(crate) fn decode_response<'a>(
     parameters: &[u8],
     data: &'a [u8],
-) -> Result<(u16, impl Iterator<Item = ServerEntry<'a>> + use<'a>), MalformedSmb> {
+) -> Result<(u16, impl Iterator<Item = ServerEntry<'a>> + Clone + use<'a>), MalformedSmb> {
     let mut reader = SmbReader::new(parameters);
     let status = reader.u16()?;
     let (converter, count) =
         if matches!(status, 0 | MORE_DATA) { (reader.u16()?, reader.u16()?) } else { (0, 0) };
     let fixed = data.as_chunks::<ENTRY_LEN>().0.get(..count.into()).ok_or(MalformedSmb)?;
     let entries = fixed.iter().map(move |entry| {
-        let [ref name @ .., major, minor, a, b, c, d, low, high, _, _] = *entry;
+        let [name @ .., major, minor, a, b, c, d, low, high, _, _] = *entry;
         let pointer = Some(u16::from_le_bytes([low, high])).filter(|&pointer| pointer != 0);
         let comment =
             pointer.and_then(|pointer| data.get(pointer.wrapping_sub(converter).into()..));
         ServerEntry {
-            name: before_nul(name),
+            name: PaddedName(name),
             os_version: [major, minor],
             server_type: ServerType(u32::from_le_bytes([a, b, c, d])),
             comment: before_nul(comment.unwrap_or_default()),

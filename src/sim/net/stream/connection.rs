@@ -8,7 +8,7 @@ use super::{StreamEvent, StreamOutput, TcpConfig, TcpOutbox, TcpSegment, TcpStre
 use crate::net::packet::PacketHeader;
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
-use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap, earliest};
 
 const FIN: u8 = TcpSegment::FIN;
 const SYN: u8 = TcpSegment::SYN;
@@ -47,6 +47,8 @@ pub(super) struct Connection {
     pub(super) state: TcpState,
     /// Whether the local user has closed the connection, after which no events are reported.
     pub(super) user_closed: bool,
+    /// The deadline under which the stack has indexed the connection.
+    pub(super) indexed_deadline: Option<SimTime>,
     /// The unacknowledged and unsent bytes, starting at `send_unacked`.
     buffer: VecDeque<u8>,
     send_unacked: u32,
@@ -112,6 +114,7 @@ impl Connection {
             remote,
             state: TcpState::SynSent,
             user_closed: false,
+            indexed_deadline: None,
             buffer: VecDeque::new(),
             send_unacked: first_sequence,
             send_next: first_sequence,
@@ -181,7 +184,7 @@ impl Connection {
     }
 
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
-        [self.retransmit_at, self.ack_at, self.wait_until].into_iter().flatten().min()
+        earliest(&[self.retransmit_at, self.ack_at, self.wait_until])
     }
 
     pub(super) fn on_deadline(&mut self, now: SimTime, out: &mut TcpOutbox) -> ConnectionFate {

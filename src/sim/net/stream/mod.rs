@@ -156,16 +156,19 @@ pub enum StreamError {
 pub struct TcpStack {
     config: TcpConfig,
     listening: SortedSet<u16>,
-    connections: SortedMap<TcpStreamId, Connection>,
-    /// The streams, keyed by (local, remote) endpoint.
-    by_ends: SortedMap<(SocketAddrV4, SocketAddrV4), TcpStreamId>,
-    /// The next deadline of each stream, ordered by time. `due_at` holds the same deadlines by
-    /// stream.
-    due: SortedSet<(SimTime, TcpStreamId)>,
-    due_at: SortedMap<TcpStreamId, SimTime>,
+    connections: SortedMap<TcpStreamId, Box<Connection>>,
+    /// The streams, keyed by [`key_of_ends`].
+    by_ends: SortedMap<u128, TcpStreamId>,
+    /// The next deadline of each stream, ordered by time.
+    due: Deadlines,
     next_id: u32,
     next_port: u16,
 }
+
+type Deadlines = SortedSet<(SimTime, TcpStreamId)>;
+
+/// The position of the local port in a [`key_of_ends`].
+const LOCAL_PORT_SHIFT: u32 = 80;
 
 /// The ephemeral ports for outgoing connections (`MaxUserPort`).
 const USER_PORTS: std::ops::RangeInclusive<u16> = 1025..=5000;
@@ -236,6 +239,26 @@ pub(crate) fn reset_for_unknown_stream(
     Some(PacketHeader::tcp(header.destination, header.source, reset))
 }
 
+/// Packs the two ends of a stream into a number, which is faster to compare. The local port is the
+/// most significant part, so that the streams on one port are adjacent.
+fn key_of_ends(local: SocketAddrV4, remote: SocketAddrV4) -> u128 {
+    let pack = |end: SocketAddrV4| u128::from(end.port()) << 32 | u128::from(end.ip().to_bits());
+    pack(local) << (LOCAL_PORT_SHIFT - 32) | pack(remote)
+}
+
+/// Updates the time-ordered index of deadlines after `connection` has changed.
+///
+/// The index avoids scanning all streams for each segment. A scan would be too slow, because closed
+/// streams linger for minutes.
+fn update_deadline(due: &mut Deadlines, connection: &mut Connection) {
+    let next = connection.next_deadline();
+    let old = std::mem::replace(&mut connection.indexed_deadline, next);
+    if old != next {
+        old.map(|at| due.remove(&(at, connection.id)));
+        next.map(|at| due.insert((at, connection.id)));
+    }
+}
+
 impl TcpStack {
     /// Creates a stack with no streams and no listening ports.
     pub fn new(config: TcpConfig) -> TcpStack {
@@ -245,7 +268,6 @@ impl TcpStack {
             connections: SortedMap::new(),
             by_ends: SortedMap::new(),
             due: SortedSet::new(),
-            due_at: SortedMap::new(),
             next_id: 0,
             next_port: *USER_PORTS.start(),
         }
@@ -285,7 +307,7 @@ impl TcpStack {
         }
         let mut port = self.next_port;
         // A port is always free, because `streams_max` is less than the number of ports.
-        while self.connections.values().any(|c| c.local.port() == port) {
+        while self.uses_port(port) {
             port = if port == *USER_PORTS.end() { *USER_PORTS.start() } else { port + 1 };
         }
         self.next_port = if port == *USER_PORTS.end() { *USER_PORTS.start() } else { port + 1 };
@@ -313,19 +335,18 @@ impl TcpStack {
             return Err(StreamError::BufferFull { wanted: bytes.len(), limit });
         }
         connection.send(bytes, now, out);
-        self.update_deadline(stream);
+        update_deadline(&mut self.due, connection);
         Ok(())
     }
 
     /// Closes a stream gracefully once its buffered data is sent. No further events are reported
     /// for it.
     pub fn close(&mut self, stream: TcpStreamId, now: SimTime, out: &mut TcpOutbox) {
-        if let Some(connection) = self.connections.get_mut(&stream)
-            && connection.close(now, out) == ConnectionFate::Gone
-        {
-            self.forget(stream);
+        let Some(connection) = self.connections.get_mut(&stream) else { return };
+        match connection.close(now, out) {
+            ConnectionFate::Alive => update_deadline(&mut self.due, connection),
+            ConnectionFate::Gone => self.forget(stream),
         }
-        self.update_deadline(stream);
     }
 
     /// Aborts a stream by sending a reset to the peer and discarding any buffered data.
@@ -339,34 +360,22 @@ impl TcpStack {
     /// Discards a stream without notifying the peer.
     pub fn forget(&mut self, id: TcpStreamId) {
         if let Some(gone) = self.connections.remove(&id) {
-            self.by_ends.remove(&(gone.local, gone.remote));
-            self.update_deadline(id);
+            self.by_ends.remove(&key_of_ends(gone.local, gone.remote));
+            gone.indexed_deadline.map(|at| self.due.remove(&(at, id)));
         }
     }
 
-    fn insert(&mut self, connection: Connection) -> TcpStreamId {
+    fn insert(&mut self, mut connection: Connection) -> TcpStreamId {
         let id = connection.id;
-        self.by_ends.insert((connection.local, connection.remote), id);
-        self.connections.insert(id, connection);
-        self.update_deadline(id);
+        self.by_ends.insert(key_of_ends(connection.local, connection.remote), id);
+        update_deadline(&mut self.due, &mut connection);
+        self.connections.insert(id, Box::new(connection));
         id
     }
 
-    /// Updates the time-ordered index of deadlines after the stream `id` has changed or been
-    /// removed.
-    ///
-    /// The index avoids scanning all streams for each segment. A scan would be too slow, because
-    /// closed streams linger for minutes.
-    fn update_deadline(&mut self, id: TcpStreamId) {
-        let next = self.connections.get(&id).and_then(Connection::next_deadline);
-        let old = match next {
-            Some(at) => self.due_at.insert(id, at),
-            None => self.due_at.remove(&id),
-        };
-        if old != next {
-            old.map(|at| self.due.remove(&(at, id)));
-            self.due.extend(next.map(|at| (at, id)));
-        }
+    fn uses_port(&self, port: u16) -> bool {
+        let next = self.by_ends.range(u128::from(port) << LOCAL_PORT_SHIFT..).next();
+        next.is_some_and(|(key, _)| key >> LOCAL_PORT_SHIFT == port.into())
     }
 
     /// Returns the local address and port of a stream, or `None` if the stream does not exist.
@@ -390,14 +399,14 @@ impl TcpStack {
     ) {
         let Transport::Tcp(segment) = header.transport else { return };
         let is_syn = segment.has(TcpSegment::SYN) && !segment.has(TcpSegment::ACK);
-        if let Some(&id) = self.by_ends.get(&(header.destination, header.source)) {
+        if let Some(&id) = self.by_ends.get(&key_of_ends(header.destination, header.source)) {
             let connection = self.connections.get_mut(&id).expect("`by_ends` lists only streams");
             let reuses_ports = connection.state == connection::TcpState::TimeWait && is_syn;
             if !reuses_ports {
-                if connection.handle(&segment, payload, now, out) == ConnectionFate::Gone {
-                    self.forget(id);
-                }
-                return self.update_deadline(id);
+                return match connection.handle(&segment, payload, now, out) {
+                    ConnectionFate::Alive => update_deadline(&mut self.due, connection),
+                    ConnectionFate::Gone => self.forget(id),
+                };
             }
             // A new SYN may immediately reuse the ports of a stream in TIME-WAIT (RFC 1122
             // 4.2.2.13).
@@ -439,10 +448,10 @@ impl TcpStack {
         due.sort_unstable();
         for id in due {
             let connection = self.connections.get_mut(&id).expect("only streams have deadlines");
-            if connection.on_deadline(now, out) == ConnectionFate::Gone {
-                self.forget(id);
+            match connection.on_deadline(now, out) {
+                ConnectionFate::Alive => update_deadline(&mut self.due, connection),
+                ConnectionFate::Gone => self.forget(id),
             }
-            self.update_deadline(id);
         }
     }
 
