@@ -10,7 +10,7 @@ use std::any::Any;
 use std::sync::Arc;
 use winstorm::diagnosis::{FailedLookup, Findings, Inquiry, Investigator, Unreachable};
 use winstorm::plugin::{Plugin, Port, Reporting};
-use winstorm_explore::{Diagnosis, explain_impact};
+use winstorm_explore::{Diagnosis, Investigation, RunOptions, explain_impact};
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::{Plan, Plugins};
 
@@ -414,8 +414,10 @@ fn the_impact_table_states_the_cause_and_keeps_it_in_saved_results() {
             "impact={ since = '30min' }",
         ],
     );
-    let mut result = run_default(&plan);
-    explain_impact(&plan, &mut result, &|| false).unwrap();
+    let mut investigation = Investigation::of_impact(&plan);
+    let options = RunOptions { investigation: investigation.as_mut(), ..RunOptions::default() };
+    let mut result = winstorm_explore::run("case.toml", &plan, options).unwrap();
+    explain_impact(&plan, &mut result, investigation, &|| false).unwrap();
     let json: Value = serde_json::from_str(&winstorm_report::json(&result, None)).unwrap();
     assert_eq!(json["impact"][0]["root_cause"]["code"], "host.shut-down");
     assert!(json["impact"][0]["cause"].as_str().unwrap().contains("by the step `retire`"));
