@@ -72,6 +72,19 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_last_word_is_padded_with_zeros() {
+        let bytes = Vec::from_iter(200..230);
+        for len in 0..bytes.len() {
+            let mut digest = Digest(len as u64 ^ MULTIPLIER);
+            for chunk in bytes[..len].chunks(8) {
+                let word = std::array::from_fn(|i| chunk.get(i).copied().unwrap_or(0));
+                digest.fold(u64::from_le_bytes(word));
+            }
+            assert_eq!(hash_bytes(&bytes[..len]), digest.value());
+        }
+    }
+
+    #[test]
     fn hashes_are_pinned() {
         assert_eq!(hash_path(""), 0xCBF2_9CE4_8422_2325);
         assert_eq!(hash_path("a"), 0xAF63_DC4C_8601_EC8C); // published FNV-1a vector

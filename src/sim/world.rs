@@ -279,7 +279,7 @@ impl World {
         let done = act(&mut *service, &mut HostContext { world: self, sched, h, slot });
         let next = service.next_deadline().unwrap_or(SimTime::MAX);
         let place = &mut self.hosts[h].services[slot];
-        // The slot is empty. Unlike an assignment, this does not call the code that drops a service.
+        // The slot is empty. An assignment would still call the code that drops a service.
         place.service.get_or_insert(service);
         place.next = next;
         if !self.pending.is_empty() {

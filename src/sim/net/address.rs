@@ -113,6 +113,16 @@ mod tests {
     use winstorm_base::SortedMap;
 
     #[test]
+    fn a_prefix_overlaps_the_subnets_that_it_contains_or_lies_in() {
+        let prefix = |third, bits| Prefix::new(Ipv4Addr::new(10, 0, third, 0), bits).unwrap();
+        let mut table = PrefixTable::default();
+        table.insert(prefix(4, 23), SubnetId(0));
+        for other in (0..10).flat_map(|third| (20..26).map(move |bits| prefix(third, bits))) {
+            assert_eq!(table.overlaps(other), other.overlaps(prefix(4, 23)), "{other}");
+        }
+    }
+
+    #[test]
     fn a_subnet_is_found_by_arithmetic() {
         let mut table = PrefixTable::default();
         for (i, net) in [[10, 2, 0, 0], [10, 1, 0, 0], [192, 168, 1, 0]].into_iter().enumerate() {

@@ -623,45 +623,55 @@ impl Network {
         let Some(there) = self.prefixes.find(address) else {
             return self.drop_packet(index, DropCause::NoRoute);
         };
-        let Hop::Router { medium, router } = self.next_hop(here as usize, there) else {
+        let Hop::Router { medium, router, actor } = self.next_hop(here as usize, there) else {
             return self.drop_stranded(index, here as usize, there);
         };
         self.packets.slot_mut(index).subnet = there.0;
-        let actor = self.routers[router.0 as usize].actor;
         self.transmit(medium, index, HopTarget::Router, router.0, actor, sched);
     }
 
     /// Forwards a packet that has arrived at `router`.
     #[inline]
     fn forward<S: Scheduler>(&mut self, index: u32, router: u32, sched: &mut S) {
-        let Router { up, config, .. } = self.routers[router as usize];
-        if !up {
-            self.outages.count(Carrier::Router(RouterId(router)));
-            return self.drop_packet(index, DropCause::RouterDown);
-        }
         let slot = self.packets.slot_mut(index);
         if slot.ttl <= 1 {
-            return self.drop_packet(index, DropCause::TtlExpired);
+            return self.drop_at_router(index, RouterId(router), None);
         }
         slot.ttl -= 1;
         let (subnet, destination) = (slot.subnet, slot.destination);
         let node = self.routes.node_of(RouterId(router));
         match self.next_hop(node, SubnetId(subnet)) {
-            Hop::Unreachable => self.drop_stranded(index, node, SubnetId(subnet)),
+            // A router that is down has no routes.
+            Hop::Unreachable => {
+                self.drop_at_router(index, RouterId(router), Some(SubnetId(subnet)))
+            }
             Hop::Deliver => {
                 let prefix = self.subnets[subnet as usize].prefix;
                 if destination != u32::from(prefix.broadcast()) {
                     self.deliver_on(index, subnet, sched);
-                } else if config.directed_broadcasts {
+                } else if self.routers[router as usize].config.directed_broadcasts {
                     self.broadcast(index, subnet, HopTarget::SubnetRelayed, sched);
                 } else {
                     self.drop_packet(index, DropCause::BroadcastRefused);
                 }
             }
-            Hop::Router { medium, router } => {
-                let actor = self.routers[router.0 as usize].actor;
+            Hop::Router { medium, router, actor } => {
                 self.transmit(medium, index, HopTarget::Router, router.0, actor, sched);
             }
+        }
+    }
+
+    /// Drops a packet that `router` cannot forward. `unreachable` is the subnet to which the router
+    /// has no route, or `None` if the packet's time to live has expired.
+    #[cold]
+    fn drop_at_router(&mut self, index: u32, router: RouterId, unreachable: Option<SubnetId>) {
+        if !self.routers[router.index()].up {
+            self.outages.count(Carrier::Router(router));
+            return self.drop_packet(index, DropCause::RouterDown);
+        }
+        match unreachable {
+            Some(subnet) => self.drop_stranded(index, self.routes.node_of(router), subnet),
+            None => self.drop_packet(index, DropCause::TtlExpired),
         }
     }
 

@@ -37,7 +37,7 @@ impl Outages {
         }
     }
 
-    /// Returns zero if `carrier` is up, and otherwise a number that is higher the earlier it failed.
+    /// Returns zero if `carrier` is up, or else a number that is higher the earlier it failed.
     ///
     /// The most severe failure on a path is the one that cut it, so the path on which that failure
     /// is least severe was the last to be cut.

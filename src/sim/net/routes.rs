@@ -17,7 +17,7 @@ use super::outage::{Carrier, Outages};
 use super::paths::{Cost, Edge, Path, Paths};
 use super::topology::{Link, LinkId, Router, RouterId, Subnet, SubnetId};
 use petgraph::unionfind::UnionFind;
-use winstorm_base::SortedSet;
+use winstorm_base::{ActorId, SortedSet};
 
 /// The most cached hops for each subnet and router. A network with up to this number of subnets has
 /// room for all of its hops.
@@ -30,8 +30,8 @@ pub(super) enum Hop {
     Unreachable,
     /// The router is attached to the destination subnet and delivers directly.
     Deliver,
-    /// The packet goes to a router over a link or subnet.
-    Router { medium: u32, router: RouterId },
+    /// The packet goes over a link or subnet to a router, whose events go to `actor`.
+    Router { medium: u32, router: RouterId, actor: ActorId },
 }
 
 /// The parts of a network that determine its routes.
@@ -56,7 +56,7 @@ pub(super) enum Part {
 pub(super) struct Routes {
     paths: Paths,
     subnet_count: usize,
-    /// What each edge stands for.
+    /// The link or attachment of each edge.
     connections: Vec<Connection>,
     /// The edges of each node, in the order in which they win ties.
     edges_of: Vec<Vec<usize>>,
@@ -91,6 +91,10 @@ impl Topology<'_> {
         };
         // Give every hop a delay of at least one, so that the next hop is always strictly closer.
         Some(Cost { outage, delay: self.media[medium as usize].config.delay.0.0.max(1) })
+    }
+
+    fn hop(&self, medium: u32, router: RouterId) -> Hop {
+        Hop::Router { medium, router, actor: self.routers[router.index()].actor }
     }
 
     fn ends(&self, connection: Connection) -> [usize; 2] {
@@ -155,9 +159,9 @@ impl Routes {
 
     /// Returns the next hop from `node` to another node, the subnet `to`, if it is in the cache.
     #[inline]
-    pub(super) fn cached(&self, node: usize, to: SubnetId) -> Option<Hop> {
+    pub(super) fn cached(&self, node: usize, to: SubnetId) -> Option<&Hop> {
         let (key, entry) = self.key(node, to);
-        self.cache.get(entry).filter(|cached| cached.0 == key).map(|cached| cached.1)
+        self.cache.get(entry).filter(|cached| cached.0 == key).map(|cached| &cached.1)
     }
 
     /// Adds the result of [`Routes::find`] to the cache.
@@ -173,10 +177,10 @@ impl Routes {
             Connection::Link(link) => {
                 let here = RouterId((node - self.subnet_count) as u32);
                 let (medium, router) = topology.links[link.index()].leaving(here);
-                Hop::Router { medium, router }
+                topology.hop(medium, router)
             }
             Connection::Attachment(router, subnet) if subnet.index() == node => {
-                Hop::Router { medium: topology.subnets[node].medium, router }
+                topology.hop(topology.subnets[node].medium, router)
             }
             Connection::Attachment(_, subnet) if subnet == to => Hop::Deliver,
             Connection::Attachment(_, subnet) => self.find(subnet.index(), to, topology),

@@ -159,7 +159,7 @@ pub(super) struct Rules {
     any_active: bool,
     /// Whether an active rule impairs the packets that a particular host receives.
     impairs_receivers: bool,
-    /// The next time at which a rule begins or ends, and the two flags must therefore be recomputed.
+    /// The next time at which a rule begins or ends, when the two flags must be recomputed.
     next_change: SimTime,
 }
 

@@ -98,7 +98,7 @@ impl Effects for SimulatedEffects<'_, '_> {
                         self.cx.notify(VirtualNameChange { number, name, state });
                     }
                     // The host subscribed when it began to register the name. Only a host with a
-                    // system part has other addresses, whose names could have ended that subscription.
+                    // system part has other addresses, whose names could end that subscription.
                     None if matches!(state, NameState::Registered { .. })
                         && self.cx.system().is_none() => {}
                     None => {

@@ -13,7 +13,7 @@ impl Network {
     pub fn is_reachable(&self, from: SubnetId, to: SubnetId) -> bool {
         from == to
             || match self.routes.cached(from.index(), to) {
-                Some(hop) => hop != Hop::Unreachable,
+                Some(&hop) => hop != Hop::Unreachable,
                 None => self.routes.connects(from, to),
             }
     }
@@ -41,9 +41,12 @@ impl Network {
     }
 
     /// Returns the next hop from `node` to another node, the subnet `to`.
-    #[inline]
+    #[inline(always)]
     pub(super) fn next_hop(&mut self, node: usize, to: SubnetId) -> Hop {
-        self.routes.cached(node, to).unwrap_or_else(|| self.find_hop(node, to))
+        match self.routes.cached(node, to) {
+            Some(&hop) => hop,
+            None => self.find_hop(node, to),
+        }
     }
 
     /// Drops a packet that has no route from `node` to the subnet `to`, and attributes the drop to
@@ -73,6 +76,7 @@ impl Network {
     }
 
     #[cold]
+    #[inline(never)]
     fn find_hop(&mut self, node: usize, to: SubnetId) -> Hop {
         let hop = self.routes.find(node, to, self.topology());
         self.routes.remember(node, to, hop);

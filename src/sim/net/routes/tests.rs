@@ -95,7 +95,7 @@ impl Model {
         }
     }
 
-    /// Returns the neighbors of `node` if `down` have failed, each with the medium that leads to it.
+    /// Returns the neighbors of `node` if `down` have failed, each with the medium to it.
     fn neighbors(&self, node: usize, down: &[Carrier]) -> Vec<(usize, u32)> {
         let count = self.subnets.len();
         let is_up = |router: &RouterId| !down.contains(&Carrier::Router(*router));
@@ -141,7 +141,7 @@ impl Model {
             return Hop::Unreachable;
         };
         match next.checked_sub(self.subnets.len()) {
-            Some(router) => Hop::Router { medium, router: RouterId(router as u32) },
+            Some(router) => self.topology().hop(medium, RouterId(router as u32)),
             None if next == to.index() => Hop::Deliver,
             None => self.hop(next, to, distances),
         }
@@ -155,9 +155,9 @@ impl Model {
         for node in (0..now.len()).filter(|&node| node != to.index()) {
             let hop = self.hop(node, to, now);
             assert_eq!(routes.find(node, to, self.topology()), hop);
-            assert!(routes.cached(node, to).is_none_or(|cached| cached == hop));
+            assert!(routes.cached(node, to).is_none_or(|cached| *cached == hop));
             routes.remember(node, to, hop);
-            assert_eq!(routes.cached(node, to), Some(hop));
+            assert_eq!(routes.cached(node, to), Some(&hop));
             let failures = replay.iter().position(|distances| distances[node].is_none());
             let blamed = failures.and_then(|count| self.down[..count].last().copied());
             assert_eq!(routes.cut_by(node, to, &self.outages), blamed);
