@@ -2,19 +2,19 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A cached result. Zero means that the result is not known, so a result of zero is not cached.
+/// The complement of a cached result, or zero if there is none. `u64::MAX` is thus never cached.
 #[derive(Default)]
 pub(super) struct Cached(AtomicU64);
 
 impl Cached {
     /// Returns the cached result, calling `compute` if there is none.
     pub(super) fn get_or(&self, compute: impl FnOnce() -> u64) -> u64 {
-        let mut result = self.0.load(Ordering::Relaxed);
-        if result == 0 {
-            result = compute();
-            self.0.store(result, Ordering::Relaxed);
+        let mut stored = self.0.load(Ordering::Relaxed);
+        if stored == 0 {
+            stored = !compute();
+            self.0.store(stored, Ordering::Relaxed);
         }
-        result
+        !stored
     }
 }
 

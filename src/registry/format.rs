@@ -192,16 +192,8 @@ fn put_key(out: &mut Vec<u8>, depth: u16, name: &str, key: &RegKey) {
             put_text(out, account);
         }
     }
-    // Most of a hive is unchanged when it is saved again. Records are cached at one depth only, so
-    // that each is stored once, and the cached records of keys are for the right depth.
-    match depth {
-        0 => key.values.encode(out, put_value),
-        _ => key.values().for_each(|(name, value)| put_value(out, name, value)),
-    }
-    match depth {
-        1 => key.keys.encode(out, |out, name, key| put_key(out, 2, name, key)),
-        _ => key.keys().for_each(|(name, key)| put_key(out, depth + 1, name, key)),
-    }
+    key.values.encode(out, depth, |out, _, name, value| put_value(out, name, value));
+    key.keys.encode(out, depth, |out, depth, name, key| put_key(out, depth + 1, name, key));
 }
 
 fn put_value(out: &mut Vec<u8>, name: &str, value: &Value) {

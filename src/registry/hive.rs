@@ -167,6 +167,19 @@ impl Registry {
         self.hives.index_of_name(name).map(|at| HiveId(at as u8))
     }
 
+    /// Returns the names of the keys directly below the root that are not mounted as hives.
+    pub fn unmounted_keys(&self) -> Vec<&str> {
+        let mut names = Vec::new();
+        self.root.keys().for_each(|(name, _)| {
+            // This runs after every change, and most keys are spelled like their hives.
+            let is_hive = |hive: &Hive| hive.mounted && hive.path.as_str() == name;
+            if !self.hives.all.iter().any(is_hive) && self.hive(name).is_none() {
+                names.push(name);
+            }
+        });
+        names
+    }
+
     /// Returns the mounted hives in the order in which they were first mounted.
     pub fn mounted(&self) -> impl Iterator<Item = HiveId> {
         let all = self.hives.all.iter().enumerate();

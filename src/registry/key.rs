@@ -90,6 +90,13 @@ impl RegKey {
         1 + self.keys.sum(Sum::Keys, |_, key| key.count() as u64) as usize
     }
 
+    /// Returns the number of descendants that have their own security descriptor.
+    pub(super) fn descriptors_below(&self) -> u64 {
+        self.keys.sum(Sum::SecurityDescriptors, |_, key| {
+            u64::from(key.security.is_some()) + key.descriptors_below()
+        })
+    }
+
     /// Returns the depth of the deepest descendant, or 0 if there are no subkeys.
     pub(super) fn depth_below(&self) -> usize {
         self.keys().map(|(_, key)| 1 + key.depth_below()).max().unwrap_or(0)

@@ -13,6 +13,10 @@ use std::{fmt, iter, mem, ptr};
 /// The maximum number of entries in a chunk.
 const CHUNK_MAX: usize = 32;
 
+/// The depth below a saved key down to which encoded entries are cached. Each level stores another
+/// copy of the bytes.
+const CACHED_DEPTH_MAX: u16 = 1;
+
 type Entry<T> = (Arc<str>, T);
 
 /// The index of a chunk and the index of an entry within it.
@@ -24,6 +28,7 @@ pub(super) enum Sum {
     Digest,
     EncodedLen,
     Keys,
+    SecurityDescriptors,
 }
 
 /// A map whose names preserve their case and are compared without it.
@@ -39,9 +44,9 @@ pub(super) struct NameMap<T> {
 struct Chunk<T> {
     entries: Vec<Entry<T>>,
     /// The sums over `entries`, indexed by [`Sum`].
-    sums: [Cached; 3],
-    /// The encoded `entries`, once [`NameMap::encode`] has produced them.
-    encoded: OnceLock<Arc<[u8]>>,
+    sums: [Cached; 4],
+    /// The encoded `entries`, with the depth at which [`NameMap::encode`] produced them.
+    encoded: OnceLock<(u16, Arc<[u8]>)>,
 }
 
 impl<T> Chunk<T> {
@@ -129,16 +134,23 @@ impl<T: Clone> NameMap<T> {
         total
     }
 
-    /// Appends to `out` what `put` appends for each entry. Every call must pass the same function,
-    /// because the result is cached.
-    pub(super) fn encode(&self, out: &mut Vec<u8>, put: fn(&mut Vec<u8>, &str, &T)) {
-        for chunk in self.chunks().filter(|chunk| !chunk.entries.is_empty()) {
-            if let Some(bytes) = chunk.encoded.get() {
+    /// Appends to `out` what `put` appends for each entry of a key that is `depth` levels below the
+    /// saved key. Every call must pass the same function, because the result is cached.
+    pub(super) fn encode(
+        &self,
+        out: &mut Vec<u8>,
+        depth: u16,
+        put: fn(&mut Vec<u8>, u16, &str, &T),
+    ) {
+        for chunk in self.chunks() {
+            if let Some((_, bytes)) = chunk.encoded.get().filter(|cached| cached.0 == depth) {
                 out.extend_from_slice(bytes);
-            } else {
-                let start = out.len();
-                chunk.entries.iter().for_each(|(name, item)| put(out, name, item));
-                chunk.encoded.get_or_init(|| out[start..].into());
+                continue;
+            }
+            let start = out.len();
+            chunk.entries.iter().for_each(|(name, item)| put(out, depth, name, item));
+            if depth <= CACHED_DEPTH_MAX && out.len() > start {
+                chunk.encoded.get_or_init(|| (depth, out[start..].into()));
             }
         }
     }
@@ -253,9 +265,12 @@ mod tests {
                 }
                 prop_assert!(map.iter().eq(model.iter().map(|(name, item)| (&**name, item))));
                 prop_assert_eq!(map.sum(Sum::Digest, |_, item| *item), model.values().sum::<u64>());
-                let mut bytes = Vec::new();
-                map.encode(&mut bytes, |out, _, item| out.push(*item as u8));
-                prop_assert!(bytes.into_iter().map(u64::from).eq(model.values().copied()));
+                for depth in [0, 1, 0] {
+                    let mut bytes = Vec::new();
+                    map.encode(&mut bytes, depth, |out, depth, _, item| out.push(*item as u8 + depth as u8));
+                    let expected = model.values().map(|item| *item as u8 + depth as u8);
+                    prop_assert_eq!(bytes, Vec::from_iter(expected));
+                }
                 let names = (0..150).map(|number| format!("{number:03}"));
                 let expected = names.filter(|name| old_model.get(name) != model.get(name));
                 let found = old_map.unshared(&map).filter(|(_, old, new)| old != new);

@@ -331,8 +331,8 @@ impl Hash for KeyPath {
 /// Returns `true` if the path `folded` is `above` or one of its descendants. Both paths must be in
 /// case-folded form.
 pub(super) fn is_within_folded(folded: &str, above: &str) -> bool {
-    let rest = folded.strip_prefix(above);
-    rest.is_some_and(|rest| above.is_empty() || rest.is_empty() || rest.starts_with(SEPARATOR))
+    let ends_name = folded.as_bytes().get(above.len()).is_none_or(|&next| next == SEPARATOR as u8);
+    above.is_empty() || ends_name && folded.starts_with(above)
 }
 
 /// Splits `text` at its first backslash. Names are too short for `str::split_once` to be faster.
@@ -392,8 +392,10 @@ fn fold_char(c: char) -> char {
 }
 
 /// Compares names case-insensitively, in the same order as their upper-case forms.
+#[inline]
 pub fn cmp_names(a: &str, b: &str) -> Ordering {
-    for (x, y) in a.bytes().zip(b.bytes()) {
+    for at in 0..a.len().min(b.len()) {
+        let (x, y) = (a.as_bytes()[at], b.as_bytes()[at]);
         // Most names are looked up in their original case.
         if x == y {
             continue;

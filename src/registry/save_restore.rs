@@ -127,6 +127,9 @@ fn first_denied_key(
     path: &dyn Fn() -> KeyPath,
     may: &impl Fn(&SecurityDescriptor) -> bool,
 ) -> Option<KeyPath> {
+    if key.descriptors_below() == 0 {
+        return None;
+    }
     key.keys().find_map(|(name, key)| {
         if key.security().is_some_and(|security| !may(security)) {
             return Some(path().child(name));

@@ -11,7 +11,7 @@ use super::path::KeyPath;
 use super::security::{Rights, SecurityDescriptor};
 use super::value::{Value, check_value_name};
 use super::watch::{WatchFilter, Watches};
-use winstorm_base::SortedMap;
+use winstorm_base::{SortedMap, SortedSet};
 
 /// The maximum number of open registry handles on a host.
 ///
@@ -38,6 +38,8 @@ pub struct Registry {
     pub(super) hives: Hives,
     watches: Watches,
     handles: SortedMap<HandleId, Handle>,
+    handles_by_path: SortedSet<(KeyPath, HandleId)>,
+    handles_by_process: SortedSet<(Box<str>, HandleId)>,
     last_handle: u64,
 }
 
@@ -298,6 +300,8 @@ impl Registry {
         let id = HandleId(self.last_handle);
         let handle = Handle { path: path.clone(), process: process.into(), deleted: false };
         self.handles.insert(id, handle);
+        self.handles_by_path.insert((path.clone(), id));
+        self.handles_by_process.insert((process.into(), id));
         Ok(id)
     }
 
@@ -320,14 +324,18 @@ impl Registry {
     ///
     /// Returns [`RegistryError::NoSuchHandle`] if the handle is not open.
     pub fn close(&mut self, id: HandleId) -> Result<(), RegistryError> {
-        self.handles.remove(&id).map(|_| ()).ok_or(RegistryError::NoSuchHandle(id))
+        let handle = self.handles.remove(&id).ok_or(RegistryError::NoSuchHandle(id))?;
+        self.handles_by_path.remove(&(handle.path, id));
+        self.handles_by_process.remove(&(handle.process, id));
+        Ok(())
     }
 
     /// Closes all handles of a process that has exited, and returns their number.
     pub fn close_all(&mut self, process: &str) -> usize {
-        let before = self.handles.len();
-        self.handles.retain(|_, handle| &*handle.process != process);
-        before - self.handles.len()
+        let following = self.handles_by_process.range((process.into(), HandleId(0))..);
+        let ids = Vec::from_iter(following.map_while(|(of, id)| (&**of == process).then_some(*id)));
+        ids.iter().for_each(|&id| self.close(id).expect("only open handles are indexed"));
+        ids.len()
     }
 
     /// Returns the number of open handles.
@@ -341,20 +349,28 @@ impl Registry {
         path: &KeyPath,
         except: Option<&str>,
     ) -> Result<(), RegistryError> {
-        let holds = |handle: &&Handle| {
-            !handle.deleted && Some(&*handle.process) != except && handle.path.is_within(path)
+        let holds = |id: &HandleId| {
+            let handle = &self.handles[id];
+            !handle.deleted && Some(&*handle.process) != except
         };
-        let Some(Handle { path, process, .. }) = self.handles.values().find(holds) else {
+        let Some(first) = self.handles_within(path).into_iter().filter(holds).min() else {
             return Ok(());
         };
+        let Handle { path, process, .. } = &self.handles[&first];
         Err(RegistryError::HandleOpen { path: path.clone(), process: process.to_string() })
     }
 
     /// Invalidates the handles in the subtree at `path` whose keys no longer exist.
     pub(super) fn invalidate_handles(&mut self, path: &KeyPath) {
-        let root = &self.root;
-        for handle in self.handles.values_mut().filter(|handle| handle.path.is_within(path)) {
-            handle.deleted |= root.descend(&handle.path).is_none();
+        for id in self.handles_within(path) {
+            let handle = self.handles.get_mut(&id).expect("only open handles are indexed");
+            handle.deleted |= self.root.descend(&handle.path).is_none();
         }
+    }
+
+    /// Returns the open handles in the subtree at `path`.
+    fn handles_within(&self, path: &KeyPath) -> Vec<HandleId> {
+        let following = self.handles_by_path.range((path.clone(), HandleId(0))..);
+        following.map_while(|(key, id)| key.is_within(path).then_some(*id)).collect()
     }
 }

@@ -314,14 +314,12 @@ impl StoredRegistry {
     /// Mounts a hive for each new key directly below `HKEY_LOCAL_MACHINE`, so that keys created at
     /// run time also survive a reboot.
     fn mount_new_roots(&mut self) {
-        let is_new = |name: &str| {
-            let elsewhere = self.kept_elsewhere.iter().any(|own| names_equal(own, name));
-            !elsewhere && self.registry.hive(name).is_none()
-        };
-        let keys = self.registry.root().keys();
-        let new: Vec<String> =
-            keys.filter(|(name, _)| is_new(name)).map(|(name, _)| name.to_string()).collect();
-        for name in new {
+        let mut new = self.registry.unmounted_keys();
+        if new.is_empty() {
+            return;
+        }
+        new.retain(|name| !self.kept_elsewhere.iter().any(|own| names_equal(own, name)));
+        for name in Vec::from_iter(new.into_iter().map(String::from)) {
             // The scenario loader rejects more root keys than there can be hives.
             if self.registry.mount(&name).is_ok() {
                 self.names.push(name);

@@ -6,7 +6,6 @@ use crate::{
     NodeConfig, NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind,
 };
 use winstorm_base::SimDuration;
-use winstorm_registry::names_equal;
 
 /// The value that means "none" or "unlimited" in the database.
 pub(super) const NONE: u32 = u32::MAX;
@@ -94,7 +93,7 @@ pub(crate) fn affects_configuration(change: &DbChange) -> bool {
     | DbChange::SetValue { key, .. }
     | DbChange::DeleteValue { key, .. }) = change;
     let top = key.bytes().position(|byte| byte == b'\\').map_or(&key[..], |end| &key[..end]);
-    top.is_empty() || SETUP_KEYS.iter().any(|name| names_equal(name, top))
+    top.is_empty() || SETUP_KEYS.iter().any(|name| name.eq_ignore_ascii_case(top))
 }
 
 /// Returns the changes that create the hive as Setup leaves it.

@@ -11,6 +11,7 @@ mod explain;
 mod faults;
 mod grammar;
 mod investigator;
+mod key_watches;
 pub mod keywords;
 mod lowering;
 pub mod metrics;

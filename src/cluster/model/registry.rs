@@ -4,47 +4,12 @@
 use super::events::KeyEvent;
 use super::service::{CLUSTER_KEY, ClusterHost};
 use crate::{ClusterInput, RegistryAction, RegistryReply, Ticket};
-use winstorm_base::SortedMap;
-use winstorm_registry::{Caller, Checks, KeyPath, Registry, RestoreOptions, WatchFilter, WatchId};
+use winstorm_registry::{Caller, Checks, KeyPath, RestoreOptions, WatchFilter};
 use winstorm_sim::HostContext;
 
 /// The process and account under which the cluster service accesses the registry.
 pub(super) const CALLER: Caller<'static> =
     Caller { process: "clussvc.exe", account: "Cluster Service" };
-
-/// The registry watches of the cluster service.
-#[derive(Debug, Default)]
-pub(super) struct KeyWatches {
-    by_ticket: SortedMap<Ticket, (WatchId, KeyPath)>,
-    tickets: SortedMap<WatchId, Ticket>,
-    /// The key of each watch, sorted.
-    keys: Vec<KeyPath>,
-}
-
-impl KeyWatches {
-    fn insert(&mut self, ticket: Ticket, watch: WatchId, key: KeyPath) {
-        self.keys.insert(self.keys.partition_point(|other| *other < key), key.clone());
-        self.tickets.insert(watch, ticket);
-        self.by_ticket.insert(ticket, (watch, key));
-    }
-
-    /// Cancels the watch that was requested with `ticket`, and returns its key.
-    fn remove(&mut self, ticket: Ticket, registry: &mut Registry) -> Option<KeyPath> {
-        let (watch, key) = self.by_ticket.remove(&ticket)?;
-        self.tickets.remove(&watch);
-        self.keys.remove(self.keys.binary_search(&key).expect("the key of a watch is listed"));
-        // A reloaded registry no longer knows the watch.
-        let _ = registry.unwatch(watch);
-        Some(key)
-    }
-
-    /// Cancels all watches.
-    pub(super) fn clear(&mut self, registry: &mut Registry) {
-        while let Some((&ticket, _)) = self.by_ticket.last_key_value() {
-            self.remove(ticket, registry);
-        }
-    }
-}
 
 impl ClusterHost {
     pub(super) fn registry(
@@ -129,8 +94,8 @@ impl ClusterHost {
             return;
         };
         for signal in registry.take_signals() {
-            let ticket = self.watches.tickets.get(&signal);
-            self.answers.extend(ticket.map(|&ticket| answer(ticket, RegistryReply::Changed)));
+            let ticket = self.watches.ticket_of(signal);
+            self.answers.extend(ticket.map(|ticket| answer(ticket, RegistryReply::Changed)));
         }
     }
 
@@ -141,7 +106,7 @@ impl ClusterHost {
             let digest = cx.registry().map_or(0, |registry| registry.digest(key));
             cx.emit_event(KeyEvent::Changed.on(key, digest));
         };
-        let watched = &self.watches.keys;
+        let watched = self.watches.keys();
         match key {
             Some(key) => key.enclosing(watched).for_each(emit),
             None => watched.chunk_by(KeyPath::eq).map(|equal| &equal[0]).for_each(emit),

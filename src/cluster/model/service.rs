@@ -5,7 +5,7 @@
 //! drivers and of the service control manager outlives it.
 
 use super::events::{ClusterProtocolEvent, ENDED_WITH_ERROR};
-use super::registry::KeyWatches;
+use super::key_watches::KeyWatches;
 use super::resources::Dll;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;

@@ -1,0 +1,49 @@
+//! The registry watches of a node's cluster service, indexed by ticket, by watch and by key.
+
+use crate::Ticket;
+use winstorm_base::SortedMap;
+use winstorm_registry::{KeyPath, Registry, WatchId};
+
+/// The registry watches of the cluster service.
+#[derive(Debug, Default)]
+pub(super) struct KeyWatches {
+    by_ticket: SortedMap<Ticket, (WatchId, KeyPath)>,
+    tickets: SortedMap<WatchId, Ticket>,
+    /// The key of each watch, sorted.
+    keys: Vec<KeyPath>,
+}
+
+impl KeyWatches {
+    /// Returns the key of each watch, sorted.
+    pub(super) fn keys(&self) -> &[KeyPath] {
+        &self.keys
+    }
+
+    pub(super) fn ticket_of(&self, watch: WatchId) -> Option<Ticket> {
+        self.tickets.get(&watch).copied()
+    }
+
+    /// Records a watch. No other watch may have been requested with `ticket`.
+    pub(super) fn insert(&mut self, ticket: Ticket, watch: WatchId, key: KeyPath) {
+        self.keys.insert(self.keys.partition_point(|other| *other < key), key.clone());
+        self.tickets.insert(watch, ticket);
+        self.by_ticket.insert(ticket, (watch, key));
+    }
+
+    /// Cancels the watch that was requested with `ticket`, and returns its key.
+    pub(super) fn remove(&mut self, ticket: Ticket, registry: &mut Registry) -> Option<KeyPath> {
+        let (watch, key) = self.by_ticket.remove(&ticket)?;
+        self.tickets.remove(&watch);
+        self.keys.remove(self.keys.binary_search(&key).expect("the key of a watch is listed"));
+        // A reloaded registry no longer knows the watch.
+        let _ = registry.unwatch(watch);
+        Some(key)
+    }
+
+    /// Cancels all watches.
+    pub(super) fn clear(&mut self, registry: &mut Registry) {
+        while let Some((&ticket, _)) = self.by_ticket.last_key_value() {
+            self.remove(ticket, registry);
+        }
+    }
+}
