@@ -80,6 +80,12 @@ impl BrowseEntry {
         self.server_type.contains(ServerType::POTENTIAL_BROWSER)
     }
 
+    /// Returns `true` if the server is a potential browser that is neither backup nor master.
+    fn is_promotable(&self) -> bool {
+        let active = ServerType::BACKUP_BROWSER | ServerType::MASTER_BROWSER;
+        self.is_potential_browser() && !self.server_type.intersects(active)
+    }
+
     /// Returns `true` if the entry came from an announcement on this subnet.
     pub fn is_local(&self) -> bool {
         self.from == EntrySource::Subnet
@@ -95,6 +101,8 @@ impl BrowseEntry {
 pub struct BrowseList {
     /// The entries that were announced on this subnet.
     local: Vec<BrowseEntry>,
+    /// The number of promotable entries in `local`.
+    promotable: u32,
     /// All other entries. No name is in both vectors.
     fetched: Vec<BrowseEntry>,
     /// The earliest expiry time in `fetched`, or `None` if it has to be searched for.
@@ -125,6 +133,7 @@ impl<'a> Iterator for BrowseEntries<'a> {
         }
     }
 
+    #[inline]
     fn size_hint(&self) -> (usize, Option<usize>) {
         let len = self.local.len() + self.fetched.len();
         (len, Some(len))
@@ -167,9 +176,19 @@ impl BrowseList {
         BrowseEntries { local, fetched }
     }
 
-    /// Returns the entries that were announced on this subnet, sorted by name.
-    pub(super) fn local(&self) -> &[BrowseEntry] {
-        &self.local
+    /// Returns the number of entries that were announced on this subnet.
+    pub(super) fn local_count(&self) -> u32 {
+        self.local.len() as u32
+    }
+
+    /// Returns the potential browser on this subnet that is most likely to be alive, ignoring those
+    /// that already are backup or master.
+    pub(super) fn best_to_promote(&self) -> Option<NetbiosName> {
+        let candidates = self.local.iter().filter(|entry| entry.is_promotable());
+        debug_assert_eq!(candidates.clone().count(), self.promotable as usize);
+        // A master that lacks a backup asks after every announcement, even if there is no candidate.
+        let candidates = candidates.take(self.promotable as usize);
+        candidates.max_by_key(|entry| entry.expires).map(|entry| entry.name)
     }
 
     pub(super) fn sweep_at(&self) -> Option<SimTime> {
@@ -181,8 +200,12 @@ impl BrowseList {
     pub(super) fn put(&mut self, entry: BrowseEntry, limit: u32) -> ListChanges {
         debug_assert!(entry.is_local());
         let (name, expires, mut changes) = (entry.name, entry.expires, Vec::new());
+        let is_promotable = entry.is_promotable();
         match search(&self.local, name) {
-            Ok(index) => self.local[index] = entry,
+            Ok(index) => {
+                let old = std::mem::replace(&mut self.local[index], entry);
+                self.promotable -= u32::from(old.is_promotable());
+            }
             Err(index) => {
                 if !self.remove_fetched(name) {
                     if self.len() >= limit as usize {
@@ -193,13 +216,18 @@ impl BrowseList {
                 self.local.insert(index, entry);
             }
         }
+        self.promotable += u32::from(is_promotable);
         self.sweep_at = earliest(&[self.sweep_at, Some(expires)]);
         changes
     }
 
     pub(super) fn remove(&mut self, name: NetbiosName) -> ListChanges {
-        let was_local = search(&self.local, name).map(|index| self.local.remove(index)).is_ok();
-        Vec::from_iter((was_local || self.remove_fetched(name)).then_some((name, false)))
+        match search(&self.local, name) {
+            Ok(index) => self.promotable -= u32::from(self.local.remove(index).is_promotable()),
+            Err(_) if self.remove_fetched(name) => {}
+            Err(_) => return Vec::new(),
+        }
+        vec![(name, false)]
     }
 
     /// Removes all entries.
@@ -212,7 +240,7 @@ impl BrowseList {
         insert_sorted(&mut self.fetched, std::mem::take(&mut self.local));
         self.fetched.iter_mut().for_each(|entry| entry.from = EntrySource::Upstream);
         self.fetched_expiry = None;
-        self.schedule_sweep();
+        self.recount();
     }
 
     /// Removes the entries that expire at or before `now`.
@@ -227,7 +255,7 @@ impl BrowseList {
             sweep(&mut self.fetched);
             self.fetched_expiry = None;
         }
-        self.schedule_sweep();
+        self.recount();
         sort_by_key(&mut changes, |change| change.0);
         changes
     }
@@ -280,7 +308,7 @@ impl BrowseList {
             first_expiry = first_expiry.min(expires);
         }
         self.fetched_expiry = Some(first_expiry);
-        self.schedule_sweep();
+        self.recount();
         changes
     }
 
@@ -304,8 +332,9 @@ impl BrowseList {
         true
     }
 
-    /// Sets `sweep_at` to the earliest expiry time of all entries.
-    fn schedule_sweep(&mut self) {
+    /// Recomputes `promotable` and `sweep_at` after a change of many entries.
+    fn recount(&mut self) {
+        self.promotable = self.local.iter().filter(|entry| entry.is_promotable()).count() as u32;
         let fetched = *self.fetched_expiry.get_or_insert_with(|| first_expiry(&self.fetched));
         debug_assert_eq!(fetched, first_expiry(&self.fetched));
         self.sweep_at = earliest(&[Some(fetched), Some(first_expiry(&self.local))]);

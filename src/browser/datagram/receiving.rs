@@ -33,7 +33,10 @@ impl DatagramService {
             return Ok(());
         }
         let write = MailslotWrite::decode(data)?;
-        let mailslot = out.write(|bytes| bytes.extend_from_slice(write.name));
+        let mailslot = out.write(|bytes| {
+            bytes.reserve(write.name.len() + write.data.len());
+            bytes.extend_from_slice(write.name)
+        });
         let data = out.write(|bytes| bytes.extend_from_slice(write.data));
         let port = if source.port() == 0 { PORT } else { source.port() };
         let reply_to = SocketAddrV4::new(*source.ip(), port);

@@ -104,7 +104,10 @@ impl DatagramService {
                 body: DatagramBody::Fragment { kind, length, offset, part },
                 trailing: &[],
             };
-            let bytes = out.write(|bytes| packet.encode(bytes));
+            let bytes = out.write(|bytes| {
+                bytes.reserve(HEADER_LEN + part.len());
+                packet.encode(bytes)
+            });
             out.push(match to {
                 Some(to) => DatagramOutput::Send { to, bytes },
                 None => DatagramOutput::Broadcast { bytes },

@@ -106,7 +106,7 @@ impl BrowserContext<'_> {
         let servers = self.servers();
         let backups = self.own.backups.iter().filter_map(|&backup| servers.get(backup));
         let promoted = backups.filter(|entry| entry.is_potential_browser()).count();
-        let wanted = 1 + servers.local().len() as u32 / self.profile.servers_per_backup.max(1);
+        let wanted = 1 + servers.local_count() / self.profile.servers_per_backup.max(1);
         self.own.backups.len() - promoted < PERMANENT_BACKUPS_ENOUGH
             && (promoted as u32) < wanted.min(self.profile.backups_max.into())
     }
@@ -118,23 +118,15 @@ impl BrowserContext<'_> {
         if !may_promote || !self.lacks_backup() {
             return;
         }
-        let active = ServerType::BACKUP_BROWSER | ServerType::MASTER_BROWSER;
-        let candidates =
-            self.servers().local().iter().filter(|entry| {
-                entry.is_potential_browser() && !entry.server_type.intersects(active)
-            });
-        let Some(name) = candidates.max_by_key(|entry| entry.expires).map(|entry| entry.name)
-        else {
-            return;
-        };
+        let Some(name) = self.servers().best_to_promote() else { return };
         self.tell_browsers(BrowseFrame::BecomeBackup { name: name.base() });
         self.set(Timer::Promotion, PROMOTION_WAIT);
     }
 
     /// Answers a client's backup list request with this browser's name and those of its backups.
     pub(crate) fn send_backup_list(&mut self, count: u8, token: u32, message: &MailslotMessage) {
-        let is_alone = (self.servers().local().len() as u32) < self.profile.alone_below;
-        let limit = if is_alone { 1 } else { count.max(1) };
+        let limit =
+            if self.servers().local_count() < self.profile.alone_below { 1 } else { count.max(1) };
         let all = std::iter::once(&self.host.name).chain(&self.own.backups).take(limit.into());
         let mut buffer = Vec::new();
         let names = BackupNames::new(all.map(NetbiosName::base), &mut buffer);

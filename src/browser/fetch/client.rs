@@ -156,6 +156,9 @@ impl ListClient {
         let last = self.list.iter().next_back().map(|last| last.name);
         let is_last = |name: PaddedName| last.is_some_and(|last| last.text() == name.text());
         let repeated = entries.clone().take_while(|entry| is_last(entry.name)).count();
+        if before == 0 && status == rap::MORE_DATA && profile.long_lists {
+            self.list.reserve(rap::available_entries(&parameters).into());
+        }
         self.list.extend(entries.skip(repeated));
         self.list.is_truncated = status != 0;
         let can_continue =

@@ -184,6 +184,10 @@ impl FetchedList {
         ServerEntry { name, os_version, server_type, comment }
     }
 
+    pub(super) fn reserve(&mut self, entries: usize) {
+        self.entries.reserve_exact(entries);
+    }
+
     /// Appends entries, truncating each comment to 255 bytes.
     pub(super) fn extend<'a>(&mut self, entries: impl Iterator<Item = ServerEntry<'a>>) {
         self.entries.extend(entries.map(|entry| {

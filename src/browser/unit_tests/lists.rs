@@ -3,6 +3,7 @@
 use super::bench::*;
 use crate::ListKind::{Domains, Servers};
 use crate::fetch::{FetchFailure, ServerEntry};
+use crate::wire::browse::PaddedName;
 use proptest::prelude::*;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_wire::NetbiosName;
@@ -11,39 +12,66 @@ use winstorm_wire::name_calls::FoundDomainMaster;
 // browser rule: list/local-first
 #[test]
 fn a_list_is_a_map_and_reports_every_change() {
-    let step = (0..3usize, prop::collection::vec(b'A'..b'K', 1..6));
-    proptest!(|(steps in prop::collection::vec(step, 0..20))| check_list(steps));
+    let step = (0..8usize, prop::collection::vec(b'A'..b'K', 1..6), 0..9u64);
+    proptest!(|(steps in prop::collection::vec(step, 0..30))| check_list(steps));
 }
 
-fn check_list(steps: Vec<(usize, Vec<u8>)>) {
+fn check_list(steps: Vec<(usize, Vec<u8>, u64)>) {
+    use EntrySource::{Subnet, Upstream, Wins};
     let (mut list, mut model, mut reported) =
-        (BrowseList::default(), SortedMap::new(), SortedSet::new());
-    for (from, names) in steps {
-        let from = [EntrySource::Subnet, EntrySource::Upstream, EntrySource::Wins][from];
-        let entry = |&name: &u8| {
-            let (name, server_type) = (&[name], ServerType::NT);
-            let entry = ServerEntry { name, os_version: [0; 2], server_type, comment: b"" };
-            BrowseEntry::new(entry, from, SimTime::MAX)
+        (BrowseList::default(), SortedMap::<u8, BrowseEntry>::new(), SortedSet::new());
+    for (step, letters, variant) in steps {
+        let time = SimTime(variant);
+        let entry = |&letter: &u8| ServerEntry {
+            name: PaddedName::new(&[letter]),
+            os_version: [variant as u8; 2],
+            server_type: [ServerType::NT, ServerType::POTENTIAL_BROWSER][variant as usize % 2],
+            comment: &b"ab"[..variant as usize % 3],
         };
-        let changes = if from == EntrySource::Subnet {
-            model.insert(names[0], from);
-            list.put(entry(&names[0]), 99)
-        } else {
-            model.retain(|name, own| {
-                *own == EntrySource::Subnet || *own != from && !names.contains(name)
-            });
-            names.iter().for_each(|&name| _ = model.entry(name).or_insert(from));
-            list.merge(names.iter().map(entry).collect(), Some(from), 99)
+        let first = BrowseEntry::new(entry(&letters[0]), Subnet, time);
+        let changes = match step {
+            0..3 => {
+                model.insert(letters[0], first.clone());
+                list.put(first, 99)
+            }
+            3 | 4 => {
+                let from = [Upstream, Wins][step - 3];
+                model.retain(|name, own| {
+                    own.is_local() || own.from != from && !letters.contains(name)
+                });
+                for letter in &letters {
+                    model.entry(*letter).or_insert(BrowseEntry::new(entry(letter), from, time));
+                }
+                list.merge(&letters.iter().map(entry).collect(), from, time, true, 99)
+            }
+            5 => {
+                model.remove(&letters[0]);
+                list.remove(first.name)
+            }
+            6 => {
+                model.retain(|_, own| own.expires > time);
+                list.expire(time)
+            }
+            _ => {
+                model.values_mut().for_each(|own| own.from = Upstream);
+                list.mark_as_upstream();
+                Vec::new()
+            }
         };
         for (name, is_new) in changes {
             let letter = name.base()[0];
             assert!(if is_new { reported.insert(letter) } else { reported.remove(&letter) });
         }
-        let entries = list.entries().iter().map(|entry| (entry.name.base()[0], entry.from));
-        assert!(entries.eq(model.clone()));
+        assert!(list.entries().eq(model.values()));
         assert!(reported.iter().eq(model.keys()));
-        let local = model.values().filter(|&&from| from == EntrySource::Subnet);
-        assert_eq!(list.local_count() as usize, local.count());
+        let local = model.values().filter(|own| own.is_local());
+        assert_eq!(list.local_count() as usize, local.clone().count());
+        let best = local.filter(|own| own.is_potential_browser()).max_by_key(|own| own.expires);
+        assert_eq!(list.best_to_promote(), best.map(|own| own.name));
+        // Only a change of a single entry may leave the sweep earlier than necessary.
+        if !matches!(step, 0..3 | 5) {
+            assert_eq!(list.sweep_at(), model.values().map(|own| own.expires).min());
+        }
     }
 }
 
@@ -125,7 +153,7 @@ fn lists_over_64_kb_need_support_on_both_sides() {
         (0..5000).for_each(|n| _ = bench.announce(server(&format!("S{n:04}"), 720)));
         let list = bench.browse(1).unwrap();
         assert_eq!((list.iter().len(), list.is_truncated), (shown, shown < 5000));
-        assert!(list.iter().is_sorted_by(|a, b| a.name < b.name));
+        assert!(list.iter().is_sorted_by(|a, b| a.name.text() < b.name.text()));
     }
 }
 
@@ -136,7 +164,8 @@ fn a_session_is_used_again_for_ten_minutes() {
     let (comment, server_type) = (b"the first", ServerType::SERVER);
     bench.announce(ServerAnnouncement { comment, ..server("A", 720) });
     let list = bench.browse(1).unwrap();
-    let first = ServerEntry { name: b"A", os_version: [4, 0], server_type, comment };
+    let first =
+        ServerEntry { name: PaddedName::new(b"A"), os_version: [4, 0], server_type, comment };
     assert_eq!(list.iter().next(), Some(first));
     assert_eq!((bench.browse(1), bench.connects), (Ok(list), 1));
     assert!(bench.input(1, BrowserInput::Runs(false)).wait(401).browse(1).is_ok());

@@ -94,9 +94,7 @@ pub(crate) struct TransactionPart<'a> {
 }
 
 fn push_words(words: &[u16], out: &mut Vec<u8>) {
-    for word in words {
-        out.extend_from_slice(&word.to_le_bytes());
-    }
+    words.iter().for_each(|word| out.extend_from_slice(&word.to_le_bytes()));
 }
 
 impl SmbHeader {

@@ -8,7 +8,7 @@
 use super::violation::{Invariant, Violation};
 use crate::model::events::BrowserId;
 use crate::model::service::list_as_master;
-use winstorm_base::{SimDuration, SimTime, SortedMap, earliest};
+use winstorm_base::{NameInterner, SimDuration, SimTime, SortedMap, earliest, sorted_by_key};
 use winstorm_scenario::HostRef;
 use winstorm_sim::{HostId, World};
 use winstorm_wire::NetbiosName;
@@ -23,11 +23,19 @@ const PERIOD_MIN: SimDuration = SimDuration::from_mins(1);
 
 #[derive(Default)]
 pub(super) struct ListAges {
-    /// The last announcement, keyed by master and server.
-    last_announced: SortedMap<BrowserId, SortedMap<NetbiosName, Announcement>>,
+    /// The last announcements that each master has received.
+    last_announced: SortedMap<BrowserId, Announcements>,
     /// The time of the next check for list entries that should have expired. No entry becomes
     /// overdue earlier.
     due: Option<SimTime>,
+}
+
+/// The last announcement of each server.
+#[derive(Default)]
+struct Announcements {
+    servers: NameInterner,
+    /// The announcements, indexed by the server's number in `servers`.
+    last: Vec<Option<Announcement>>,
 }
 
 #[derive(Copy, Clone)]
@@ -51,14 +59,11 @@ impl ListAges {
         name: NetbiosName,
         period: SimDuration,
     ) {
-        let servers = self.last_announced.entry(id).or_default();
-        if period < PERIOD_MIN {
-            servers.remove(&name);
-        } else {
-            let last = Announcement { received: at, period };
-            servers.insert(name, last);
-            self.due = earliest(&[self.due, Some(last.gone_by())]);
-        }
+        let Announcements { servers, last } = self.last_announced.entry(id).or_default();
+        let number = servers.intern(name.as_bytes());
+        last.resize(servers.names().len(), None);
+        last[number] = (period >= PERIOD_MIN).then_some(Announcement { received: at, period });
+        self.due = earliest(&[self.due, last[number].map(|it| it.gone_by())]);
     }
 
     /// Stops checking the announcements that `host` has received so far, because its role changed
@@ -74,7 +79,8 @@ impl ListAges {
         name: NetbiosName,
         world: &World,
     ) -> Option<Violation> {
-        let Announcement { received, period } = self.last_announced.get_mut(&id)?.remove(&name)?;
+        let Announcements { servers, last } = self.last_announced.get_mut(&id)?;
+        let Announcement { received, period } = last[servers.find(name.as_bytes())?].take()?;
         // A master that is reset clears its list before it reports its new role.
         (at < received + period * PERIODS_MIN && list_as_master(id, world).is_some()).then(|| {
             let description = format!(
@@ -91,8 +97,11 @@ impl ListAges {
         if self.due.is_none_or(|due| now < due) {
             return;
         }
-        for (&id, servers) in &mut self.last_announced {
-            for (name, last) in servers.extract_if(.., |_, last| last.gone_by() <= now) {
+        for (&id, Announcements { servers, last }) in &mut self.last_announced {
+            let overdue = servers.names().iter().zip(last).filter_map(|(&name, last)| {
+                Some((NetbiosName::from_bytes(name), last.take_if(|it| it.gone_by() <= now)?))
+            });
+            for (name, last) in sorted_by_key(overdue, |it| it.0) {
                 let entry = list_as_master(id, world).and_then(|list| list.get(name));
                 if entry.is_some_and(|entry| entry.is_local()) {
                     let Announcement { received, period } = last;
@@ -106,7 +115,7 @@ impl ListAges {
                 }
             }
         }
-        let remaining = self.last_announced.values().flat_map(SortedMap::values);
+        let remaining = self.last_announced.values().flat_map(|it| &it.last).flatten();
         self.due = remaining.map(Announcement::gone_by).min();
     }
 }

@@ -61,7 +61,9 @@ impl Oracle for BrowserOracle {
                 Some(format!("{who} {}", describe_browse_outcome(outcome)))
             });
         }
-        self.report_violations(out);
+        if !self.found.is_empty() {
+            self.report_violations(out);
+        }
     }
 
     fn end(

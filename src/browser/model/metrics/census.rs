@@ -5,12 +5,12 @@ use super::masters::Mastership;
 use crate::BrowserRole;
 use crate::model::events::{BrowserId, BrowserStatus, Electorate};
 use crate::model::plan::BrowserPlanExt;
-use winstorm_base::{NameInterner, SimDuration, SimTime, SortedMap, SortedSet};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
-use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// The statistics collected for one electorate: the hosts of a domain or workgroup on one subnet,
 /// which elect one master browser.
@@ -32,8 +32,6 @@ pub(in crate::model) struct BrowserCensus {
     /// clusters, sorted. Elsewhere in the metrics, a server is identified by its index in this
     /// vector.
     pub names: Vec<NetbiosName>,
-    /// The index of each name in `names`.
-    numbers: NameInterner,
     server_of: SortedMap<HostId, usize>,
     /// The names of the workgroups and domains that have a domain master browser or could get one.
     domains: SortedSet<NetbiosName>,
@@ -44,11 +42,21 @@ pub(in crate::model) struct BrowserCensus {
     /// The backup browsers that have not finished a fetch since they took that role.
     unfetched: SortedSet<BrowserId>,
     pub electorates: Vec<ElectorateState>,
-    /// The index of each electorate in `electorates`.
-    indices: SortedMap<Electorate, usize>,
-    /// The time at which each server last stopped announcing itself.
-    left_at: Vec<Option<SimTime>>,
+    /// The indices of the electorates, by workgroup and subnet.
+    indices: SortedMap<(NetbiosName, SubnetId), Vec<usize>>,
+    servers: Vec<ServerState>,
     stale_times: Distribution,
+}
+
+#[derive(Clone, Debug, Default)]
+struct ServerState {
+    /// The time at which the server last stopped announcing itself.
+    left_at: Option<SimTime>,
+    /// The electorate of each adapter on which the server announces itself.
+    announces_in: Vec<usize>,
+    /// The electorates whose lists contain or should contain the server, or ever did. Only these
+    /// are told when its announcements begin or end, because a run may have thousands of others.
+    tracked_by: Vec<u32>,
 }
 
 impl ElectorateState {
@@ -74,9 +82,10 @@ impl BrowserCensus {
             plan.virtual_servers().iter().map(|it| it.name.with_suffix(Suffix::WORKSTATION));
         let names = plan.browsers().map(|host| plan.listed_as(host)).chain(clustered);
         let names = Vec::from_iter(SortedSet::from_iter(names));
-        let mut numbers = NameInterner::default();
-        names.iter().for_each(|name| _ = numbers.intern(name.as_bytes()));
-        let mut number = |host| numbers.intern(plan.listed_as(host).as_bytes());
+        let number = |host| {
+            let own = plan.listed_as(host);
+            names.partition_point(|name| *name < own)
+        };
         let domain_masters = plan.browsers().filter(|&host| plan.may_be_domain_master(host));
         BrowserCensus {
             run: plan.duration,
@@ -88,10 +97,9 @@ impl BrowserCensus {
             unfetched: SortedSet::new(),
             electorates: Vec::new(),
             indices: SortedMap::new(),
-            left_at: vec![None; names.len()],
+            servers: vec![ServerState::default(); names.len()],
             stale_times: Distribution::default(),
             names,
-            numbers,
         }
     }
 
@@ -157,10 +165,8 @@ impl BrowserCensus {
 
     /// Returns `true` if a browser of the workgroup `group` is running on `subnet`, in any scope.
     pub(in crate::model) fn has_members(&self, subnet: SubnetId, group: NetbiosName) -> bool {
-        let lowest = Electorate { subnet, group, scope: ScopeId::none(), is_link_local: false };
-        let all = self.indices.range(lowest..);
-        all.take_while(|(it, _)| (it.subnet, it.group) == (subnet, group))
-            .any(|(_, &index)| self.electorates[index].mastership.members > 0)
+        let mut all = self.indices.get(&(group, subnet)).into_iter().flatten();
+        all.any(|&index| self.electorates[index].mastership.members > 0)
     }
 
     /// Applies a `change` that concerns the browsers of `host`, and updates their electorates.
@@ -184,7 +190,7 @@ impl BrowserCensus {
         // Isolation is determined for the subnet of the primary adapter.
         let is_serving = after.is_some() && !(id.1 == 0 && self.isolated.contains(&id.0));
         let status = self.statuses.get(&id).map(|(status, _)| status);
-        let ElectorateState { mastership, lists, electorate, .. } = &mut self.electorates[index];
+        let ElectorateState { mastership, lists, .. } = &mut self.electorates[index];
         mastership.members =
             mastership.members + u32::from(after.is_some()) - u32::from(before.is_some());
         let claims = after.is_some() && status.is_some_and(BrowserStatus::is_master);
@@ -198,12 +204,11 @@ impl BrowserCensus {
             lists.open(id);
             Vec::new()
         };
-        let there = electorate.clone();
         self.lingered(at, gone);
         let [before, after] = [before, after].map(Option::unwrap_or_default);
         for (servers, others, begins) in [(&before, &after, false), (&after, &before, true)] {
             for &server in servers.iter().filter(|server| !others.contains(server)) {
-                self.announced(at, server, &there, begins);
+                self.announced(at, server, index, begins);
             }
         }
         self.electorates[index].sample(at);
@@ -212,9 +217,14 @@ impl BrowserCensus {
     /// Records that servers were added to or removed from a browser's list.
     pub(super) fn listed(&mut self, at: SimTime, id: BrowserId, changes: &[(NetbiosName, bool)]) {
         let Some(&(_, index)) = self.statuses.get(&id) else { return };
-        let known =
-            |&(name, is_in): &(NetbiosName, _)| Some((self.numbers.find(name.as_bytes())?, is_in));
-        let gone = self.electorates[index].lists.listed(id, changes.iter().filter_map(known));
+        let (mut known, mut previous) = (Vec::with_capacity(changes.len()), 0);
+        for &(name, is_in) in changes {
+            let Some(server) = search_from(&self.names, previous, name) else { continue };
+            self.track(index, server);
+            known.push((server, is_in));
+            previous = server;
+        }
+        let gone = self.electorates[index].lists.listed(id, known.into_iter());
         self.electorates[index].sample(at);
         self.lingered(at, gone);
     }
@@ -224,7 +234,9 @@ impl BrowserCensus {
     pub(super) fn stale_times(&self, end: SimTime) -> Distribution {
         let mut times = self.stale_times.clone();
         let lingering = self.electorates.iter().flat_map(|it| it.lists.lingering());
-        lingering.filter_map(|it| self.left_at[it]).for_each(|at| times.record_open(end.since(at)));
+        lingering
+            .filter_map(|it| self.servers[it].left_at)
+            .for_each(|at| times.record_open(end.since(at)));
         times
     }
 
@@ -235,43 +247,144 @@ impl BrowserCensus {
             return Vec::new();
         }
         let clustered =
-            status.virtual_names.iter().filter_map(|it| self.numbers.find(it.as_bytes()));
+            status.virtual_names.iter().filter_map(|it| self.names.binary_search(it).ok());
         clustered.chain([self.server_of[&id.0]]).collect()
     }
 
-    fn announced(&mut self, at: SimTime, server: usize, there: &Electorate, begins: bool) {
-        for electorate in &mut self.electorates {
-            if electorate.announced(server, there, begins) {
-                self.stale_times.record_since(self.left_at[server], at);
+    /// Records that `server` starts or stops announcing itself in the electorate `index`.
+    fn announced(&mut self, at: SimTime, server: usize, index: usize, begins: bool) {
+        let there = self.electorates[index].electorate.clone();
+        if begins {
+            for other in Vec::from_iter(self.in_reach(&there)) {
+                self.track(other, server);
+            }
+        }
+        let ServerState { left_at, announces_in, tracked_by } = &mut self.servers[server];
+        if begins {
+            announces_in.push(index);
+        } else {
+            let place = announces_in.iter().position(|&it| it == index);
+            announces_in.swap_remove(place.expect("announcements begin before they end"));
+        }
+        for &tracker in &*tracked_by {
+            let electorate = &mut self.electorates[tracker as usize];
+            if electorate.announced(server, &there, begins) {
+                self.stale_times.record_since(*left_at, at);
             }
             electorate.sample(at);
         }
-        self.left_at[server] = (!begins).then_some(at);
+        *left_at = (!begins).then_some(at);
+    }
+
+    /// Returns the electorates whose lists should contain the servers of `there`, ignoring scopes.
+    fn in_reach(&self, there: &Electorate) -> impl Iterator<Item = usize> {
+        let (first, last) = match self.domains.contains(&there.group) {
+            true => (SubnetId(0), SubnetId(u32::MAX)),
+            false => (there.subnet, there.subnet),
+        };
+        let all = self.indices.range((there.group, first)..=(there.group, last));
+        all.flat_map(|(_, indices)| indices).copied()
+    }
+
+    /// Makes the electorate `index` follow the announcements of `server`, unless it already does.
+    fn track(&mut self, index: usize, server: usize) {
+        if self.electorates[index].lists.track(server) {
+            let state = &mut self.servers[server];
+            state.tracked_by.push(index as u32);
+            for &there in &state.announces_in {
+                let there = self.electorates[there].electorate.clone();
+                self.electorates[index].announced(server, &there, true);
+            }
+        }
     }
 
     /// Records how long `servers`, which have left, stayed in the lists until `until`.
     fn lingered(&mut self, until: SimTime, servers: Vec<usize>) {
-        servers.into_iter().for_each(|it| self.stale_times.record_since(self.left_at[it], until));
+        servers
+            .into_iter()
+            .for_each(|it| self.stale_times.record_since(self.servers[it].left_at, until));
     }
 
     /// Returns the index of an electorate (the hosts that elect one master browser). An unknown
     /// electorate is added first, and is told about the servers that are already running.
     fn electorate_index(&mut self, electorate: &Electorate) -> usize {
-        self.indices.get(electorate).copied().unwrap_or_else(|| {
-            let mut new = ElectorateState {
-                electorate: electorate.clone(),
-                spans_subnets: self.domains.contains(&electorate.group),
-                mastership: Mastership::default(),
-                lists: ListAudit::new(self.names.len(), self.run),
+        let key = (electorate.group, electorate.subnet);
+        let mut near = self.indices.get(&key).into_iter().flatten();
+        if let Some(&index) = near.find(|&&it| self.electorates[it].electorate == *electorate) {
+            return index;
+        }
+        // Electorates within reach of each other have the same running servers in reach.
+        let peer = self.in_reach(electorate).next().map(|it| &self.electorates[it].lists);
+        let servers = Vec::from_iter(peer.into_iter().flat_map(ListAudit::tracked));
+        let index = self.electorates.len();
+        self.indices.entry(key).or_default().push(index);
+        self.electorates.push(ElectorateState {
+            electorate: electorate.clone(),
+            spans_subnets: self.domains.contains(&electorate.group),
+            mastership: Mastership::default(),
+            lists: ListAudit::new(self.run),
+        });
+        servers.into_iter().for_each(|server| self.track(index, server));
+        index
+    }
+}
+
+/// Returns the index of `name` in the sorted `names`. The search is fastest if the name comes
+/// shortly after the index `from`, as is the case for the successive changes of a merged list.
+fn search_from(names: &[NetbiosName], from: usize, name: NetbiosName) -> Option<usize> {
+    const NEAR: usize = 32;
+    let near = &names[from..names.len().min(from + NEAR)];
+    let found = near.binary_search(&name).map(|index| from + index);
+    found.or_else(|_| names.binary_search(&name)).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::browse::to_netbios_name;
+    use winstorm_sim::net::InterfaceId;
+    use winstorm_wire::ScopeId;
+
+    /// Starts one master browser on each of three subnets.
+    fn three_masters(is_domain: bool) -> BrowserCensus {
+        let name = |letter| to_netbios_name(&[letter], Suffix::WORKSTATION);
+        let mut census = BrowserCensus {
+            names: Vec::from(b"ABC".map(name)),
+            server_of: (0..3).map(|host| (HostId(host), host as usize)).collect(),
+            domains: is_domain.then_some(name(b'G')).into_iter().collect(),
+            servers: vec![ServerState::default(); 3],
+            ..BrowserCensus::new(&Plan::default())
+        };
+        for host in 0..3 {
+            let (subnet, group, scope) = (SubnetId(host), name(b'G'), ScopeId::none());
+            let status = BrowserStatus {
+                electorate: Electorate { subnet, group, scope, is_link_local: false },
+                interface: InterfaceId(host),
+                role: BrowserRole::Master,
+                is_domain_master: false,
+                is_visible: true,
+                virtual_names: Vec::new(),
             };
-            for (id, (status, _)) in &self.statuses {
-                for server in self.presence(*id).unwrap_or_default() {
-                    new.announced(server, &status.electorate, true);
-                }
-            }
-            self.indices.insert(electorate.clone(), self.electorates.len());
-            self.electorates.push(new);
-            self.electorates.len() - 1
-        })
+            census.on_status(SimTime::ZERO, (HostId(host), 0), Some(&status));
+        }
+        census
+    }
+
+    #[test]
+    fn a_server_is_tracked_only_where_it_should_be_listed() {
+        for (is_domain, count) in [(false, 1), (true, 3)] {
+            let census = three_masters(is_domain);
+            assert!(census.servers.iter().all(|it| it.tracked_by.len() == count));
+            assert!(census.electorates.iter().all(|it| it.lists.missing() == count as u64));
+        }
+    }
+
+    #[test]
+    fn an_entry_from_another_subnet_is_stale_only_after_its_server_has_left() {
+        let mut census = three_masters(false);
+        census.listed(SimTime::ZERO, (HostId(0), 0), &[(census.names[2], true)]);
+        assert_eq!(census.electorates[0].lists.lingering().next(), None);
+        census.on_status(SimTime::ZERO, (HostId(2), 0), None);
+        assert_eq!(census.electorates[0].lists.lingering().next(), Some(2));
     }
 }

@@ -5,16 +5,17 @@
 //! the lists. Servers are identified by their index among the plan's names.
 
 use super::gauge::ShareGauge;
+use super::sparse::SparseArray;
 use crate::model::events::BrowserId;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 #[derive(Debug, Default)]
 pub(in crate::model) struct ListAudit {
     /// For each list, whether it contains each server.
-    lists: SortedMap<BrowserId, Vec<bool>>,
+    lists: SortedMap<BrowserId, SparseArray<bool>>,
     /// The lists that exist but are not served to clients. They are excluded from all counts.
-    withheld: SortedMap<BrowserId, Vec<bool>>,
-    servers: Vec<AuditedServer>,
+    withheld: SortedMap<BrowserId, SparseArray<bool>>,
+    servers: SparseArray<AuditedServer>,
     /// The number of servers that should currently appear in each browse list.
     wanted: u64,
     /// The total number of entries in all lists.
@@ -30,6 +31,8 @@ pub(in crate::model) struct ListAudit {
 
 #[derive(Copy, Clone, Default, Debug)]
 struct AuditedServer {
+    /// Whether the audit is told about the server's announcements.
+    is_tracked: bool,
     /// The number of lists that contain the server.
     copies: u32,
     /// The number of the server's adapters that are sending announcements, whether or not those
@@ -54,9 +57,8 @@ impl AuditedServer {
 }
 
 impl ListAudit {
-    pub(super) fn new(servers: usize, run: SimDuration) -> ListAudit {
+    pub(super) fn new(run: SimDuration) -> ListAudit {
         ListAudit {
-            servers: vec![AuditedServer::default(); servers],
             completeness: ShareGauge::new(run),
             staleness: ShareGauge::new(run),
             ..ListAudit::default()
@@ -78,14 +80,26 @@ impl ListAudit {
     /// whose list lacks the server. The browser is `None` if no browser keeps a list.
     pub(crate) fn first_missing(&self) -> Option<(usize, Option<BrowserId>)> {
         let lists = self.lists.len().max(1) as u32;
-        let server = self.servers.iter().position(|it| it.in_reach > 0 && it.copies < lists)?;
-        Some((server, self.lists.iter().find(|(_, has)| !has[server]).map(|(id, _)| *id)))
+        let (server, _) =
+            self.servers.iter().find(|(_, it)| it.in_reach > 0 && it.copies < lists)?;
+        Some((server, self.lists.iter().find(|(_, has)| !has.get(server)).map(|(id, _)| *id)))
     }
 
     /// Returns the servers that are gone but still listed.
     pub(super) fn lingering(&self) -> impl Iterator<Item = usize> {
-        let all = self.servers.iter().enumerate();
+        let all = self.servers.iter();
         all.filter(|(_, it)| it.copies > 0 && it.anywhere == 0).map(|(server, _)| server)
+    }
+
+    /// Notes that the announcements of `server` are reported to this audit from now on. Returns
+    /// `false` if they already were.
+    pub(super) fn track(&mut self, server: usize) -> bool {
+        !std::mem::replace(&mut self.servers.get_mut(server).is_tracked, true)
+    }
+
+    /// Returns the servers whose announcements are reported to this audit.
+    pub(super) fn tracked(&self) -> impl Iterator<Item = usize> {
+        self.servers.iter().filter(|(_, it)| it.is_tracked).map(|(server, _)| server)
     }
 
     /// Records that an adapter of `server` has started or stopped sending announcements, depending
@@ -108,9 +122,9 @@ impl ListAudit {
 
     /// Starts counting a browser's list, which is empty unless it was withheld.
     pub(super) fn open(&mut self, id: BrowserId) {
-        self.lists.entry(id).or_insert_with(|| vec![false; self.servers.len()]);
+        self.lists.entry(id).or_default();
         if let Some(list) = self.withheld.remove(&id) {
-            self.listed(id, list.into_iter().enumerate());
+            self.listed(id, list.iter());
         }
     }
 
@@ -119,7 +133,7 @@ impl ListAudit {
     pub(super) fn withhold(&mut self, id: BrowserId) -> Vec<usize> {
         let list = self.withheld.remove(&id).or_else(|| self.lists.get(&id).cloned());
         let gone = self.close(id);
-        self.withheld.insert(id, list.unwrap_or_else(|| vec![false; self.servers.len()]));
+        self.withheld.insert(id, list.unwrap_or_default());
         gone
     }
 
@@ -127,7 +141,8 @@ impl ListAudit {
     /// was the last list that still contained them.
     pub(super) fn close(&mut self, id: BrowserId) -> Vec<usize> {
         self.withheld.remove(&id);
-        let gone = self.listed(id, (0..self.servers.len()).map(|server| (server, false)));
+        let Some(list) = self.lists.get(&id).cloned() else { return Vec::new() };
+        let gone = self.listed(id, list.iter().map(|(server, _)| (server, false)));
         self.lists.remove(&id);
         gone
     }
@@ -144,13 +159,13 @@ impl ListAudit {
     ) -> Vec<usize> {
         let mut gone = Vec::new();
         if let Some(list) = self.withheld.get_mut(&id) {
-            changes.for_each(|(server, is_in)| list[server] = is_in);
+            changes.for_each(|(server, is_in)| *list.get_mut(server) = is_in);
             return gone;
         }
         // A browser that is neither master nor backup has no audited list.
         let Some(mut list) = self.lists.remove(&id) else { return gone };
         for (server, is_in) in changes {
-            let step = i32::from(is_in) - i32::from(std::mem::replace(&mut list[server], is_in));
+            let step = i32::from(is_in) - i32::from(std::mem::replace(list.get_mut(server), is_in));
             if step != 0
                 && self.change(server, |it| it.copies = it.copies.wrapping_add_signed(step))
             {
@@ -164,9 +179,10 @@ impl ListAudit {
     /// Applies `change` to a server and updates the totals. Returns `true` if the server had stale
     /// entries and now has none.
     fn change(&mut self, server: usize, change: impl FnOnce(&mut AuditedServer)) -> bool {
-        let before = self.servers[server].counts();
-        change(&mut self.servers[server]);
-        let after = self.servers[server].counts();
+        let server = self.servers.get_mut(server);
+        let before = server.counts();
+        change(server);
+        let after = server.counts();
         let sums = [&mut self.wanted, &mut self.entries, &mut self.correct, &mut self.stale];
         for (index, sum) in sums.into_iter().enumerate() {
             *sum = *sum + after[index] - before[index];
@@ -196,7 +212,7 @@ mod tests {
         fn the_counts_match_a_full_scan_of_every_list(
             steps in prop::collection::vec((0..4u8, 0..3u32, 0..5usize, any::<bool>()), 0..60),
         ) {
-            let mut audit = ListAudit::new(5, SimDuration::from_secs(1));
+            let mut audit = ListAudit::new(SimDuration::from_secs(1));
             let (mut lists, mut on) = (SortedMap::<u32, SortedSet<usize>>::new(), SortedSet::new());
             for (what, browser, server, yes) in steps {
                 let id = (HostId(browser), 0);

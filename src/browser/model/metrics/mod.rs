@@ -6,6 +6,7 @@ mod gauge;
 mod lists;
 mod masters;
 pub(super) mod requests;
+mod sparse;
 
 use super::descriptions::{describe_electorate, describe_status_change};
 use super::events::{

@@ -42,6 +42,7 @@ pub(super) fn push_text(text: &[u8], out: &mut Vec<u8>) {
 ///
 /// Name fields are converted as one word rather than byte by byte, because a large run transfers
 /// tens of millions of list entries.
+#[inline]
 const fn repeated(byte: u8) -> u128 {
     u128::from_le_bytes([byte; 16])
 }

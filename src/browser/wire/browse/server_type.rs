@@ -70,11 +70,13 @@ impl ServerType {
     pub const ALL: ServerType = ServerType(u32::MAX);
 
     /// Returns `true` if all of `bits` are set.
+    #[inline]
     pub const fn contains(self, bits: ServerType) -> bool {
         self.0 & bits.0 == bits.0
     }
 
     /// Returns `true` if any of `bits` is set.
+    #[inline]
     pub const fn intersects(self, bits: ServerType) -> bool {
         self.0 & bits.0 != 0
     }
@@ -85,6 +87,7 @@ impl ServerType {
     }
 
     /// Returns a copy with `bits` cleared.
+    #[inline]
     pub const fn without(self, bits: ServerType) -> ServerType {
         ServerType(self.0 & !bits.0)
     }

@@ -138,10 +138,10 @@ impl ListResponse {
         let mut comment_at = 0;
         for (fixed, entry) in fixed.as_chunks_mut::<ENTRY_LEN>().0.iter_mut().zip(entries) {
             let pointer = (count * ENTRY_LEN + comment_at) as u32;
-            fixed[..16].copy_from_slice(&entry.name.0);
-            fixed[16..18].copy_from_slice(&entry.os_version);
-            fixed[18..22].copy_from_slice(&entry.server_type.0.to_le_bytes());
-            fixed[22..].copy_from_slice(&pointer.to_le_bytes());
+            let [name @ .., major, minor, a, b, c, d, e, f, g, h] = fixed;
+            (*name, [*major, *minor]) = (entry.name.0, entry.os_version);
+            [*a, *b, *c, *d] = entry.server_type.0.to_le_bytes();
+            [*e, *f, *g, *h] = pointer.to_le_bytes();
             // Most comments are empty, and even an empty copy is a function call.
             if !entry.comment.is_empty() {
                 comments[comment_at..][..entry.comment.len()].copy_from_slice(entry.comment);
@@ -149,6 +149,12 @@ impl ListResponse {
             comment_at += entry.comment.len() + 1;
         }
     }
+}
+
+/// Returns the number of entries that a response states to be available, including those that did
+/// not fit, or 0 if the response does not state it.
+pub(crate) fn available_entries(parameters: &[u8]) -> u16 {
+    parameters.get(6..).and_then(<[u8]>::first_chunk).map_or(0, |&word| u16::from_le_bytes(word))
 }
 
 /// Decodes the status and entries of a level 1 response. A comment with an invalid pointer is
