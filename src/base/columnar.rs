@@ -26,9 +26,9 @@ pub enum Cell<'a> {
     Boolean(bool),
     /// A 64-bit floating-point number.
     Double(f64),
-    /// One 64-bit floating-point number for each row.
+    /// A 64-bit floating-point number for each row.
     Doubles(&'a [f64]),
-    /// One 32-bit floating-point number for each row.
+    /// A 32-bit floating-point number for each row.
     Floats(&'a [f32]),
     /// The histogram bins (low, high, count) of a single row, for an optional list of groups with
     /// these three fields. The cell fills three columns. An empty list is null.
