@@ -10,9 +10,7 @@ use super::signals::Signals;
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_explore::{
-    Investigation, RunOptions, explain_impact, run, weigh_guesses_with,
-};
+use winstorm_explore::{Investigation, RunOptions, explain_impact, run, weigh_guesses_with};
 use winstorm_import::retire::{Alternative, Fix, scenario_text};
 use winstorm_report::{Folder, command_line, impact_text, path_argument, shell_line};
 use winstorm_scenario::{Plan, Plugins, load_file, load_sweep};
@@ -78,25 +76,26 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
     let bar = progress_bar(runs as u64, "{pos} runs, {elapsed}");
     let simulate = |plan: &Arc<Plan>, investigation: Option<&mut Investigation>| {
         let mut progress = |_| !stopped();
-        let options = RunOptions { progress: Some(&mut progress), investigation, ..RunOptions::default() };
+        let options =
+            RunOptions { progress: Some(&mut progress), investigation, ..RunOptions::default() };
         let result = run(&file.display().to_string(), plan, options);
         bar.inc(1);
         if stopped() { Err("interrupted".into()) } else { result.map_err(|it| it.to_string()) }
     };
     let fail = |error: String| signals.received().unwrap_or_else(|| report_fatal(error));
     let (result, fix) = signals.interruptible(|| {
-    let mut investigation = Investigation::of_impact(&plan);
-    let mut result = simulate(&plan, investigation.as_mut()).map_err(fail)?;
-    explain_impact(&plan, &mut result, investigation, &stopped).map_err(report_fatal)?;
-    let mut alternatives = Vec::new();
-    weigh_guesses_with(&plan, &mut result, &stopped, &mut |chosen, impact| {
-        alternatives.push(Alternative::new(&plan, &chosen, &impact));
-    })
-    .map_err(report_fatal)?;
-    let impact = result.impact.as_ref().expect("the plan has `impact.since`");
-    let fix = Fix::search(&base, &plan, impact, &alternatives, runs, &mut |plan| {
-        Ok(simulate(&Arc::new(plan), None)?.impact.unwrap_or_default())
-    });
+        let mut investigation = Investigation::of_impact(&plan);
+        let mut result = simulate(&plan, investigation.as_mut()).map_err(fail)?;
+        explain_impact(&plan, &mut result, investigation, &stopped).map_err(report_fatal)?;
+        let mut alternatives = Vec::new();
+        weigh_guesses_with(&plan, &mut result, &stopped, &mut |chosen, impact| {
+            alternatives.push(Alternative::new(&plan, &chosen, &impact));
+        })
+        .map_err(report_fatal)?;
+        let impact = result.impact.as_ref().expect("the plan has `impact.since`");
+        let fix = Fix::search(&base, &plan, impact, &alternatives, runs, &mut |plan| {
+            Ok(simulate(&Arc::new(plan), None)?.impact.unwrap_or_default())
+        });
         Ok::<_, Exit>((result, fix))
     })?;
     bar.finish_and_clear();

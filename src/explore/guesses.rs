@@ -6,7 +6,7 @@
 
 use crate::impact::NAMED_MAX;
 use crate::run::{RunOptions, run};
-use crate::world_builder::BuildError;
+use crate::world_builder::RunError;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::RunResult;
@@ -32,7 +32,7 @@ pub fn weigh_guesses(
     plan: &Arc<Plan>,
     result: &mut RunResult,
     stopped: &dyn Fn() -> bool,
-) -> Result<(), BuildError> {
+) -> Result<(), RunError> {
     weigh_guesses_with(plan, result, stopped, &mut |_, _| {})
 }
 
@@ -47,7 +47,7 @@ pub fn weigh_guesses_with(
     result: &mut RunResult,
     stopped: &dyn Fn() -> bool,
     keep: &mut dyn FnMut(Vec<(usize, usize)>, Impact),
-) -> Result<(), BuildError> {
+) -> Result<(), RunError> {
     let Some(impact) = &mut result.impact else { return Ok(()) };
     let hosts = SortedMap::from_iter(plan.host_refs().map(|host| (plan.name_of(host), host)));
     // The pairs that one guess changes by itself, for which the combination adds nothing.

@@ -61,4 +61,4 @@ pub use stall::Stall;
 pub use state::state;
 pub use sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep, sweep_block};
 pub use tracer::{TraceLine, Tracer};
-pub use world_builder::BuildError;
+pub use world_builder::RunError;

@@ -10,7 +10,7 @@ use super::name_history::NameHistory;
 use super::observers::RunObservers;
 use super::stall::StallDetector;
 use super::tracer::{TraceLine, Tracer};
-use super::world_builder::{BuildError, BuiltWorld, build};
+use super::world_builder::{BuiltWorld, RunError, build};
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, Fork, RngFactory, Scheduler, SimDuration, SimTime};
 use winstorm_scenario::metrics::cost::charge_interruptions;
@@ -122,7 +122,7 @@ const BATCH: u64 = 16_384;
 ///
 /// Returns an error if the run makes no progress in simulated time, or if the plan is inconsistent,
 /// which the loader should have detected.
-pub fn run(name: &str, plan: &Arc<Plan>, options: RunOptions<'_>) -> Result<RunResult, BuildError> {
+pub fn run(name: &str, plan: &Arc<Plan>, options: RunOptions<'_>) -> Result<RunResult, RunError> {
     run_keeping_world(name, plan, options).map(|(result, _)| result)
 }
 
@@ -136,7 +136,7 @@ pub fn run_keeping_world(
     name: &str,
     plan: &Arc<Plan>,
     options: RunOptions<'_>,
-) -> Result<(RunResult, World), BuildError> {
+) -> Result<(RunResult, World), RunError> {
     run_observed(name, plan, options, &mut ())
 }
 
@@ -151,7 +151,7 @@ pub fn first_difference(
     plan: &Arc<Plan>,
     seed: Option<u64>,
     until: Option<SimTime>,
-) -> Result<Option<String>, BuildError> {
+) -> Result<Option<String>, RunError> {
     let options = || RunOptions { seed, until, ..RunOptions::default() };
     let (mut first, mut second) = (RunTrace::default(), RunTrace::default());
     let result = run_observed(name, plan, options(), &mut first)?.0;
@@ -178,7 +178,7 @@ fn run_observed<O: Observer>(
     plan: &Arc<Plan>,
     mut options: RunOptions<'_>,
     observer: &mut O,
-) -> Result<(RunResult, World), BuildError> {
+) -> Result<(RunResult, World), RunError> {
     assert!(options.name_history.is_none() || options.tracers.is_empty());
     let seed = options.seed.unwrap_or(plan.seed);
     let fork = options.fork;
@@ -228,7 +228,7 @@ fn run_observed<O: Observer>(
                 break;
             }
             if let Some(stall) = stalls.check(&kernel, &actor_names, plan.hosts.len()) {
-                return Err(BuildError::Stalled(stall));
+                return Err(RunError::Stalled(stall));
             }
             // A run that stopped among its last events would appear to be complete.
             if kernel.now() < end && !progress(kernel.now()) {

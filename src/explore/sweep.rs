@@ -7,7 +7,7 @@ use super::guesses::weigh_guesses;
 use super::investigation::Investigation;
 use super::pool::{catch_panic, in_order};
 use super::run::{RunOptions, run};
-use super::world_builder::BuildError;
+use super::world_builder::RunError;
 use std::fmt;
 use std::fmt::Write;
 use std::ops::RangeInclusive;
@@ -294,7 +294,7 @@ fn run_one(
         ..RunOptions::default()
     };
     let mut result = match run(options.scenario, &plan, run_options) {
-        Err(BuildError::Stalled(stall)) => {
+        Err(RunError::Stalled(stall)) => {
             return Ok(Some(FinishedRun::Panicked(stall.to_string())));
         }
         outcome => outcome.map_err(|error| SweepError::Build(error.to_string()))?,

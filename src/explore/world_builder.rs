@@ -13,7 +13,7 @@ use winstorm_wire::NameError;
 /// An error that prevents a run from finishing. The loader has validated the plan, so any error but
 /// a stall indicates a bug in winstorm.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
-pub enum BuildError {
+pub enum RunError {
     /// The network rejected a subnet, router, link or host.
     #[error("{name}: {error}")]
     Network {
@@ -39,7 +39,7 @@ pub(super) struct BuiltWorld {
     pub actor_names: Vec<String>,
 }
 
-pub(super) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, BuildError> {
+pub(super) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, RunError> {
     let mut kernel = Kernel::new();
     let mut actor_names = Vec::new();
     let mut actor = |kernel: &mut Kernel, name: String| {
@@ -87,8 +87,8 @@ pub(super) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, Bui
     Ok(BuiltWorld { kernel, world, actors, actor_names })
 }
 
-fn failed(name: &str) -> impl FnOnce(TopologyError) -> BuildError {
-    move |error| BuildError::Network { name: name.to_string(), error }
+fn failed(name: &str) -> impl FnOnce(TopologyError) -> RunError {
+    move |error| RunError::Network { name: name.to_string(), error }
 }
 
 /// Installs the plan's services whose `is_first` flag equals `first`. Services with that flag set

@@ -2,7 +2,7 @@
 
 use super::causal_trace::{CausalTrace, Suspect};
 use crate::run::{RunOptions, run};
-use crate::world_builder::BuildError;
+use crate::world_builder::RunError;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};
@@ -48,7 +48,7 @@ pub enum DiagnosisError {
     Stopped,
     /// The plan is inconsistent.
     #[error(transparent)]
-    Build(#[from] BuildError),
+    Build(#[from] RunError),
     /// A run panicked with this message.
     #[error("{0}")]
     Panicked(String),

@@ -4,7 +4,7 @@ use super::investigate::tidy;
 use crate::affected_lookups::{AffectedLookups, ROWS_MAX, is_affected};
 use crate::investigation::Investigation;
 use crate::run::{RunOptions, run};
-use crate::world_builder::BuildError;
+use crate::world_builder::RunError;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::metrics::impact::{Impact, ImpactCause};
@@ -27,7 +27,7 @@ pub fn explain_impact(
     result: &mut RunResult,
     investigation: Option<Investigation>,
     stopped: &dyn Fn() -> bool,
-) -> Result<(), BuildError> {
+) -> Result<(), RunError> {
     let (Some(impact), Some(Investigation { affected: Some(affected), of_lookups, .. })) =
         (&mut result.impact, investigation)
     else {

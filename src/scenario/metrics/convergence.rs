@@ -316,8 +316,9 @@ mod tests {
         c.replica_applied(1, a, 200, at(1000));
         c.replica_applied(0, b, 200, at(1000));
         c.replicas_missing(0, (b, 250..=u64::MAX), false, at(1000));
-        let summary =
-            |lag: &Distribution| lag.summary().map(|(n, it)| (n, it[0].round(), it[4].round()));
+        let summary = |lag: &Distribution| {
+            lag.summary().map(|it| (it.count, it.figures[0].round(), it.figures[4].round()))
+        };
         let all = Vec::from_iter(c.lag.iter().filter_map(summary));
         assert_eq!(all, [(2, 800.0, 999.0), (51, 402.0, 600.0)]);
     }
