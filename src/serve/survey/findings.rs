@@ -250,7 +250,7 @@ mod tests {
     /// If `lists` is `Some`, the server is a master browser, and each character of the string is
     /// the name of a server in its browse list.
     fn host(letter: u8, subnet: u8, lists: Option<&str>) -> SurveyedHost {
-        let name = |letter| to_netbios_name(&[letter], Suffix::WORKSTATION);
+        let name = |letter| PaddedName::new(&[letter]).name(Suffix::WORKSTATION);
         let servers = |all: &str| all.bytes().map(|one| (name(one), Default::default())).collect();
         SurveyedHost {
             address: Ipv4Addr::new(10, 0, subnet, letter),
