@@ -64,6 +64,7 @@ const STEPS: &[Step] = &[
     step("tables", Always, Foreground(tables)),
     step("test-release", Always, Foreground(test_release)),
     step("benches", Always, Foreground(benches)),
+    step("growth", Full, Foreground(growth)),
     step("sweeps", Full, Foreground(sweeps)),
     step(
         "rehearsal",
@@ -225,12 +226,19 @@ fn tables(sh: &Shell) -> Result<()> {
 /// Runs all tests, including those that need outside programs or many seeds.
 fn test_release(sh: &Shell) -> Result<()> {
     let test = cmd!(sh, "cargo test {RELEASE_TESTS...} -- --include-ignored");
-    Ok(test.args(["--skip", "needs_captures", "--skip", "on_request"]).run()?)
+    Ok(test
+        .args(["--skip", "needs_captures", "--skip", "on_request", "--skip", "growth::"])
+        .run()?)
 }
 
 /// Runs each benchmark once at a small size, without optimization.
 fn benches(sh: &Shell) -> Result<()> {
     Ok(cmd!(sh, "cargo test --package winstorm-benches --benches --no-fail-fast").run()?)
+}
+
+/// Checks that no cost grows faster than its input, and prints the ratios.
+fn growth(sh: &Shell) -> Result<()> {
+    Ok(cmd!(sh, "cargo test --release --test suite growth:: -- --ignored --nocapture").run()?)
 }
 
 fn sweeps(sh: &Shell) -> Result<()> {

@@ -113,7 +113,7 @@ pub(super) fn listed_servers(
 ) -> Option<(Vec<NetbiosName>, String)> {
     let (mut names, mut others) = (Vec::new(), Vec::new());
     for item in node.items() {
-        let text = item.text().filter(|text| !builder.hosts_by_name.contains_key(*text));
+        let text = item.text().filter(|text| !builder.hosts_by_name.contains_key(text));
         let page = builder.plan.code_page;
         let name = text.and_then(|text| NetbiosName::new_in(text, Suffix::WORKSTATION, page).ok());
         match name.and_then(|name| builder.plan.virtual_server_named(&name)) {

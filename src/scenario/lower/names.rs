@@ -193,7 +193,7 @@ impl PlanBuilder<'_> {
         });
         let mut diagnostic = Diagnostic::new(span, message).suggest(near.as_deref());
         let parts = Vec::from_iter(text.split(',').map(str::trim));
-        if parts.len() > 1 && parts.iter().all(|part| self.hosts_by_name.contains_key(*part)) {
+        if parts.len() > 1 && parts.iter().all(|part| self.hosts_by_name.contains_key(part)) {
             diagnostic = diagnostic.hint(format!("for several hosts, write an array: {parts:?}"));
         }
         let hosts = format!("hosts: {}", listed(near.as_deref(), entries.into_iter(), LISTED));

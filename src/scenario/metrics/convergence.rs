@@ -63,6 +63,7 @@ pub struct Convergence {
     grain: SimDuration,
     /// The time at which each WINS server assigned each version ID, in rows of `VERSIONS_PER_ROW`
     /// consecutive versions.
+    #[expect(clippy::vec_box, reason = "growing the list must not copy or double the rows")]
     assigned: Vec<Box<[SimTime; VERSIONS_PER_ROW as usize]>>,
     /// The index in `assigned` of each row, by the server's address and the row number.
     rows: SortedMap<(u32, u64), usize>,

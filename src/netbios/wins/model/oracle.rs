@@ -58,13 +58,15 @@ impl Oracle for WinsOracle {
                 let Some(place) = self.places.get(host) else { return };
                 self.report_running_instance(place, world, out);
             }
-            (_, Some(WinsProtocolEvent::Observed(seen))) => {
-                // Sample once per event, because the world already reflects the whole event.
+            // Sample once per event, because the world already reflects the whole event.
+            (_, Some(WinsProtocolEvent::Observed(seen)))
                 if self.seen != Some(host)
-                    || matches!(seen, Observation::CaughtUp { .. } | Observation::Conflict { .. })
-                {
-                    self.observed(host, seen, world, out);
-                }
+                    || matches!(
+                        seen,
+                        Observation::CaughtUp { .. } | Observation::Conflict { .. }
+                    ) =>
+            {
+                self.observed(host, seen, world, out);
             }
             (&HostEventKind::Down(how), _) if self.places.get(host).is_some() => {
                 if how != StopKind::ShutDown {

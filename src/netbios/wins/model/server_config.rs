@@ -93,7 +93,7 @@ pub(crate) fn wins_services(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<H
 
 /// Returns the clustered server that `node` names, unless a host has the same name.
 fn clustered_named(builder: &PlanBuilder<'_>, node: &Item) -> Option<HostRef> {
-    let text = node.text().filter(|text| !builder.hosts_by_name.contains_key(*text))?;
+    let text = node.text().filter(|text| !builder.hosts_by_name.contains_key(text))?;
     let server =
         builder.plugins.setups().find_map(|setup| setup.virtual_server(&builder.plan, text));
     server.map(|(_, host)| host)
