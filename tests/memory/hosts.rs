@@ -13,6 +13,8 @@ use winstorm_test_support::sized;
 
 /// Maximum number of bytes per idle host.
 const HOST_BYTES_MAX: i64 = 2048;
+/// The smaller number of hosts in a comparison.
+const FEW: usize = sized(500, 125);
 
 /// Returns a scenario whose hosts boot within ten minutes and then stay idle all day. The hosts
 /// register by broadcast, so no other host stores anything for them. The length of their names counts
@@ -75,22 +77,25 @@ fn bytes_at(seen: &BTreeMap<SimTime, i64>, time: SimTime) -> i64 {
     *seen.range(time..).next().expect("the run reaches this time").1
 }
 
-/// Returns the marginal bytes per host, between runs of 500 and 2,000 hosts, at the given hours.
-/// A debug build uses a quarter as many hosts.
+/// Returns the marginal bytes per host, between runs of `few` and four times as many hosts, at the
+/// given hours.
 ///
 /// At both sizes, vectors that grow by doubling have almost no spare capacity. More hosts would
 /// give the same result but take longer, because every member of the workgroup receives each
 /// registration of its name.
-fn cost_of_a_host<const N: usize>(text: fn(usize) -> String, hours: [u64; N]) -> [i64; N] {
-    const FEW: usize = sized(500, 125);
-    let (few, many) = (live_bytes(&text(FEW)), live_bytes(&text(4 * FEW)));
-    hours.map(|hour| (bytes_at(&many, at(hour)) - bytes_at(&few, at(hour))) / (3 * FEW as i64))
+fn cost_of_a_host<const N: usize>(
+    text: fn(usize) -> String,
+    few: usize,
+    hours: [u64; N],
+) -> [i64; N] {
+    let (small, large) = (live_bytes(&text(few)), live_bytes(&text(4 * few)));
+    hours.map(|hour| (bytes_at(&large, at(hour)) - bytes_at(&small, at(hour))) / (3 * few as i64))
 }
 
 #[test]
 fn a_host_at_rest_costs_at_most_2_kb_and_no_more_tomorrow() {
     let _turn = exclusive();
-    let [soon, later] = cost_of_a_host(idle, [1, 23]);
+    let [soon, later] = cost_of_a_host(idle, FEW, [1, 23]);
     println!("a host at rest: {soon} bytes after an hour, {later} after a day");
     assert!(soon > 200, "{soon} bytes: too few to be the size of a host");
     assert!(soon <= HOST_BYTES_MAX, "{soon} bytes a host");
@@ -100,7 +105,7 @@ fn a_host_at_rest_costs_at_most_2_kb_and_no_more_tomorrow() {
 #[test]
 fn a_registered_host_costs_at_most_2_kb_and_its_records() {
     let _turn = exclusive();
-    let [soon, later] = cost_of_a_host(registered, [1, 23]);
+    let [soon, later] = cost_of_a_host(registered, FEW, [1, 23]);
     println!(
         "a registered host: {soon} bytes after an hour, {later} after a day, its records included"
     );
@@ -118,9 +123,10 @@ fn a_host_with_a_lease_costs_at_most_2_kb_and_what_the_server_keeps() {
     let text =
         |hosts| leased(hosts) + "[[fault]]\nat = \"22:00\"\nlasts = \"10min\"\nwipe = \"first\"\n";
     assert_eq!(figure(&run(&text(20)), "dhcp.leases"), 20.0);
-    let [soon, later, own] = cost_of_a_host(text, [1, 21, 23]);
+    // These hosts are close to the limit, and smaller runs overstate their size.
+    let [soon, later, own] = cost_of_a_host(text, 500, [1, 21, 23]);
     println!("a host with a lease: {own} bytes, and {} at the server", later - own);
-    let [bare] = cost_of_a_host(idle, [1]);
+    let [bare] = cost_of_a_host(idle, FEW, [1]);
     assert!(soon <= bare + 768, "{soon} bytes a host, {bare} without a lease");
     assert!(own <= HOST_BYTES_MAX, "{own} bytes a host");
     assert!((16..=384).contains(&(later - own)), "{later} bytes with the server's, {own} without");
