@@ -95,10 +95,10 @@ pub mod plugin {
         Describer, DynamicTarget, EffectCheck, EntityKind, EventFilter, ExplainSections, Facts,
         Fault, FaultPlan, HostPlan, HostRef, HostTarget, HostView, IdleService, InstalledPlan,
         InstalledService, Instrumentation, IntervalCondition, Invariant, InvariantChecker,
-        InvariantContext, InvariantSet, KeywordMatch, Keywords, Level, MetricCondition, NextWork,
-        Occurrence, Oracle, OracleSink, PerHostCondition, Plan, PlanBuilder, PlanPart, Plugin,
-        Port, Probe, ProbeSource, ReadPass, RegistryValues, Reporting, Selection, Setup, Step,
-        Tally, Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan,
+        InvariantContext, InvariantSet, KeywordMatch, Keywords, Level, MemoryUse, MetricCondition,
+        NextWork, Occurrence, Oracle, OracleSink, PerHostCondition, Plan, PlanBuilder, PlanPart,
+        Plugin, Port, Probe, ProbeSource, ReadPass, RegistryValues, Reporting, Selection, Setup,
+        Step, Tally, Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan,
     };
     pub use winstorm_wire::NameError;
 }

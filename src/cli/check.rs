@@ -2,12 +2,13 @@
 //! `--each-entry`, also checks that the expectations are able to fail.
 
 use super::exit::{Exit, print, print_warnings, report_fatal, report_invalid_input};
+use super::memory::{jobs, warn_unless_fits};
 use clap::Args;
 use std::fmt::Write;
 use std::path::PathBuf;
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
-use winstorm_explore::{AblationResult, threads, without_each_entry};
+use winstorm_explore::{AblationResult, without_each_entry};
 use winstorm_scenario::{Plan, Plugins, SMALL, closing_line, load_file};
 
 #[derive(Args, Debug)]
@@ -48,6 +49,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
                 }
                 print(&format!("ok  {}  ({counts})\n", file.display()))?;
                 print_warnings(&plan.notes);
+                warn_unless_fits(plan.memory())?;
             }
             Err(found) => {
                 note!("{}", found.body());
@@ -66,7 +68,9 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
 /// expectations then fail.
 fn check_each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
     let (mut exit, mut stop) = (Exit::Success, None);
-    without_each_entry(plans, threads(), |index, outcome| {
+    let largest = plans.iter().map(|(_, plan)| plan.memory()).max_by_key(|it| it.bytes);
+    let Some(largest) = largest else { return Ok(exit) };
+    without_each_entry(plans, jobs(largest, None, u64::MAX)?, |index, outcome| {
         let (name, plan) = &plans[index];
         let shown = match outcome {
             Ok(outcome) => {

@@ -32,6 +32,7 @@ mod failure_selection;
 mod files;
 mod generate;
 mod import;
+mod memory;
 mod metrics;
 mod new;
 mod pull;

@@ -5,6 +5,7 @@ use super::exit::{
     report_fatal, report_invalid_input, style,
 };
 use super::files::ensure_output_apart_from;
+use super::memory::ensure_fits;
 use super::run::SummaryFormat;
 use super::signals::Signals;
 use clap::Args;
@@ -64,6 +65,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
              `netbios_off` or `llmnr_off`; use --plan to choose another plan"
         ));
     }
+    ensure_fits(plan.memory())?;
     let stem = file.file_stem().unwrap_or_default().to_string_lossy();
     let out = arguments.out.clone().unwrap_or_else(|| Path::new("out").join(format!("{stem}-fix")));
     ensure_output_apart_from("--out", &out, &base.files)?;

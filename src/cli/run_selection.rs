@@ -1,6 +1,7 @@
 //! The options that select one run, shared by every command that operates on a single run.
 
 use super::exit::{Exit, print_warnings, report_invalid_input};
+use super::memory::ensure_fits;
 use clap::Args;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -26,7 +27,7 @@ pub(super) struct RunSelection {
 }
 
 impl RunSelection {
-    /// Loads the plan and prints any warnings and errors.
+    /// Loads the plan and prints any warnings and errors. Fails if a run would not fit in memory.
     pub(super) fn load(&self, plugins: &Plugins) -> Result<Arc<Plan>, Exit> {
         if let (Some(seed), Some(set)) = (self.seed, seed_override(&self.set)) {
             return Err(usage_error!(
@@ -36,6 +37,7 @@ impl RunSelection {
         let plan =
             load_file(plugins, &self.file, &self.overrides()).map_err(report_invalid_input)?;
         print_warnings(&plan.notes);
+        ensure_fits(plan.memory())?;
         Ok(Arc::new(plan))
     }
 

@@ -3,13 +3,14 @@
 use super::exit::{Exit, cannot_write, print_data, progress_bar, report_fatal};
 use super::failure_selection::{CODES, FailureSelection};
 use super::files::{PathArgument, ensure_distinct};
+use super::memory::jobs;
 use clap::{Args, value_parser};
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{fs, io};
 use winstorm_base::SimDuration;
-use winstorm_explore::{ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink, threads};
+use winstorm_explore::{ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink};
 use winstorm_report::{command_line, path_argument};
 use winstorm_scenario::{Plugins, parse_interval};
 use winstorm_serve::folder_of;
@@ -31,7 +32,8 @@ pub(super) struct ShrinkArguments {
     /// Write every attempted change and its outcome to this file.
     #[arg(long, value_name = "FILE")]
     log: Option<PathBuf>,
-    /// The number of runs to execute in parallel [default: the number of processors].
+    /// The number of runs to execute in parallel [default: the number of processors, or fewer if
+    /// the memory is too small for that many runs].
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
 }
@@ -60,7 +62,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         }
         lines.push(line);
     };
-    let threads = arguments.jobs.map_or_else(threads, usize::from);
+    let threads = jobs(failed.plan.memory(), arguments.jobs.map(usize::from), u64::MAX)?;
     let options = ShrinkOptions { threads, spent: &spent, log: &mut log };
     let search = || shrink(&failed.plan, &failed.result, &failed.failure, options);
     let shrunk = failed.signals.interruptible_with(search, || {

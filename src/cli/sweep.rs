@@ -5,6 +5,7 @@ use super::exit::{
     progress_bar, report_fatal, report_invalid_input, style, sweep_exit_code,
 };
 use super::files::ensure_output_apart_from;
+use super::memory::jobs;
 use super::metrics::MetricSelection;
 use super::run::{SEED_HELP, SummaryFormat};
 use super::run_selection::seed_override;
@@ -19,7 +20,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SortedMap, sort_by_key};
-use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep, threads};
+use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep};
 use winstorm_report::{Folder, OutputError, RowWriter, SummaryExtras, resume_rows};
 use winstorm_scenario::metrics::FaultSpan;
 use winstorm_scenario::metrics::sweep::Sweep;
@@ -55,7 +56,8 @@ pub(super) struct SweepArguments {
     /// Override a value of the file in every run, as in `host.wins-a.wins.pull_interval=15min`.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
-    /// The number of runs to execute in parallel. Default: the number of processors.
+    /// The number of runs to execute in parallel. Default: the number of processors, or fewer if
+    /// the memory is too small for that many runs.
     #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
     jobs: Option<usize>,
     /// Run only part I of N equal parts. `winstorm chart` merges the output folders of the parts.
@@ -120,20 +122,24 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         || budget.is_some_and(|budget| started.elapsed().as_nanos() >= budget.nanos().into());
     let enough = |sweep: &Sweep| is_spent() || arguments.until_failure && has_just_failed(sweep);
     let may_end_early = budget.is_some() || arguments.until_failure;
-    let options = SweepOptions {
+    let mut options = SweepOptions {
         enough: may_end_early.then_some(&enough),
         scenario: &name,
         overrides: &arguments.set,
         varied: &arguments.vary,
         seeds,
         shard,
-        threads: arguments.jobs.unwrap_or_else(threads),
+        threads: 1,
         stopped: &stopped,
     };
-    let begin = || signals.interruptible(|| begin_sweep(&plan, &options)).map_err(sweep_failure);
+    let mut needs = Vec::new();
+    let begin = || begin_sweep(&plan, &options, &mut |plan| needs.push(plan.memory()));
+    let mut begun = signals.interruptible(begin).map_err(sweep_failure)?;
+    let need = needs.into_iter().max_by_key(|it| it.bytes).expect("a sweep has a combination");
+    options.threads = jobs(need, arguments.jobs, begun.planned())?;
     if let Some(dir) = &arguments.share {
         ensure_output_apart_from("--share", dir, &plan.plan.files)?;
-        let empty_sweep = &begin()?;
+        let empty_sweep = &begun;
         let format = arguments.format;
         let (plan, options, signals) = (&plan, &options, &signals);
         let worker = SharedSweepWorker {
@@ -152,7 +158,6 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     let out = arguments.out.clone().unwrap_or_else(named);
     ensure_output_apart_from("--out", &out, &plan.plan.files)?;
     let folder = Folder::open(&out).map_err(output_failure)?;
-    let mut begun = begin()?;
     let mut rows = RowLog::resume(&folder, &mut begun)?;
     let template = match budget {
         None => "{wide_bar} {pos} of {len} runs, {msg}{eta} left",

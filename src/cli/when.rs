@@ -3,10 +3,10 @@
 use super::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
 use super::failure_selection::{CODES, FailureSelection};
 use super::files::open_output;
+use super::memory::jobs;
 use super::run::SummaryFormat;
 use clap::{Args, value_parser};
 use std::path::PathBuf;
-use winstorm_explore::threads;
 use winstorm_report::{when_files, when_json, when_text};
 use winstorm_scenario::Plugins;
 
@@ -33,13 +33,14 @@ pub(super) struct WhenArguments {
 pub(super) fn main(plugins: &Plugins, arguments: &WhenArguments) -> Result<Exit, Exit> {
     let failed = arguments.chosen.find(plugins)?;
     let folder = open_output(arguments.out.as_deref(), &failed.plan)?;
+    let threads = jobs(failed.plan.memory(), None, arguments.tries.into())?;
     let bar = progress_bar(1, "{wide_bar} {pos} of at most {len} branch times, {eta} remaining");
     let progress = |done: usize, all: usize| {
         bar.set_length(all as u64);
         bar.set_position(done as u64);
     };
     let curve = failed.diagnose(|diagnosis| {
-        diagnosis.when((arguments.moments, arguments.tries), threads(), progress)
+        diagnosis.when((arguments.moments, arguments.tries), threads, progress)
     });
     bar.finish_and_clear();
     let curve = curve?;

@@ -116,7 +116,7 @@ pub fn sweep(
     };
     in_order(options.threads, count, work, |job, outcome| {
         let (combination, seed) = job_of(job);
-        let Some(finished) = outcome.unwrap_or_else(|why| Some(FinishedRun::Panicked(why))) else {
+        let Some(finished) = outcome.unwrap_or_else(|why| Some(FinishedRun::Aborted(why))) else {
             return;
         };
         if seed > last_seed.load(Ordering::Relaxed) {
@@ -156,7 +156,7 @@ pub fn sweep_block(
     let plans = PlanCache { plan, keeps_all: false, kept: Mutex::default() };
     for seed in seeds {
         let outcome = catch_panic(|| run_one(&plans, options, combination, seed));
-        let finished = outcome.unwrap_or_else(|why| Ok(Some(FinishedRun::Panicked(why))))?;
+        let finished = outcome.unwrap_or_else(|why| Ok(Some(FinishedRun::Aborted(why))))?;
         let Some(finished) = finished else { break };
         let faults = faults_of(&finished);
         sweep.add(combination, seed, finished);
@@ -168,22 +168,27 @@ pub fn sweep_block(
 fn faults_of(finished: &FinishedRun) -> Vec<FaultSpan> {
     match finished {
         FinishedRun::Result(result, _) => result.faults.clone(),
-        FinishedRun::Panicked(_) => Vec::new(),
+        FinishedRun::Aborted(_) => Vec::new(),
     }
 }
 
 /// Creates a sweep without any runs. It lists the combinations, each with the digest of its
-/// expanded plan.
+/// expanded plan. Each of these plans is passed to `inspect`.
 ///
 /// # Errors
 ///
 /// Returns [`SweepError::Changed`] if the scenario has changed since it was checked.
-pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, SweepError> {
+pub fn begin(
+    plan: &SweepPlan,
+    options: &SweepOptions<'_>,
+    inspect: &mut dyn FnMut(&Plan),
+) -> Result<Sweep, SweepError> {
     let mut combinations = Vec::new();
     let mut expectations: Vec<String> = Vec::new();
     let (mut rules, mut expected_metrics) = (SortedSet::new(), SortedSet::new());
     for (index, choice) in plan.combinations.iter().enumerate() {
         let combined = plan.combination(index).map_err(SweepError::Changed)?;
+        inspect(&combined);
         let titles: Vec<String> = combined.expects.iter().map(|expect| expect.title()).collect();
         expectations.extend(distinct(titles.iter().map(String::as_str)));
         expected_metrics.extend(combined.expects.iter().filter_map(|it| it.metric_name()));
@@ -295,7 +300,7 @@ fn run_one(
     };
     let mut result = match run(options.scenario, &plan, run_options) {
         Err(RunError::Stalled(stall)) => {
-            return Ok(Some(FinishedRun::Panicked(stall.to_string())));
+            return Ok(Some(FinishedRun::Aborted(stall.to_string())));
         }
         outcome => outcome.map_err(|error| SweepError::Build(error.to_string()))?,
     };

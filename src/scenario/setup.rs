@@ -7,6 +7,7 @@
 use super::document::{Span, Table};
 use super::grammar::ContributedKeys;
 use super::lower::PlanBuilder;
+use super::memory::MemoryUse;
 use super::plan::Plan;
 use super::registry_file::RegistryValues;
 use super::target::HostTarget;
@@ -191,6 +192,12 @@ pub trait Setup: Sync {
         hosts: &[HostRef],
         written: &RegistryValues<'_>,
     ) {
+    }
+
+    /// Lists what this protocol keeps in memory during a run, for [`Plan::memory`]. Only items of
+    /// which a scenario can have very many need to be listed.
+    fn memory(&self, plan: &Plan) -> Vec<MemoryUse> {
+        Vec::new()
     }
 
     /// Adds this protocol's sections to the output of `explain`.

@@ -320,6 +320,12 @@ impl WorldPlan {
         })
     }
 
+    /// Returns the sum of `count` over all hosts. `count` is called only for the first host of each
+    /// group, which stands for the others.
+    pub fn sum_over_hosts(&self, count: impl Fn(HostRef) -> u64) -> u64 {
+        self.by_group().map(|(first, hosts)| count(first) * hosts.len() as u64).sum()
+    }
+
     /// Returns the protocol-specific data of type `T` for the group of `host`, if any.
     pub fn part_of_group<T: PlanPart>(&self, host: HostRef) -> Option<&T> {
         // If no group has such data, reading the host would only cost a cache miss.

@@ -1,7 +1,9 @@
 //! Memory usage tests. They are a separate binary because they install a counting allocator.
 
+mod allocations;
 mod counting;
 mod diagnosis;
+mod estimate;
 mod hosts;
 mod records;
 mod replicas;

@@ -529,7 +529,10 @@ fn a_comment_does_not_change_the_plan_digest() {
                 threads: 1,
                 stopped: &|| false,
             };
-            winstorm_explore::begin_sweep(&plan, &options).expect("a sweep").combinations[0].plan
+            winstorm_explore::begin_sweep(&plan, &options, &mut |_| ())
+                .expect("a sweep")
+                .combinations[0]
+                .plan
         });
         assert_eq!(plans[0], plans[1], "{shipped}");
     }

@@ -1,6 +1,9 @@
-//! Tests that a run ends when it makes no progress, or when the user interrupts it at any size.
+//! Tests that a run ends when it makes no progress or when the user interrupts it at any size, and
+//! that it does not start if it is too large for the memory.
 
 use crate::support::assert_contains;
+use crate::support::files::{arg, temp_file};
+use crate::support::program::{CommandExt, winstorm};
 use crate::support::runs::run_plan;
 use std::sync::Arc;
 use winstorm::language::{Keyword, Kind, key, keyword};
@@ -75,7 +78,7 @@ fn a_run_without_progress_stops_and_names_the_busiest_host() {
 #[test]
 #[cfg_attr(debug_assertions, ignore = "needs ten million events; use --release")]
 fn a_sweep_records_a_run_without_progress_and_continues() {
-    let (_folder, path) = crate::support::files::temp_file("spinning.toml", SPINNING);
+    let (_folder, path) = temp_file("spinning.toml", SPINNING);
     let plan = load_sweep(&winstorm::plugins().with(&SPINNER).unwrap(), &path, &[], &[]).unwrap();
     let options = SweepOptions {
         scenario: "spinning",
@@ -87,7 +90,9 @@ fn a_sweep_records_a_run_without_progress_and_continues() {
         threads: 1,
         stopped: &|| false,
     };
-    let swept = sweep(&plan, &options, begin_sweep(&plan, &options).unwrap(), |_, _| ()).unwrap();
+    let swept =
+        sweep(&plan, &options, begin_sweep(&plan, &options, &mut |_| ()).unwrap(), |_, _| ())
+            .unwrap();
     let [group] = &swept.failure_groups()[..] else { panic!("{:?}", swept.failure_groups()) };
     assert!(group.count == 2 && group.detail.contains("restless"), "{group:?}");
 }
@@ -105,17 +110,62 @@ fn a_run_can_be_stopped_within_a_busy_moment() {
 #[test]
 #[cfg_attr(debug_assertions, ignore = "needs a million hosts; use --release")]
 fn ctrl_c_does_not_wait_for_a_large_world() {
-    use crate::support::files::{arg, temp_dir};
-    use crate::support::program::{CommandExt, Finished, send_signal, wait_for, winstorm};
+    use crate::support::program::{Finished, send_signal, wait_for};
 
-    let folder = temp_dir();
+    let sweep = ["sweep", "--seeds=1", "--vary=servers=of-today"];
+    for (command, message) in [
+        (&[&sweep[..], &["--out"]].concat(), "interrupted; the finished runs are saved"),
+        (&[&sweep[..], &["--share"]].concat(), "interrupted; the finished runs are saved"),
+        (&vec!["run", "--out"], "interrupted; the run in progress was discarded"),
+    ] {
+        let folder = crate::support::files::temp_dir();
+        let out = folder.path().join("out");
+        let child = winstorm(command).args([arg(&out), crate::lab::MILLION]).start();
+        wait_for("the start of the run", || out.exists());
+        std::thread::sleep(std::time::Duration::from_millis(300));
+        send_signal(&child, "INT");
+        assert_contains(&Finished::wait(child).expect_code(130).stderr, &[message]);
+    }
+}
+
+/// A scenario that needs about 14 MB, or 4 GB with `vary.size=large`.
+const GROWING: &str = r#"
+title = "many replicas"
+duration = "1min"
+subnet.lan = "10.0.0.0/16"
+host.hub = { on = "lan", wins = true }
+host."pc-{1..20000}" = { on = "lan", nbt.servers = ["hub"], count = 2 }
+[vary.size]
+small = {}
+large.remove = ['host."pc-{1..20000}".count']
+large.set.'host."spoke-{1..800}"' = { on = "lan", wins.pull_from = ["hub"] }
+"#;
+
+#[test]
+fn a_scenario_that_is_too_large_for_the_memory_does_not_start() {
+    let (folder, path) = temp_file("growing.toml", GROWING);
     let out = folder.path().join("out");
-    let child = winstorm(&["sweep", crate::lab::MILLION, "--seeds", "1", "--out", arg(&out)])
-        .args(["--vary", "servers=of-today"])
-        .start();
-    wait_for("the start of the run", || out.join("unfinished-1.jsonl").exists());
-    std::thread::sleep(std::time::Duration::from_secs(1));
-    send_signal(&child, "INT");
-    let stopped = Finished::wait(child).expect_code(130);
-    assert_contains(&stopped.stderr, &["interrupted; the finished runs are saved"]);
+    let with_memory = |memory: &str, command: &[&str]| {
+        winstorm(command).arg(&path).env("WINSTORM_MEMORY", memory).finish()
+    };
+    let sweep = ["sweep", "--seeds=1..3", "--out", arg(&out)];
+    for command in
+        [&["run", "--set=vary.size=large"][..], &["why", "--set=vary.size=large"], &sweep]
+    {
+        let refused = with_memory("1GB", command).expect_code(4);
+        let estimate = ["needs about 3.9 GB", "allows 1.0 GB", "WINS records on all servers"];
+        assert_contains(&refused.stderr, &estimate);
+        assert!(!out.exists());
+    }
+    assert_contains(&with_memory("1MB", &["check"]).expect_code(0).stderr, &["warning: a run of"]);
+    assert_contains(
+        &with_memory("lots", &["run"]).expect_code(2).stderr,
+        &["WINSTORM_MEMORY=lots"],
+    );
+
+    let small = [&sweep[..], &["--vary=size=small"]].concat();
+    let refused = with_memory("20MB", &[&small[..], &["--jobs=2"]].concat()).expect_code(4);
+    assert_contains(&refused.stderr, &["--jobs 2: each run needs about 14 MB", "use --jobs 1"]);
+    let reduced = with_memory("20MB", &small).expect_code(0);
+    assert_eq!(reduced.stderr.contains("running 1 at a time"), winstorm_explore::threads() > 1);
 }

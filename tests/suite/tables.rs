@@ -74,7 +74,7 @@ fn three_runs() -> (Sweep, String) {
     let (mut sweep, mut writer) = (over(&["1s"]), RowWriter::default());
     let mut rows = RowWriter::header(&sweep);
     let runs = [result(1, &[1000, 1000, 4000, 4000]), result(2, &[1010])].map(finished);
-    for (seed, run) in (1..).zip(runs.into_iter().chain([FinishedRun::Panicked("a bug".into())])) {
+    for (seed, run) in (1..).zip(runs.into_iter().chain([FinishedRun::Aborted("a bug".into())])) {
         sweep.add(0, seed, run);
         rows += &writer.row(&sweep, &[]);
     }

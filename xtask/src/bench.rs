@@ -67,6 +67,7 @@ const WORKLOADS: &[(&str, Job)] = &[
     ("scopes-200", Check(Generated(scaled::scopes, 200))),
     ("mesh-32", Run(Generated(scaled::mesh, 32))),
     (ALONE, Run(Shipped(MILLION))),
+    ("kernel", Bench("kernel", "--bench --no-criterion")),
     ("net", Bench("net", "--bench --hosts 1000 --datagrams 9000000")),
 ];
 
@@ -137,15 +138,25 @@ fn compare(name: &str, job: &Job, builds: &[Build<'_>; 2]) -> Result<String> {
         spent += old.cpu + new.cpu;
         rounds.push([old, new]);
     }
-    rounds.sort_by(|a, b| (a[0].cpu / a[1].cpu).total_cmp(&(b[0].cpu / b[1].cpu)));
+    let ratio = |[old, new]: &[Cost; 2]| own_seconds(old) / own_seconds(new);
+    rounds.sort_by(|a, b| ratio(a).total_cmp(&ratio(b)));
     let costs = &rounds[rounds.len() / 2];
     let events = builds[0].events(job, &costs[0])?.zip(builds[1].events(job, &costs[1])?);
-    let mut rows = row(name, costs, |cost| cost.cpu, events);
+    let mut rows = row(name, costs, own_seconds, events);
     if name == ALONE {
         let [old, new] = [0, 1].map(|i| cost(builds[i].cmd(&commands[i]), ANY_VERDICT));
         rows += &row(&format!("{name}, alone, wall time"), &[old?, new?], |cost| cost.wall, events);
     }
     Ok(rows)
+}
+
+/// Returns the processor time of a command. The kernel benchmark also runs other libraries, so its
+/// time is what winstorm would take for a million events of each model.
+fn own_seconds(cost: &Cost) -> f64 {
+    let nanos = cost.stdout.lines().filter_map(|line| {
+        line.strip_prefix("  winstorm ")?.split_once("ns/event")?.0.trim().parse::<f64>().ok()
+    });
+    nanos.reduce(|a, b| a + b).map_or(cost.cpu, |nanos| nanos / 1000.0)
 }
 
 fn row(

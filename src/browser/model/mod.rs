@@ -11,6 +11,7 @@ mod invariants;
 mod investigator;
 mod keywords;
 pub mod mailslots;
+mod memory;
 mod metrics;
 mod packets;
 mod plan;

@@ -1,6 +1,7 @@
 //! Reads, explains and installs the `browser` key of a host.
 
 use super::keywords::{KEYS, PARAMETERS};
+use super::memory::browser_memory;
 use super::plan::{BrowserPlan, BrowserPlanExt};
 use super::registry::{check_values, configured};
 use super::service::BrowserService;
@@ -22,8 +23,8 @@ use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{
     Assumption, EntityKind, ExplainSections, HostProfile, HostRef, HostTarget, IdleService,
-    KeywordMatch, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, Setup, WorldBuilder,
-    WorldPlan, amounts, changes,
+    KeywordMatch, MemoryUse, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, Setup,
+    WorldBuilder, WorldPlan, amounts, changes,
 };
 use winstorm_wire::{NameError, NetbiosName, Suffix};
 
@@ -142,6 +143,10 @@ impl Setup for BrowserSetup {
             _ => return None,
         };
         Some(words.iter().map(ToString::to_string).collect())
+    }
+
+    fn memory(&self, plan: &Plan) -> Vec<MemoryUse> {
+        browser_memory(plan)
     }
 
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {

@@ -9,8 +9,8 @@ use winstorm_registry::services::dhcp;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::{
-    Assumption, HostProfile, HostRef, IdleService, NeedsFixedAddress, Plan, PlanBuilder, Setup,
-    WorldPlan,
+    Assumption, HostProfile, HostRef, IdleService, MemoryUse, NeedsFixedAddress, Plan, PlanBuilder,
+    Setup, WorldPlan,
 };
 use winstorm_sim::net::SubnetId;
 
@@ -378,6 +378,11 @@ impl Setup for DhcpSetup {
 
     fn is_used_by(&self, plan: &Plan) -> bool {
         facts::<ClientFact>(plan).next().is_some() || ServerFact::of(plan).next().is_some()
+    }
+
+    fn memory(&self, plan: &Plan) -> Vec<MemoryUse> {
+        let clients = plan.sum_over_hosts(|host| plan.hosts[host.index()].obtains_address.into());
+        vec![MemoryUse::new("DHCP clients", clients, 700)]
     }
 
     fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {

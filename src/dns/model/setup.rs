@@ -15,8 +15,8 @@ use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::possible_holders::Assignee;
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::{
-    Describer, ExplainSections, HostRef, Plan, PlanBuilder, ReadPass, Setup, WorldBuilder,
-    WorldPlan,
+    Describer, ExplainSections, HostRef, MemoryUse, Plan, PlanBuilder, ReadPass, Setup,
+    WorldBuilder, WorldPlan,
 };
 use winstorm_wire::NameError;
 
@@ -55,6 +55,11 @@ impl Setup for DnsSetup {
     fn is_used_by(&self, plan: &Plan) -> bool {
         plan.by_group()
             .any(|(host, _)| plan.resolver_of(host).is_some() || plan.dns_server_of(host).is_some())
+    }
+
+    fn memory(&self, plan: &Plan) -> Vec<MemoryUse> {
+        let resolvers = plan.sum_over_hosts(|host| plan.resolver_of(host).is_some().into());
+        vec![MemoryUse::new("DNS clients", resolvers, 850)]
     }
 
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {

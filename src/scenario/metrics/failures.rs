@@ -155,7 +155,7 @@ mod tests {
         for seed in 1..=10 {
             sweep.add(0, seed, result(seed, [3, 4, 9].contains(&seed), "x"));
         }
-        sweep.add(1, 1, FinishedRun::Panicked("index 7 of 3".into()));
+        sweep.add(1, 1, FinishedRun::Aborted("index 7 of 3".into()));
         sweep.finish();
         let groups = sweep.failure_groups();
         assert_eq!(groups.len(), 2, "{groups:?}");

@@ -184,7 +184,7 @@ pub enum FinishedRun {
     /// may be omitted.
     Result(Box<RunResult>, Vec<SampledSeries>),
     /// The run panicked or made no progress in simulated time. The string is the message.
-    Panicked(String),
+    Aborted(String),
 }
 
 impl Sweep {
@@ -245,7 +245,7 @@ impl Sweep {
             impact: None,
         };
         match finished {
-            FinishedRun::Panicked(message) => row.failures.push((None, message)),
+            FinishedRun::Aborted(message) => row.failures.push((None, message)),
             FinishedRun::Result(result, lines) => {
                 (row.verdict, row.impact) = (result.verdict(), result.impact.clone());
                 (row.digest, row.events, row.lines) = (result.digest, result.events, lines);

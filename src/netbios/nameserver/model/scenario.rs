@@ -17,6 +17,7 @@ use crate::nbt::model::possible_holders::NameHoldersExt;
 use crate::nbt::model::warnings::warn_about_clients;
 use crate::wins::model::descriptions::server_lines;
 use crate::wins::model::keywords::SERVER;
+use crate::wins::model::memory::wins_memory;
 use crate::wins::model::plan::{WinsPlanExt, wins_install};
 use crate::wins::model::registry::check_server_edit;
 use crate::wins::model::server_config::{add_wins_server, read_wins_server};
@@ -28,9 +29,9 @@ use winstorm_scenario::document::{Span, Table, text_node};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, key};
 use winstorm_scenario::{
-    Describer, EntityKind, ExplainSections, HostRef, IdleService, KeywordMatch, Keywords, Plan,
-    PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Reporting, Setup, WorldBuilder, WorldPlan,
-    host_row,
+    Describer, EntityKind, ExplainSections, HostRef, IdleService, KeywordMatch, Keywords,
+    MemoryUse, Plan, PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Reporting, Setup,
+    WorldBuilder, WorldPlan, host_row,
 };
 use winstorm_wire::NameError;
 
@@ -291,6 +292,12 @@ impl Setup for NameSetup {
 
     fn resolves_for_others(&self, plan: &WorldPlan, host: HostRef) -> bool {
         plan.nbt_of(host).is_some_and(|nbt| nbt.profile.proxy)
+    }
+
+    fn memory(&self, plan: &Plan) -> Vec<MemoryUse> {
+        let caches = plan.sum_over_hosts(|host| plan.nbt_of(host).is_some().into());
+        let caches = plan.has_lookups().then(|| MemoryUse::new("name caches", caches, 700));
+        wins_memory(plan).into_iter().chain(caches).collect()
     }
 
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {

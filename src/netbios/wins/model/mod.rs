@@ -8,6 +8,7 @@ mod events;
 mod formatter;
 mod invariants;
 pub mod keywords;
+pub(crate) mod memory;
 pub mod metrics;
 mod oracle;
 mod packets;

@@ -1,0 +1,89 @@
+//! Estimates the memory that one run of a plan needs, without building its world.
+//!
+//! The sizes here and in the plugins were fitted to the peak resident memory of 64-bit Linux builds.
+//! `tests/memory/estimate.rs` checks them against runs.
+
+use super::fault::FaultSchedule;
+use super::plan::Plan;
+use super::world_plan::GroupPlan;
+use winstorm_base::SimTime;
+
+/// The memory of the program itself and of a small run.
+const FIXED_BYTES: u64 = 14 << 20;
+
+/// A number of similar items that a run holds in memory at the same time.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct MemoryUse {
+    /// The name of the items in the plural, such as `WINS records`.
+    pub what: &'static str,
+    /// The number of items.
+    pub count: u64,
+    /// The approximate size of one item in bytes.
+    pub bytes_each: u64,
+}
+
+impl MemoryUse {
+    /// Creates the entry for `count` items of `bytes_each` bytes.
+    pub fn new(what: &'static str, count: u64, bytes_each: u64) -> MemoryUse {
+        MemoryUse { what, count, bytes_each }
+    }
+
+    /// Returns the size of all the items in bytes.
+    pub fn bytes(self) -> u64 {
+        self.count.saturating_mul(self.bytes_each)
+    }
+}
+
+/// The estimated peak memory of one run.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct MemoryEstimate {
+    /// The total in bytes.
+    pub bytes: u64,
+    /// The items that contribute most to the total.
+    pub largest: MemoryUse,
+}
+
+impl Plan {
+    /// Estimates the peak memory of one run. The estimate is usually within a factor of two. It
+    /// assumes that the run lasts long enough for all databases and lists to fill.
+    pub fn memory(&self) -> MemoryEstimate {
+        let mut uses = Vec::from(self.own_memory());
+        self.plugins().setups().for_each(|setup| uses.extend(setup.memory(self)));
+        let bytes = uses.iter().fold(FIXED_BYTES, |sum, it| sum.saturating_add(it.bytes()));
+        let largest = uses.into_iter().max_by_key(|it| it.bytes()).expect("hosts are listed");
+        MemoryEstimate { bytes, largest }
+    }
+
+    /// Lists the items that belong to no protocol.
+    fn own_memory(&self) -> [MemoryUse; 8] {
+        let per_host = |count: fn(&GroupPlan) -> usize| {
+            self.sum_over_hosts(|host| count(self.group_of(host)) as u64)
+        };
+        let network = self.subnets.len() + self.routers.len() + self.links.len();
+        let registries = self.sum_over_hosts(|host| self.has_registry(host).into());
+        // A short value takes about 150 bytes, and a line of 22 bytes in its file.
+        let registry_text = per_host(|group| group.registry.iter().map(|it| it.text.len()).sum());
+        let workers = self.workloads.iter().map(|it| it.workload.hosts.len() as u64).sum();
+        let samples = self.probes.iter().map(|it| {
+            self.duration.nanos() / it.every.nanos().max(1) * it.probe.lines.len().max(1) as u64
+        });
+        let end = SimTime::ZERO + self.duration;
+        let occurrences = self.faults.iter().map(|fault| match fault.schedule {
+            FaultSchedule::Every { first, every, until } => {
+                let mean = every.low.nanos().midpoint(every.high.nanos()).max(1);
+                until.min(end).0.saturating_sub(first.0) / mean
+            }
+            FaultSchedule::At(_) | FaultSchedule::Between(..) => 1,
+        });
+        [
+            MemoryUse::new("hosts", self.hosts.len() as u64, 1500),
+            MemoryUse::new("subnets, routers and links", network as u64, 4500),
+            MemoryUse::new("registries", registries, 4500),
+            MemoryUse::new("imported bytes of registry files", registry_text, 6),
+            MemoryUse::new("programs", per_host(|group| group.programs.len()), 350),
+            MemoryUse::new("hosts in workloads", workers, 128),
+            MemoryUse::new("samples of probes", samples.sum(), 48),
+            MemoryUse::new("occurrences of faults", occurrences.fold(0, u64::saturating_add), 1100),
+        ]
+    }
+}
