@@ -87,13 +87,16 @@ pub fn append_rows(columns: &mut [Column], rows: u32, cells: &[Cell<'_>]) {
             Cell::Double(value) => column.push_double(value, rows),
             Cell::Doubles(values) => {
                 assert_eq!(values.len(), rows as usize);
-                values.iter().for_each(|&value| column.push_double(value, 1));
+                column.push_doubles(values);
             }
             Cell::Floats(values) => {
                 assert_eq!(values.len(), rows as usize);
-                for same in values.chunk_by(|a, b| a.to_bits() == b.to_bits()) {
-                    let bits = same[0].is_finite().then_some(same[0].to_bits().into());
-                    column.push_number(bits, 4, same.len() as u32);
+                for (value, count) in runs_of(values) {
+                    column.push_number(
+                        value.is_finite().then_some(value.to_bits().into()),
+                        4,
+                        count,
+                    );
                 }
             }
             Cell::Bins(bins) => {
@@ -103,6 +106,12 @@ pub fn append_rows(columns: &mut [Column], rows: u32, cells: &[Cell<'_>]) {
         }
     }
     assert!(columns.next().is_none(), "each column has a cell");
+}
+
+/// Returns each run of identical `values` as its value and length.
+pub fn runs_of(values: &[f32]) -> Vec<(f32, u32)> {
+    let runs = values.chunk_by(|a, b| a.to_bits() == b.to_bits());
+    runs.map(|same| (same[0], same.len() as u32)).collect()
 }
 
 fn append_bins([lows, highs, counts]: [&mut Column; 3], bins: &[(f64, f64, u64)]) {
@@ -153,6 +162,23 @@ impl Column {
             pack_bits(&column.booleans, 1, &mut data);
         }
         Pages { dictionary, values: column.definition_levels.0.iter().map(|it| it.1).sum(), data }
+    }
+
+    fn push_doubles(&mut self, mut values: &[f64]) {
+        while let [first, rest @ ..] = values {
+            self.push_double(*first, 1);
+            // A sequence that occurred before, such as the times of a series, has consecutive keys.
+            let Dictionary { keys, latest, .. } = &mut self.dictionary;
+            let next = keys.get(*latest as usize + 1..).unwrap_or_default();
+            let count = rest.iter().zip(next).take_while(|it| it.0.to_bits() == *it.1).count();
+            if count > 0 {
+                self.indices.push(*latest + 1, 1);
+                self.indices.0.extend((*latest + 2..*latest + 1 + count as u32).map(|it| (it, 1)));
+                self.definition_levels.push(self.present, count as u32);
+                *latest += count as u32;
+            }
+            values = &rest[count..];
+        }
     }
 
     #[inline]

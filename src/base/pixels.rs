@@ -44,7 +44,7 @@ pub fn halve(image: &[u8], width: usize, half: &mut Vec<u8>) {
         let (below, below_rest) = below.as_chunks::<STRETCH>();
         let (means, means_rest) = means.as_chunks_mut::<{ STRETCH / 2 }>();
         for ((means, above), below) in means.iter_mut().zip(above).zip(below) {
-            if above.iter().zip(below).fold(0xFF, |all, (a, b)| all & a & b) != 0xFF {
+            if !is_blank(above) || !is_blank(below) {
                 average(above, below, means);
             }
         }
@@ -53,9 +53,16 @@ pub fn halve(image: &[u8], width: usize, half: &mut Vec<u8>) {
 }
 
 #[inline]
+fn is_blank(bytes: &[u8]) -> bool {
+    let words = bytes.as_chunks::<8>().0.iter();
+    words.fold(u64::MAX, |all, &word| all & u64::from_ne_bytes(word)) == u64::MAX
+}
+
+#[inline]
 fn average(above: &[u8], below: &[u8], means: &mut [u8]) {
-    let blocks = above.as_chunks::<6>().0.iter().zip(below.as_chunks::<6>().0);
-    for (mean, (a, b)) in means.as_chunks_mut::<3>().0.iter_mut().zip(blocks) {
+    let (above, below) = (above.as_chunks::<6>().0, below.as_chunks::<6>().0);
+    for (index, mean) in means.as_chunks_mut::<3>().0.iter_mut().enumerate() {
+        let (a, b) = (above[index], below[index]);
         let sum = |at: usize| a[at] as u32 + a[at + 3] as u32 + b[at] as u32 + b[at + 3] as u32;
         *mean = [(sum(0) / 4) as u8, (sum(1) / 4) as u8, (sum(2) / 4) as u8];
     }

@@ -28,22 +28,32 @@ type Position = (usize, usize);
 /// small up to millions of entries.
 #[derive(Clone)]
 pub struct SortedMap<K, V> {
-    /// The entries in key order. No chunk is empty, except that an emptied map keeps its last one.
+    earlier: Option<Box<EarlierChunks<K, V>>>,
+    /// The last chunk of entries in key order, which is empty only if the map is. It is stored
+    /// apart because most maps have no other.
+    last: Vec<(K, V)>,
+}
+
+/// The chunks of a map other than the last.
+#[derive(Clone)]
+struct EarlierChunks<K, V> {
+    /// The entries in key order. No chunk is empty.
     chunks: Vec<Vec<(K, V)>>,
+    /// The number of entries in `chunks`.
     len: usize,
 }
 
 impl<K, V> SortedMap<K, V> {
     pub const fn new() -> Self {
-        Self { chunks: Vec::new(), len: 0 }
+        Self { earlier: None, last: Vec::new() }
     }
 
     pub fn len(&self) -> usize {
-        self.len
+        self.earlier.as_ref().map_or(0, |earlier| earlier.len) + self.last.len()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.len == 0
+        self.last.is_empty()
     }
 
     pub fn clear(&mut self) {
@@ -52,11 +62,11 @@ impl<K, V> SortedMap<K, V> {
 
     #[inline]
     pub fn iter(&self) -> Iter<'_, K, V> {
-        Iter { chunks: &self.chunks, front: (0, 0), back: self.end() }
+        Iter { map: self, front: (0, 0), back: self.end() }
     }
 
     pub fn iter_mut(&mut self) -> IterMut<'_, K, V> {
-        self.chunks.iter_mut().flatten().map(|(key, value)| (&*key, value))
+        self.entries_mut(0).map(|(key, value)| (&*key, value))
     }
 
     pub fn keys(&self) -> Keys<'_, K, V> {
@@ -69,7 +79,7 @@ impl<K, V> SortedMap<K, V> {
     }
 
     pub fn values_mut(&mut self) -> impl DoubleEndedIterator<Item = &mut V> {
-        self.chunks.iter_mut().flatten().map(|(_, value)| value)
+        self.entries_mut(0).map(|(_, value)| value)
     }
 
     pub fn into_keys(self) -> impl DoubleEndedIterator<Item = K> {
@@ -82,11 +92,11 @@ impl<K, V> SortedMap<K, V> {
 
     #[inline]
     pub fn first_key_value(&self) -> Option<(&K, &V)> {
-        self.chunks.first()?.first().map(|(key, value)| (key, value))
+        self.chunk(0).first().map(|(key, value)| (key, value))
     }
 
     pub fn last_key_value(&self) -> Option<(&K, &V)> {
-        self.iter().next_back()
+        self.last.last().map(|(key, value)| (key, value))
     }
 
     pub fn first_entry(&mut self) -> Option<OccupiedEntry<'_, K, V>> {
@@ -98,58 +108,121 @@ impl<K, V> SortedMap<K, V> {
     }
 
     pub fn retain(&mut self, mut keep: impl FnMut(&K, &mut V) -> bool) {
-        self.len = 0;
-        for chunk in &mut self.chunks {
+        let mut len = 0;
+        for index in 0..=self.earlier().len() {
+            let chunk = self.chunk_mut(index);
             chunk.retain_mut(|(key, value)| keep(key, value));
-            self.len += chunk.len();
+            len += chunk.len();
             if chunk.len() <= CHUNK_SPARSE {
                 chunk.shrink_to(2 * CHUNK_SPARSE);
             }
         }
-        self.chunks.retain(|chunk| !chunk.is_empty());
+        if let Some(earlier) = &mut self.earlier {
+            earlier.chunks.retain(|chunk| !chunk.is_empty());
+            earlier.len = len - self.last.len();
+        }
+        self.refill_last();
     }
 
+    #[inline]
+    fn earlier(&self) -> &[Vec<(K, V)>] {
+        match &self.earlier {
+            Some(earlier) => &earlier.chunks,
+            None => &[],
+        }
+    }
+
+    #[inline]
+    fn chunk(&self, chunk: usize) -> &[(K, V)] {
+        self.earlier().get(chunk).unwrap_or(&self.last)
+    }
+
+    #[inline]
+    fn chunk_mut(&mut self, chunk: usize) -> &mut Vec<(K, V)> {
+        match &mut self.earlier {
+            Some(earlier) => earlier.chunks.get_mut(chunk).unwrap_or(&mut self.last),
+            None => &mut self.last,
+        }
+    }
+
+    /// Returns the entries from the start of the chunk `first` to the end of the map.
+    fn entries_mut(&mut self, first: usize) -> EntriesMut<'_, K, V> {
+        let earlier = match &mut self.earlier {
+            Some(earlier) => &mut earlier.chunks[first..],
+            None => &mut [],
+        };
+        earlier.iter_mut().flatten().chain(&mut self.last)
+    }
+
+    #[inline]
     fn at(&self, (chunk, index): Position) -> &(K, V) {
-        &self.chunks[chunk][index]
+        &self.chunk(chunk)[index]
     }
 
+    #[inline]
     fn at_mut(&mut self, (chunk, index): Position) -> &mut (K, V) {
-        &mut self.chunks[chunk][index]
+        &mut self.chunk_mut(chunk)[index]
     }
 
     /// Returns the position after the last entry.
     #[inline]
     fn end(&self) -> Position {
-        self.chunks.last().map_or((0, 0), |last| (self.chunks.len() - 1, last.len()))
+        (self.earlier().len(), self.last.len())
     }
 
     fn insert_at(&mut self, (mut chunk, mut index): Position, entry: (K, V)) -> &mut V {
-        if self.chunks.is_empty() {
-            self.chunks = vec![Vec::new()];
-        } else if self.chunks[chunk].len() == CHUNK_MAX {
+        if self.chunk(chunk).len() == CHUNK_MAX {
             // Keys often arrive in ascending order, which then leaves the chunks full.
             let split = if index == CHUNK_MAX { CHUNK_MAX } else { CHUNK_MAX / 2 };
-            let upper = self.chunks[chunk].split_off(split);
-            self.chunks.insert(chunk + 1, upper);
+            let upper = self.chunk_mut(chunk).split_off(split);
+            let lower = mem::replace(self.chunk_mut(chunk), upper);
+            if self.earlier.is_none() {
+                self.earlier = Some(Box::new(EarlierChunks { chunks: Vec::new(), len: 0 }));
+            }
+            let earlier = self.earlier.as_mut().expect("the list was just created");
+            earlier.len += if chunk == earlier.chunks.len() { split } else { 0 };
+            earlier.chunks.insert(chunk, lower);
             if index >= split {
                 (chunk, index) = (chunk + 1, index - split);
             }
         }
-        self.len += 1;
-        self.chunks[chunk].insert(index, entry);
-        &mut self.chunks[chunk][index].1
+        if let Some(earlier) = &mut self.earlier {
+            earlier.len += usize::from(chunk < earlier.chunks.len());
+        }
+        let entries = self.chunk_mut(chunk);
+        entries.insert(index, entry);
+        &mut entries[index].1
     }
 
     fn remove_at(&mut self, (chunk, index): Position) -> (K, V) {
-        self.len -= 1;
-        let entry = self.chunks[chunk].remove(index);
-        match self.chunks[chunk].len() {
-            0 if self.len > 0 => drop(self.chunks.remove(chunk)),
-            // Chunks are never merged, so a sparse one must not keep its full capacity.
-            CHUNK_SPARSE => self.chunks[chunk].shrink_to(2 * CHUNK_SPARSE),
-            _ => {}
+        let entries = self.chunk_mut(chunk);
+        let entry = entries.remove(index);
+        // Chunks are never merged, so a sparse one must not keep its full capacity.
+        if entries.len() == CHUNK_SPARSE {
+            entries.shrink_to(2 * CHUNK_SPARSE);
+        }
+        match &mut self.earlier {
+            Some(earlier) if chunk < earlier.chunks.len() => {
+                earlier.len -= 1;
+                if earlier.chunks[chunk].is_empty() {
+                    earlier.chunks.remove(chunk);
+                }
+            }
+            Some(_) => self.refill_last(),
+            None => {}
         }
         entry
+    }
+
+    /// Replaces the last chunk with the one before it, if the last is empty.
+    fn refill_last(&mut self) {
+        if self.last.is_empty()
+            && let Some(earlier) = &mut self.earlier
+            && let Some(chunk) = earlier.chunks.pop()
+        {
+            earlier.len -= chunk.len();
+            self.last = chunk;
+        }
     }
 }
 
@@ -216,13 +289,13 @@ impl<K: Ord, V> SortedMap<K, V> {
             Bound::Excluded(key) => before(key),
             Bound::Unbounded => self.end(),
         };
-        Iter { chunks: &self.chunks, front, back }
+        Iter { map: self, front, back }
     }
 
     /// Returns the entries whose keys are in `range`, with mutable values.
     pub fn range_mut(&mut self, range: impl RangeBounds<K>) -> impl Iterator<Item = (&K, &mut V)> {
         let (chunk, index) = self.range((range.start_bound(), Bound::Unbounded)).front;
-        let rest = self.chunks[chunk..].iter_mut().flatten().skip(index);
+        let rest = self.entries_mut(chunk).skip(index);
         rest.map_while(move |(key, value)| range.contains(key).then_some((&*key, value)))
     }
 
@@ -235,8 +308,8 @@ impl<K: Ord, V> SortedMap<K, V> {
     ) -> impl Iterator<Item = (K, V)> {
         let (mut chunk, mut index) = self.range((range.start_bound(), Bound::Unbounded)).front;
         iter::from_fn(move || {
-            loop {
-                match self.chunks.get_mut(chunk)?.get_mut(index) {
+            while (chunk, index) < self.end() {
+                match self.chunk_mut(chunk).get_mut(index) {
                     None => (chunk, index) = (chunk + 1, 0),
                     Some((key, _)) if !range.contains(key) => return None,
                     Some((key, value)) => match is_wanted(key, value) {
@@ -245,6 +318,7 @@ impl<K: Ord, V> SortedMap<K, V> {
                     },
                 }
             }
+            None
         })
     }
 
@@ -254,9 +328,11 @@ impl<K: Ord, V> SortedMap<K, V> {
         K: Borrow<Q>,
     {
         // A key above all others belongs to the last chunk, which therefore needs no comparison.
-        let Some((_, others)) = self.chunks.split_last() else { return Err((0, 0)) };
-        let chunk = others.partition_point(|chunk| chunk[chunk.len() - 1].0.borrow() < key);
-        match self.chunks[chunk].binary_search_by(|entry| entry.0.borrow().cmp(key)) {
+        let chunk = match self.earlier() {
+            [] => 0,
+            earlier => earlier.partition_point(|chunk| chunk[chunk.len() - 1].0.borrow() < key),
+        };
+        match self.chunk(chunk).binary_search_by(|entry| entry.0.borrow().cmp(key)) {
             Ok(index) => Ok((chunk, index)),
             Err(index) => Err((chunk, index)),
         }
@@ -343,7 +419,7 @@ impl<'a, K, V> VacantEntry<'a, K, V> {
 
 /// An iterator over the entries of a [`SortedMap`], in key order.
 pub struct Iter<'a, K, V> {
-    chunks: &'a [Vec<(K, V)>],
+    map: &'a SortedMap<K, V>,
     front: Position,
     /// The position after the last remaining entry.
     back: Position,
@@ -361,7 +437,7 @@ impl<'a, K, V> Iterator for Iter<'a, K, V> {
     fn next(&mut self) -> Option<Self::Item> {
         while self.front < self.back {
             let (chunk, index) = self.front;
-            if let Some((key, value)) = self.chunks[chunk].get(index) {
+            if let Some((key, value)) = self.map.chunk(chunk).get(index) {
                 self.front = (chunk, index + 1);
                 return Some((key, value));
             }
@@ -377,10 +453,10 @@ impl<K, V> DoubleEndedIterator for Iter<'_, K, V> {
             let (chunk, index) = self.back;
             if index > 0 {
                 self.back = (chunk, index - 1);
-                let (key, value) = &self.chunks[chunk][index - 1];
+                let (key, value) = self.map.at(self.back);
                 return Some((key, value));
             }
-            self.back = (chunk - 1, self.chunks[chunk - 1].len());
+            self.back = (chunk - 1, self.map.chunk(chunk - 1).len());
         }
         None
     }
@@ -411,16 +487,22 @@ impl<K, V> DoubleEndedIterator for Keys<'_, K, V> {
 
 /// An iterator over the keys and mutable values of a [`SortedMap`], in key order.
 pub type IterMut<'a, K, V> =
-    iter::Map<Flatten<slice::IterMut<'a, Vec<(K, V)>>>, fn(&'a mut (K, V)) -> (&'a K, &'a mut V)>;
+    iter::Map<EntriesMut<'a, K, V>, fn(&'a mut (K, V)) -> (&'a K, &'a mut V)>;
+
+type EntriesMut<'a, K, V> =
+    iter::Chain<Flatten<slice::IterMut<'a, Vec<(K, V)>>>, slice::IterMut<'a, (K, V)>>;
 
 impl<K, V> IntoIterator for SortedMap<K, V> {
     type Item = (K, V);
     type IntoIter = vec::IntoIter<(K, V)>;
 
     fn into_iter(mut self) -> Self::IntoIter {
-        let mut all = Vec::with_capacity(self.len);
-        for chunk in &mut self.chunks {
-            all.append(chunk);
+        if self.earlier.is_none() {
+            return self.last.into_iter();
+        }
+        let mut all = Vec::with_capacity(self.len());
+        for chunk in 0..=self.earlier().len() {
+            all.append(self.chunk_mut(chunk));
         }
         all.into_iter()
     }
@@ -489,7 +571,7 @@ impl<K, V> Default for SortedMap<K, V> {
 
 impl<K: PartialEq, V: PartialEq> PartialEq for SortedMap<K, V> {
     fn eq(&self, other: &Self) -> bool {
-        self.len == other.len && self.iter().eq(other)
+        self.len() == other.len() && self.iter().eq(other)
     }
 }
 
@@ -518,7 +600,7 @@ impl<T> SortedSet<T> {
     }
 
     pub fn len(&self) -> usize {
-        self.0.len
+        self.0.len()
     }
 
     pub fn is_empty(&self) -> bool {
@@ -717,7 +799,8 @@ mod tests {
                 }
                 agree!(ours, model, |map| (map.len(), map.get(&key), map.last_key_value()));
                 assert!(ours.iter().eq(&model));
-                assert!(ours.chunks.iter().all(|chunk| chunk.len() <= CHUNK_MAX));
+                assert!(ours.earlier().iter().all(|chunk| (1..=CHUNK_MAX).contains(&chunk.len())));
+                assert!(ours.last.len() <= CHUNK_MAX && ours.is_empty() == model.is_empty());
             }
             agree!(ours, model, |map| format!("{map:?}"));
             assert!(ours.into_iter().eq(model));
@@ -727,11 +810,11 @@ mod tests {
     #[test]
     fn ascending_keys_fill_their_chunks_and_sparse_chunks_release_memory() {
         let mut set = SortedSet::from_iter(0..100 * CHUNK_MAX);
-        assert_eq!(set.0.chunks.len(), 100);
+        assert_eq!(set.0.end(), (99, CHUNK_MAX));
         let half = set.len() / 2;
         (0..half).filter(|n| n % CHUNK_MAX > 0).for_each(|n| assert!(set.remove(&n)));
-        assert!(set.0.chunks[0].capacity() <= 2 * CHUNK_SPARSE);
+        assert!(set.0.earlier()[0].capacity() <= 2 * CHUNK_SPARSE);
         set.retain(|n| n % CHUNK_MAX == 0);
-        assert!(set.0.chunks.iter().all(|chunk| chunk.capacity() <= 2 * CHUNK_SPARSE));
+        assert!(set.0.earlier().iter().all(|chunk| chunk.capacity() <= 2 * CHUNK_SPARSE));
     }
 }

@@ -12,10 +12,10 @@ use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
 /// How often the watchdog of [`Signals::interruptible`] checks for a signal.
-const POLL: Duration = Duration::from_millis(20);
+const POLL: Duration = Duration::from_millis(100);
 /// The time that work has to stop after a signal. The rest of a second is left for the operating
 /// system to release gigabytes of memory. Unoptimized builds are about ten times slower.
-const GRACE: Duration = Duration::from_millis(if cfg!(debug_assertions) { 5000 } else { 500 });
+const GRACE: Duration = Duration::from_millis(if cfg!(debug_assertions) { 5000 } else { 420 });
 
 /// Flags that record whether a termination signal has been received.
 #[derive(Clone, Default)]

@@ -46,6 +46,11 @@ impl Investigation {
         Investigation { investigators: investigators.collect(), select, ..Investigation::default() }
     }
 
+    /// Returns `true` if any investigator can find the cause of a violated invariant.
+    pub(super) fn explains_invariants(&self) -> bool {
+        self.investigators.iter().any(|it| it.explains_invariants())
+    }
+
     pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, view: &View<'_>) {
         self.investigators.iter_mut().for_each(|it| it.on_event(host_event, view));
     }

@@ -20,7 +20,6 @@ const STEP_TEXT_MAX: usize = 400;
 
 /// A recorder of the notable events of a run. While tracing is on, it also collects the incidents
 /// of the event being processed.
-#[derive(Default)]
 pub(super) struct Timeline {
     plan: Arc<Plan>,
     pub(super) notable: Vec<NotableEvent>,
@@ -42,7 +41,16 @@ pub(super) struct Timeline {
 impl Timeline {
     pub(super) fn new(plan: Arc<Plan>) -> Timeline {
         let address = plan.hosts.iter().map(|host| host.address).collect();
-        Timeline { plan, address, ..Timeline::default() }
+        Timeline {
+            plan,
+            notable: Vec::new(),
+            notable_left_out: 0,
+            step_indices: SortedMap::new(),
+            incidents: None,
+            operator: ActorId::default(),
+            logged_by: SortedSet::new(),
+            address,
+        }
     }
 
     /// Records the host events that are not specific to a protocol.

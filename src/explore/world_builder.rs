@@ -7,8 +7,12 @@ use winstorm_registry::Registry;
 use winstorm_scenario::{HostPlan, HostRef, LinkPlan, Plan, PlanActors, RouterPlan, WorldBuilder};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Network, TopologyError};
+use winstorm_sim::queue::Merged;
 use winstorm_sim::{HostSpec, SystemSpec, World};
 use winstorm_wire::NameError;
+
+/// The largest number of hosts whose events are expected to be far apart.
+const SPARSE_HOSTS_MAX: usize = 32;
 
 /// An error that prevents a run from finishing. The loader has validated the plan, so any error but
 /// a stall indicates a bug in winstorm.
@@ -40,7 +44,8 @@ pub(super) struct BuiltWorld {
 }
 
 pub(super) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, RunError> {
-    let mut kernel = Kernel::new();
+    let is_small = plan.hosts.len() <= SPARSE_HOSTS_MAX;
+    let mut kernel = if is_small { Kernel::with_queue(Merged::sparse()) } else { Kernel::new() };
     let mut actor_names = Vec::new();
     let mut actor = |kernel: &mut Kernel, name: String| {
         actor_names.push(name);

@@ -248,13 +248,12 @@ impl Registry {
     /// # Errors
     ///
     /// Fails if the hive is not mounted, a handle is open inside it, or the snapshot is marked as
-    /// corrupt or nested too deeply.
+    /// corrupt.
     pub fn load_file(&mut self, id: HiveId, file: &HiveFile) -> Result<(), RegistryError> {
         let path = self.path_if_unused(id)?;
         if file.state.corrupt {
             return Err(RegistryError::HiveCorrupt(path.to_string()));
         }
-        check_depth(&path, &file.key)?;
         self.root.put_key(path.as_str(), Arc::clone(&file.key));
         self.hives.mark_clean(id).state = file.state;
         Ok(())
@@ -298,8 +297,9 @@ impl Registry {
         bytes: &[u8],
         checks: Checks,
     ) -> Result<LoadOutcome, RegistryError> {
-        self.path_if_unused(id)?;
+        let path = self.path_if_unused(id)?;
         let HiveImage { name, key, hive: state, complete } = format::decode(bytes, checks)?;
+        check_depth(&path, &key)?;
         self.load_file(id, &HiveFile { name, key: key.into(), state })?;
         Ok(LoadOutcome { complete })
     }

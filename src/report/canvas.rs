@@ -89,9 +89,12 @@ impl PngRenderer {
         let is_covered = matches!(shapes, [Shape::Rect { from, to, alpha: 1.0, .. }, ..]
             if [fine(*from), fine(*to)] == [(0, 0), (size.0 as i32, size.1 as i32)]);
         assert!(is_covered, "the background hides the previous image");
-        self.supersampled.resize(size.0 as usize * size.1 as usize * 3, 0xFF);
+        let len = size.0 as usize * size.1 as usize * 3;
+        if self.supersampled.len() < len {
+            self.supersampled = vec![0; len];
+        }
         self.paint(shapes, size);
-        halve(&self.supersampled, size.0 as usize, &mut self.image);
+        halve(&self.supersampled[..len], size.0 as usize, &mut self.image);
         let mut bytes = Vec::new();
         let mut encoder = png::Encoder::new(&mut bytes, width, height);
         encoder.set_color(png::ColorType::Rgb);
@@ -106,7 +109,7 @@ impl PngRenderer {
     /// Draws `shapes` into the supersampled image, which has `(width, height)` pixels.
     fn paint(&mut self, shapes: &[Shape], (width, height): (u32, u32)) {
         register();
-        let pixels = &mut self.supersampled[..];
+        let pixels = &mut self.supersampled[..width as usize * height as usize * 3];
         let is_text = |shape: &Shape| matches!(shape, Shape::Text { .. });
         for batch in shapes.chunk_by(|a, b| !is_text(a) && !is_text(b)) {
             let [Shape::Text { at, text, size, anchor, colour }] = batch else {

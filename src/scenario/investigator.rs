@@ -32,6 +32,12 @@ pub trait Investigator {
     /// later, and keep it as data rather than text.
     fn on_event(&mut self, _host_event: &HostEvent<'_>, _view: &View<'_>) {}
 
+    /// Returns `true` if [`Investigator::answer`] answers [`FailedInvariant`]. Unless some
+    /// investigator does, a sweep does not replay the runs that violate an invariant.
+    fn explains_invariants(&self) -> bool {
+        false
+    }
+
     /// Answers `question` by reporting to `inquiry`, or does nothing if the question has a type or
     /// subject that this protocol does not know.
     fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>);
@@ -147,7 +153,8 @@ impl<'a> Inquiry<'a> {
 /// The question why the metric with this name is outside its limit.
 pub struct FailedMetric(pub String);
 
-/// The question why the invariant with this name was violated.
+/// The question why the invariant with this name was violated. See
+/// [`Investigator::explains_invariants`].
 pub struct FailedInvariant(pub String);
 
 /// The question why the event with this ID has just been logged on one of these hosts, although it

@@ -153,6 +153,14 @@ enum DiskChange {
         old: Arc<[u8]>,
         new: Arc<[u8]>,
     },
+    /// A page was written in which only the first bytes changed, from `old` to `new`.
+    Mark {
+        offset: u64,
+        old: [u8; 8],
+        new: [u8; 8],
+        /// The number of bytes written.
+        len: usize,
+    },
     /// The length of the file changed. `cut` holds the bytes that a truncation removed.
     SetLen {
         old: u64,
@@ -570,6 +578,7 @@ impl DiskOperation {
         let image = &mut files[self.file];
         match &mut self.change {
             DiskChange::Write { offset, old, .. } => image.write(*offset, old),
+            DiskChange::Mark { offset, old, .. } => image.write(*offset, old),
             DiskChange::SetLen { old, new, cut } => {
                 image.set_len(*old);
                 image.write((*new).min(*old), cut);
@@ -591,24 +600,29 @@ impl DiskOperation {
         report: &mut DiskLossReport,
     ) {
         let mut kept_whole = fate == Fate::Kept;
-        match &self.change {
-            DiskChange::Write { offset, new, .. } => {
-                if fate == Fate::Torn && new.len() > SECTOR_BYTES {
-                    let sectors = new.len().div_ceil(SECTOR_BYTES) as u64;
-                    let cut = rng.between(1, sectors - 1) as usize * SECTOR_BYTES;
-                    report.torn += 1;
-                    match rng.below(2) {
-                        0 => image.write(*offset, &new[..cut]),
-                        _ => image.write(*offset + cut as u64, &new[cut..]),
-                    }
-                    return;
+        let written = match &self.change {
+            DiskChange::Write { offset, new, .. } => Some((*offset, &new[..], new.len())),
+            DiskChange::Mark { offset, new, len, .. } => Some((*offset, &new[..], *len)),
+            _ => None,
+        };
+        if let Some((offset, new, len)) = written {
+            if fate == Fate::Torn && len > SECTOR_BYTES {
+                let sectors = len.div_ceil(SECTOR_BYTES) as u64;
+                let cut = (rng.between(1, sectors - 1) as usize * SECTOR_BYTES).min(new.len());
+                report.torn += 1;
+                match rng.below(2) {
+                    0 => image.write(offset, &new[..cut]),
+                    _ => image.write(offset + cut as u64, &new[cut..]),
                 }
-                // A write inside one sector cannot be torn.
-                kept_whole |= fate == Fate::Torn && rng.below(2) == 0;
-                if kept_whole {
-                    image.write(*offset, new);
-                }
+                return;
             }
+            // A write inside one sector cannot be torn.
+            kept_whole |= fate == Fate::Torn && rng.below(2) == 0;
+            if kept_whole {
+                image.write(offset, new);
+            }
+        }
+        match &self.change {
             DiskChange::SetLen { new, .. } if kept_whole => image.set_len(*new),
             DiskChange::Replace { new, .. } if kept_whole => *image = new.clone(),
             _ => {}
@@ -637,13 +651,26 @@ impl DiskFile {
         Ok(())
     }
 
-    /// Writes `bytes` at `offset`. A whole page is stored without being copied.
+    /// Simulates a write of `len` bytes at `offset` that changes only the first eight, to `mark`.
     ///
     /// # Errors
     ///
-    /// Fails if the handle or its lease is invalid, or if the disk is full, has failed or stopped.
-    pub fn write_shared(&self, offset: u64, bytes: &Arc<[u8]>) -> io::Result<()> {
-        self.lock_checked()?.write(self.file, offset, bytes.clone())
+    /// Fails if the handle or its lease is invalid, or if the disk has failed or stopped.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the write does not lie within the file.
+    pub fn write_mark(&self, offset: u64, mark: [u8; 8], len: usize) -> io::Result<()> {
+        let mut state = self.lock_checked()?;
+        state.take_operation()?;
+        let (image, mut old) = (&mut state.files[self.file], [0; 8]);
+        assert!(offset + len as u64 <= image.len, "a mark does not extend its file");
+        image.read(offset, &mut old);
+        image.write(offset, &mark);
+        state.counters.bytes_written += len as u64;
+        let cost = state.write_cost(len);
+        state.append_to_journal(self.file, DiskChange::Mark { offset, old, new: mark, len }, cost);
+        Ok(())
     }
 
     /// Locks the disk after checking that the handle, its lease and the disk are usable.

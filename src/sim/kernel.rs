@@ -75,6 +75,12 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
         Self::default()
     }
 
+    /// Creates an event loop at time zero with no actors, which uses the empty `queue`.
+    pub fn with_queue(queue: Q) -> Self {
+        let (now, lane, outside, events, digest, lanes) = Default::default();
+        Engine { queue, now, lane, outside, events, digest, lanes }
+    }
+
     /// Adds an actor and returns its ID. Actors are numbered from zero.
     ///
     /// # Panics

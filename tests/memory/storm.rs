@@ -277,6 +277,7 @@ fn install() -> WinsInstall {
         starts_after: SimDuration::ZERO,
         clustered: false,
         has_file: true,
+        setup: Default::default(),
     }
 }
 

@@ -24,12 +24,16 @@ const CANDIDATES_IN_FULL: u64 = 32;
 const SILENT_HOSTS_MAX: usize = 4;
 
 impl Diagnosis<'_> {
-    /// Returns the causes of the failure, at the cost of one replay. No fix is tested.
+    /// Returns the causes of the failure, at the cost of at most one replay. No fix is tested.
     ///
     /// # Errors
     ///
     /// Returns a [`DiagnosisError`] if the replay is interrupted or cannot be built.
     pub fn causes(&self) -> Result<Findings, DiagnosisError> {
+        let is_invariant = self.violation.lookup.is_none() && self.violation.invariant.is_some();
+        if is_invariant && !Investigation::new(self.plan, None).explains_invariants() {
+            return Ok(Findings::default());
+        }
         let ((), findings) = self.investigating(|options| {
             self.rerun(RunOptions { skips_evaluation: true, ..options }).map(drop)
         })?;

@@ -1,5 +1,6 @@
 //! The installed configuration of NetBT and WINS on a host.
 
+use super::wins_keys::SetupCache;
 use crate::nbt::{Identity, NbtConfig};
 use crate::wins::{OperatorAction, WinsConfig, WinsProfile};
 use std::net::Ipv4Addr;
@@ -45,4 +46,6 @@ pub struct WinsInstall {
     /// Whether a server that is not clustered stores its database in a real `redb` file. If
     /// `false`, such a server uses a lightweight model of the database.
     pub has_file: bool,
+    /// The registry values that an earlier installation of the same server produced.
+    pub setup: SetupCache,
 }

@@ -30,6 +30,7 @@ use crate::wins::{
 pub use install::{NbtInstall, WinsInstall};
 use own_names::{Addressee, refusal};
 use std::net::{Ipv4Addr, SocketAddrV4};
+pub use wins_keys::SetupCache;
 use winstorm_base::{
     CpuWork, Digest, Machine, Now, Outbox, SimDuration, SimTime, SpareOutbox, earliest,
 };

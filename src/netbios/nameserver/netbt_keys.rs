@@ -10,7 +10,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::SimDuration;
 use winstorm_registry::services::netbt::{NetBtParameters as Names, NetBtSettings, PARAMETERS};
-use winstorm_registry::{KeyPath, Registry};
+use winstorm_registry::{KeyPath, RegKey, Registry};
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::NodeType;
 
@@ -105,6 +105,11 @@ pub(crate) struct NetBtKeys {
 
 impl NetBtKeys {
     pub(super) fn read(registry: &Registry) -> NetBtKeys {
+        // This runs at every boot, and few hosts have a key for the service.
+        let mut service = PARAMETERS.split(['\\']).take_while(|&name| name != "Parameters");
+        if service.try_fold(registry.root(), RegKey::key).is_none() {
+            return NetBtKeys::default();
+        }
         let key = KeyPath::parse(PARAMETERS).expect("the path is valid");
         let number = |name: &&'static str| Some((*name, registry.get(&key, name)?.as_dword()?));
         let numbers = Names::NAMES.iter().filter_map(number).collect();

@@ -9,7 +9,10 @@ use crate::wins::{
     MulticastSettings, Partner, PullPartner as Pull, PushPartner as Push, ReplicationScope,
     WinsConfig,
 };
+use std::borrow::Cow;
+use std::fmt;
 use std::net::Ipv4Addr;
+use std::sync::{Arc, OnceLock};
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_registry::services::wins::{
     ConsistencyCheck, PartnerRules, PullPartner, PullRules, PushPartner, WinsParameters,
@@ -21,6 +24,60 @@ use winstorm_registry::{Registry, RegistryError};
 /// The default interval between consistency checks, in seconds. Applies when the registry enables
 /// consistency checks without giving an interval (Q154410).
 const CHECK_INTERVAL: u32 = 86_400;
+
+/// The outcome of setting up the registry of a WINS server, which all runs of a plan share.
+///
+/// The cache is consulted only for the inputs from which it was filled, so it never affects a
+/// result. All caches therefore compare equal.
+#[derive(Clone, Default)]
+pub struct SetupCache(Arc<OnceLock<Setup>>);
+
+struct Setup {
+    config: WinsConfig,
+    before: Registry,
+    after: Registry,
+    /// The settings in `after`.
+    settings: WinsSettings,
+}
+
+impl SetupCache {
+    /// Writes the values for `config` to a new registry, as Windows setup would.
+    pub(super) fn set_up(&self, registry: &mut Registry, config: &WinsConfig) {
+        // A new registry always has room for these values.
+        let write = |registry: &mut Registry| _ = write_setup_values(registry, config);
+        let first = self.0.get_or_init(|| {
+            let (before, mut after) = (registry.clone(), registry.clone());
+            write(&mut after);
+            let settings = WinsSettings::read(&after).settings;
+            Setup { config: config.clone(), before, after, settings }
+        });
+        match first.config == *config && first.before == *registry {
+            true => *registry = first.after.clone(),
+            false => write(registry),
+        }
+    }
+
+    /// Returns the WINS settings in `registry`.
+    pub(super) fn read(&self, registry: &Registry) -> Cow<'_, WinsSettings> {
+        // Keys that are shared with the cached registry are equal without being visited.
+        match self.0.get().filter(|setup| setup.after.root() == registry.root()) {
+            Some(setup) => Cow::Borrowed(&setup.settings),
+            None => Cow::Owned(WinsSettings::read(registry).settings),
+        }
+    }
+}
+
+impl PartialEq for SetupCache {
+    fn eq(&self, _: &SetupCache) -> bool {
+        true
+    }
+}
+
+impl fmt::Debug for SetupCache {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("SetupCache")
+    }
+}
 
 fn seconds(time: SimDuration) -> Option<u32> {
     u32::try_from(time.secs()).ok()
@@ -113,10 +170,7 @@ fn all_settings_of(config: &WinsConfig) -> WinsSettings {
 /// # Errors
 ///
 /// Returns an error if the registry has no room for the values.
-pub(super) fn write_setup_values(
-    registry: &mut Registry,
-    config: &WinsConfig,
-) -> Result<(), RegistryError> {
+fn write_setup_values(registry: &mut Registry, config: &WinsConfig) -> Result<(), RegistryError> {
     let (written, all) = (settings_of(config), all_settings_of(config));
     let existing = WinsSettings::read(registry);
     // Preserve invalid values: they are harmless, and they are what the scenario's file contains.
@@ -324,6 +378,30 @@ mod tests {
         assert_eq!(read.profile.renewal_interval, SimDuration::from_hours(1));
         assert_eq!(read.profile.extinction_interval, installed.profile.extinction_interval);
         assert!(read.partners[0].pull.is_none() && read.partners[0].push.is_some());
+    }
+
+    #[test]
+    fn the_setup_cache_serves_only_the_inputs_that_filled_it() {
+        let (cache, mut edited) = (SetupCache::default(), Registry::with_hives());
+        settings_of(&config()).write(&mut edited).expect("room for it");
+        let alone = WinsConfig { partners: Vec::new(), ..config() };
+        let (new, cached) = (Registry::with_hives(), true);
+        for (mut registry, config, is_cached) in [
+            (new.clone(), config(), cached),
+            (new.clone(), alone.clone(), !cached),
+            (new, config(), cached),
+        ] {
+            let mut expected = registry.clone();
+            write_setup_values(&mut expected, &config).expect("room for it");
+            cache.set_up(&mut registry, &config);
+            assert_eq!(registry, expected);
+            assert_eq!(*cache.read(&registry), WinsSettings::read(&registry).settings);
+            assert_eq!(matches!(cache.read(&registry), Cow::Borrowed(_)), is_cached);
+        }
+        let key = "Software\\Vendor".parse().expect("a key");
+        edited.create(&key).expect("room for it");
+        cache.set_up(&mut edited, &config());
+        assert!(edited.exists(&key));
     }
 
     #[test]

@@ -45,9 +45,10 @@ pub(super) fn reached(sweep: &Sweep) -> Vec<CoverageItem> {
 
 /// Returns the fault families of a swarm that no run injected.
 pub(super) fn families_never_injected(sweep: &Sweep) -> Vec<&str> {
-    let families = sweep.metrics.iter().zip(sweep.columns()).filter_map(|((name, _), column)| {
+    let families = (0..).zip(&sweep.metrics).filter_map(|(id, (name, _))| {
         let family = *faults::FAMILY.parts(name)?.first()?;
-        column.iter().all(|(_, values)| values.max == 0.0).then_some(family)
+        let mut figures = sweep.rows.iter().flat_map(|row| &row.figures);
+        figures.all(|it| it.0 != id || it.1.max == 0.0).then_some(family)
     });
     families.collect()
 }

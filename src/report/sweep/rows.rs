@@ -10,7 +10,9 @@ use super::json::{StoredFault, SweepHeader};
 use crate::command::sweep_command;
 use crate::json::compact;
 use serde::{Deserialize, Serialize};
+use std::fmt::{Display, Write};
 use std::path::Path;
+use winstorm_base::columnar::runs_of;
 use winstorm_scenario::metrics::distribution::BIN_MAX;
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::metrics::sampled::{CELLS, SampledSeries};
@@ -313,11 +315,22 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
 /// Run-length encodes `values`, separated by spaces: `v*n` stands for `n` repetitions of `v`, and
 /// `-` for a missing value.
 fn pack_values(values: &[f32]) -> String {
-    let runs = values.chunk_by(|a, b| a.to_bits() == b.to_bits()).map(|same| {
-        let value = if same[0].is_finite() { same[0].to_string() } else { "-".into() };
-        if same.len() > 1 { format!("{value}*{}", same.len()) } else { value }
-    });
-    Vec::from_iter(runs).join(" ")
+    let mut text = String::new();
+    for (value, count) in runs_of(values) {
+        let space = if text.is_empty() { "" } else { " " };
+        let value: &dyn Display = match value as i32 {
+            _ if !value.is_finite() => &"-",
+            // Most values are counts, which are much faster to format as integers.
+            whole @ 1..1_000_000 if whole as f32 == value => &{ whole },
+            _ => &value,
+        };
+        let written = match count {
+            1 => write!(text, "{space}{value}"),
+            _ => write!(text, "{space}{value}*{count}"),
+        };
+        written.expect("writing to memory cannot fail");
+    }
+    text
 }
 
 fn unpack_values(text: &str) -> Option<Vec<f32>> {

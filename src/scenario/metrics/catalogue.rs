@@ -2,7 +2,7 @@
 
 use super::definition::{MetricDefinition, Prominence};
 use super::{Caption, Heading, Rank};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use winstorm_base::sort_by_key;
 use winstorm_sim::{LOST_DELAYED_WRITE, LogEntry};
 
@@ -113,7 +113,9 @@ impl Catalogue {
 
 impl Default for Catalogue {
     fn default() -> Catalogue {
-        Catalogue::new([], [], [], [], [])
+        // Every result starts with this catalogue, which takes long to assemble.
+        static OWN: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new([], [], [], [], []));
+        OWN.clone()
     }
 }
 

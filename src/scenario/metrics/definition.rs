@@ -185,6 +185,9 @@ impl MetricDefinition {
 
     /// Returns the name with its placeholders replaced by `parts`.
     pub fn named(&self, parts: &[&str]) -> String {
+        if parts.is_empty() {
+            return self.name.to_string();
+        }
         let mut parts = parts.iter();
         let mut name = String::with_capacity(self.name.len() + parts.len() * 16);
         for word in self.name.split(['.']) {
@@ -241,6 +244,11 @@ impl MetricDefinition {
         if pairs.take_while(|(own, _)| !own.is_ascii_uppercase()).any(|(own, it)| own != it) {
             return None;
         }
+        let last =
+            &self.name[self.name.bytes().rposition(|it| it == b'.').map_or(0, |it| it + 1)..];
+        if !is_placeholder(last) && !name.ends_with(last) {
+            return None;
+        }
         let pattern: Vec<&str> = self.name.split('.').collect();
         let mut parts = Vec::new();
         match_pattern(&pattern, name, &mut parts).then_some(parts)
@@ -279,7 +287,7 @@ impl MetricDefinition {
 
     /// Returns `true` if the metric is a plain run-wide count, with no placeholders.
     pub fn is_counter(&self) -> bool {
-        self.unit == "1" && self.placeholders().next().is_none()
+        self.unit == "1" && !self.name.bytes().any(|it| it.is_ascii_uppercase())
     }
 
     /// Returns the pattern in display form, such as `cluster.[CLUSTER.]downtime`.

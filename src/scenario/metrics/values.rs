@@ -84,7 +84,15 @@ pub struct Histogram {
 /// Converts scenario text into part of a metric name: lowercase, with a dash for each run of
 /// characters other than letters and digits.
 pub fn slug(text: &str) -> String {
-    let lower = text.to_lowercase();
-    let parts = lower.split(|c: char| !c.is_alphanumeric()).filter(|part| !part.is_empty());
-    parts.collect::<Vec<_>>().join("-")
+    let (mut slug, mut is_new_word) = (String::with_capacity(text.len()), false);
+    for c in text.to_lowercase().chars() {
+        if c.is_alphanumeric() {
+            if is_new_word && !slug.is_empty() {
+                slug.push('-');
+            }
+            slug.push(c);
+        }
+        is_new_word = !c.is_alphanumeric();
+    }
+    slug
 }

@@ -161,6 +161,13 @@ struct ExecutionStats {
 
 impl Default for Merged {
     fn default() -> Self {
+        Merged::with_shift(SHIFT_FIRST)
+    }
+}
+
+impl Merged {
+    /// Creates an empty queue whose finest buckets are 2^`shift` nanoseconds wide.
+    fn with_shift(shift: u32) -> Merged {
         Merged {
             run: Vec::new(),
             run_at: 0,
@@ -168,7 +175,7 @@ impl Default for Merged {
             run_begin: 0,
             horizon: 0,
             side: NO_SIDE,
-            rings: Rings::new(SHIFT_FIRST, 0),
+            rings: Rings::new(shift, 0),
             chunks: Chunks::default(),
             timers: TimerWheel::default(),
             channels: Channels::default(),
@@ -341,6 +348,12 @@ impl Queue for Merged {
 }
 
 impl Merged {
+    /// Creates a queue that starts with the widest buckets, which suit a few pending events that
+    /// are seconds or minutes apart. A short run would end before the queue had tuned itself.
+    pub fn sparse() -> Merged {
+        Merged::with_shift(SHIFT_MAX)
+    }
+
     #[cold]
     #[inline(never)]
     fn push_late(&mut self, event: Event) {

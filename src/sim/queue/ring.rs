@@ -81,7 +81,8 @@ impl RingLevel {
     fn new(end: u64) -> RingLevel {
         RingLevel {
             bags: Box::new([0; BUCKETS as usize]),
-            lists: Box::new([NO_STRANDS; BUCKETS as usize]),
+            // `Box::new` would fill the array on the stack and then copy it.
+            lists: vec![NO_STRANDS; BUCKETS as usize].try_into().expect("the lengths are equal"),
             words: [0; WORDS],
             summary: 0,
             end,

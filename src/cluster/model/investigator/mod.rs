@@ -51,6 +51,10 @@ impl Investigator for ClusterInvestigator {
         }
     }
 
+    fn explains_invariants(&self) -> bool {
+        true
+    }
+
     fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
         for (index, history) in self.histories.iter().enumerate() {
             Case::new(ClusterRef(index as u32), history, inquiry).answer(question);

@@ -147,6 +147,7 @@ pub(crate) fn wins() -> WinsInstall {
         starts_after: SimDuration::ZERO,
         clustered: true,
         has_file: false,
+        setup: Default::default(),
     }
 }
 

@@ -432,10 +432,7 @@ impl Service for NetbiosNameService {
     fn set_up(&mut self, cx: &mut HostContext<'_>) {
         self.keys = cx.registry().map(|registry| Box::new(NetBtKeys::read(registry)));
         if let Some(part) = &self.wins {
-            // A new registry always has room for these values.
-            cx.set_up_registry(|registry| {
-                let _ = super::wins_keys::write_setup_values(registry, &part.install.config);
-            });
+            cx.set_up_registry(|it| part.install.setup.set_up(it, &part.install.config));
         }
     }
 

@@ -13,7 +13,6 @@ use crate::wins::{
 };
 use redb::StorageBackend;
 use std::collections::VecDeque;
-use std::sync::Arc;
 use winstorm_base::{Outbox, SortedMap};
 use winstorm_sim::disk::{DiskFile, PAGE_BYTES};
 
@@ -78,8 +77,10 @@ impl TableStore {
         (0..FileShape::SYNCS_AT_START).try_for_each(|_| file.sync_data())?;
         let mut table = std::mem::take(&mut self.closed_table);
         self.rewritten.clear();
-        let open = std::mem::take(&mut self.undo);
+        let mut open = std::mem::take(&mut self.undo);
         self.roll_back(&open, &mut table);
+        open.clear();
+        self.undo = open;
         while self.commits > survived
             && let Some(commit) = self.in_flight.pop()
         {
@@ -178,11 +179,12 @@ impl TableStore {
         }
         let (read, written) = shape.page_io(self.changed);
         file.charge_page_io(read, written - (MARKS - 1))?;
-        let mut page: Arc<[u8]> = Arc::new([0; PAGE_BYTES]);
-        Arc::make_mut(&mut page)[..8].copy_from_slice(&(self.commits + 1).to_be_bytes());
-        (1..MARKS).try_for_each(|mark| file.write_shared(mark * PAGE_BYTES as u64, &page))?;
+        let number = (self.commits + 1).to_be_bytes();
+        for mark in 1..MARKS {
+            file.write_mark(mark * PAGE_BYTES as u64, number, PAGE_BYTES)?;
+        }
         // The header is smaller than a page.
-        file.write(0, &page[..8])?;
+        file.write_mark(0, number, number.len())?;
         (self.commits, self.changed) = (self.commits + 1, 0);
         self.rewritten.clear();
         self.in_flight.push(std::mem::replace(&mut self.undo, std::mem::take(&mut self.spare)));

@@ -17,7 +17,7 @@ use crate::wins::{
 use crate::wire::replication::PORT as REPLICATION_PORT;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimTime, SortedMap, TimerPhase};
-use winstorm_registry::services::wins::{SERVICE as WINS, WinsSettings};
+use winstorm_registry::services::wins::SERVICE as WINS;
 use winstorm_sim::disk::Drive;
 use winstorm_sim::net::TcpStreamId;
 use winstorm_sim::{
@@ -213,7 +213,7 @@ impl WinsPart {
         if let Some(registry) = cx.registry() {
             let plain = self.install.plain_profile.clone();
             let installed = std::mem::replace(&mut config.profile, plain);
-            wins_keys::apply_registry(&mut config, &WinsSettings::read(registry).settings);
+            wins_keys::apply_registry(&mut config, &self.install.setup.read(registry));
             if installed.validate().is_ok() && config.profile.validate().is_err() {
                 // The registry has values that the service rejects, so keep the installed profile.
                 config.profile = installed;

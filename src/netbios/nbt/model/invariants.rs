@@ -13,6 +13,7 @@ use crate::wins::model::current::{current_host, queue_length};
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{Observation, RequestKind};
 use std::net::Ipv4Addr;
+use std::ops::RangeInclusive;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
 use winstorm_sim::{HostEvent, HostEventKind, HostId, HostState};
@@ -47,10 +48,10 @@ pub(super) static INVARIANT_SETS: &[InvariantSet] = &[InvariantSet {
 #[derive(Default)]
 struct ClaimChecker {
     /// The claims in progress, by name and claimant.
-    claims: SortedMap<NetbiosName, SortedMap<HostId, OpenClaim>>,
+    claims: SortedMap<(NetbiosName, HostId), OpenClaim>,
     /// The time at which each host acquired each name. An entry remains after the host releases the
     /// name.
-    holders: SortedMap<NetbiosName, SortedMap<HostId, SimTime>>,
+    holders: SortedMap<(NetbiosName, HostId), SimTime>,
     /// For each host, the time since which it has been listening without interruption. The time is
     /// reset by any event that may have made the host miss a packet, such as a boot, pause or move.
     steady_since: SortedMap<HostId, SimTime>,
@@ -84,12 +85,11 @@ impl InvariantChecker for ClaimChecker {
         }
         let Some(&NbtProtocolEvent::Name(name, state)) = what.protocol_event() else { return };
         let Some(nbt) = run.world.host(host).nbt() else { return };
-        let claims = self.claims.entry(name).or_default();
-        match (state, claims.remove(&host)) {
+        match (state, self.claims.remove(&(name, host))) {
             (NameState::Registering, _) if is_checked(name, nbt) => {
                 let disturbances = run.world.net.disturbance_count();
-                claims.insert(
-                    host,
+                self.claims.insert(
+                    (name, host),
                     OpenClaim { began: at, disturbances, received_by: SortedMap::new() },
                 );
                 self.first_claims.entry(host).or_insert(at);
@@ -100,11 +100,16 @@ impl InvariantChecker for ClaimChecker {
                     let what = format!("{} owns {name}{clause}", run.name_of(host));
                     (run.report_violation)(invariant, at, what);
                 }
-                self.holders.entry(name).or_default().insert(host, at);
+                self.holders.insert((name, host), at);
             }
             _ => {}
         }
     }
+}
+
+/// Returns the range of the keys that pair `name` with a host.
+fn keys_of(name: NetbiosName) -> RangeInclusive<(NetbiosName, HostId)> {
+    (name, HostId(0))..=(name, HostId(u32::MAX))
 }
 
 /// Returns whether the invariants apply to `name`. Master browser names are excluded, because
@@ -133,7 +138,7 @@ impl ClaimChecker {
             }
             _ => return,
         };
-        for claim in self.claims.get_mut(&name).into_iter().flat_map(SortedMap::values_mut) {
+        for (_, claim) in self.claims.range_mut(keys_of(name)) {
             *claim.received_by.entry(server).or_default() |= granted;
         }
     }
@@ -148,8 +153,8 @@ impl ClaimChecker {
         run: &InvariantContext<'_>,
     ) -> Option<(Invariant, String)> {
         if let Registrar::Wins(server) = by {
-            let server = host_of(server, run)
-                .filter(|one| won.claim.received_by.get(one) == Some(&false))?;
+            let mut refusing = won.claim.received_by.iter().filter(|(_, granted)| !**granted);
+            let (&server, _) = refusing.find(|(one, _)| host_of(server, run) == Some(**one))?;
             let server = run.name_of(server);
             return Some((
                 GRANTED_ONLY,
@@ -187,8 +192,9 @@ impl ClaimChecker {
                 && nbt.node_type() != NodeType::P
                 && nbt.config().scope == won.nbt.config().scope
         };
-        let earlier = self.holders.get(&won.name)?.iter().filter(|held| *held.1 < won.claim.began);
-        earlier.map(|held| *held.0).filter(|&other| other != won.host).find(|&other| {
+        let earlier =
+            self.holders.range(keys_of(won.name)).filter(|held| *held.1 < won.claim.began);
+        earlier.map(|held| held.0.1).filter(|&other| other != won.host).find(|&other| {
             run.world.host(other).subnet() == run.world.host(won.host).subnet()
                 && run.world.host(other).nbt().is_some_and(defends)
                 && self.was_available(other, won, run)

@@ -7,7 +7,7 @@ use super::holders::UniqueNameHolders;
 use super::metrics::RegistrationWaitEnded;
 use super::possible_holders::LookupTarget;
 use crate::nameserver::model::operations::NetbiosHostExt;
-use crate::nbt::{NameState, NameUse, NbtClient, Registrar};
+use crate::nbt::{NameState, NameUse, Registrar};
 use crate::wins::model::current::running_wins_at;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::{NameKnown, WinsProtocolEvent};
@@ -272,32 +272,29 @@ impl NbtOracle {
     /// [`winstorm_scenario::metrics::losses`].
     fn update_known(&mut self, name: &NetbiosName, world: &World, out: &mut dyn OracleSink) {
         let (Suffix::SERVER, Some(&first)) = (name.suffix(), self.servers.first()) else { return };
-        let holder = self.held.of(name).iter().copied().find(|host| {
+        let holder = self.held.of(name).iter().find_map(|host| {
             // Check the live client instead of the plan, because a lease may have supplied its
             // servers.
-            world.host(host.id()).nbt().is_some_and(|nbt| nbt.current_server().is_some())
+            let nbt = world.host(host.id()).nbt()?;
+            Some((host, nbt, nbt.current_server()?))
         });
-        let known = holder.is_none_or(|holder| {
+        let known = holder.is_none_or(|(holder, nbt, current)| {
             let leads = |address| world.adapters(holder.id()).any(|(.., own)| own == address);
-            let scope = world.host(holder.id()).netbios_scope();
             // Begin with the holder's own server, which is the most likely to have the record.
-            let current = world.host(holder.id()).nbt().and_then(NbtClient::current_server);
-            let is_current = |one: &HostRef| Some(world.host(one.id()).address()) == current;
+            let is_current = |one: &HostRef| world.host(one.id()).address() == current;
             let (before, rest) =
                 self.servers.split_at(self.servers.iter().position(is_current).unwrap_or(0));
             let running = rest
                 .iter()
                 .chain(before)
                 .filter_map(|one| running_wins_at(*one, &self.plan, world));
-            let records = running.map(|wins| wins.core().names.get(name, &scope));
+            let records = running.map(|wins| wins.core().names.get(name, &nbt.config().scope));
             let mut records = records.peekable();
             if records.peek().is_none() && self.wiped.is_empty() {
-                let mut own =
-                    world.host(holder.id()).nbt().into_iter().flat_map(|it| it.owned_names());
                 let is_granted =
                     |state| matches!(state, NameState::Registered { by: Registrar::Wins(_) });
                 return !self.unknown.contains(name)
-                    && own.any(|own| own.name == *name && is_granted(own.state));
+                    && nbt.owned_names().any(|own| own.name == *name && is_granted(own.state));
             }
             records.flatten().any(|r| r.is_active() && r.addresses().any(leads))
         });

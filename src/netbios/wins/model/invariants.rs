@@ -10,7 +10,7 @@ use crate::nbt::{NameState, Registrar};
 use crate::wins::{CommitMode, Core, NameRecord, Observation, Owner, RequestKind, VersionId};
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{NameInterner, SimTime, SortedMap};
 use winstorm_scenario::{
     HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, Plan,
 };
@@ -159,8 +159,10 @@ impl InvariantChecker for GrantChecker {
         let grants = self.grants.entry(wins.core().own).or_default();
         let is_gone = |name: &_, grant: &mut Grant| !resolves_to(wins.core(), name, grant.address);
         match *event {
-            WinsProtocolEvent::Record { name, .. } => {
-                grants.extract_if(name..=name, is_gone).for_each(drop)
+            WinsProtocolEvent::Record { name, .. }
+                if grants.get_mut(&name).is_some_and(|grant| is_gone(&name, grant)) =>
+            {
+                grants.remove(&name);
             }
             WinsProtocolEvent::Up => {
                 for (name, Grant { client, at: then, .. }) in grants.extract_if(.., is_gone) {
@@ -184,7 +186,25 @@ fn resolves_to(core: &Core, name: &NetbiosName, address: Ipv4Addr) -> bool {
 /// Checks that a running host does not lose a name that it holds. The field stores each WINS
 /// server's records as they were before the current event.
 #[derive(Default)]
-struct HolderChecker(SortedMap<HostId, SortedMap<NetbiosName, NameRecord>>);
+struct HolderChecker(SortedMap<HostId, Registrations>);
+
+/// Copies of the records of one server that are registrations; see [`is_registration`].
+#[derive(Default)]
+struct Registrations {
+    numbers: NameInterner,
+    /// The record of each name, by its number.
+    records: Vec<Option<NameRecord>>,
+}
+
+impl Registrations {
+    fn of(&mut self, name: &NetbiosName) -> &mut Option<NameRecord> {
+        let number = self.numbers.intern(name.as_bytes());
+        if number == self.records.len() {
+            self.records.push(None);
+        }
+        &mut self.records[number]
+    }
+}
 
 impl InvariantChecker for HolderChecker {
     fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
@@ -193,9 +213,14 @@ impl InvariantChecker for HolderChecker {
         let (name, rule) = match *event {
             WinsProtocolEvent::Up => {
                 let Some(core) = core() else { return };
-                let all = core.names.iter().filter(|it| it.scope.is_none() && is_registration(it));
-                let records = all.map(|record| (record.name, record.into_owned())).collect();
-                self.0.insert(host_event.host, records);
+                let known = self.0.entry(host_event.host).or_default();
+                known.records.fill(None);
+                for record in core.names.unsorted() {
+                    if record.scope.is_none() && is_registration(&record) {
+                        let place = known.of(&record.name);
+                        *place = Some(record.into_owned());
+                    }
+                }
                 return;
             }
             WinsProtocolEvent::Record { name, .. } => (name, None),
@@ -222,12 +247,12 @@ impl InvariantChecker for HolderChecker {
             | WinsProtocolEvent::Committed => return,
         };
         let Some(core) = core() else { return };
-        let records = self.0.entry(host_event.host).or_default();
+        let known = self.0.entry(host_event.host).or_default().of(&name);
         let before = match registered(core, &name) {
             // No holder can have lost the name if the record keeps all its addresses.
-            Some(now) => (records.insert(name, now.as_ref().clone()))
+            Some(now) => (known.replace(now.as_ref().clone()))
                 .filter(|before| !before.addresses().all(|address| now.has_address(address))),
-            None => records.remove(&name),
+            None => known.take(),
         };
         if let (Some(rule), Some(before)) = (rule, before)
             && let Some(what) = describe_violation(rule, &before, core, host_event, run)

@@ -1,11 +1,12 @@
 //! The WINS part of a plan: the servers, their configuration and their static mappings.
 
-use crate::nameserver::WinsInstall;
+use crate::nameserver::{SetupCache, WinsInstall};
 use crate::nbt::model::possible_holders::{Assignee, NameAssignment};
 use crate::wins::{
     OperatorAction, PULL_INTERVAL, Partner, PullPartner, PushPartner, StaticMapping, StaticType,
     WinsConfig, WinsProfile, WinsVersion, parse_lmhosts,
 };
+use std::fmt;
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 use winstorm_scenario::{Assumption, HostProfile, HostRef, ParameterOverride, Plan, WorldPlan};
@@ -16,7 +17,7 @@ pub const SAMBA_SERVERS: [(&str, WinsVersion); 2] =
     [("samba-ad", WinsVersion::SambaAd), ("nmbd", WinsVersion::Nmbd)];
 
 /// The configuration of the WINS service on a host.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq)]
 pub struct WinsPlan {
     /// The servers that this server pulls records from. Windows calls them its push partners.
     pub pull_from: Vec<PullPlan>,
@@ -37,6 +38,36 @@ pub struct WinsPlan {
     pub statics: Vec<StaticMapping>,
     /// LMHOSTS files imported at service start.
     pub static_files: Vec<StaticFile>,
+    setup: SetupCache,
+}
+
+/// Omits the cache, because this text identifies the plan.
+impl fmt::Debug for WinsPlan {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let WinsPlan {
+            pull_from,
+            push_to,
+            starts_after,
+            has_file,
+            profile,
+            plain_profile,
+            changed,
+            statics,
+            static_files,
+            setup: _,
+        } = self;
+        f.debug_struct("WinsPlan")
+            .field("pull_from", pull_from)
+            .field("push_to", push_to)
+            .field("starts_after", starts_after)
+            .field("has_file", has_file)
+            .field("profile", profile)
+            .field("plain_profile", plain_profile)
+            .field("changed", changed)
+            .field("statics", statics)
+            .field("static_files", static_files)
+            .finish()
+    }
 }
 
 impl WinsPlan {
@@ -223,6 +254,7 @@ pub fn default_wins_plan(profile: HostProfile) -> WinsPlan {
         changed: Vec::new(),
         statics: Vec::new(),
         static_files: Vec::new(),
+        setup: SetupCache::default(),
     }
 }
 
@@ -251,11 +283,10 @@ pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
         metrics: vec!["lookup.".into(), "impact.".into()],
         conditions: &[],
     };
-    vec![
-        server_assumption(plan, later, "WINS modeled as Server 2003"),
-        server_assumption(plan, nmbd, "nmbd modeled in part as Server 2003"),
-        proxies,
-    ]
+    let modeled =
+        [(later, "WINS modeled as Server 2003"), (nmbd, "nmbd modeled in part as Server 2003")];
+    let modeled = modeled.into_iter().filter(|(hosts, _)| !hosts.is_empty());
+    modeled.map(|(hosts, reason)| server_assumption(plan, hosts, reason)).chain([proxies]).collect()
 }
 
 /// Returns an assumption that marks the results about the databases of the servers `hosts`.
@@ -300,6 +331,7 @@ pub fn wins_install(plan: &WorldPlan, wins: &WinsPlan, address: Ipv4Addr) -> Win
         starts_after: wins.starts_after,
         clustered: false,
         has_file: wins.has_file,
+        setup: wins.setup.clone(),
     }
 }
 

@@ -16,6 +16,9 @@ const RST: u8 = TcpSegment::RST;
 const PSH: u8 = TcpSegment::PSH;
 const ACK: u8 = TcpSegment::ACK;
 
+/// The initial capacity of a send buffer in bytes, which saves growing it for the first messages.
+const BUFFER_FIRST: usize = 512;
+
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum TcpState {
     /// A SYN has been sent and is awaiting a response.
@@ -158,6 +161,9 @@ impl Connection {
 
     /// Queues `bytes` for sending. They stay buffered until the connection is established.
     pub(super) fn send(&mut self, bytes: &[u8], now: SimTime, out: &mut TcpOutbox) {
+        if self.buffer.capacity() == 0 {
+            self.buffer.reserve(BUFFER_FIRST.max(bytes.len()));
+        }
         self.buffer.extend(bytes);
         self.flush(now, out);
     }
