@@ -259,7 +259,7 @@ impl Checkpoints {
         match reply {
             RegistryReply::Saved(Ok(bytes)) => {
                 adding.bytes = bytes;
-                let update = Update::Database(adding.changes.clone());
+                let update = Update::Database(adding.changes[..].into());
                 cx.notice(Notice::Propose { asker: Proposer::Checkpoints(number), update });
             }
             RegistryReply::Saved(Err(error)) => {

@@ -85,7 +85,7 @@ impl CheckpointLab {
                     self.answers.push((request, result));
                 }
                 Notice::Propose { asker: Proposer::Checkpoints(number), update } => {
-                    assert_eq!(update, Update::Database(Vec::new()));
+                    assert_eq!(update, Update::Database([].into()));
                     let next = self.listed.len() as u32 + 1;
                     self.listed.push(listed(next, "Software\\Added"));
                     self.load();

@@ -10,8 +10,9 @@ use crate::{
     ResourceCall, ResourceId, ResourceState, ScsiCommand, Ticket, Update,
 };
 use std::collections::VecDeque;
+use std::sync::Arc;
 use winstorm_base::{Now, Outbox, SimTime, TimerPhase};
-use winstorm_registry::KeyPath;
+use winstorm_registry::{HiveFile, KeyPath};
 
 /// The context that a component of the cluster service uses while it handles one input. Provides
 /// the current time, the configuration, and the queues for outputs and notices.
@@ -29,6 +30,33 @@ pub(super) struct Context<'a> {
     pub out: &'a mut Outbox<ClusterOutput>,
     /// The notices queued for other parts.
     pub notices: &'a mut VecDeque<Notice>,
+    pub buffers: &'a mut Buffers,
+}
+
+/// The buffers of messages that have been handled or acknowledged, kept for later messages.
+#[derive(Debug, Default)]
+pub(super) struct Buffers(Vec<Vec<u8>>);
+
+impl Buffers {
+    /// The maximum number of buffers kept.
+    const COUNT_MAX: usize = 16;
+    /// The capacity in bytes of a new buffer, which is enough for most messages.
+    const CAPACITY: usize = 128;
+
+    /// Returns an empty buffer.
+    #[inline]
+    pub(super) fn take(&mut self) -> Vec<u8> {
+        self.0.pop().unwrap_or_else(|| Vec::with_capacity(Buffers::CAPACITY))
+    }
+
+    /// Keeps `buffer` for reuse, unless it has grown or enough buffers are kept.
+    #[inline]
+    pub(super) fn put_back(&mut self, mut buffer: Vec<u8>) {
+        if buffer.capacity() == Buffers::CAPACITY && self.0.len() < Buffers::COUNT_MAX {
+            buffer.clear();
+            self.0.push(buffer);
+        }
+    }
 }
 
 /// A message from one part of the cluster service to the others on the same node.
@@ -71,7 +99,7 @@ pub(super) enum Notice {
     /// A renewal was refused, so this node no longer owns the disk.
     ReservationLost { disk: DiskId },
     /// The forming node has replayed the quorum log and has the newest database.
-    DatabaseReady { epoch: u64, sequence: u64, hive: Vec<u8> },
+    DatabaseReady { epoch: u64, hive: HiveFile },
     /// The forming node cannot obtain the newest database.
     CannotForm { error: ClusterError },
     /// The attempt to write database change number `sequence` to the quorum log has finished. The
@@ -92,7 +120,7 @@ pub(super) enum Notice {
     Apply { sequence: u64, update: Update },
     /// Write this change to the quorum log, if this node holds the quorum and logging is on.
     /// Answered by `Logged`.
-    WriteLog { sequence: u64, changes: Vec<DbChange> },
+    WriteLog { sequence: u64, changes: Arc<[DbChange]> },
     /// The outcome of an update that this node proposed. If `result` is `Ok`, all members have
     /// applied the update. Otherwise, the update will never be applied.
     Proposed { asker: Proposer, result: Result<(), ClusterError> },
@@ -150,13 +178,16 @@ pub(super) enum Proposer {
 
 impl Context<'_> {
     /// Queues a notice for the other parts.
+    #[inline]
     pub(crate) fn notice(&mut self, notice: Notice) {
         self.notices.push_back(notice);
     }
 
     /// Sends a message to a part of another node, reliably and in order.
     pub(crate) fn send<'m>(&mut self, to: NodeId, kind: RpcKind, message: &impl Wire<'m>) {
-        self.notice(Notice::Rpc { to, kind, body: message.to_bytes() });
+        let mut body = self.buffers.take();
+        message.encode(&mut body);
+        self.notice(Notice::Rpc { to, kind, body });
     }
 
     /// Emits an observation for metrics and invariants.

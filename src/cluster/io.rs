@@ -9,8 +9,9 @@ use crate::{
     ClusterError, ClusterEvent, DbChange, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId,
 };
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 use winstorm_base::{ByteRange, SimDuration};
-use winstorm_registry::{KeyPath, RegistryError};
+use winstorm_registry::{HiveFile, KeyPath, RegistryError};
 
 /// Identifies a request by the part of the service that made it and a number chosen by that part.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -55,13 +56,22 @@ pub struct StartSwitches {
     pub account: u32,
 }
 
+/// The contents of a node's copy of the database.
+#[derive(Copy, Clone, Debug)]
+pub enum StoredHive<'a> {
+    /// The bytes of the file, which may be damaged.
+    Bytes(&'a [u8]),
+    /// The snapshot that [`FileOperation::ReplaceHive`] stored, if the file is unchanged since.
+    Snapshot(&'a HiveFile),
+}
+
 /// An input to the cluster service.
 #[derive(Debug)]
 pub enum ClusterInput<'a> {
     /// The service control manager starts the service.
     Start {
         /// The contents of the node's copy of the database (CLUSDB), or `None` if there is none.
-        hive: Option<&'a [u8]>,
+        hive: Option<StoredHive<'a>>,
         /// The switches for this start.
         switches: StartSwitches,
     },
@@ -249,6 +259,8 @@ pub enum FileOperation {
     Read,
     /// Replace the contents atomically.
     Replace(Vec<u8>),
+    /// Replace the contents atomically with the bytes of a snapshot of the database.
+    ReplaceHive(Arc<HiveFile>),
     /// Overwrite the contents in place. A power cut can leave a mixture of old and new bytes.
     Overwrite(Vec<u8>),
     /// Append bytes. They are durable once the operation completes.
@@ -313,9 +325,9 @@ pub enum RegistryAction {
     /// Cancel the watch with this ticket.
     Unwatch,
     /// Apply these changes to the cluster hive (`HKLM\Cluster`), for programs that read it there.
-    ClusterHive(Vec<DbChange>),
-    /// Replace the whole cluster hive with these bytes.
-    LoadClusterHive(Vec<u8>),
+    ClusterHive(Arc<[DbChange]>),
+    /// Replace the whole cluster hive with this snapshot.
+    LoadClusterHive(Arc<HiveFile>),
 }
 
 /// A reply from the node's registry.
@@ -441,12 +453,12 @@ pub enum Control {
         key: KeyPath,
     },
     /// CreateClusterResource, expressed as the database changes that create the resource.
-    CreateResource(Vec<DbChange>),
+    CreateResource(Arc<[DbChange]>),
     /// Deletes a resource (DeleteClusterResource).
     DeleteResource(ResourceId),
     /// Changes the cluster database, as ClusterRegSetValue and related functions do, or as setting
     /// a property does. Paths are relative to `HKLM\Cluster`.
-    ChangeDatabase(Vec<DbChange>),
+    ChangeDatabase(Arc<[DbChange]>),
     /// SetClusterQuorumResource: sets the maximum size of the quorum log, in bytes.
     SetQuorumLogMax(u32),
     /// Recreates every checkpoint file from the registry of its resource's owner (ClusterRecovery).
@@ -569,6 +581,8 @@ pub enum ClusterObservation {
         sequence: u64,
         /// The digest of the update's bytes.
         digest: u64,
+        /// Whether the update changes only keys that belong to cluster-aware programs.
+        is_routine: bool,
     },
     /// A database change that this node requested has been applied by every member.
     Committed {
@@ -576,6 +590,8 @@ pub enum ClusterObservation {
         sequence: u64,
         /// The digest of the update's bytes.
         digest: u64,
+        /// Whether the update changes only keys that belong to cluster-aware programs.
+        is_routine: bool,
     },
     /// This node has become the owner of a group.
     GroupTaken(GroupId),

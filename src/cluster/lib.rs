@@ -62,7 +62,7 @@ pub use io::{
     ClusterInput, ClusterObservation, ClusterOutput, Control, FailureCause, FileLocation,
     FileOperation, FileResult, GiveUpReason, HaltReason, Inaction, Part, RegistryAction,
     RegistryReply, ResourceCall, ResourceEvent, ResourceState, SaveCause, ScsiCommand, ScsiResult,
-    StartSwitches, Ticket,
+    StartSwitches, StoredHive, Ticket,
 };
 pub use node::{ClusterNode, PORT};
 pub use profile::ClusterProfile;

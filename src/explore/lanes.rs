@@ -26,6 +26,8 @@ const SUBNETS_MAX: usize = 16;
 pub(super) struct LaneRecorder {
     hosts: SortedMap<HostRef, HostLane>,
     resources: Vec<TimeLane>,
+    /// The index of each lane in `resources`, by name.
+    resource_indices: SortedMap<String, usize>,
     lookups: LookupTallies,
     databases: Databases,
     /// The time resolution of the activity.
@@ -78,7 +80,9 @@ impl LaneRecorder {
         if matches!(host_event.kind, Down(_)) {
             databases.close(me);
         }
-        let mut marker = LaneUpdate { at, me, own, resources, databases, grain, has_changed };
+        let resource_indices = &mut self.resource_indices;
+        let mut marker =
+            LaneUpdate { at, me, own, resources, resource_indices, databases, grain, has_changed };
         let view = HostView { plan, world, me, at };
         for plugin in plan.plugins().iter() {
             (plugin.reporting.lane)(&host_event.kind, &view, &mut marker);
@@ -216,6 +220,7 @@ struct LaneUpdate<'a> {
     databases: &'a mut Databases,
     grain: SimDuration,
     resources: &'a mut Vec<TimeLane>,
+    resource_indices: &'a mut SortedMap<String, usize>,
     has_changed: bool,
 }
 
@@ -241,7 +246,8 @@ impl LaneMarker for LaneUpdate<'_> {
     }
 
     fn set_resource_state(&mut self, name: &str, tone: LaneTone, description: &str) {
-        let Some(lane) = self.resources.iter_mut().find(|lane| lane.name == name) else {
+        let Some(lane) = self.resource_indices.get(name).map(|&at| &mut self.resources[at]) else {
+            self.resource_indices.insert(name.into(), self.resources.len());
             let spans = vec![(self.at, tone, description.into())];
             return self.resources.push(TimeLane { spans, ..TimeLane::new(name.into(), None) });
         };

@@ -8,6 +8,7 @@ pub(super) struct Cached(AtomicU64);
 
 impl Cached {
     /// Returns the cached result, calling `compute` if there is none.
+    #[inline]
     pub(super) fn get_or(&self, compute: impl FnOnce() -> u64) -> u64 {
         let mut stored = self.0.load(Ordering::Relaxed);
         if stored == 0 {

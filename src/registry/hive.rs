@@ -6,7 +6,7 @@
 //! changes are lost in a crash. Keys outside all hives are never written.
 
 use super::error::RegistryError;
-use super::format::{self, Checks, HiveImage, HiveState, LoadOutcome};
+use super::format::{self, Checks, HiveImage, HiveState, ImageError, LoadOutcome};
 use super::key::RegKey;
 use super::path::{KeyPath, names_equal};
 use super::save_restore::check_depth;
@@ -24,7 +24,7 @@ const HIVES_MAX: usize = 32;
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct HiveId(u8);
 
-/// A snapshot of a hive's file, which is serialised only when its bytes are read.
+/// A snapshot of a hive's file or of a saved key, which is serialised only when its bytes are read.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct HiveFile {
     name: Box<str>,
@@ -39,11 +39,24 @@ impl HiveFile {
         format::encoded_len(&self.name, &self.key)
     }
 
-    /// Serialises the file to the bytes that [`Registry::flush`] would have returned when the
-    /// snapshot was taken.
+    /// Serialises the file to the bytes that [`Registry::flush`] or [`Registry::save`] would have
+    /// returned when the snapshot was taken.
     pub fn bytes(&self) -> Vec<u8> {
         format::encode(&self.name, &self.key, self.state)
             .expect("the size was checked when the snapshot was taken")
+    }
+
+    /// Returns a registry that has only the saved key, directly below its root, and no hives.
+    pub fn to_registry(&self) -> Registry {
+        let mut registry = Registry::new();
+        registry.root.put_key(&self.name, Arc::clone(&self.key));
+        registry
+    }
+
+    pub(super) fn new(name: &str, key: Arc<RegKey>, state: HiveState) -> Result<Self, ImageError> {
+        let file = HiveFile { name: name.into(), key, state };
+        u32::try_from(file.len()).map_err(|_| ImageError::TooLarge)?;
+        Ok(file)
     }
 }
 
@@ -238,9 +251,7 @@ impl Registry {
         let hive = self.hives.get(id)?;
         // A program may have deleted the hive's top key, which leaves the hive empty.
         let key = self.root.shared(&hive.path).cloned().unwrap_or_default();
-        let file = HiveFile { name: hive.path.as_str().into(), key, state: hive.state };
-        u32::try_from(file.len()).map_err(|_| format::ImageError::TooLarge)?;
-        Ok(file)
+        Ok(HiveFile::new(hive.path.as_str(), key, hive.state)?)
     }
 
     /// Replaces a hive with a snapshot, as [`Registry::load`] does with serialised bytes.

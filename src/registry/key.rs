@@ -38,6 +38,7 @@ impl RegKey {
     }
 
     /// Returns the direct subkey called `name`.
+    #[inline]
     pub fn key(&self, name: &str) -> Option<&RegKey> {
         self.keys.get(name).map(|key| &**key)
     }
@@ -125,6 +126,7 @@ impl RegKey {
 
     /// Returns the subkey called `name`, creating the subkey if necessary. The accompanying flag is
     /// `true` if the subkey already existed.
+    #[inline]
     pub(super) fn key_or_new(&mut self, name: &str) -> (&mut RegKey, bool) {
         let place = self.keys.find(name);
         let at = place.unwrap_or_else(|at| self.keys.insert(at, name, Arc::default()));

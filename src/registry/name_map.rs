@@ -60,12 +60,27 @@ impl<T: Clone> NameMap<T> {
         self.chunks().flat_map(|chunk| &chunk.entries).map(|(name, item)| (&**name, item))
     }
 
+    #[inline]
     pub(super) fn get(&self, name: &str) -> Option<&T> {
         self.find(name).ok().map(|position| self.at(position))
     }
 
     /// Returns the position of `name`, or as an error the position at which to insert it.
     pub(super) fn find(&self, name: &str) -> Result<Position, Position> {
+        // Most keys are small, and most names are looked up in their original case.
+        if self.shared.is_empty() {
+            let first = name.as_bytes().first();
+            for (index, (own, _)) in self.last.entries.iter().enumerate() {
+                if own.len() == name.len() && own.as_bytes().first() == first && **own == *name {
+                    return Ok((0, index));
+                }
+            }
+        }
+        self.search(name)
+    }
+
+    #[inline(never)]
+    fn search(&self, name: &str) -> Result<Position, Position> {
         let order = |entry: &Entry<T>| cmp_names(&entry.0, name);
         let is_before =
             |chunk: &Arc<Chunk<T>>| chunk.entries.last().is_some_and(|it| order(it).is_lt());
@@ -91,10 +106,12 @@ impl<T: Clone> NameMap<T> {
         is_last.then_some((self.shared.len(), self.last.entries.len()))
     }
 
+    #[inline]
     pub(super) fn at(&self, (chunk, index): Position) -> &T {
         &self.chunk(chunk).entries[index].1
     }
 
+    #[inline]
     pub(super) fn at_mut(&mut self, (chunk, index): Position) -> &mut T {
         &mut self.entries_mut(chunk)[index].1
     }
@@ -188,11 +205,13 @@ impl<T: Clone> NameMap<T> {
         (0..self.shared.len() + 1).map(|index| self.chunk(index))
     }
 
+    #[inline]
     fn chunk(&self, index: usize) -> &Chunk<T> {
         self.shared.get(index).map_or(&self.last, |chunk| chunk)
     }
 
     /// Returns the entries of a chunk and clears its caches. Every change passes through here.
+    #[inline]
     fn entries_mut(&mut self, index: usize) -> &mut Vec<Entry<T>> {
         let chunk = self.shared.get_mut(index).map_or(&mut self.last, Arc::make_mut);
         chunk.sums = Default::default();

@@ -249,11 +249,13 @@ impl KeyPath {
     }
 
     /// Returns `true` for HKEY_LOCAL_MACHINE itself.
+    #[inline]
     pub(crate) fn is_root(&self) -> bool {
         self.0.text.is_empty()
     }
 
     /// Returns `true` if this path is `above` or one of its descendants.
+    #[inline]
     pub fn is_within(&self, above: &KeyPath) -> bool {
         is_within_folded(self.folded(), above.folded())
     }
@@ -314,6 +316,7 @@ impl PartialOrd for KeyPath {
 }
 
 impl Ord for KeyPath {
+    #[inline]
     fn cmp(&self, other: &KeyPath) -> Ordering {
         match Arc::ptr_eq(&self.0, &other.0) {
             true => Ordering::Equal,
@@ -330,6 +333,7 @@ impl Hash for KeyPath {
 
 /// Returns `true` if the path `folded` is `above` or one of its descendants. Both paths must be in
 /// case-folded form.
+#[inline]
 pub(super) fn is_within_folded(folded: &str, above: &str) -> bool {
     let ends_name = folded.as_bytes().get(above.len()).is_none_or(|&next| next == SEPARATOR as u8);
     above.is_empty() || ends_name && folded.starts_with(above)

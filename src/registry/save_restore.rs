@@ -7,6 +7,7 @@
 
 use super::error::RegistryError;
 use super::format::{self, Checks, HiveState, LoadOutcome};
+use super::hive::HiveFile;
 use super::key::RegKey;
 use super::path::{DEPTH_MAX, KeyPath, PathError};
 use super::security::{Rights, SecurityDescriptor};
@@ -56,13 +57,22 @@ impl Registry {
     /// Fails if `path` is the root or does not exist, the account lacks `Rights::READ` on any key
     /// in the subtree, the hive is corrupt, or the subtree is too large.
     pub fn save(&self, path: &KeyPath, caller: Caller<'_>) -> Result<Vec<u8>, RegistryError> {
+        Ok(self.save_file(path, caller)?.bytes())
+    }
+
+    /// Returns a snapshot of the subtree at `path`, which shares its keys with the registry.
+    ///
+    /// # Errors
+    ///
+    /// Fails in the same cases as [`Registry::save`].
+    pub fn save_file(&self, path: &KeyPath, caller: Caller<'_>) -> Result<HiveFile, RegistryError> {
         if path.is_root() {
             return Err(RegistryError::RootIsFixed);
         }
-        let key = self.existing(path)?;
+        let key = self.root.shared(path).ok_or_else(|| RegistryError::KeyNotFound(path.clone()))?;
         self.check_rights(path, caller, Rights::READ)?;
         self.hives.check_not_corrupt(path)?;
-        Ok(format::encode(path.name(), key, HiveState::default())?)
+        Ok(HiveFile::new(path.name(), key.clone(), HiveState::default())?)
     }
 
     /// Replaces the subtree at `path` with saved bytes, regardless of the saved key's name. Creates

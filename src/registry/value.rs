@@ -208,6 +208,7 @@ impl Value {
     ///
     /// An `Other` value whose bytes are well-formed for a known type is converted to the variant
     /// for that type. Equal data therefore always has the same representation.
+    #[inline]
     pub(super) fn canonical(self) -> Value {
         match self {
             Value::Other { kind, data } => Value::from_raw(kind, &data),

@@ -140,7 +140,8 @@ impl Watches {
     /// Signals the watches that cover the key at `path` and whose filter includes any of `changes`.
     #[inline]
     pub(super) fn changed(&mut self, path: &KeyPath, changes: WatchFilter) {
-        if !self.armed.is_empty() {
+        // A key sorts after its ancestors.
+        if self.armed.first_key_value().is_some_and(|(first, _)| **first <= *path.folded()) {
             self.signal_matching(path, changes);
         }
     }

@@ -8,7 +8,7 @@ use crate::{
     ClusterConfig, ClusterError, Database, DbChange, DbData, GroupConfig, GroupId, NodeId,
     ResourceConfig, ResourceId,
 };
-use winstorm_base::SortedMap;
+use winstorm_base::{SortedMap, SortedSet};
 
 use winstorm_registry::{KeyPath, RegKey};
 
@@ -171,8 +171,8 @@ impl Database {
         if listed.iter().any(|(_, other)| other == key) {
             return Err(errors::ALREADY_EXISTS);
         }
-        let free = |number: &u32| listed.iter().all(|(taken, _)| taken != number);
-        let number = (1..).find(free).expect("some number is unused");
+        let taken = SortedSet::from_iter(listed.iter().map(|it| it.0));
+        let number = (1..).find(|number| !taken.contains(number)).expect("some number is unused");
         let data = DbData::Text(key.as_str().into());
         Ok((number, vec![set_value(&self.reg_sync_path(resource), &checkpoint_name(number), data)]))
     }

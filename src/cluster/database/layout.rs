@@ -92,8 +92,11 @@ pub(crate) fn affects_configuration(change: &DbChange) -> bool {
     | DbChange::DeleteKey(key)
     | DbChange::SetValue { key, .. }
     | DbChange::DeleteValue { key, .. }) = change;
-    let top = key.bytes().position(|byte| byte == b'\\').map_or(&key[..], |end| &key[..end]);
-    top.is_empty() || SETUP_KEYS.iter().any(|name| name.eq_ignore_ascii_case(top))
+    let is_within = |top: &&str| {
+        let Some((start, rest)) = key.as_bytes().split_at_checked(top.len()) else { return false };
+        matches!(rest, [] | [b'\\', ..]) && start.eq_ignore_ascii_case(top.as_bytes())
+    };
+    is_within(&"") || SETUP_KEYS.iter().any(is_within)
 }
 
 /// Returns the changes that create the hive as Setup leaves it.

@@ -34,7 +34,8 @@ use index::Index;
 pub(super) use layout::{affects_configuration, set_value};
 use std::sync::{Arc, OnceLock};
 use winstorm_registry::{
-    Caller, Checks, KeyPath, RegKey, Registry, RegistryError, RestoreOptions, Value, names_equal,
+    Caller, Checks, HiveFile, KeyPath, RegKey, Registry, RegistryError, RestoreOptions, Value,
+    names_equal,
 };
 
 /// The process and account under which the service saves and loads hives.
@@ -149,21 +150,38 @@ impl Database {
         let mut database = Database::default();
         let how = RestoreOptions { checks, ..RestoreOptions::new(CALLER) };
         database.hive.restore(&database.writer.root, bytes, &how)?;
-        if let Some(Value::Binary(number)) = database.root().value(SEQUENCE)
+        Ok(database.with_saved_sequence())
+    }
+
+    /// Returns what [`Database::load`] returns for the bytes of a [`Database::snapshot`].
+    pub(crate) fn from_snapshot(file: &HiveFile) -> Database {
+        let (hive, writer) = (file.to_registry(), HiveWriter::default());
+        Database { sequence: 0, hive, writer, index: OnceLock::new() }.with_saved_sequence()
+    }
+
+    /// Moves the sequence number from a hive that has just been loaded into `sequence`.
+    fn with_saved_sequence(mut self) -> Database {
+        if let Some(Value::Binary(number)) = self.root().value(SEQUENCE)
             && let Ok(number) = <[u8; 8]>::try_from(&number[..])
         {
-            database.sequence = u64::from_le_bytes(number);
-            database.hive.delete_value(&database.writer.root, SEQUENCE)?;
+            self.sequence = u64::from_le_bytes(number);
+            self.hive.delete_value(&self.writer.root, SEQUENCE).expect("the value exists");
         }
-        Ok(database)
+        self
     }
 
     /// Serializes the hive, including the sequence number.
     pub fn save(&self) -> Vec<u8> {
+        self.snapshot().bytes()
+    }
+
+    /// Returns the hive, including the sequence number, as a file that is serialized only if its
+    /// bytes are read. Most copies that a node writes are replaced without being read.
+    pub(crate) fn snapshot(&self) -> HiveFile {
         let mut hive = self.hive.clone();
         let number = Value::binary(&self.sequence.to_le_bytes());
         hive.set(&self.writer.root, SEQUENCE, number).expect("a value of eight bytes");
-        hive.save(&self.writer.root, CALLER).expect("the hive exists and is smaller than 4 GB")
+        hive.save_file(&self.writer.root, CALLER).expect("the hive exists and is smaller than 4 GB")
     }
 
     /// Returns a digest of all keys and values, excluding the sequence number.
@@ -281,6 +299,7 @@ impl HiveWriter {
         Ok(&self.last)
     }
 
+    #[inline]
     fn is_last(&self, key: &str) -> bool {
         self.last.as_str().get(HIVE.len() + 1..) == Some(key)
     }

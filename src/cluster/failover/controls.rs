@@ -63,7 +63,7 @@ impl Failover {
                 }
                 match self.carry_out_on(group, control, cx) {
                     Ok(changes) if !changes.is_empty() => {
-                        self.propose(Update::Database(changes), Purpose::Answer(origin), cx);
+                        self.propose(Update::Database(changes.into()), Purpose::Answer(origin), cx);
                     }
                     outcome => origin.answer(outcome.map(drop), cx),
                 }

@@ -19,6 +19,7 @@
 mod repair;
 
 use super::context::{Context, Notice, Proposer};
+use crate::database::affects_configuration;
 use crate::wire::{
     DecodeResult, RepairReport, RpcKind, SequencedUpdate, UpdateMessage, UpdateOrder, UpdateOrigin,
     Wire, errors,
@@ -48,10 +49,22 @@ enum Sending {
     Requested { origin: UpdateOrigin, update: Update },
     /// The change is being written to the quorum log.
     Logging(SequencedUpdate),
-    /// The update is being delivered to the members one at a time. `left` holds the nodes that have
-    /// yet to receive it, in delivery order, and `waiting_for` is the node whose acknowledgement is
-    /// awaited.
-    Spreading { what: SequencedUpdate, left: VecDeque<NodeId>, waiting_for: NodeId },
+    /// The update is being delivered to the members one at a time. `waiting_for` is the node whose
+    /// acknowledgement is awaited.
+    Spreading { what: SequencedUpdate, left: Recipients, waiting_for: NodeId },
+}
+
+/// The nodes that have yet to receive an update. The sets are served in order: the locker, the
+/// sender, the other members, and the node that the update admits.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+struct Recipients([NodeSet; 4]);
+
+impl Recipients {
+    fn pop_first(&mut self) -> Option<NodeId> {
+        let next = self.0.iter().find_map(|nodes| nodes.lowest())?;
+        self.0.iter_mut().for_each(|nodes| nodes.remove(next));
+        Some(next)
+    }
 }
 
 /// The cluster-wide lock that a node must hold to send a global update. Only one member, called the
@@ -175,7 +188,7 @@ impl GlobalUpdates {
 
     /// Starts the next update, unless one is in progress.
     fn next_proposal(&mut self, cx: &mut Context<'_>) {
-        if self.repairing || self.sending != Sending::No || !self.members.contains(cx.me) {
+        if self.repairing || !matches!(self.sending, Sending::No) || !self.members.contains(cx.me) {
             return;
         }
         if let Some((origin, update)) = self.forwarded.front()
@@ -294,13 +307,9 @@ impl GlobalUpdates {
 
     fn spread(&mut self, what: SequencedUpdate, cx: &mut Context<'_>) {
         let joiner = if let Update::NodeUp { node, .. } = what.update { Some(node) } else { None };
-        let mut left = VecDeque::new();
-        for node in self.locker.into_iter().chain([cx.me]).chain(self.members.iter()).chain(joiner)
-        {
-            if !left.contains(&node) {
-                left.push_back(node);
-            }
-        }
+        let only = |node: Option<NodeId>| node.map_or(NodeSet::EMPTY, NodeSet::only);
+        let left =
+            Recipients([only(self.locker), NodeSet::only(cx.me), self.members, only(joiner)]);
         self.sending = Sending::Spreading { what, left, waiting_for: NodeId(0) };
         self.deliver_to_next(cx);
     }
@@ -308,7 +317,7 @@ impl GlobalUpdates {
     /// Delivers the update to the next node, or finishes it if none is left.
     fn deliver_to_next(&mut self, cx: &mut Context<'_>) {
         while let Sending::Spreading { what, left, waiting_for } = &mut self.sending {
-            match left.pop_front() {
+            match left.pop_first() {
                 Some(next) if next == cx.me => {
                     let what = what.clone();
                     self.apply(what, cx);
@@ -399,8 +408,8 @@ impl GlobalUpdates {
         if let Update::NodeUp { node, .. } = what.update {
             self.members.insert(node);
         }
-        let digest = what.update.digest();
-        cx.observe(ClusterObservation::Applied { sequence: what.sequence, digest });
+        let (digest, is_routine) = summarize(&what.update, cx);
+        cx.observe(ClusterObservation::Applied { sequence: what.sequence, digest, is_routine });
         cx.notice(Notice::Apply { sequence: what.sequence, update: what.update.clone() });
         self.last = Some(what);
     }
@@ -462,9 +471,17 @@ impl GlobalUpdates {
 /// Reports that every member has applied `update`, if it is a database change.
 fn observe_commit(update: &SequencedUpdate, cx: &mut Context<'_>) {
     if let Update::Database(_) = update.update {
-        let (sequence, digest) = (update.sequence, update.update.digest());
-        cx.observe(ClusterObservation::Committed { sequence, digest });
+        let (digest, is_routine) = summarize(&update.update, cx);
+        cx.observe(ClusterObservation::Committed { sequence: update.sequence, digest, is_routine });
     }
+}
+
+/// Returns the digest of `update`, and whether it changes only keys of cluster-aware programs.
+fn summarize(update: &Update, cx: &mut Context<'_>) -> (u64, bool) {
+    let mut buffer = cx.buffers.take();
+    let digest = update.digest(&mut buffer);
+    cx.buffers.put_back(buffer);
+    (digest, matches!(update, Update::Database(all) if !all.iter().any(affects_configuration)))
 }
 
 fn send(to: NodeId, message: UpdateMessage, cx: &mut Context<'_>) {

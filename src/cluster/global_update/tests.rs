@@ -151,11 +151,9 @@ impl UpdateLab {
     fn propose(&mut self, node: NodeId, number: u32) {
         let update = match number % 3 {
             0 => Update::NodePaused { node, paused: number.is_multiple_of(2) },
-            _ => Update::Database(vec![set_value(
-                "Test",
-                &number.to_string(),
-                DbData::Number(number),
-            )]),
+            _ => Update::Database(
+                [set_value("Test", &number.to_string(), DbData::Number(number))].into(),
+            ),
         };
         self.act(node, |gum, cx| gum.propose(Proposer::Control(number), update, cx));
     }

@@ -8,6 +8,7 @@
 //! that it connects are both members.
 
 use crate::ClusterProfile;
+use crate::context::{Buffers, Context};
 use crate::wire::{FRAGMENT_MAX, Segment};
 use std::collections::VecDeque;
 use winstorm_base::{SimTime, SortedMap, earliest};
@@ -38,6 +39,8 @@ pub(super) struct Channel {
     /// Whether the incoming message is too long, so that the rest of it is dropped too.
     too_long: bool,
     ack_due: Option<SimTime>,
+    /// The result of [`Channel::find_send_due`] when `unacked` last changed.
+    send_due: Option<SimTime>,
 }
 
 #[derive(Debug)]
@@ -81,11 +84,21 @@ impl Channel {
     /// Returns the time of the next retransmission or acknowledgement.
     #[inline]
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
-        if self.unacked.is_empty() {
-            return self.ack_due;
-        }
-        let mut first = self.ack_due;
-        for piece in &self.unacked {
+        debug_assert_eq!(self.send_due, self.find_send_due());
+        earliest(&[self.ack_due, self.send_due])
+    }
+
+    /// Returns `true` if [`Channel::poll`] may have something to send.
+    #[inline]
+    pub(super) fn is_due(&self, now: SimTime) -> bool {
+        !self.queue.is_empty() || self.next_deadline().is_some_and(|due| due <= now)
+    }
+
+    /// Returns the earliest time at which an unacknowledged segment is to be sent.
+    fn find_send_due(&self) -> Option<SimTime> {
+        let mut first = None;
+        for at in 0..self.unacked.len() {
+            let piece = &self.unacked[at];
             first = earliest(&[first, (!piece.acked).then_some(piece.due)]);
         }
         first
@@ -101,7 +114,8 @@ impl Channel {
         self.fill(now);
         let (ack, selective_ack) = (self.received, self.selective_acks());
         let mut has_sent = false;
-        for piece in &mut self.unacked {
+        for at in 0..self.unacked.len() {
+            let piece = &mut self.unacked[at];
             if piece.acked || piece.due > now {
                 continue;
             }
@@ -119,17 +133,19 @@ impl Channel {
         if has_sent {
             self.ack_due = None;
         }
+        self.send_due = self.find_send_due();
     }
 
     /// Handles a received segment and appends the messages that it completes to `complete`.
     pub(super) fn receive(
         &mut self,
         segment: &Segment<'_>,
-        now: SimTime,
-        profile: &ClusterProfile,
         complete: &mut Vec<(u8, Vec<u8>)>,
+        cx: &mut Context<'_>,
     ) {
-        self.acknowledged(segment, now);
+        let (now, profile) = (cx.now.time, &cx.config.profile);
+        self.acknowledged(segment, now, cx.buffers);
+        self.send_due = self.find_send_due();
         let Segment { sequence, kind, flags, bytes, .. } = *segment;
         if sequence == 0 || sequence > self.received.saturating_add(WINDOW) {
             return;
@@ -142,9 +158,11 @@ impl Channel {
             return;
         }
         if in_order {
-            self.take(kind, flags, bytes, complete);
-            while let Some(piece) = self.early.remove(&(self.received + 1)) {
-                self.take(piece.kind, piece.flags, &piece.bytes, complete);
+            self.take(kind, flags, bytes, complete, cx.buffers);
+            while !self.early.is_empty()
+                && let Some(piece) = self.early.remove(&(self.received + 1))
+            {
+                self.take(piece.kind, piece.flags, &piece.bytes, complete, cx.buffers);
             }
         } else {
             let early = || EarlySegment { kind, flags, bytes: bytes.to_vec() };
@@ -152,26 +170,34 @@ impl Channel {
         }
     }
 
-    fn take(&mut self, kind: u8, flags: u8, bytes: &[u8], complete: &mut Vec<(u8, Vec<u8>)>) {
+    fn take(
+        &mut self,
+        kind: u8,
+        flags: u8,
+        bytes: &[u8],
+        complete: &mut Vec<(u8, Vec<u8>)>,
+        buffers: &mut Buffers,
+    ) {
         self.received += 1;
         self.too_long |= self.partial.len() + bytes.len() > MESSAGE_MAX;
         if !self.too_long {
             self.partial.extend_from_slice(bytes);
         }
         if flags & 1 != 0 {
-            let message = std::mem::take(&mut self.partial);
+            let message = std::mem::replace(&mut self.partial, buffers.take());
             if !std::mem::take(&mut self.too_long) {
                 complete.push((kind, message));
             }
         }
     }
 
-    fn acknowledged(&mut self, segment: &Segment<'_>, now: SimTime) {
+    fn acknowledged(&mut self, segment: &Segment<'_>, now: SimTime, buffers: &mut Buffers) {
         if segment.ack > self.sent {
             return;
         }
-        while self.unacked.front().is_some_and(|piece| piece.sequence <= segment.ack) {
-            self.queued -= self.unacked.pop_front().map_or(0, |piece| piece.bytes.len());
+        while let Some(piece) = self.unacked.pop_front_if(|piece| piece.sequence <= segment.ack) {
+            self.queued -= piece.bytes.len();
+            buffers.put_back(piece.bytes);
         }
         let Some(highest) = segment.selective_ack.checked_ilog2() else { return };
         let highest = segment.ack + 2 + u64::from(highest);

@@ -54,6 +54,8 @@ pub(super) struct Membership {
     down: Vec<NetworkId>,
     heartbeat_due: Option<SimTime>,
     rpc_due: Option<SimTime>,
+    /// An empty list for the messages that a segment completes, kept for its allocation.
+    complete: Vec<(u8, Vec<u8>)>,
     /// Whether the system is shutting down, which stops heartbeats and regroups (Q252974).
     silenced: bool,
     regroup: Option<Box<RegroupState>>,
@@ -246,13 +248,14 @@ impl Membership {
                     return self.on_stray_segment(&header, cx);
                 }
                 self.record_reception(sender, network, cx);
-                let mut complete = Vec::new();
-                let channel = &mut self.peers[index(sender)].channel;
-                channel.receive(&segment, cx.now.time, &cx.config.profile, &mut complete);
+                let mut complete = std::mem::take(&mut self.complete);
+                self.peers[index(sender)].channel.receive(&segment, &mut complete, cx);
                 self.flush(sender, cx);
-                for (kind, body) in complete {
+                complete.reverse();
+                while let Some((kind, body)) = complete.pop() {
                     self.deliver(sender, kind, body, cx);
                 }
+                self.complete = complete;
             }
             ClusterBody::Poison { .. } => {
                 let mine = header.to_incarnation == self.incarnation;
@@ -440,6 +443,9 @@ impl Membership {
     /// Sends the segments that are due to a node, over the working internal network with the
     /// highest priority (Q174794).
     fn flush(&mut self, to: NodeId, cx: &mut Context<'_>) {
+        if !self.peers[index(to)].channel.is_due(cx.now.time) {
+            return self.schedule_messages();
+        }
         let header = self.header(to, cx);
         let route = self.route(to, cx);
         let (now, profile) = (cx.now.time, &cx.config.profile);
@@ -455,10 +461,8 @@ impl Membership {
     }
 
     fn schedule_messages(&mut self) {
-        self.rpc_due = None;
-        for peer in &self.peers {
-            self.rpc_due = earliest(&[self.rpc_due, peer.channel.next_deadline()]);
-        }
+        let earlier = |first, peer: &Peer| earliest(&[first, peer.channel.next_deadline()]);
+        self.rpc_due = self.peers.iter().fold(None, earlier);
     }
 
     fn route(&self, to: NodeId, cx: &Context<'_>) -> Option<(NetworkId, Ipv4Addr)> {

@@ -16,7 +16,7 @@ use super::plan::{ClusterPlanExt, ClusterRef};
 use super::questions::{ClusterCheck, Subject};
 use super::steps::checkpointed_key;
 use super::{ClusterHost, ClusterProtocolEvent, ClusterSite, ClusterWorld, ClusteredHost};
-use crate::{GroupId, NodeId, ResourceId, ResourceState};
+use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_registry::{Caller, EVERYONE, KeyPath};
@@ -29,7 +29,7 @@ use winstorm_scenario::{
     Condition, ConditionEvaluation, CountRange, HostRef, IntervalCondition, Keyword, PlanBuilder,
     View, amounts, hosts_by_name, keyword, table_keyword, values,
 };
-use winstorm_sim::{HostEventKind, HostState, World};
+use winstorm_sim::{Host, HostEventKind, HostState, World};
 
 /// The maximum number of lost registry changes that are described individually in the result of a
 /// `lost_changes` condition. Further losses are only counted.
@@ -438,12 +438,20 @@ fn on_state(
 ) -> Condition {
     let about = builder.plan.cluster(cluster).hosts.clone();
     let concerns = |what: &HostEventKind| {
-        let service =
-            what.moves_roles() || what.protocol_event() == Some(&ClusterProtocolEvent::Up);
-        service
-            || is_service_exit(what)
-            || what.protocol_event::<Hung>().is_some()
-            || matches!(what, HostEventKind::Up | HostEventKind::Down(_))
+        use ClusterObservation::{Applied, Committed};
+        use ClusterProtocolEvent::{Down, Observed, Up};
+        match what.protocol_event() {
+            Some(Observed(Applied { is_routine, .. } | Committed { is_routine, .. })) => {
+                !is_routine
+            }
+            Some(event) => matches!(event, Up | Down(_) | Observed(_)),
+            None => {
+                what.moves_roles()
+                    || is_service_exit(what)
+                    || what.protocol_event::<Hung>().is_some()
+                    || matches!(what, HostEventKind::Up | HostEventKind::Down(_))
+            }
+        }
     };
     let site = cluster.index();
     let now = move |view: &View<'_>| Some(now(&view.world.clusters()[site], view.world));
@@ -564,16 +572,15 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
 
 /// Returns a group that more than one live node owns, together with those nodes.
 fn contested(site: &ClusterSite, world: &World) -> Option<(GroupId, Vec<HostRef>)> {
-    let live = site.spec().hosts.iter().filter_map(|&id| {
-        let host = world.host(id);
-        let node = host.cluster().filter(|node| node.is_awake() && host.state() == HostState::On);
-        Some((HostRef(id.0), node?))
-    });
-    let live: Vec<(HostRef, &ClusterHost)> = live.collect();
-    let owners = |group| live.iter().filter(move |(_, node)| node.owns(group)).map(|it| it.0);
-    let mut groups = (0..site.spec().config.groups.len() as u16).map(GroupId);
-    let group = groups.find(|&group| owners(group).nth(1).is_some())?;
-    Some((group, owners(group).collect()))
+    let is_live = |host: &Host| {
+        host.state() == HostState::On && host.cluster().is_some_and(ClusterHost::is_awake)
+    };
+    site.contested.iter().find_map(|&group| {
+        let hosts = site.claimants[usize::from(group.0)].iter().filter_map(|node| site.host(node));
+        let live = hosts.filter(|&id| is_live(world.host(id)));
+        let owners = Vec::from_iter(live.map(|id| HostRef(id.0)));
+        (owners.len() > 1).then_some((group, owners))
+    })
 }
 
 /// Returns the nodes that are running, are not hung, and consider themselves members.

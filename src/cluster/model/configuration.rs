@@ -247,7 +247,7 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
             }
             Object::Resource(id) => database.set_resource(id, &property, data),
         };
-        request(host, &Control::ChangeDatabase(vec![change]), context);
+        request(host, &Control::ChangeDatabase([change].into()), context);
     }))
 }
 
@@ -283,7 +283,7 @@ fn cluster_registry(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) ->
         }
     };
     let what = format!("the cluster registry is changed: {what}");
-    let control = Control::ChangeDatabase(vec![change]);
+    let control = Control::ChangeDatabase([change].into());
     Some(Recipient::read(builder, cluster, table).step(what, control, |_| None))
 }
 
@@ -406,7 +406,7 @@ fn create(builder: &PlanBuilder<'_>, to: Recipient, resources: Vec<ResourceConfi
             return context.note("no effect: the node cannot create the resource");
         };
         for (_, changes) in created {
-            request(host, &Control::CreateResource(changes), context);
+            request(host, &Control::CreateResource(changes.into()), context);
         }
     })
 }

@@ -4,7 +4,7 @@ use super::service::{ClusterHost, OWN_REQUEST, ScheduledWork};
 use crate::model::events::{ClusterProtocolEvent, entry};
 use crate::{
     ClusterEvent, ClusterInput, ClusterObservation, ClusterOutput, PORT, Part, ResourceCall,
-    ResourceId, ResourceState,
+    ResourceId,
 };
 use std::net::SocketAddrV4;
 use winstorm_base::{Machine, Outbox};
@@ -85,27 +85,10 @@ impl ClusterHost {
     fn observed(&mut self, observation: ClusterObservation, cx: &mut HostContext<'_>) {
         let me = self.node;
         match observation {
-            ClusterObservation::GroupTaken(group) => {
-                if let Some(owns) = self.owns.get_mut(usize::from(group.0)) {
-                    *owns = true;
-                    self.site(cx).changes.record(group);
-                    self.site(cx).owners[usize::from(group.0)] = Some(me);
-                }
-            }
-            ClusterObservation::GroupGiven(group) => {
-                if let Some(owns) = self.owns.get_mut(usize::from(group.0)) {
-                    *owns = false;
-                    self.site(cx).changes.record(group);
-                    let owner = &mut self.site(cx).owners[usize::from(group.0)];
-                    *owner = owner.filter(|owner| *owner != me);
-                }
-            }
+            ClusterObservation::GroupTaken(group) => self.site(cx).set_claim(group, me, true),
+            ClusterObservation::GroupGiven(group) => self.site(cx).set_claim(group, me, false),
             ClusterObservation::Resource { resource, state } => {
-                let place = usize::from(resource.0);
-                if place >= self.states.len() {
-                    self.states.resize(place + 1, ResourceState::Offline);
-                }
-                self.states[place] = state;
+                self.set_state(resource, state);
                 self.record_change(resource, cx);
             }
             ClusterObservation::Reloaded => self.site(cx).record_change_of_all_groups(),

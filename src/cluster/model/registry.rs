@@ -68,19 +68,19 @@ impl ClusterHost {
                 }
             }
             RegistryAction::ClusterHive(changes) => {
-                for change in changes {
+                for change in changes.iter() {
                     // A change that the database accepted should not fail here. If it does, only
                     // this view becomes stale.
-                    let _ = self.hive_writer.apply(registry, &change);
+                    let _ = self.hive_writer.apply(registry, change);
                 }
                 cx.registry_changed();
                 self.take_signals(cx);
             }
-            RegistryAction::LoadClusterHive(bytes) => {
+            RegistryAction::LoadClusterHive(hive) => {
                 let id = registry.hive(CLUSTER_KEY);
                 if let Some(id) = id.or_else(|| registry.mount(CLUSTER_KEY).ok()) {
                     // Like a change, a load that fails only leaves this view stale.
-                    let _ = registry.load(id, &bytes, Checks::None);
+                    let _ = registry.load_file(id, &hive);
                 }
                 registry.take_dirtied();
                 cx.registry_changed();

@@ -13,7 +13,7 @@ use crate::database::HiveWriter;
 use crate::{
     CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, GroupId,
     HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches,
-    Ticket,
+    StoredHive, Ticket,
 };
 use std::any::Any;
 use std::collections::VecDeque;
@@ -106,9 +106,9 @@ pub struct ClusterHost {
     /// IP Address resource and the name.
     pub(super) names: SortedMap<(u16, NetbiosName), VirtualNameStatus>,
     /// The state of each resource, as last reported by the service.
-    pub(super) states: Vec<ResourceState>,
-    /// Whether the service claims to own each group.
-    pub(super) owns: Vec<bool>,
+    states: Vec<ResourceState>,
+    /// The number of online resources in each group, according to `states` and `dlls`.
+    online_counts: SortedMap<GroupId, usize>,
     rng: SuspendedRngStream,
 }
 
@@ -146,7 +146,7 @@ impl ClusterHost {
             addresses: SortedMap::new(),
             names: SortedMap::new(),
             states: vec![ResourceState::Offline; config.resources.len()],
-            owns: vec![false; config.groups.len()],
+            online_counts: SortedMap::new(),
             rng: SuspendedRngStream::new(&format!("cluster/{}/node/{}", config.name, node.0)),
             spec,
         }
@@ -168,11 +168,6 @@ impl ClusterHost {
         self.resumed_at
     }
 
-    /// Returns `true` if the service claims to own `group`.
-    pub fn owns(&self, group: GroupId) -> bool {
-        self.owns.get(usize::from(group.0)).copied().unwrap_or(false)
-    }
-
     /// Returns a resource's state, as last reported by this node's service.
     pub fn state(&self, resource: ResourceId) -> ResourceState {
         self.states.get(usize::from(resource.0)).copied().unwrap_or_default()
@@ -180,9 +175,35 @@ impl ClusterHost {
 
     /// Returns the number of resources of `group` that this node's service last reported as online.
     pub(crate) fn online_in(&self, group: GroupId) -> usize {
-        let all = self.dlls.iter().zip(&self.states);
-        all.filter(|(dll, state)| dll.config.group == group && **state == ResourceState::Online)
-            .count()
+        let count = self.online_counts.get(&group).copied().unwrap_or(0);
+        debug_assert_eq!(count, self.groups_of_online().filter(|&of| of == group).count());
+        count
+    }
+
+    /// Returns the group of each resource that is reported as online.
+    fn groups_of_online(&self) -> impl Iterator<Item = GroupId> {
+        let online = self.dlls.iter().zip(&self.states).filter(|it| *it.1 == ResourceState::Online);
+        online.map(|(dll, _)| dll.config.group)
+    }
+
+    /// Counts the online resources again, after `dlls` has grown or changed its configurations.
+    pub(super) fn recount_online(&mut self) {
+        let mut counts = SortedMap::new();
+        self.groups_of_online().for_each(|group| *counts.entry(group).or_default() += 1);
+        self.online_counts = counts;
+    }
+
+    /// Records the state that the service has reported for a resource.
+    pub(super) fn set_state(&mut self, resource: ResourceId, state: ResourceState) {
+        let place = usize::from(resource.0);
+        if place >= self.states.len() {
+            self.states.resize(place + 1, ResourceState::Offline);
+        }
+        let was_online = std::mem::replace(&mut self.states[place], state) == ResourceState::Online;
+        if let Some(dll) = self.dlls.get(place) {
+            let count = self.online_counts.entry(dll.config.group).or_default();
+            *count = *count + usize::from(state == ResourceState::Online) - usize::from(was_online);
+        }
     }
 
     /// Returns a resource of `group` that is reported as online although its service has exited.
@@ -297,10 +318,14 @@ impl ClusterHost {
         self.machine = Some(machine);
         (self.hung, self.has_crashed) = (false, false);
         cx.emit_event(ClusterProtocolEvent::Up);
-        let system = cx.system().expect("a cluster node has a system");
+        let disk = cx.system().expect("a cluster node has a system").disk();
         // A missing or unreadable file is for the service to handle.
-        let clusdb = system.disk().read_file(&own_path(CLUSDB)).ok().flatten();
-        self.input(ClusterInput::Start { hive: clusdb.as_deref(), switches }, cx);
+        let path = own_path(CLUSDB);
+        let content = disk.read_content(&path).ok().flatten();
+        let snapshot = content.as_deref().and_then(|it| (it as &dyn Any).downcast_ref());
+        let bytes = if snapshot.is_some() { None } else { disk.read_file(&path).ok().flatten() };
+        let hive = snapshot.map(StoredHive::Snapshot).or(bytes.as_deref().map(StoredHive::Bytes));
+        self.input(ClusterInput::Start { hive, switches }, cx);
         if self.spec.config.profile.detects_link_failure {
             let failed = |&(network, _): &_| ClusterInput::Interface { network, works: false };
             self.answers.extend(down.iter().map(failed));
@@ -381,7 +406,7 @@ impl ClusterHost {
         self.answers.clear();
         self.due.clear();
         self.states.fill(ResourceState::Offline);
-        self.owns.fill(false);
+        self.online_counts.clear();
         if let Some(registry) = cx.registry_mut() {
             self.watches.clear(registry);
         }
@@ -392,8 +417,7 @@ impl ClusterHost {
         let me = self.node;
         let site = self.site(cx);
         site.locks.retain(|_, locker| *locker != me);
-        site.owners.iter_mut().for_each(|owner| *owner = owner.filter(|owner| *owner != me));
-        site.record_change_of_all_groups();
+        (0..site.owners.len() as u16).for_each(|group| site.set_claim(GroupId(group), me, false));
         cx.emit_event(ClusterProtocolEvent::Down(why));
     }
 }
@@ -515,7 +539,7 @@ impl Service for ClusterHost {
                 if names_equal(hive, CLUSTER_KEY) {
                     let (key, name, data) = (key.into(), name.clone(), data.into());
                     let change = DbChange::SetValue { key, name, data };
-                    let control = &Control::ChangeDatabase(vec![change]);
+                    let control = &Control::ChangeDatabase(Arc::new([change]));
                     self.input(ClusterInput::Control { request: OWN_REQUEST, control }, cx);
                 }
             }

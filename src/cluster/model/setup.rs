@@ -5,9 +5,9 @@ use super::registry::CALLER;
 use super::service::{CLUSTER_KEY, Card, ClusterHost};
 use super::site::{ClusterSite, ClusterSpec, Clusters, GroupChanges};
 use super::storage::own_path;
-use crate::{CLUSDB, Database, NodeId};
+use crate::{CLUSDB, Database, NodeId, NodeSet};
 use std::sync::Arc;
-use winstorm_base::{ActorId, SimTime, SortedMap};
+use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{BusSpec, World};
 
@@ -32,7 +32,7 @@ pub(super) fn set_up(
         let system = world.host(host).system().expect("a cluster node has a system");
         database.import(system.registry());
     }
-    let clusdb = database.save();
+    let clusdb = Arc::new(database.snapshot());
     let cards: Arc<[_]> = (0..spec.hosts.len()).map(|place| cards(world, &spec, place)).collect();
     let spec = Arc::new(spec);
     let site = world.shared_mut::<Clusters>().0.len();
@@ -43,7 +43,7 @@ pub(super) fn set_up(
             .with(host, sched, |_: &mut ClusterHost, cx| cx.take_over_hive(CLUSTER_KEY))
             .expect("a node has the cluster service");
         let system = world.host(host).system().expect("a cluster node has a system");
-        let written = system.disk().replace_file(&own_path(CLUSDB), &clusdb);
+        let written = system.disk().replace_content(&own_path(CLUSDB), clusdb.clone());
         debug_assert!(written.is_ok(), "a new disk is neither full nor failed");
         system.disk().submit(SimTime::ZERO);
     }
@@ -52,6 +52,8 @@ pub(super) fn set_up(
         locks: SortedMap::new(),
         account: 0,
         owners: vec![None; spec.config.groups.len()],
+        claimants: vec![NodeSet::EMPTY; spec.config.groups.len()],
+        contested: SortedSet::new(),
         changes: GroupChanges::default(),
         spec: spec.clone(),
     });

@@ -1,6 +1,6 @@
 //! A cluster's specification, and the state that its nodes share apart from the bus.
 
-use crate::{ClusterConfig, DiskId, GroupId, NodeId, StartSwitches};
+use crate::{ClusterConfig, DiskId, GroupId, NodeId, NodeSet, StartSwitches};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
 use winstorm_sim::net::SubnetId;
@@ -47,6 +47,10 @@ pub struct ClusterSite {
     pub(super) account: u32,
     /// The node that most recently took ownership of each group, indexed by group.
     pub(super) owners: Vec<Option<NodeId>>,
+    /// The nodes whose service claims to own each group, indexed by group.
+    pub(super) claimants: Vec<NodeSet>,
+    /// The groups that have several claimants.
+    pub(super) contested: SortedSet<GroupId>,
     pub(super) changes: GroupChanges,
 }
 
@@ -122,6 +126,24 @@ impl ClusterSite {
     #[inline]
     pub fn owner_host(&self, group: GroupId) -> Option<HostId> {
         self.host(self.owner(group)?)
+    }
+
+    /// Records that `node` has taken or released `group`. Groups created during the run are ignored.
+    pub(super) fn set_claim(&mut self, group: GroupId, node: NodeId, claims: bool) {
+        let index = usize::from(group.0);
+        let Some(claimants) = self.claimants.get_mut(index) else { return };
+        if claims {
+            claimants.insert(node);
+            self.owners[index] = Some(node);
+        } else {
+            claimants.remove(node);
+            self.owners[index].take_if(|owner| *owner == node);
+        }
+        match claimants.len() > 1 {
+            true => self.contested.insert(group),
+            false => self.contested.remove(&group),
+        };
+        self.changes.record(group);
     }
 
     pub(super) fn record_change_of_all_groups(&mut self) {

@@ -27,7 +27,7 @@ const SHARE_TIMEOUT: SimDuration = SimDuration::from_secs(5);
 
 /// Returns the path on a node's local disk of a file under `%SystemRoot%\Cluster`.
 pub(super) fn own_path(path: &str) -> String {
-    format!("cluster/{path}")
+    ["cluster/", path].concat()
 }
 
 /// SCSI commands.
@@ -191,6 +191,7 @@ fn try_own_disk(disk: &Disk, path: &str, operation: FileOperation) -> io::Result
         FileOperation::Lock | FileOperation::Unlock => {}
         FileOperation::Read => return disk.read_file(path).map(FileResult::Content),
         FileOperation::Replace(bytes) => disk.replace_file(path, &bytes)?,
+        FileOperation::ReplaceHive(hive) => disk.replace_content(path, hive)?,
         FileOperation::Overwrite(bytes) => {
             let file = disk.open(path);
             file.write(0, &bytes)?;
@@ -238,6 +239,7 @@ fn on_shared_disk(
             BusAnswer { at: answer.at, result }
         }
         FileOperation::Replace(bytes) => done(bus.replace(node, disk, path, &bytes, now)),
+        FileOperation::ReplaceHive(hive) => done(bus.replace(node, disk, path, &hive.bytes(), now)),
         FileOperation::Overwrite(bytes) => done(bus.overwrite(node, disk, path, &bytes, now)),
         FileOperation::Append(bytes) => {
             done(bus.append(node, disk, path, &bytes, Flush::Through, now))

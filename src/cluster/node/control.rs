@@ -9,6 +9,7 @@ use crate::context::{Context, Proposer};
 use crate::database::set_value;
 use crate::wire::{CheckpointMessage, RpcKind, Wire, errors};
 use crate::{ClusterError, Control, DbData, QuorumKind, ResourceId, ResourceState, Update};
+use std::sync::Arc;
 use winstorm_registry::KeyPath;
 
 impl Service {
@@ -19,7 +20,7 @@ impl Service {
         let members = self.membership.members();
         let changes = match control {
             Control::DeleteCheckpoint { resource, key } => {
-                self.database.delete_checkpoint(*resource, key)
+                self.database.delete_checkpoint(*resource, key).map(Arc::from)
             }
             Control::DeleteResource(id) if cx.config.quorum == QuorumKind::Disk(*id) => {
                 Err(errors::INVALID_ON_QUORUM)
@@ -28,13 +29,13 @@ impl Service {
                 Ok(changes.clone())
             }
             Control::SetQuorumLogMax(bytes) => {
-                Ok(vec![set_value("Quorum", "MaxQuorumLogSize", DbData::Number(*bytes))])
+                Ok([set_value("Quorum", "MaxQuorumLogSize", DbData::Number(*bytes))].into())
             }
             // Only the last member may be evicted while it is up.
             Control::EvictNode(node) if members.contains(*node) && members.len() > 1 => {
                 Err(errors::CANT_EVICT_ACTIVE_NODE)
             }
-            Control::EvictNode(node) => self.database.evict(*node),
+            Control::EvictNode(node) => self.database.evict(*node).map(Arc::from),
             Control::RecoverCheckpoints => {
                 for to in members.except(cx.me).iter() {
                     cx.send(to, RpcKind::Checkpoint, &CheckpointMessage::Recover);
@@ -67,7 +68,7 @@ impl Service {
         cx: &mut Context<'_>,
     ) {
         match self.database.delete_resource(resource) {
-            Ok(changes) => self.updates.propose(asker, Update::Database(changes), cx),
+            Ok(changes) => self.updates.propose(asker, Update::Database(changes.into()), cx),
             Err(error) => self.proposed(asker, Err(error), cx),
         }
     }

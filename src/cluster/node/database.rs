@@ -55,13 +55,16 @@ impl Service {
 
     /// Replaces `HKLM\Cluster` on this node, and its copy on disk, with the current database.
     pub(super) fn load_hive(&mut self, cx: &mut Context<'_>) {
-        cx.registry(TICKET, RegistryAction::LoadClusterHive(self.database.save()));
+        cx.registry(TICKET, RegistryAction::LoadClusterHive(self.database.snapshot().into()));
         self.write_database(cx);
     }
 
     pub(super) fn write_database(&mut self, cx: &mut Context<'_>) {
         self.flush = None;
-        let put = FileOperation::put(self.database.save(), cx.config.profile.database_atomic);
+        let put = match cx.config.profile.database_atomic {
+            true => FileOperation::ReplaceHive(self.database.snapshot().into()),
+            false => FileOperation::Overwrite(self.database.save()),
+        };
         cx.file(TICKET, FileLocation::Own, CLUSDB.into(), put);
     }
 }

@@ -17,7 +17,7 @@ mod quorum_disk;
 mod startup;
 
 use super::checkpoint::Checkpoints;
-use super::context::{Context, Notice};
+use super::context::{Buffers, Context, Notice};
 use super::disks::DiskDriver;
 use super::failover::Failover;
 use super::global_update::GlobalUpdates;
@@ -27,6 +27,7 @@ use crate::wire::{RpcKind, Snapshot, Wire, errors};
 use crate::{
     ClusterConfig, ClusterError, ClusterEvent, ClusterInput, ClusterOutput, Database, DbChange,
     GroupId, HaltReason, NodeId, NodeSet, Part, ResourceConfig, ResourceId, StartSwitches,
+    StoredHive,
 };
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -62,6 +63,7 @@ pub struct ClusterNode {
     started: SimTime,
     timer_phase: TimerPhase,
     notices: VecDeque<Notice>,
+    buffers: Buffers,
     service: Service,
 }
 
@@ -91,7 +93,7 @@ struct Service {
 
     /// The database changes that wait to be logged, each with its sequence number. Changes wait
     /// while this node owns the quorum but has not yet opened the quorum log.
-    held_logs: VecDeque<(u64, Vec<DbChange>)>,
+    held_logs: VecDeque<(u64, Arc<[DbChange]>)>,
     /// Whether the quorum files are closed and the disk is being released, which is the last step
     /// of a graceful stop.
     releasing_quorum: bool,
@@ -114,6 +116,7 @@ impl ClusterNode {
             started: SimTime::ZERO,
             timer_phase: TimerPhase::ZERO,
             notices: VecDeque::new(),
+            buffers: Buffers::default(),
             service: Service::default(),
         }
     }
@@ -202,9 +205,10 @@ impl Machine for ClusterNode {
         if matches!(input, ClusterInput::Start { .. }) && !self.is_running() {
             self.started = now.time;
         }
-        let ClusterNode { config, me, hung, started, timer_phase, notices, service } = self;
+        let ClusterNode { config, me, hung, started, timer_phase, notices, buffers, service } =
+            self;
         let (me, started, timer_phase) = (*me, *started, *timer_phase);
-        let cx = &mut Context { now, config, me, started, timer_phase, out, notices };
+        let cx = &mut Context { now, config, me, started, timer_phase, out, notices, buffers };
         match input {
             ClusterInput::Start { hive, switches } => service.start(hive, switches, cx),
             _ if *hung => return service.driver_input(input, cx),
@@ -226,9 +230,10 @@ impl Machine for ClusterNode {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<ClusterOutput>) {
-        let ClusterNode { config, me, hung, started, timer_phase, notices, service } = self;
+        let ClusterNode { config, me, hung, started, timer_phase, notices, buffers, service } =
+            self;
         let (me, started, timer_phase) = (*me, *started, *timer_phase);
-        let cx = &mut Context { now, config, me, started, timer_phase, out, notices };
+        let cx = &mut Context { now, config, me, started, timer_phase, out, notices, buffers };
         match (service.phase, hung) {
             (Phase::Stopped, _) => {}
             (_, true) => service.driver_deadline(cx),
@@ -291,7 +296,12 @@ impl Service {
         self.dispatch_notices(cx);
     }
 
-    fn start(&mut self, hive: Option<&[u8]>, switches: StartSwitches, cx: &mut Context<'_>) {
+    fn start(
+        &mut self,
+        hive: Option<StoredHive<'_>>,
+        switches: StartSwitches,
+        cx: &mut Context<'_>,
+    ) {
         if self.phase != Phase::Stopped {
             return;
         }
@@ -301,7 +311,8 @@ impl Service {
         cx.notices.clear();
         let database = match hive {
             None => Ok(Database::initial(cx.config)),
-            Some(bytes) => Database::load(bytes),
+            Some(StoredHive::Bytes(bytes)) => Database::load(bytes),
+            Some(StoredHive::Snapshot(file)) => Ok(Database::from_snapshot(file)),
         };
         let Ok(database) = database else {
             cx.log(ClusterEvent::DatabaseNotOpened);
@@ -448,10 +459,12 @@ impl Service {
     }
 
     fn notice(&mut self, notice: Notice, cx: &mut Context<'_>) {
-        let quorum_disk = cx.config.quorum_disk();
         match notice {
             Notice::Rpc { to, kind, body } => self.membership.send(to, kind, body, cx),
-            Notice::RpcArrived { from, kind, body } => self.rpc(from, kind, &body, cx),
+            Notice::RpcArrived { from, kind, body } => {
+                self.rpc(from, kind, &body, cx);
+                cx.buffers.put_back(body);
+            }
             Notice::Arbitrate => {
                 let (members, epoch) = (self.membership.partition(), self.membership.epoch());
                 self.quorum.arbitrate(members, epoch, &mut self.disks, cx);
@@ -485,7 +498,7 @@ impl Service {
             Notice::Arbitrated { won } => self.arbitrated(won, cx),
             Notice::DiskOnline { disk, ok } => {
                 if ok {
-                    self.quorum_released &= Some(disk) != quorum_disk;
+                    self.quorum_released &= Some(disk) != cx.config.quorum_disk();
                     self.quorum.disk_online(disk, &self.database, cx);
                     self.write_held_logs(cx);
                 } else {
@@ -496,13 +509,11 @@ impl Service {
                 }
             }
             Notice::DiskOffline { disk } => self.disk_offline(disk, cx),
-            Notice::ReservationLost { disk } => match Some(disk) == quorum_disk {
+            Notice::ReservationLost { disk } => match Some(disk) == cx.config.quorum_disk() {
                 true => self.halt(HaltReason::LostQuorum, cx),
                 false => self.failover.disk_lost(disk, cx),
             },
-            Notice::DatabaseReady { epoch, sequence, hive } => {
-                self.formed(epoch, sequence, &hive, cx);
-            }
+            Notice::DatabaseReady { epoch, hive } => self.formed(epoch, &hive, cx),
             Notice::Logged { sequence, result } => self.updates.logged(sequence, result, cx),
             Notice::QuorumClosed => self.quorum_closed(cx),
             Notice::QuorumFile { ticket, path, operation } => {

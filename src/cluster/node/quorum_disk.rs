@@ -111,7 +111,7 @@ impl Service {
             return;
         }
         while let Some((sequence, changes)) = self.held_logs.pop_front() {
-            self.quorum.log(sequence, &changes, &self.database, cx);
+            self.quorum.log(sequence, changes, &self.database, cx);
         }
     }
 

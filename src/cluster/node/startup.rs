@@ -4,6 +4,7 @@ use super::{Phase, Service};
 use crate::context::Context;
 use crate::wire::{Snapshot, Wire};
 use crate::{ClusterObservation, Database, HaltReason, NodeId, NodeSet};
+use winstorm_registry::HiveFile;
 
 impl Service {
     /// Starts forming a cluster, because no sponsor was found.
@@ -13,7 +14,7 @@ impl Service {
         }
         if self.switches.fix_quorum {
             self.phase = Phase::Forming;
-            return self.formed(0, self.database.sequence, &self.database.save(), cx);
+            return self.formed(0, &self.database.snapshot(), cx);
         }
         self.phase = Phase::Arbitrating;
         self.quorum.arbitrate(NodeSet::only(cx.me), 0, &mut self.disks, cx);
@@ -38,20 +39,16 @@ impl Service {
     }
 
     /// Completes the forming of a cluster, once this node holds the quorum and the newest database.
-    pub(super) fn formed(&mut self, epoch: u64, sequence: u64, hive: &[u8], cx: &mut Context<'_>) {
+    pub(super) fn formed(&mut self, epoch: u64, hive: &HiveFile, cx: &mut Context<'_>) {
         if self.phase != Phase::Forming {
             return;
         }
-        let Ok(database) = Database::load(hive) else {
-            return self.halt(HaltReason::CannotStart, cx);
-        };
         self.phase = Phase::Member;
-        self.database = database;
-        self.database.sequence = sequence;
+        self.database = Database::from_snapshot(hive);
         self.load_hive(cx);
 
         self.membership.formed(epoch, cx);
-        self.updates.formed(sequence, cx);
+        self.updates.formed(self.database.sequence, cx);
         self.set_quorum_owner(Some(cx.me), cx);
         let (members, epoch) = (self.membership.members(), self.membership.epoch());
         self.quorum.members_changed(members, epoch, &self.database, cx);

@@ -9,7 +9,7 @@ use super::volume::{FilePurpose, FileRequester, QuorumVolume};
 use crate::context::{Context, Notice};
 use crate::wire::{FileMessage, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use crate::{FileOperation, FileResult, NodeId, Ticket};
-use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 
 /// The maximum number of pending file requests. The limit applies separately to this node's
 /// requests and to those received from other nodes.
@@ -31,6 +31,12 @@ pub(super) struct Files {
     /// This node's pending requests, keyed by the request number that identifies them in messages
     /// to other nodes.
     local: SortedMap<u32, FileRequest>,
+    /// The requests in `local` that are ready to be sent.
+    unsent: SortedSet<u32>,
+    /// The requests in `local` that wait to be resent, each with the earliest time for that.
+    retries: SortedMap<u32, SimTime>,
+    /// The node that the other requests in `local` were sent to, which may be this node.
+    receiver: Option<NodeId>,
     /// Requests from other nodes that wait until this node can reach the quorum's files.
     remote: Vec<RemoteRequest>,
     count: u32,
@@ -42,11 +48,6 @@ struct FileRequest {
     path: String,
     operation: QuorumFileOperation,
     until: SimTime,
-    /// The earliest time at which the request may be resent.
-    retry_at: Option<SimTime>,
-    /// The node that the request was sent to, which may be this node. `None` if it has yet to be
-    /// sent.
-    sent_to: Option<NodeId>,
 }
 
 /// A request from `node`, which assigned the number.
@@ -73,13 +74,14 @@ impl Files {
         }
         self.count = self.count.wrapping_add(1);
         let until = cx.now.time + REQUEST_TIMEOUT;
-        let request = FileRequest { ticket, path, operation, until, retry_at: None, sent_to: None };
-        self.local.insert(self.count, request);
+        self.local.insert(self.count, FileRequest { ticket, path, operation, until });
+        self.unsent.insert(self.count);
     }
 
     /// Performs the pending requests of all nodes on this node's `volume`.
     pub(super) fn perform(&mut self, volume: &mut QuorumVolume, cx: &mut Context<'_>) {
-        for (number, request) in self.assign(cx.me, cx.now.time) {
+        self.set_receiver(cx.me, cx.now.time);
+        while let Some((number, request)) = self.pop_unsent() {
             let purpose = FilePurpose::File(FileRequester::Local(number));
             volume.begin(purpose, &request.path, to_file_operation(&request.operation), cx);
         }
@@ -91,27 +93,49 @@ impl Files {
 
     /// Sends this node's pending requests to `owner`, another node that owns the quorum.
     pub(super) fn forward(&mut self, owner: NodeId, cx: &mut Context<'_>) {
-        for (number, request) in self.assign(owner, cx.now.time) {
+        self.set_receiver(owner, cx.now.time);
+        while let Some((number, request)) = self.pop_unsent() {
             let (path, operation) = (request.path.clone(), request.operation.clone());
             cx.send(owner, RpcKind::QuorumFile, &FileMessage::Request { number, path, operation });
         }
     }
 
-    /// Yields the requests that are ready to be sent to `to`, and marks each as sent.
-    fn assign(&mut self, to: NodeId, now: SimTime) -> impl Iterator<Item = (u32, &FileRequest)> {
-        let is_due =
-            move |r: &FileRequest| r.sent_to != Some(to) && r.retry_at.is_none_or(|at| at <= now);
-        self.local.iter_mut().filter(move |(_, r)| is_due(r)).map(move |(&number, request)| {
-            (request.sent_to, request.retry_at) = (Some(to), None);
-            (number, &*request)
-        })
+    /// Adds to `unsent` the requests whose retry is due, and those sent to another node than `to`.
+    fn set_receiver(&mut self, to: NodeId, now: SimTime) {
+        if let Some(other) = self.receiver.filter(|&other| other != to) {
+            self.owner_gone(other);
+        }
+        self.receiver = Some(to);
+        self.end_retry_delays(now);
+    }
+
+    fn end_retry_delays(&mut self, now: SimTime) {
+        if !self.retries.is_empty() {
+            self.unsent.extend(self.retries.extract_if(.., |_, at| *at <= now).map(|it| it.0));
+        }
+    }
+
+    fn pop_unsent(&mut self) -> Option<(u32, &FileRequest)> {
+        self.unsent.pop_first().map(|number| (number, &self.local[&number]))
+    }
+
+    fn is_sent_to(&self, number: u32, node: NodeId) -> bool {
+        let is_waiting = self.unsent.contains(&number) || self.retries.contains_key(&number);
+        self.receiver == Some(node) && self.local.contains_key(&number) && !is_waiting
+    }
+
+    fn retry_later(&mut self, number: u32, now: SimTime) {
+        if self.local.contains_key(&number) {
+            self.unsent.remove(&number);
+            self.retries.insert(number, now + RETRY_DELAY);
+        }
     }
 
     /// Marks the requests sent to `node` for resending, because it has left or no longer has the
     /// files.
     pub(crate) fn owner_gone(&mut self, node: NodeId) {
-        for request in self.local.values_mut().filter(|r| r.sent_to == Some(node)) {
-            request.sent_to = None;
+        if self.receiver.take_if(|receiver| *receiver == node).is_some() {
+            self.unsent.extend(self.local.keys().filter(|it| !self.retries.contains_key(*it)));
         }
     }
 
@@ -130,21 +154,15 @@ impl Files {
                     answer(from, number, QuorumFileResult::Failed, cx);
                 }
             }
-            Ok(FileMessage::NotHere { number }) => {
-                // The quorum has moved. Retry once the new owner is known.
-                if let Some(request) = self.local.get_mut(&number)
-                    && request.sent_to == Some(from)
-                {
-                    (request.sent_to, request.retry_at) = (None, Some(cx.now.time + RETRY_DELAY));
-                }
+            // The quorum has moved. Retry once the new owner is known.
+            Ok(FileMessage::NotHere { number }) if self.is_sent_to(number, from) => {
+                self.retry_later(number, cx.now.time);
             }
-            Ok(FileMessage::Answer { number, result })
-                if self.local.get(&number).is_some_and(|r| r.sent_to == Some(from)) =>
-            {
+            Ok(FileMessage::Answer { number, result }) if self.is_sent_to(number, from) => {
                 self.finish(number, result, cx);
             }
             // The request has timed out or been sent elsewhere, or the sender is faulty.
-            Ok(FileMessage::Answer { .. }) | Err(_) => {}
+            Ok(FileMessage::NotHere { .. } | FileMessage::Answer { .. }) | Err(_) => {}
         }
     }
 
@@ -178,9 +196,7 @@ impl Files {
         };
         match purpose {
             FileRequester::Local(number) if again && result == QuorumFileResult::Failed => {
-                if let Some(request) = self.local.get_mut(&number) {
-                    (request.sent_to, request.retry_at) = (None, Some(cx.now.time + RETRY_DELAY));
-                }
+                self.retry_later(number, cx.now.time);
             }
             FileRequester::Local(number) => self.finish(number, result, cx),
             FileRequester::Remote(node, number) => answer(node, number, result, cx),
@@ -194,19 +210,20 @@ impl Files {
         while let Some((number, _)) = self.local.first_key_value().filter(|(_, r)| r.until <= now) {
             self.finish(*number, QuorumFileResult::Failed, cx);
         }
-        for request in self.local.values_mut().filter(|r| r.retry_at.is_some_and(|at| at <= now)) {
-            request.retry_at = None;
-        }
+        self.end_retry_delays(now);
     }
 
     /// Returns the time of the next timeout or retry.
+    #[inline]
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
-        let oldest = self.local.first_key_value().map(|(_, request)| request.until);
-        self.local.values().filter_map(|request| request.retry_at).chain(oldest).min()
+        let (_, oldest) = self.local.first_key_value()?;
+        Some(self.retries.values().fold(oldest.until, |first, &at| first.min(at)))
     }
 
     fn finish(&mut self, number: u32, result: QuorumFileResult, cx: &mut Context<'_>) {
         if let Some(request) = self.local.remove(&number) {
+            self.unsent.remove(&number);
+            self.retries.remove(&number);
             cx.notice(Notice::QuorumFileDone { ticket: request.ticket, result });
         }
     }

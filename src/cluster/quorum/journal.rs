@@ -14,9 +14,12 @@
 use super::log::{self, LOG, LogCheckpoint, LogRecord};
 use super::volume::{FilePurpose, QuorumVolume};
 use crate::context::{Context, Notice};
-use crate::wire::errors;
-use crate::{ClusterError, ClusterEvent, Database, DiskId, FileOperation, FileResult, HaltReason};
+use crate::wire::{Wire, errors};
+use crate::{
+    ClusterError, ClusterEvent, Database, DbChange, DiskId, FileOperation, FileResult, HaltReason,
+};
 use std::collections::VecDeque;
+use std::sync::Arc;
 use winstorm_base::SimTime;
 
 /// The path of the file whose presence invalidates the log.
@@ -53,7 +56,7 @@ pub(super) struct QuorumJournal {
     ///
     /// A checkpoint of the database could miss these changes, so they are kept here even after they
     /// are logged. The list stays short, because only one global update is in progress at a time.
-    recent: Vec<EncodedChange>,
+    recent: Vec<SequencedChange>,
     /// The maximum log size in bytes, if the cluster has been configured with one.
     pub max: Option<u32>,
     timer: Option<SimTime>,
@@ -85,18 +88,18 @@ pub(super) enum Reason {
     Shutdown,
 }
 
-/// A database change in its wire encoding, with the sequence number of its global update.
+/// A database change with the sequence number of its global update.
 #[derive(Debug)]
-pub(super) struct EncodedChange {
+pub(super) struct SequencedChange {
     pub sequence: u64,
-    pub body: Vec<u8>,
+    pub changes: Arc<[DbChange]>,
 }
 
 /// A queued unit of work for the journal. `Off`, `Owner` and `Regroup` append the [`LogRecord`] of
 /// the same name.
 #[derive(Debug)]
 enum Job {
-    Change(EncodedChange),
+    Change(SequencedChange),
     Checkpoint(Reason),
     Off,
     Owner,
@@ -115,7 +118,7 @@ enum Activity {
 
 impl Activity {
     /// Returns the change that waits for this operation, if any.
-    fn into_change(self) -> Option<EncodedChange> {
+    fn into_change(self) -> Option<SequencedChange> {
         match self {
             Activity::Append { job: Job::Change(change), .. } => Some(change),
             Activity::Append { .. } => None,
@@ -131,7 +134,7 @@ struct PendingCheckpoint {
     sequence: u64,
     checkpoint: LogCheckpoint,
     /// A change to log once the checkpoint is complete.
-    waiting_change: Option<EncodedChange>,
+    waiting_change: Option<SequencedChange>,
 }
 
 /// An event that the journal reports to the quorum component.
@@ -184,7 +187,7 @@ impl QuorumJournal {
     }
 
     /// Queues a change to be logged.
-    pub(super) fn change(&mut self, change: EncodedChange, cx: &mut Context<'_>) {
+    pub(super) fn change(&mut self, change: SequencedChange, cx: &mut Context<'_>) {
         if self.jobs.len() >= JOBS_MAX {
             return report(Some(change), Err(errors::NOT_ENOUGH_SPACE), cx);
         }
@@ -195,12 +198,12 @@ impl QuorumJournal {
     ///
     /// The change is kept until it has been applied to the database, because a checkpoint taken
     /// before that point would not contain it.
-    pub(crate) fn skip_change(&mut self, change: EncodedChange, database: &Database) {
+    pub(crate) fn skip_change(&mut self, change: SequencedChange, database: &Database) {
         self.forget_saved(database);
         self.remember(change);
     }
 
-    fn remember(&mut self, change: EncodedChange) {
+    fn remember(&mut self, change: SequencedChange) {
         self.recent.retain(|other| other.sequence < change.sequence);
         self.recent.push(change);
     }
@@ -307,26 +310,27 @@ impl QuorumJournal {
         None
     }
 
-    fn do_change(&mut self, change: EncodedChange, on: &mut JournalContext<'_, '_>) {
-        let max = self.max(on.cx);
-        let length = log::CHANGE_HEADER + change.body.len();
+    fn do_change(&mut self, change: SequencedChange, on: &mut JournalContext<'_, '_>) {
         if !self.logging_wanted && !self.logging {
             on.cx.notice(Notice::Logged { sequence: change.sequence, result: Ok(()) });
-            self.skip_change(change, on.database);
-        } else if length > max {
+            return self.skip_change(change, on.database);
+        }
+        let (max, body) = (self.max(on.cx), change.changes.to_bytes());
+        let length = log::CHANGE_HEADER + body.len();
+        if length > max {
             report(Some(change), Err(errors::RECORD_EXCEEDS_MAX), on.cx);
         } else if !self.logging || self.is_torn {
             self.save(Reason::NodeDown, Some(change), on);
         } else if self.length + length > max {
             self.save(Reason::LogFull, Some(change), on);
         } else {
-            let record = LogRecord::Change { number: self.count + 1, body: change.body.clone() };
+            let record = LogRecord::Change { number: self.count + 1, body };
             self.append(Job::Change(change), &record, on);
         }
     }
 
-    fn put_change(&self, change: &EncodedChange, number: u64, out: &mut Vec<u8>) {
-        let record = LogRecord::Change { number, body: change.body.clone() };
+    fn put_change(&self, change: &SequencedChange, number: u64, out: &mut Vec<u8>) {
+        let record = LogRecord::Change { number, body: change.changes.to_bytes() };
         log::put(self.epoch, change.sequence, &record, out);
     }
 
@@ -344,7 +348,7 @@ impl QuorumJournal {
     fn save(
         &mut self,
         why: Reason,
-        then: Option<EncodedChange>,
+        then: Option<SequencedChange>,
         on: &mut JournalContext<'_, '_>,
     ) -> Option<Event> {
         let profile = &on.cx.config.profile;
@@ -452,7 +456,7 @@ impl QuorumJournal {
         }
         if let Some(change) = &saving.waiting_change {
             let drops = saving.reason == Reason::LogFull && profile.full_log_drops_change;
-            if bytes.len() + log::CHANGE_HEADER + change.body.len() > max {
+            if bytes.len() + log::CHANGE_HEADER + change.changes.to_bytes().len() > max {
                 report(saving.waiting_change.take(), Err(errors::LOG_EXCEEDS_MAX), on.cx);
             } else if !drops {
                 self.put_change(change, self.count + 1, &mut bytes);
@@ -518,8 +522,8 @@ fn complete(job: Job, cx: &mut Context<'_>) {
 }
 
 /// Reports the result of logging `change`, if there is one.
-fn report(change: Option<EncodedChange>, result: Result<(), ClusterError>, cx: &mut Context<'_>) {
-    if let Some(EncodedChange { sequence, .. }) = change {
+fn report(change: Option<SequencedChange>, result: Result<(), ClusterError>, cx: &mut Context<'_>) {
+    if let Some(SequencedChange { sequence, .. }) = change {
         cx.notice(Notice::Logged { sequence, result });
     }
 }

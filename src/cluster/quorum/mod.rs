@@ -27,19 +27,20 @@ mod votes;
 
 use super::context::{Context, Notice};
 use super::disks::DiskDriver;
-use crate::wire::{QuorumFileOperation, encode_list, errors};
+use crate::wire::{QuorumFileOperation, errors};
 use crate::{
     Database, DbChange, DiskId, FileLocation, FileOperation, FileResult, NetworkId, NetworkRole,
     NodeId, NodeSet, QuorumKind, ScsiResult, StartSwitches, Ticket,
 };
 use arbitration::{Arbitration, Strategy};
 use files::Files;
-use journal::{EncodedChange, JournalContext, QuorumJournal};
+use journal::{JournalContext, QuorumJournal, SequencedChange};
 pub(super) use log::LOG;
 use opening::{OpeningPhase, QuorumOpening};
+use std::sync::Arc;
 use volume::{FilePurpose, QuorumVolume, TICKETS_MAX};
 use votes::Votes;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, earliest};
 
 /// The quorum component of one node's cluster service.
 #[derive(Debug, Default)]
@@ -343,12 +344,11 @@ impl Quorum {
     pub(crate) fn log(
         &mut self,
         sequence: u64,
-        changes: &[DbChange],
+        changes: Arc<[DbChange]>,
         database: &Database,
         cx: &mut Context<'_>,
     ) {
-        let mut change = EncodedChange { sequence, body: Vec::new() };
-        encode_list(changes, &mut change.body);
+        let change = SequencedChange { sequence, changes };
         let is_here = self.journal.is_open() || self.opening.is_some();
         let is_off = self.switches.fix_quorum || self.switches.no_quorum_logging;
         if is_here && !is_off && !self.is_closed {
@@ -491,14 +491,14 @@ impl Quorum {
     }
 
     /// Returns the time of the earliest pending timer.
+    #[inline]
     pub(crate) fn next_deadline(&self) -> Option<SimTime> {
-        let deadlines = [
+        earliest(&[
             self.arbitration.next_deadline(),
             self.votes.next_deadline(),
             self.journal.next_deadline(),
             self.files.next_deadline(),
-        ];
-        deadlines.into_iter().flatten().min()
+        ])
     }
 
     /// Opens a quorum that is not a shared disk and therefore needs no mount.

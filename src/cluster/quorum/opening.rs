@@ -15,6 +15,7 @@ use crate::{
     BadLogPolicy, CLUSDB, ClusterError, ClusterEvent, ClusterObservation, Database, FileLocation,
     FileOperation, FileResult, HaltReason, Part, StartSwitches, Ticket, Update,
 };
+use std::sync::Arc;
 use winstorm_registry::Checks;
 
 /// The extension of registry checkpoint files.
@@ -212,9 +213,9 @@ pub(super) fn load(
             continue;
         }
         // A change that failed originally had no effect then either, so errors are ignored.
-        if let Ok(changes) = Vec::decode(body) {
+        if let Ok(changes) = Arc::decode(body) {
             let _ = database.apply(&changes);
-            let digest = Update::Database(changes).digest();
+            let digest = Update::Database(changes).digest(&mut Vec::new());
             cx.observe(ClusterObservation::Replayed { sequence: *sequence, digest });
         }
         database.sequence = *sequence;
@@ -362,8 +363,7 @@ impl Quorum {
     }
 
     pub(super) fn ready(&self, database: &Database, cx: &mut Context<'_>) {
-        let (sequence, hive) = (database.sequence, database.save());
-        cx.notice(Notice::DatabaseReady { epoch: self.journal.epoch, sequence, hive });
+        cx.notice(Notice::DatabaseReady { epoch: self.journal.epoch, hive: database.snapshot() });
     }
 
     /// Reports that no cluster can be formed because the quorum disk is full.

@@ -146,6 +146,7 @@ impl Storage {
                 return FileResult::Done;
             }
             FileOperation::Replace(bytes) | FileOperation::Overwrite(bytes) => Some(bytes.clone()),
+            FileOperation::ReplaceHive(hive) => Some(hive.bytes()),
             FileOperation::Append(bytes) => {
                 Some([old.as_deref().unwrap_or_default(), bytes].concat())
             }
@@ -163,9 +164,13 @@ impl Storage {
             if *left == 0 {
                 put = match (*tear, operation) {
                     (Tear::Whole, _) => put,
-                    (Tear::Nothing, _) | (_, FileOperation::Replace(_) | FileOperation::Delete) => {
-                        old
-                    }
+                    (Tear::Nothing, _)
+                    | (
+                        _,
+                        FileOperation::Replace(_)
+                        | FileOperation::ReplaceHive(_)
+                        | FileOperation::Delete,
+                    ) => old,
                     (Tear::Half, FileOperation::Append(_)) => {
                         let old = old.unwrap_or_default();
                         put.map(|new| new[..(old.len() + new.len()) / 2].to_vec())

@@ -79,6 +79,7 @@ impl<A: Harness> Lab<A> {
             timer_phase: TimerPhase::ZERO,
             out: &mut out,
             notices: &mut notices,
+            buffers: &mut Default::default(),
         };
         act(&mut self.harness, &mut cx);
         if self.verbose {

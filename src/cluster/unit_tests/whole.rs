@@ -4,6 +4,7 @@
 
 use super::devices::{NodeKeys, Storage};
 use super::lab::{Harness, Lab, address, cluster, disk, resource, secs};
+use crate::StoredHive;
 use crate::*;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -208,7 +209,10 @@ impl WholeLab {
                     self.storage.operate(host, FileLocation::Own, CLUSDB, &FileOperation::Read);
                 let FileResult::Content(hive) = read else { panic!("{read:?}") };
                 let switches = StartSwitches::default();
-                self.input(host, ClusterInput::Start { hive: hive.as_deref(), switches });
+                self.input(
+                    host,
+                    ClusterInput::Start { hive: hive.as_deref().map(StoredHive::Bytes), switches },
+                );
             }
             Event::Datagram { network, from, bytes } => {
                 self.input(host, ClusterInput::Datagram { network, from, bytes: &bytes });

@@ -73,6 +73,7 @@ impl NodeSet {
         self.0 |= mask(node);
     }
 
+    #[inline]
     pub fn remove(&mut self, node: NodeId) {
         self.0 &= !mask(node);
     }
@@ -91,6 +92,7 @@ impl NodeSet {
     }
 
     /// Returns the node with the lowest number, or `None` if the set is empty.
+    #[inline]
     pub fn lowest(self) -> Option<NodeId> {
         self.iter().next()
     }

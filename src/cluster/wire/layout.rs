@@ -206,6 +206,7 @@ impl Wire<'_> for bool {
 }
 
 impl Wire<'_> for String {
+    #[inline]
     fn encode(&self, out: &mut Vec<u8>) {
         Counted::encode(self.as_bytes(), out);
     }
@@ -225,7 +226,7 @@ impl<'a, A: Wire<'a>, B: Wire<'a>> Wire<'a> for (A, B) {
 }
 
 /// Appends `list` in the encoding of a `Vec`.
-pub(crate) fn encode_list<'a>(list: &[impl Wire<'a>], out: &mut Vec<u8>) {
+pub(super) fn encode_list<'a>(list: &[impl Wire<'a>], out: &mut Vec<u8>) {
     (list.len() as u32).encode(out);
     list.iter().for_each(|entry| entry.encode(out));
 }
@@ -271,6 +272,7 @@ impl ShortList {
 pub(super) struct Counted;
 
 impl Counted {
+    #[inline]
     pub(super) fn encode(bytes: &[u8], out: &mut Vec<u8>) {
         (bytes.len() as u32).encode(out);
         out.extend_from_slice(bytes);
@@ -287,10 +289,10 @@ pub(super) struct Enclosed;
 impl Enclosed {
     pub(super) fn encode<'a>(value: &impl Wire<'a>, out: &mut Vec<u8>) {
         let start = out.len() + size_of::<u32>();
-        out.resize(start, 0);
+        0u32.encode(out);
         value.encode(out);
         let length = (out.len() - start) as u32;
-        out[start - size_of::<u32>()..start].copy_from_slice(&length.to_le_bytes());
+        *out[..start].last_chunk_mut().expect("the length was appended") = length.to_le_bytes();
     }
     pub(super) fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> DecodeResult<T> {
         T::decode(Counted::read(reader)?)

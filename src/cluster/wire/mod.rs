@@ -47,7 +47,6 @@ pub use files::{CheckpointMessage, FileMessage, QuorumFileOperation, QuorumFileR
 pub use global_update::{RepairReport, SequencedUpdate, UpdateMessage, UpdateOrder, UpdateOrigin};
 pub use ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 pub use join::{JoinMessage, Snapshot};
-pub(crate) use layout::encode_list;
 pub use layout::{ClusterReader, ClusterWireError, DecodeResult, Wire};
 pub use regroup::{Proposal, Regroup, RegroupStage};
 pub(crate) use segment::FRAGMENT_MAX;
@@ -196,15 +195,13 @@ const PADDING: &[u8] = &[0; HEARTBEAT_LEN - HEADER_LEN - 16];
 
 impl<'a> Wire<'a> for Packet<'a> {
     fn encode(&self, out: &mut Vec<u8>) {
-        // Appending the header in one piece saves a capacity check for each field.
+        // Appending the fields in few pieces saves most of the capacity checks.
         let ClusterHeader { from, to, instance, incarnation, to_incarnation } = self.header;
-        let mut header = [0; HEADER_LEN];
-        header[..4].copy_from_slice(&MAGIC);
-        header[4..8].copy_from_slice(&[VERSION, self.body.code(), from, to]);
-        header[8..12].copy_from_slice(&instance.to_le_bytes());
-        header[12..20].copy_from_slice(&incarnation.to_le_bytes());
-        header[20..].copy_from_slice(&to_incarnation.to_le_bytes());
-        out.extend_from_slice(&header);
+        let start = [MAGIC, [VERSION, self.body.code(), from, to], instance.to_le_bytes()];
+        out.extend_from_slice(start.as_flattened());
+        out.extend_from_slice(
+            [incarnation.to_le_bytes(), to_incarnation.to_le_bytes()].as_flattened(),
+        );
         self.body.encode_fields(out);
         if let ClusterBody::Heartbeat { .. } = self.body {
             out.extend_from_slice(PADDING);
@@ -220,14 +217,9 @@ impl<'a> Wire<'a> for Packet<'a> {
         if version != VERSION {
             return Err(ClusterWireError::Version(version));
         }
-        let code = reader.u8()?;
-        let header = ClusterHeader {
-            from: reader.u8()?,
-            to: reader.u8()?,
-            instance: reader.u32()?,
-            incarnation: reader.u64()?,
-            to_incarnation: reader.u64()?,
-        };
+        let [code, from, to] = reader.array()?;
+        let (instance, incarnation, to_incarnation) = (reader.u32()?, reader.u64()?, reader.u64()?);
+        let header = ClusterHeader { from, to, instance, incarnation, to_incarnation };
         let body = ClusterBody::read_fields(code, reader)?;
         if matches!(body, ClusterBody::Heartbeat { .. }) && reader.take(PADDING.len())? != PADDING {
             return Err(ClusterWireError::Padding);

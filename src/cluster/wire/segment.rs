@@ -40,20 +40,21 @@ impl Segment<'_> {
 }
 
 impl<'a> Wire<'a> for Segment<'a> {
+    #[inline]
     fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
         let (sequence, ack, selective_ack) = (reader.u64()?, reader.u64()?, reader.u64()?);
-        let (kind, flags, len) = (reader.u8()?, reader.u8()?, reader.u16()?);
-        let bytes = reader.take(usize::from(len))?;
+        let [kind, flags, low, high] = reader.array()?;
+        let bytes = reader.take(usize::from(u16::from_le_bytes([low, high])))?;
         Ok(Segment { sequence, ack, selective_ack, kind, flags, bytes })
     }
 
     fn encode(&self, out: &mut Vec<u8>) {
         assert!(self.bytes.len() <= usize::from(u16::MAX), "a segment of {}", self.bytes.len());
-        for word in [self.sequence, self.ack, self.selective_ack] {
-            out.extend_from_slice(&word.to_le_bytes());
-        }
-        out.extend_from_slice(&[self.kind, self.flags]);
-        out.extend_from_slice(&(self.bytes.len() as u16).to_le_bytes());
+        let Segment { sequence, ack, selective_ack, kind, flags, .. } = *self;
+        let numbers = [sequence.to_le_bytes(), ack.to_le_bytes(), selective_ack.to_le_bytes()];
+        out.extend_from_slice(numbers.as_flattened());
+        let [low, high] = (self.bytes.len() as u16).to_le_bytes();
+        out.extend_from_slice(&[kind, flags, low, high]);
         out.extend_from_slice(self.bytes);
     }
 }

@@ -2,6 +2,7 @@
 
 use super::layout::*;
 use super::{GroupId, NodeId};
+use std::sync::Arc;
 use winstorm_base::hash_bytes;
 
 /// A change that every member applies.
@@ -9,7 +10,7 @@ use winstorm_base::hash_bytes;
 pub enum Update {
     /// Changes to the cluster database, applied atomically. While any node is down, they are
     /// written to the quorum log before being applied.
-    Database(Vec<DbChange>),
+    Database(Arc<[DbChange]>),
     /// A node was paused or resumed.
     NodePaused {
         node: NodeId,
@@ -103,9 +104,26 @@ layout!(enum DbData {
     4 => Bytes(bytes as Counted),
 });
 
+impl<'a> Wire<'a> for Arc<[DbChange]> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        encode_list(self, out);
+    }
+
+    fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
+        // Most updates have a single change, which needs no temporary vector.
+        if reader.peek_rest().starts_with(&1u32.to_le_bytes()) {
+            reader.u32()?;
+            return Ok(Arc::new([DbChange::read(reader)?]));
+        }
+        Vec::read(reader).map(Arc::from)
+    }
+}
+
 impl Update {
-    /// Returns a hash of the encoded update.
-    pub fn digest(&self) -> u64 {
-        hash_bytes(&self.to_bytes())
+    /// Returns a hash of the encoded update, which replaces the contents of `buffer`.
+    pub fn digest(&self, buffer: &mut Vec<u8>) -> u64 {
+        buffer.clear();
+        self.encode(buffer);
+        hash_bytes(buffer)
     }
 }

@@ -94,6 +94,7 @@ pub(crate) fn lower(
         hosts_by_subnet: Vec::new(),
         entry_index: PrefixIndex::new(&mut entry_keys.enumerate()),
         hosts_of_entries: vec![0..0; host_entries.len()],
+        program_names: SortedSet::new(),
         dead_end_links: OnceCell::new(),
         label_numbers: SortedMap::new(),
         addresses: SortedMap::new(),

@@ -69,6 +69,8 @@ pub struct PlanBuilder<'a> {
     pub(super) entry_index: PrefixIndex<'a>,
     /// For each entry of the `host` table, the indices of the hosts that it adds to the plan.
     pub(super) hosts_of_entries: Vec<Range<u32>>,
+    /// The index of each host group with the name of each of its programs, in lowercase.
+    pub(super) program_names: SortedSet<(usize, String)>,
     /// Whether each link is a dead end. Only the checks of the complete plan use this.
     pub(super) dead_end_links: OnceCell<Vec<bool>>,
     /// The last number that was appended to a label to make it unique, by kind and label.

@@ -183,15 +183,21 @@ impl PlanBuilder<'_> {
             let group = self.plan.hosts[host.index()].group.index();
             let files = table.items("registry").iter().filter_map(|node| self.reg_text(node));
             self.plan.groups[group].registry = files.collect();
-            self.plan.groups[group].programs = self.programs(table);
+            let programs = self.programs(table);
+            let names = programs.iter().map(|it| (group, it.name.to_ascii_lowercase()));
+            self.program_names.extend(names);
+            self.plan.groups[group].programs = programs;
         }
     }
 
     /// Reports the first of `hosts` that lacks the scenario-defined service `program`.
     pub fn require_program(&mut self, hosts: &[HostRef], program: &str, span: Span) {
-        let is_it = |own: &ProgramSpec| own.name.eq_ignore_ascii_case(program);
-        let mut all = hosts.iter().map(|&host| (host, &self.plan.group_of(host).programs));
-        let Some((host, programs)) = all.find(|(_, own)| !own.iter().any(is_it)) else { return };
+        let lacks_it = |host: &&HostRef| {
+            let group = self.plan.hosts[host.index()].group.index();
+            !self.program_names.contains(&(group, program.to_ascii_lowercase()))
+        };
+        let Some(&host) = hosts.iter().find(lacks_it) else { return };
+        let programs = &self.plan.group_of(host).programs;
         let name = self.plan.name_of(host);
         let known: Vec<&str> = programs.iter().map(|p| p.name.as_str()).collect();
         let diagnostic = Diagnostic::new(span, format!("host `{name}` has no service `{program}`"));

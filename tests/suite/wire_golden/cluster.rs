@@ -153,7 +153,7 @@ fn updates() -> Vec<Sample> {
         UpdateMessage::Repaired { epoch: 2 } => "09 0200000000000000",
     };
     let updates = samples! { every Update:
-        Update::Database(vec![DbChange::DeleteKey("K".into())]) => "01 01000000 02 01000000 4b",
+        Update::Database([DbChange::DeleteKey("K".into())].into()) => "01 01000000 02 01000000 4b",
         PAUSED => "02 03 01",
         Update::NodeUp { node: NODE, after: 8 } => "03 03 0800000000000000",
         Update::GroupOwner { group: GroupId(5), node: NODE, generation: 6, reason: OwnerChange::Claimed }

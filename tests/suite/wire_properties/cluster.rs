@@ -126,7 +126,7 @@ fn change() -> impl Strategy<Value = DbChange> {
 
 fn update() -> impl Strategy<Value = Update> {
     prop_oneof![
-        vec(change(), 0..6).prop_map(Update::Database),
+        vec(change(), 0..6).prop_map(|changes| Update::Database(changes.into())),
         (any::<u8>(), any::<bool>())
             .prop_map(|(n, paused)| Update::NodePaused { node: NodeId(n), paused }),
         (any::<u8>(), any::<u64>())

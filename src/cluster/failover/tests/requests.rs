@@ -126,7 +126,7 @@ fn one_resource_pins_its_group() {
     // A node added to the possible owners can run the group.
     let owners = DbData::Texts(vec!["1".into(), "2".into()]);
     let change = lab.nodes[&A].database.set_resource(TOP, "PossibleOwners", owners);
-    lab.propose(A, Update::Database(vec![change]));
+    lab.propose(A, Update::Database([change].into()));
     lab.run(secs(1));
     lab.perform(A, move_to(B));
     assert_eq!(lab.owner(G), Some(B));
@@ -161,7 +161,7 @@ fn new_resources_appear_offline_and_deleted_ones_vanish() {
     let mut lab = cluster(2);
     let new = resource("new", 1, &[2]);
     let (id, changes) = lab.nodes[&A].database.create_resource(&new, &lab.config).unwrap();
-    lab.propose(B, Update::Database(changes));
+    lab.propose(B, Update::Database(changes.into()));
     lab.run(secs(1));
     lab.configure().resources.push(new);
     assert_eq!(lab.state(id), ResourceState::Offline);
@@ -170,7 +170,7 @@ fn new_resources_appear_offline_and_deleted_ones_vanish() {
     // Dependencies that are set later apply from then on.
     lab.calls.clear();
     let changes = lab.nodes[&A].database.delete_resource(id).unwrap();
-    lab.propose(B, Update::Database(changes));
+    lab.propose(B, Update::Database(changes.into()));
     lab.run(secs(1));
     lab.configure().resources.pop();
     let calls: Vec<_> = lab.calls.iter().map(|c| (c.resource, c.call)).collect();
@@ -187,7 +187,7 @@ fn a_new_group_is_claimed_by_one_node() {
     let (id, changes) = lab.nodes[&A].database.create_group(&new);
     lab.configure().groups.push(new);
     let before = lab.updates;
-    lab.propose(A, Update::Database(changes));
+    lab.propose(A, Update::Database(changes.into()));
     lab.run(SimDuration::from_mins(1));
     assert_eq!((lab.owner(id), lab.updates - before), (Some(C), 2));
 }

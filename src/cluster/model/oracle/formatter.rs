@@ -148,10 +148,10 @@ impl NodeMemory {
             ClusterObservation::Replayed { sequence, digest } => {
                 update(Decision, "replays logged", sequence, digest)
             }
-            ClusterObservation::Applied { sequence, digest } => {
+            ClusterObservation::Applied { sequence, digest, .. } => {
                 update(Change, "applies", sequence, digest)
             }
-            ClusterObservation::Committed { sequence, digest } => {
+            ClusterObservation::Committed { sequence, digest, .. } => {
                 update(Decision, "commits", sequence, digest)
             }
             ClusterObservation::Repairs { newest, oldest } => {

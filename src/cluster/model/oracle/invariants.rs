@@ -275,7 +275,9 @@ impl Invariants {
     fn observed(&mut self, cx: &mut CheckContext, observation: ClusterObservation) {
         let CheckContext { node, plan, .. } = *cx;
         match observation {
-            ClusterObservation::Applied { sequence, digest } => self.applied(cx, sequence, digest),
+            ClusterObservation::Applied { sequence, digest, .. } => {
+                self.applied(cx, sequence, digest)
+            }
             ClusterObservation::CheckpointWatched { resource, number, watched } => {
                 self.one_watcher(cx, (resource, number), watched);
             }
@@ -283,7 +285,7 @@ impl Invariants {
                 self.members.insert(node, members);
                 self.settle(plan);
             }
-            ClusterObservation::Committed { sequence, digest }
+            ClusterObservation::Committed { sequence, digest, .. }
                 if self.logged.get(&sequence).is_some_and(|logged| *logged) =>
             {
                 self.committed.insert(sequence, digest);
@@ -370,7 +372,7 @@ impl Invariants {
             self.updates.insert(sequence, digest);
             self.logged.insert(sequence, members.len() < plan.config.nodes.len());
         }
-        let first = *self.updates.entry(sequence).or_insert(digest);
+        let first = if is_new { digest } else { *self.updates.entry(sequence).or_insert(digest) };
         if first != digest && cluster.is_up(node, at) {
             let action =
                 format!("applied a different change as update {sequence} than the other nodes did");

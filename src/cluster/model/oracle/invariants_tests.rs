@@ -196,9 +196,9 @@ impl History {
     /// Makes `nodes` apply an update, which the first of them then confirms.
     fn update(&mut self, nodes: &[NodeId], sequence: u64, digest: u64) {
         for &node in nodes {
-            self.seen(node, ClusterObservation::Applied { sequence, digest });
+            self.seen(node, ClusterObservation::Applied { sequence, digest, is_routine: false });
         }
-        self.seen(nodes[0], ClusterObservation::Committed { sequence, digest });
+        self.seen(nodes[0], ClusterObservation::Committed { sequence, digest, is_routine: false });
     }
 
     fn violated(&self) -> Vec<&'static str> {
@@ -381,12 +381,12 @@ fn updates_that_differ_come_late_or_are_left_out_break_their_order() {
     history.update(&[A, B, C], 1, 10);
     history.update(&[B, A, C], 2, 20);
     assert_eq!(history.violated(), [""; 0]);
-    history.seen(A, ClusterObservation::Applied { sequence: 3, digest: 30 });
-    history.seen(B, ClusterObservation::Applied { sequence: 3, digest: 31 });
+    history.seen(A, ClusterObservation::Applied { sequence: 3, digest: 30, is_routine: false });
+    history.seen(B, ClusterObservation::Applied { sequence: 3, digest: 31, is_routine: false });
     assert_eq!(history.violated(), ["update-order"]);
-    history.seen(A, ClusterObservation::Applied { sequence: 2, digest: 20 });
+    history.seen(A, ClusterObservation::Applied { sequence: 2, digest: 20, is_routine: false });
     assert_eq!(history.violated().len(), 2, "backwards");
-    history.seen(C, ClusterObservation::Applied { sequence: 4, digest: 40 });
+    history.seen(C, ClusterObservation::Applied { sequence: 4, digest: 40, is_routine: false });
     assert_eq!(history.violated().len(), 3, "one left out");
     history.report(B, ClusterProtocolEvent::Down(Some(HaltReason::UpdateFailed)));
     assert_eq!(history.violated(), ["update-order"; 4]);
@@ -396,7 +396,7 @@ fn updates_that_differ_come_late_or_are_left_out_break_their_order() {
 fn a_number_that_only_the_dead_have_used_is_given_out_again() {
     let mut history = History::w2k();
     history.update(&[A, B], 1, 10);
-    history.seen(A, ClusterObservation::Applied { sequence: 2, digest: 20 });
+    history.seen(A, ClusterObservation::Applied { sequence: 2, digest: 20, is_routine: false });
     history.down(&[A]);
     history.members(B, [B]);
     history.update(&[B], 2, 21);
@@ -416,7 +416,7 @@ fn a_paused_node_that_reuses_a_confirmed_number_has_to_stop_in_time() {
         history.down(&[B, C]);
         history.members(A, [A]);
         history.cluster.paused.push(A);
-        history.seen(A, ClusterObservation::Applied { sequence: 1, digest: 11 });
+        history.seen(A, ClusterObservation::Applied { sequence: 1, digest: 11, is_routine: false });
         history.cluster.paused.clear();
         if stops {
             history.down(&[A]);
@@ -433,14 +433,20 @@ fn a_number_that_was_confirmed_is_not_given_to_another_change() {
         let mut history = History::w2k();
         history.members(B, [B, C]);
         for node in [B, C] {
-            history.seen(node, ClusterObservation::Applied { sequence: 1, digest: 10 });
+            history.seen(
+                node,
+                ClusterObservation::Applied { sequence: 1, digest: 10, is_routine: false },
+            );
         }
         if confirmed {
-            history.seen(B, ClusterObservation::Committed { sequence: 1, digest: 10 });
+            history.seen(
+                B,
+                ClusterObservation::Committed { sequence: 1, digest: 10, is_routine: false },
+            );
         }
         history.down(&[B, C]);
         history.members(A, [A]);
-        history.seen(A, ClusterObservation::Applied { sequence: 1, digest: 11 });
+        history.seen(A, ClusterObservation::Applied { sequence: 1, digest: 11, is_routine: false });
         assert_eq!(history.violated(), expected);
     }
 }

@@ -18,7 +18,7 @@ use crate::model::events::{ClusterProtocolEvent, KeyEvent, key_number};
 use crate::model::metrics::ClusterFinding;
 use crate::{ClusterConfig, ClusterObservation, Database, NodeId, NodeSet, ResourceId, SaveCause};
 use std::sync::Arc;
-use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_base::{SimTime, SortedMap, SortedSet, sorted_by_key};
 use winstorm_registry::{KeyPath, RegKey, Registry};
 use winstorm_sim::HostEventKind;
 
@@ -260,6 +260,11 @@ impl KeyTracker {
         }
     }
 
+    /// Returns `true` if [`KeyTracker::record_changes`] has anything to do.
+    pub(super) fn has_changes(&self) -> bool {
+        !self.changed_nodes.is_empty()
+    }
+
     /// Records the registry changes made at the instant that has just ended.
     pub(crate) fn record_changes(&mut self, now: &ClusterStateView) {
         for node in std::mem::take(&mut self.changed_nodes).iter() {
@@ -391,38 +396,47 @@ impl KeyCopy {
     fn update(&mut self, content: Option<Arc<RegKey>>, at: SimTime, owned: &[CheckpointId]) {
         let mut found = Vec::new();
         differences(self.content.as_deref(), content.as_deref(), &KeyPath::root(), &mut found);
+        let recreated = self.drop_superseded(&found);
         let mut found = found.into_iter().peekable();
         while let Some((place, after)) = found.next() {
-            let filled = found.peek().is_some_and(|(next, _)| next.key.is_within(&place.key));
-            self.changed(at, place, after, owned, filled);
+            // A new subkey that has contents is represented by them.
+            let is_filled = found.peek().is_some_and(|(next, _)| next.key.is_within(&place.key));
+            if after != PartContent::Key || !is_filled && !recreated.contains(&place.key) {
+                self.changed(at, place, after, owned);
+            }
         }
         self.content = content;
     }
 
+    /// Drops the changes that the differences in `found` supersede. Deleting a key supersedes the
+    /// changes within it, and recreating the key cancels the deletion. Returns the recreated keys.
+    fn drop_superseded(&mut self, found: &[(PartPath, PartContent)]) -> SortedSet<KeyPath> {
+        let keys_that_are = |content: PartContent| {
+            let keys = found.iter().filter(|it| it.0.part == KeyPart::Key && it.1 == content);
+            sorted_by_key(keys.map(|it| it.0.key.clone()), KeyPath::clone)
+        };
+        let mut recreated = SortedSet::new();
+        if found.iter().any(|it| it.0.part == KeyPart::Key) {
+            let [deleted, created] = [PartContent::Nothing, PartContent::Key].map(keys_that_are);
+            self.changes.retain(|PartChange { place, .. }| {
+                if place.part == KeyPart::Key && created.binary_search(&place.key).is_ok() {
+                    recreated.insert(place.key.clone());
+                    return false;
+                }
+                place.key.enclosing(&deleted).next().is_none()
+            });
+        }
+        recreated
+    }
+
     /// Records that the value or subkey at `place` has changed to `after`.
-    ///
-    /// Pass `filled` as `true` for a newly created subkey whose contents will be recorded by
-    /// separate calls.
     fn changed(
         &mut self,
         at: SimTime,
         place: PartPath,
         after: PartContent,
         owned: &[CheckpointId],
-        filled: bool,
     ) {
-        if place.part == KeyPart::Key {
-            // Deleting a key supersedes the changes within it, and recreating the key cancels the
-            // deletion.
-            let known = self.changes.len();
-            self.changes.retain(|change| match after {
-                PartContent::Nothing => !change.place.key.is_within(&place.key),
-                _ => change.place != place,
-            });
-            if after == PartContent::Key && (filled || self.changes.len() < known) {
-                return;
-            }
-        }
         if self.changes.len() >= CHANGES_MAX
             && let Some(last) = self.changes.iter_mut().rev().find(|c| !c.saved && c.place == place)
         {

@@ -99,19 +99,19 @@ pub(crate) struct ClusterOracle {
     plan: Arc<Plan>,
     /// The cluster index and node ID of each host that is a node, indexed by host.
     nodes: Vec<Option<(usize, NodeId)>>,
+    /// The clusters of `plan`, which are too slow to look up there for every event.
+    clusters: Vec<ClusterPlan>,
     /// The node names of each cluster.
     names: Vec<Vec<String>>,
     pub sites: Vec<ObservedCluster>,
 }
 
 pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
-    let sites = plan
-        .clusters()
-        .iter()
-        .map(|it| ObservedCluster::new(it, !plan.faults.is_empty()))
-        .collect();
+    let (nodes, clusters) = (nodes_of(plan)?, plan.clusters().to_vec());
+    let sites =
+        clusters.iter().map(|it| ObservedCluster::new(it, !plan.faults.is_empty())).collect();
     let names = inspector::names_of_nodes(plan);
-    Some(Box::new(ClusterOracle { plan: plan.clone(), nodes: nodes_of(plan)?, names, sites }))
+    Some(Box::new(ClusterOracle { plan: plan.clone(), nodes, clusters, names, sites }))
 }
 
 impl Oracle for ClusterOracle {
@@ -137,8 +137,10 @@ impl Oracle for ClusterOracle {
 
     fn settled(&mut self, at: SimTime, _: Option<HostRef>, world: &World, _: &mut dyn OracleSink) {
         for site in 0..self.sites.len() {
-            let (observed, now) = self.site(site, at, world);
-            observed.keys.record_changes(&now);
+            if self.sites[site].keys.has_changes() {
+                let (observed, now) = self.site(site, at, world);
+                observed.keys.record_changes(&now);
+            }
         }
     }
 
@@ -165,7 +167,7 @@ impl Oracle for ClusterOracle {
 
     fn cause(&self, event: &HostEvent<'_>, host: &str) -> Option<String> {
         let (site, _) = self.nodes[event.host.0 as usize]?;
-        let config = &self.plan.clusters()[site].config;
+        let config = &self.clusters[site].config;
         Some(describe::cause(event.kind.protocol_event()?, host, config))
     }
 
@@ -186,7 +188,7 @@ impl ClusterOracle {
         at: SimTime,
         world: &'a World,
     ) -> (&'a mut ObservedCluster, ClusterStateView<'a>) {
-        let (plan, site) = (&self.plan.clusters()[n], &world.clusters()[n]);
+        let (plan, site) = (&self.clusters[n], &world.clusters()[n]);
         (&mut self.sites[n], ClusterStateView { at, plan, names: &self.names[n], site, world })
     }
 
@@ -198,7 +200,7 @@ impl ClusterOracle {
                 if violation.quirk.is_some_and(|quirk| self.is_expected(index, quirk)) {
                     continue;
                 }
-                let name = format!("{}: {}", self.plan.clusters()[index].name, violation.name);
+                let name = format!("{}: {}", self.clusters[index].name, violation.name);
                 if results.iter().any(|result| result.name == name) {
                     continue;
                 }

@@ -202,6 +202,7 @@ impl ClusterHost {
         // The resource may have been deleted.
         let Some(config) = config else { return };
         let place = usize::from(resource.0);
+        let is_new = self.dlls.get(place).is_none_or(|dll| dll.config.group != config.group);
         while self.dlls.len() <= place {
             // Skipped IDs belong to resources that were never started on this node.
             let group = config.group;
@@ -213,6 +214,9 @@ impl ClusterHost {
             let phase = self.set_phase(resource, DllPhase::Stopped);
             self.dlls[place].reread(config);
             self.set_phase(resource, phase);
+        }
+        if is_new {
+            self.recount_online();
         }
     }
 

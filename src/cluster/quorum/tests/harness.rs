@@ -276,7 +276,7 @@ impl QuorumLab {
     }
 
     pub(crate) fn log_change(&mut self, node: usize, sequence: u64, changes: &[DbChange]) {
-        self.act(node, |it, cx| it.quorum.log(sequence, changes, &it.database, cx));
+        self.act(node, |it, cx| it.quorum.log(sequence, changes.into(), &it.database, cx));
     }
 
     /// Runs until a node raises a matching notice, and removes and returns that notice. Returns
@@ -335,10 +335,10 @@ impl Node {
                 self.quorum.disk_online(disk, &self.database, cx);
             }
             Notice::DiskOnline { disk, ok: false } => self.quorum.disk_failed(disk, cx),
-            Notice::DatabaseReady { epoch, sequence, hive } if !self.formed => {
-                self.database = Database::load(&hive).expect("a saved database");
-                self.database.sequence = sequence;
-                self.clusdb = Some(hive);
+            Notice::DatabaseReady { epoch, hive } if !self.formed => {
+                self.database = Database::load(&hive.bytes()).expect("a saved database");
+                assert_eq!(self.database, Database::from_snapshot(&hive));
+                self.clusdb = Some(hive.bytes());
                 (self.formed, self.epoch) = (true, epoch);
             }
             _ => {}
