@@ -54,7 +54,7 @@ pub use hash_index::{HashIndex, NameHash, NameInterner};
 pub use large_pages::reserve_in_large_pages;
 pub use machine::{ByteRange, CpuWork, Machine, Now, Outbox, SpareOutbox, earliest};
 pub use order::{sort_by_key, sort_floats, sorted_by_key, unique_in_order};
-pub use prefetch::prefetch;
+pub use prefetch::{prefetch, prefetch_all};
 pub use prefix::Prefix;
 pub use rng::{Odds, RngFactory, RngStream, RngStreamPool, SuspendedRngStream};
 pub use schedule::{ActorId, ChannelId, Event, EventId, Scheduler, TimerId};

@@ -79,6 +79,16 @@ impl<T> Outbox<T> {
         &self.bytes[range.start as usize..range.end as usize]
     }
 
+    /// Calls `act` with an outbox for an inner state machine, and returns that machine's outputs.
+    /// Their bytes are appended to this outbox's arena, so they can be passed on without a copy.
+    #[inline]
+    pub fn nested<U>(&mut self, act: impl FnOnce(&mut Outbox<U>)) -> Vec<U> {
+        let mut inner = Outbox { items: Vec::new(), bytes: std::mem::take(&mut self.bytes) };
+        act(&mut inner);
+        self.bytes = inner.bytes;
+        inner.items
+    }
+
     /// Removes all outputs and bytes but keeps the allocated memory.
     #[inline]
     pub fn clear(&mut self) {

@@ -16,7 +16,7 @@ use crate::wire::browse::{BrowseFrame, ServerType};
 use crate::wire::datagram::DatagramFlags;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, RngFactory, SimTime, SuspendedRngStream};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimTime, SuspendedRngStream, prefetch_all};
 use winstorm_wire::name_calls::{NameCall, NameReply};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -126,6 +126,11 @@ impl BrowserHost {
         endpoint.into_iter().flat_map(|own| own.topics(&self.computer))
     }
 
+    /// Prefetches the state of the browsers. Affects only performance.
+    pub fn prefetch(&self) {
+        prefetch_all(&self.endpoints[..]);
+    }
+
     /// Runs `act` on the browser of `adapter`, then reports changes to its subscriptions.
     fn with_endpoint(
         &mut self,
@@ -170,19 +175,18 @@ impl BrowserHost {
 
     /// Processes the outputs of the sessions and starts the fetches that the browsers have queued,
     /// until neither is left.
-    fn drain_sessions(&mut self, mut done: Outbox<SessionOutput>, now: Now, out: &mut Out) {
-        while !done.items.is_empty() || !self.computer.queued_fetches.is_empty() {
+    fn drain_sessions(&mut self, mut done: Vec<SessionOutput>, now: Now, out: &mut Out) {
+        while !done.is_empty() || !self.computer.queued_fetches.is_empty() {
             for fetch in std::mem::take(&mut self.computer.queued_fetches) {
-                self.sessions.fetch(fetch, now.time, &mut done);
+                done.extend(out.nested(|done| self.sessions.fetch(fetch, now.time, done)));
             }
-            for item in std::mem::take(&mut done.items) {
+            for item in std::mem::take(&mut done) {
                 match item {
                     SessionOutput::Connect { stream, adapter, to } => {
                         out.push(BrowserOutput::Connect { stream, adapter, to })
                     }
                     SessionOutput::Send { stream, bytes } => {
-                        let bytes = out.write(|buf| buf.extend_from_slice(done.bytes(bytes)));
-                        out.push(BrowserOutput::StreamSend { stream, bytes });
+                        out.push(BrowserOutput::StreamSend { stream, bytes })
                     }
                     SessionOutput::Close { stream } => {
                         out.push(BrowserOutput::StreamClose { stream })
@@ -208,7 +212,7 @@ impl Machine for BrowserHost {
     type Output = BrowserOutput;
 
     fn handle(&mut self, input: BrowserInput<'_>, now: Now, out: &mut Out) {
-        let mut done = Outbox::default();
+        let mut done = Vec::new();
         match input {
             BrowserInput::Boot => {
                 self.computer.booted = now.time;
@@ -217,7 +221,7 @@ impl Machine for BrowserHost {
             }
             BrowserInput::ShutDown => {
                 self.with_endpoints(now, out, |cx| cx.shut_down());
-                self.sessions.close_all(&mut done);
+                done = out.nested(|done| self.sessions.close_all(done));
             }
             BrowserInput::Datagram { adapter, broadcast, bytes } => {
                 self.with_endpoint(adapter, now, out, |cx| cx.on_datagram(broadcast, bytes))
@@ -227,7 +231,8 @@ impl Machine for BrowserHost {
             }
             BrowserInput::Stream(stream, event) => {
                 let lists = OwnLists(&self.computer, &self.endpoints);
-                self.sessions.stream(stream, event, &lists, now.time, &mut done);
+                done =
+                    out.nested(|done| self.sessions.stream(stream, event, &lists, now.time, done));
             }
             BrowserInput::Name(NameReply::Settings { scope, node_type, has_server }) => {
                 self.computer.has_wins = *has_server;
@@ -250,7 +255,7 @@ impl Machine for BrowserHost {
                     cx.own.datagrams.set_address(address);
                     cx.restart();
                 });
-                self.sessions.close_all(&mut done);
+                done = out.nested(|done| self.sessions.close_all(done));
             }
             BrowserInput::VirtualNames { adapter, names, is_graceful } => {
                 self.with_endpoint(adapter, now, out, |cx| cx.set_virtual_names(names, is_graceful))
@@ -290,8 +295,7 @@ impl Machine for BrowserHost {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Out) {
-        let mut done = Outbox::default();
-        self.sessions.on_deadline(now.time, &mut done);
+        let done = out.nested(|done| self.sessions.on_deadline(now.time, done));
         self.with_endpoints(now, out, |cx| cx.on_deadline());
         self.drain_sessions(done, now, out);
     }

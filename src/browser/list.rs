@@ -4,7 +4,7 @@ use super::fetch::{FetchedList, ServerEntry};
 use crate::wire::browse::{PaddedName, ServerType, to_netbios_name};
 use std::iter::Peekable;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, earliest, sort_by_key};
+use winstorm_base::{SimTime, earliest, prefetch, sort_by_key};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// Names that were added (`true`) or removed (`false`).
@@ -35,6 +35,8 @@ pub struct BrowseEntry {
     pub from: EntrySource,
     /// The time at which the entry is removed.
     pub expires: SimTime,
+    /// The length of the name's base, which would otherwise be searched for in every transfer.
+    name_len: u8,
     os_version: [u8; 2],
     /// The comment, boxed twice to keep the pointer thin: most entries have none, and a run has
     /// millions of entries.
@@ -44,8 +46,10 @@ pub struct BrowseEntry {
 impl BrowseEntry {
     #[inline]
     pub(super) fn new(entry: ServerEntry<'_>, from: EntrySource, expires: SimTime) -> BrowseEntry {
+        let name = entry.name.name(Suffix::WORKSTATION);
         BrowseEntry {
-            name: entry.name.name(Suffix::WORKSTATION),
+            name,
+            name_len: name.base().len() as u8,
             server_type: entry.server_type.without(ServerType::LOCAL_LIST_ONLY),
             from,
             expires,
@@ -69,7 +73,7 @@ impl BrowseEntry {
     #[inline]
     pub(crate) fn as_server_entry(&self) -> ServerEntry<'_> {
         ServerEntry {
-            name: PaddedName::of(self.name),
+            name: PaddedName::prefix_of(self.name, self.name_len),
             os_version: self.os_version,
             server_type: self.server_type,
             comment: self.comment.as_deref().map_or(&[], |comment| comment),
@@ -115,8 +119,28 @@ pub struct BrowseList {
 /// An iterator over the entries of a [`BrowseList`], sorted by name.
 #[derive(Clone, Debug)]
 pub struct BrowseEntries<'a> {
-    local: &'a [BrowseEntry],
-    fetched: &'a [BrowseEntry],
+    /// The next entries, which are adjacent in one of the list's two vectors.
+    run: &'a [BrowseEntry],
+    /// The entries of each vector that follow `run`.
+    rest: [&'a [BrowseEntry]; 2],
+}
+
+impl<'a> BrowseEntries<'a> {
+    /// Returns an iterator that merges two sorted slices, which have no name in common.
+    fn new(mut rest: [&'a [BrowseEntry]; 2]) -> BrowseEntries<'a> {
+        let len = match rest {
+            [[a, ..], [b, ..]] => {
+                if b.name < a.name {
+                    rest.reverse();
+                }
+                rest[0].partition_point(|entry| entry.name < rest[1][0].name)
+            }
+            [a, b] => {
+                return BrowseEntries { run: if a.is_empty() { b } else { a }, rest: [&[]; 2] };
+            }
+        };
+        BrowseEntries { run: &rest[0][..len], rest: [&rest[0][len..], rest[1]] }
+    }
 }
 
 impl<'a> Iterator for BrowseEntries<'a> {
@@ -124,18 +148,15 @@ impl<'a> Iterator for BrowseEntries<'a> {
 
     #[inline]
     fn next(&mut self) -> Option<&'a BrowseEntry> {
-        match (self.local, self.fetched) {
-            ([local, ..], [fetched, ..]) if local.name < fetched.name => {
-                self.local.split_off_first()
-            }
-            (_, []) => self.local.split_off_first(),
-            _ => self.fetched.split_off_first(),
+        if self.run.is_empty() {
+            *self = BrowseEntries::new(self.rest);
         }
+        self.run.split_off_first()
     }
 
     #[inline]
     fn size_hint(&self) -> (usize, Option<usize>) {
-        let len = self.local.len() + self.fetched.len();
+        let len = self.run.len() + self.rest[0].len() + self.rest[1].len();
         (len, Some(len))
     }
 }
@@ -145,12 +166,12 @@ impl ExactSizeIterator for BrowseEntries<'_> {}
 impl BrowseList {
     /// Returns the entries, sorted by name.
     pub fn entries(&self) -> BrowseEntries<'_> {
-        BrowseEntries { local: &self.local, fetched: &self.fetched }
+        BrowseEntries::new([&self.local, &self.fetched])
     }
 
     /// Returns the number of entries.
     pub fn len(&self) -> usize {
-        self.entries().len()
+        self.local.len() + self.fetched.len()
     }
 
     /// Returns `true` if the list has no entries.
@@ -169,11 +190,10 @@ impl BrowseList {
     pub(super) fn beginning_at(&self, first: &[u8], only_local: bool) -> BrowseEntries<'_> {
         let name = to_netbios_name(first, Suffix::WORKSTATION);
         let fetched = if only_local { &[] } else { &self.fetched[..] };
-        let [local, fetched] = [&self.local[..], fetched].map(|part| {
+        BrowseEntries::new([&self.local[..], fetched].map(|part| {
             let (Ok(index) | Err(index)) = search(part, name);
             &part[if first.is_empty() { 0 } else { index }..]
-        });
-        BrowseEntries { local, fetched }
+        }))
     }
 
     /// Returns the number of entries that were announced on this subnet.
@@ -272,39 +292,51 @@ impl BrowseList {
         replaces: bool,
         limit: u32,
     ) -> ListChanges {
-        let mut names = Vec::from_iter(list.names().zip(0..u32::MAX));
-        if !names.is_sorted_by(|a, b| a.0 < b.0) {
-            sort_by_key(&mut names, |name| name.0);
-            names.dedup_by_key(|name| name.0);
-        }
-        let (mut rest, mut new, mut changes) = (&names[..], Vec::new(), Vec::new());
-        let mut first_expiry = SimTime::MAX;
-        self.fetched.retain_mut(|own| {
-            while let Some(&(name, index)) = rest.first().filter(|next| next.0 <= own.name) {
-                rest = &rest[1..];
-                if name == own.name {
-                    own.update(list.entry(index as usize), from, expires);
-                    first_expiry = first_expiry.min(expires);
-                    return true;
+        let mut is_listed = vec![false; self.fetched.len()];
+        let (mut next, mut renewed, mut new) = (0, 0, Vec::new());
+        list.iter().for_each(|entry| {
+            // The list is usually sorted and much like the previous one, so that most entries are
+            // found without converting or searching for their names.
+            let place = match self.fetched.get(next) {
+                Some(own) if own.as_server_entry().name == entry.name => Ok(next),
+                _ => search_near(&self.fetched, next, entry.name.name(Suffix::WORKSTATION)),
+            };
+            match place {
+                // The first entry with a name counts.
+                Ok(index) if is_listed[index] => {}
+                Ok(index) => {
+                    self.fetched[index].update(entry, from, expires);
+                    (is_listed[index], next, renewed) = (true, index + 1, renewed + 1);
                 }
-                new.push((name, index));
+                Err(index) => {
+                    new.push(BrowseEntry::new(entry, from, expires));
+                    next = index;
+                }
             }
-            let is_replaced = replaces && own.from == from;
-            match is_replaced {
-                true => changes.push((own.name, false)),
-                false => first_expiry = first_expiry.min(own.expires),
-            }
-            !is_replaced
         });
-        new.extend_from_slice(rest);
+        let mut first_expiry = if renewed > 0 { expires } else { SimTime::MAX };
+        let mut changes = Vec::new();
+        if renewed < self.fetched.len() {
+            let mut is_listed = is_listed.into_iter();
+            self.fetched.retain(|own| {
+                let is_replaced = is_listed.next() == Some(false) && replaces && own.from == from;
+                match is_replaced {
+                    true => changes.push((own.name, false)),
+                    false => first_expiry = first_expiry.min(own.expires),
+                }
+                !is_replaced
+            });
+        }
+        if !new.is_sorted_by(|a, b| a.name < b.name) {
+            sort_by_key(&mut new, |entry| entry.name);
+            new.dedup_by_key(|entry| entry.name);
+        }
         let mut local = self.local.iter().map(|entry| entry.name).peekable();
-        new.retain(|&(name, _)| !skip_past(&mut local, name));
+        new.retain(|entry| !skip_past(&mut local, entry.name));
         new.truncate((limit as usize).saturating_sub(self.len()));
         if !new.is_empty() {
-            changes.extend(new.iter().map(|&(name, _)| (name, true)));
-            let entry =
-                |&(_, index): &_| BrowseEntry::new(list.entry(index as usize), from, expires);
-            insert_sorted(&mut self.fetched, new.iter().map(entry).collect());
+            changes.extend(new.iter().map(|entry| (entry.name, true)));
+            insert_sorted(&mut self.fetched, new);
             first_expiry = first_expiry.min(expires);
         }
         self.fetched_expiry = Some(first_expiry);
@@ -343,7 +375,27 @@ impl BrowseList {
 
 fn search(entries: &[BrowseEntry], name: NetbiosName) -> Result<usize, usize> {
     let name = name.with_suffix(Suffix::WORKSTATION);
-    entries.binary_search_by(|entry| entry.name.cmp(&name))
+    // A list has rarely stayed in the cache, so both candidates for the next probe are prefetched.
+    let (mut first, mut len) = (0, entries.len());
+    while len > 1 {
+        let half = len / 2;
+        len -= half;
+        prefetch(&entries[first + len / 2].name);
+        prefetch(&entries[first + half + len / 2].name);
+        first += half * usize::from(entries[first + half].name <= name);
+    }
+    match entries.get(first) {
+        Some(entry) if entry.name == name => Ok(first),
+        other => Err(first + usize::from(other.is_some_and(|entry| entry.name < name))),
+    }
+}
+
+/// Searches like [`search`], but first checks whether `name` belongs just before the index `near`.
+fn search_near(entries: &[BrowseEntry], near: usize, name: NetbiosName) -> Result<usize, usize> {
+    let (before, after) = entries.split_at(near);
+    let is_between = before.last().is_none_or(|entry| entry.name < name)
+        && after.first().is_none_or(|entry| name < entry.name);
+    if is_between { Err(near) } else { search(entries, name) }
 }
 
 fn first_expiry(entries: &[BrowseEntry]) -> SimTime {

@@ -48,6 +48,9 @@ pub struct Host {
     pub(super) to_stop: usize,
     pub(super) hardware: Option<Box<Hardware>>,
     pub(super) sockets: Option<Box<StreamSockets>>,
+    /// The earliest deadline in `sockets`, or `SimTime::MAX`. Cached because it is needed after
+    /// every event, and most events do not otherwise touch the TCP stack.
+    tcp_deadline: SimTime,
     pub(super) system: Option<Box<SystemPart>>,
     /// The packets buffered while the host is paused. Empty and unallocated otherwise.
     pub(super) parked: Vec<PacketHandle>,
@@ -69,6 +72,7 @@ impl Host {
             to_stop: 0,
             hardware: None,
             sockets: None,
+            tcp_deadline: SimTime::MAX,
             system: None,
             parked: Vec::new(),
         }
@@ -156,6 +160,18 @@ impl Host {
 
     #[inline]
     pub(super) fn next_tcp_deadline(&self) -> SimTime {
+        debug_assert_eq!(self.tcp_deadline, self.find_tcp_deadline());
+        self.tcp_deadline
+    }
+
+    /// Updates the cached deadline. Call this after every change to the TCP stack's streams.
+    #[inline]
+    pub(super) fn streams_changed(&mut self) {
+        self.tcp_deadline = self.find_tcp_deadline();
+    }
+
+    #[inline]
+    fn find_tcp_deadline(&self) -> SimTime {
         let streams = self.sockets.as_ref().and_then(|sockets| sockets.tcp.next_deadline());
         streams.unwrap_or(SimTime::MAX)
     }

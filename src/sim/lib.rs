@@ -45,6 +45,7 @@ mod host;
 mod host_context;
 mod host_event;
 mod lifecycle;
+mod lookahead;
 mod pending_steps;
 mod ports;
 mod programs;

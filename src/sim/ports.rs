@@ -49,7 +49,8 @@ struct Listeners {
 #[derive(Debug, Default)]
 pub(super) struct Ports {
     readers: Vec<(u16, TopicReader)>,
-    listeners: SortedMap<(SubnetId, u16), Listeners>,
+    /// The ports that have subscriptions, indexed by subnet.
+    listeners: Vec<Vec<(u16, Listeners)>>,
     /// The services that receive every broadcast on a subnet and port, regardless of topic.
     sniffers: SortedMap<(SubnetId, u16), SortedSet<Sniffer>>,
 }
@@ -80,7 +81,15 @@ impl Ports {
         host: u32,
         how: Subscription,
     ) {
-        let listeners = self.listeners.entry((on, port)).or_default();
+        if self.listeners.len() <= on.index() {
+            self.listeners.resize_with(on.index() + 1, Vec::new);
+        }
+        let ports = &mut self.listeners[on.index()];
+        let place = ports.iter().position(|(known, _)| *known == port).unwrap_or_else(|| {
+            ports.push((port, Listeners::default()));
+            ports.len() - 1
+        });
+        let listeners = &mut ports[place].1;
         let topic = listeners.topics.intern(&topic);
         if topic == listeners.first.len() {
             listeners.first.push((host, how));
@@ -126,7 +135,8 @@ impl Ports {
             Addressees::Exclusive(topic) => (topic, true),
             Addressees::NoHosts => return,
         };
-        let Some(listeners) = self.listeners.get(&(on, port)) else { return };
+        let Some(ports) = self.listeners.get(on.index()) else { return };
+        let Some((_, listeners)) = ports.iter().find(|(known, _)| *known == port) else { return };
         let Some(topic) = listeners.topics.find(&topic) else { return };
         let (first, (host, how)) = (hosts.len(), listeners.first[topic]);
         if how == Subscription::Exclusive || how == Subscription::Member && !exclusive_only {

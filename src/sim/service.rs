@@ -86,6 +86,10 @@ pub trait Service: Any + Debug {
     ) {
     }
 
+    /// Hints that the service will probably be called soon. A service that runs on thousands of
+    /// hosts can pass the state that it keeps behind pointers to [`winstorm_base::prefetch_all`].
+    fn prefetch(&self) {}
+
     /// Returns the time at which [`Service::on_deadline`] should next be called, if any.
     fn next_deadline(&self) -> Option<SimTime>;
 

@@ -85,11 +85,13 @@ impl World {
         mut out: Box<TcpOutbox>,
         sched: &mut Kernel,
     ) {
+        self.hosts[h].streams_changed();
         let mut items = std::mem::take(&mut out.items);
         for item in items.drain(..) {
             match item {
                 StreamOutput::Segment { header, payload } => {
-                    let found = self.net.interface_at(*header.source.ip());
+                    let other = Some(*header.source.ip()).filter(|&ip| ip != self.hosts[h].address);
+                    let found = other.and_then(|address| self.net.interface_at(address));
                     let own = found.filter(|&found| self.net.interface(found).2.0 == h as u32);
                     let interface = own.unwrap_or(self.hosts[h].interface);
                     self.send(interface, &header, out.bytes(payload), sched);

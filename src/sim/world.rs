@@ -13,6 +13,7 @@ use super::host_event::{HostEventKind, HostEvents};
 use super::host_state::{HostId, HostState};
 use super::kernel::Kernel;
 use super::kind;
+use super::lookahead::{HOSTS_CACHED, UpcomingHosts, prefetch_service};
 use super::ports::{Ports, Sniffer, TopicReader};
 use super::service::{Control, HostNotice, Received, Service};
 use super::shared::SharedBus;
@@ -101,6 +102,7 @@ pub struct World {
     pub(super) tcp_out: SpareOutbox<StreamOutput>,
     woken: Vec<u32>,
     wake_ups: u64,
+    upcoming: UpcomingHosts,
     /// A reusable buffer for the payload being delivered.
     payload: Option<Box<[u8; PAYLOAD_MAX]>>,
 }
@@ -126,6 +128,7 @@ impl World {
             tcp_out: SpareOutbox::default(),
             woken: Vec::new(),
             wake_ups: 0,
+            upcoming: UpcomingHosts::default(),
             payload: None,
         }
     }
@@ -373,6 +376,11 @@ impl World {
                             service.on_stream_event(id, &event, cx)
                         });
                     }
+                    if let (StreamEvent::Data(bytes), Some(sockets)) =
+                        (event, &mut self.hosts[h].sockets)
+                    {
+                        sockets.tcp.recycle(id, bytes);
+                    }
                 }
             }
         }
@@ -412,6 +420,8 @@ impl World {
     pub fn prefetch(&self, upcoming: &Event) {
         if upcoming.payload & NETWORK_EVENT != 0 {
             self.net.prefetch(upcoming.payload);
+        } else if self.hosts.len() > HOSTS_CACHED {
+            self.upcoming.advance(upcoming, &self.hosts, &self.net);
         }
         if let Some(host) = self.hosts.get(upcoming.target.0 as usize) {
             prefetch(&host.state);
@@ -445,6 +455,9 @@ impl World {
             if host.is_running()
                 && let Some(slot) = host.slot_for_datagram(port, self.net.packet(packet).payload)
             {
+                if self.hosts.len() > HOSTS_CACHED {
+                    prefetch_service(&host.services[slot]);
+                }
                 self.deliver_datagram(h as usize, slot, packet, sched, |service, received, cx| {
                     let received = &Received { broadcast: true, ..*received };
                     // Broadcasts are served immediately and take no processor time.
@@ -673,6 +686,7 @@ impl World {
     pub(super) fn end_work(&mut self, h: usize, of: Option<usize>, sched: &mut Kernel) {
         let no_streams =
             self.hosts[h].sockets.as_mut().is_some_and(|sockets| sockets.drop_sockets(of));
+        self.hosts[h].streams_changed();
         if no_streams {
             self.pending
                 .retain(|(at, what)| *at != h || !matches!(what, PendingNotification::Stream(..)));

@@ -39,8 +39,6 @@ pub struct DatagramService {
     address: Ipv4Addr,
     scope: ScopeId,
     next_id: u16,
-    /// The data section of the datagram being sent. The allocation is reused for the next one.
-    section: Vec<u8>,
     /// Destination names that are being resolved, each with the data section of a datagram that
     /// waits for the result, oldest first.
     waiting: Vec<(NetbiosName, Vec<u8>)>,
@@ -57,8 +55,8 @@ impl Default for DatagramService {
 impl DatagramService {
     /// Creates a service whose datagram IDs count up from `next_id`.
     pub fn new(profile: DatagramProfile, address: Ipv4Addr, scope: ScopeId, next_id: u16) -> Self {
-        let (section, waiting, fragments) = Default::default();
-        DatagramService { profile, address, scope, next_id, section, waiting, fragments }
+        let (waiting, fragments) = Default::default();
+        DatagramService { profile, address, scope, next_id, waiting, fragments }
     }
 
     /// Sets the header flags and the scope of future datagrams.

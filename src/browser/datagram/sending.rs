@@ -14,6 +14,8 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// The maximum number of data section bytes per packet: MAX_DATAGRAM_LENGTH from RFC 1002 section
 /// 6, less the IP, UDP and datagram headers.
 const PART_MAX: usize = 576 - 20 - 8 - HEADER_LEN;
+/// The length in bytes of the two names in a data section, if they have no scope.
+const NAMES_LEN: usize = 2 * 34;
 
 type Out = Outbox<DatagramOutput>;
 
@@ -29,17 +31,19 @@ impl DatagramService {
         if write.encoded_len() > USER_DATA_MAX {
             return Err(DatagramNotSent::TooLong(write.encoded_len()));
         }
-        self.section.clear();
+        let mut section = Vec::with_capacity(NAMES_LEN + write.encoded_len());
         let scoped = |name| (name, self.scope.clone());
-        DataSection { from: scoped(from), to: scoped(to), data: &[] }.encode(&mut self.section);
-        write.encode(&mut self.section);
+        DataSection { from: scoped(from), to: scoped(to), data: &[] }.encode(&mut section);
+        write.encode(&mut section);
         match route {
             DatagramRoute::Direct(address) => {
-                self.transmit(DatagramKind::Unique, Some(address), out)
+                self.transmit(&section, DatagramKind::Unique, Some(address), out)
             }
-            _ if to == NetbiosName::ANY => self.transmit(DatagramKind::Broadcast, None, out),
-            DatagramRoute::Subnet => self.transmit(DatagramKind::Group, None, out),
-            DatagramRoute::Resolve => self.wait_for(to, out)?,
+            _ if to == NetbiosName::ANY => {
+                self.transmit(&section, DatagramKind::Broadcast, None, out)
+            }
+            DatagramRoute::Subnet => self.transmit(&section, DatagramKind::Group, None, out),
+            DatagramRoute::Resolve => self.wait_for(to, section, out)?,
         }
         Ok(())
     }
@@ -47,26 +51,36 @@ impl DatagramService {
     pub(super) fn resolved(&mut self, name: NetbiosName, holders: NameHolders<'_>, out: &mut Out) {
         let mut waiting = std::mem::take(&mut self.waiting);
         for (_, section) in waiting.extract_if(.., |(to, _)| *to == name) {
-            self.section = section;
-            self.distribute(name, holders, out);
+            self.distribute(&section, name, holders, out);
         }
         self.waiting = waiting;
     }
 
-    fn wait_for(&mut self, name: NetbiosName, out: &mut Out) -> Result<(), DatagramNotSent> {
+    fn wait_for(
+        &mut self,
+        name: NetbiosName,
+        section: Vec<u8>,
+        out: &mut Out,
+    ) -> Result<(), DatagramNotSent> {
         let buffered: usize = self.waiting.iter().map(|(_, section)| section.len()).sum();
-        if buffered + self.section.len() > self.profile.buffering_max as usize {
+        if buffered + section.len() > self.profile.buffering_max as usize {
             return Err(DatagramNotSent::BuffersFull);
         }
         if self.waiting.iter().all(|(to, _)| *to != name) {
             out.push(DatagramOutput::Resolve { name });
         }
-        self.waiting.push((name, std::mem::take(&mut self.section)));
+        self.waiting.push((name, section));
         Ok(())
     }
 
-    /// Sends the datagram in `self.section` to the hosts that a lookup of the name `to` returned.
-    fn distribute(&mut self, to: NetbiosName, holders: NameHolders<'_>, out: &mut Out) {
+    /// Sends the datagram with the data `section` to the hosts that a lookup of the name `to` returned.
+    fn distribute(
+        &mut self,
+        section: &[u8],
+        to: NetbiosName,
+        holders: NameHolders<'_>,
+        out: &mut Out,
+    ) {
         if holders.addresses.is_empty() {
             return out.push(DatagramOutput::NotSent { to, why: DatagramNotSent::NameNotFound });
         }
@@ -77,26 +91,32 @@ impl DatagramService {
         if let Some(first) = hosts.clone().next()
             && (!is_group || self.profile.sends_to_one_member)
         {
-            return self.transmit(DatagramKind::Unique, Some(first), out);
+            return self.transmit(section, DatagramKind::Unique, Some(first), out);
         }
-        self.transmit(DatagramKind::Group, None, out);
+        self.transmit(section, DatagramKind::Group, None, out);
         // A host that answered a broadcast query also receives the broadcast datagram, unless a
         // proxy answered for it.
         if !holders.by_broadcast || (is_domain && !self.profile.trusts_broadcast_answers) {
-            hosts.for_each(|member| self.transmit(DatagramKind::Group, Some(member), out));
+            hosts.for_each(|member| self.transmit(section, DatagramKind::Group, Some(member), out));
         }
     }
 
-    /// Sends the current datagram to `to`, or broadcasts it if `to` is `None`.
+    /// Sends the datagram with the data `section` to `to`, or broadcasts it if `to` is `None`.
     ///
     /// Each copy has its own ID, so that a member that receives two copies does not mix their
     /// fragments.
-    fn transmit(&mut self, kind: DatagramKind, to: Option<SocketAddrV4>, out: &mut Out) {
-        let (id, length) = (self.next_id, self.section.len() as u16);
+    fn transmit(
+        &mut self,
+        section: &[u8],
+        kind: DatagramKind,
+        to: Option<SocketAddrV4>,
+        out: &mut Out,
+    ) {
+        let (id, length) = (self.next_id, section.len() as u16);
         self.next_id = id.wrapping_add(1);
         // A first fragment with no successor is encoded exactly like an unfragmented datagram.
-        for (part, offset) in self.section.chunks(PART_MAX).zip((0..length).step_by(PART_MAX)) {
-            let has_more = usize::from(offset) + part.len() < self.section.len();
+        for (part, offset) in section.chunks(PART_MAX).zip((0..length).step_by(PART_MAX)) {
+            let has_more = usize::from(offset) + part.len() < section.len();
             let packet = DatagramPacket {
                 flags: self.profile.flags.for_fragment(offset == 0, has_more),
                 id,

@@ -4,7 +4,7 @@
 use super::io::{FetchFailure, FetchRequest, FetchedList, SessionProfile};
 use crate::wire::browse::PaddedName;
 use crate::wire::session::SessionPacket;
-use crate::wire::smb::rap::ServerEnum;
+use crate::wire::smb::rap::{ResponseEntries, ServerEnum};
 use crate::wire::smb::{self, SmbHeader, SmbMessage, compose, rap};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -146,23 +146,18 @@ impl ListClient {
             return if is_progress { Ok(None) } else { Err(FetchFailure::Broken) };
         }
         let [parameters, data] = std::mem::take(&mut self.answer);
-        let (status, entries) = rap::decode_response(&parameters, &data)?;
+        let (status, mut entries) = ResponseEntries::decode(&parameters, data)?;
         // If the server cannot continue a truncated list, keep the part that was received.
         if !matches!(status, 0 | rap::MORE_DATA) && !self.list.is_truncated {
             return Err(FetchFailure::Code(status));
         }
-        let before = self.list.iter().len();
         // A continued list begins with the last entry of the previous response.
-        let last = self.list.iter().next_back().map(|last| last.name);
-        let is_last = |name: PaddedName| last.is_some_and(|last| last.text() == name.text());
-        let repeated = entries.clone().take_while(|entry| is_last(entry.name)).count();
-        if before == 0 && status == rap::MORE_DATA && profile.long_lists {
-            self.list.reserve(rap::available_entries(&parameters).into());
+        if let Some(last) = self.list.iter().next_back() {
+            entries.skip_named(last.name);
         }
-        self.list.extend(entries.skip(repeated));
+        let can_continue = profile.long_lists && entries.iter().len() > 0 && self.calls < CALLS_MAX;
+        self.list.parts.push(entries);
         self.list.is_truncated = status != 0;
-        let can_continue =
-            profile.long_lists && self.list.iter().len() > before && self.calls < CALLS_MAX;
         if !(self.list.is_truncated && can_continue) {
             self.lists.push(std::mem::take(&mut self.list));
             self.calls = 0;

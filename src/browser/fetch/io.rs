@@ -1,8 +1,11 @@
 //! Inputs and outputs of a host's list sessions.
 
-use crate::wire::browse::{PaddedName, ServerType};
+use crate::wire::browse::ServerType;
 use crate::wire::smb::MalformedSmb;
-use crate::wire::smb::rap::{ListResponse, NO_BROWSERS, NOT_ACCEPTED, ServerEntry};
+use crate::wire::smb::rap::{
+    ListResponse, NO_BROWSERS, NOT_ACCEPTED, ResponseEntries, ServerEntry,
+};
+use std::fmt;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use thiserror::Error;
 use winstorm_base::{ByteRange, SimDuration};
@@ -146,66 +149,58 @@ pub trait ListSource {
 }
 
 /// A browse list as it was received from a server.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Default)]
 pub struct FetchedList {
     /// Whether the list is truncated because the server has more entries.
     pub is_truncated: bool,
-    entries: Vec<StoredEntry>,
-    /// The comments of all entries.
-    comments: Vec<u8>,
-}
-
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-struct StoredEntry {
-    name: PaddedName,
-    os_version: [u8; 2],
-    server_type: ServerType,
-    /// The offset of the comment in [`FetchedList::comments`].
-    comment_at: u32,
-    comment_len: u8,
+    /// The entries of each response.
+    pub(super) parts: Vec<ResponseEntries>,
 }
 
 impl FetchedList {
     /// Returns the entries in the order received.
-    pub fn iter(&self) -> impl DoubleEndedIterator<Item = ServerEntry<'_>> + ExactSizeIterator {
-        (0..self.entries.len()).map(|index| self.entry(index))
+    #[inline]
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = ServerEntry<'_>> {
+        self.parts.iter().flat_map(ResponseEntries::iter)
+    }
+
+    /// Returns the number of entries.
+    pub fn len(&self) -> usize {
+        self.parts.iter().map(|part| part.iter().len()).sum()
+    }
+
+    /// Returns `true` if the list has no entries.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
     }
 
     /// Returns the names of the entries in the order received, with suffix `<00>`.
-    pub fn names(&self) -> impl ExactSizeIterator<Item = NetbiosName> {
-        self.entries.iter().map(|entry| entry.name.name(Suffix::WORKSTATION))
+    pub fn names(&self) -> impl Iterator<Item = NetbiosName> {
+        self.iter().map(|entry| entry.name.name(Suffix::WORKSTATION))
     }
+}
 
-    #[inline]
-    pub(crate) fn entry(&self, index: usize) -> ServerEntry<'_> {
-        let StoredEntry { name, os_version, server_type, comment_at, comment_len } =
-            self.entries[index];
-        let comment = &self.comments[comment_at as usize..][..comment_len.into()];
-        ServerEntry { name, os_version, server_type, comment }
+impl PartialEq for FetchedList {
+    fn eq(&self, other: &FetchedList) -> bool {
+        self.is_truncated == other.is_truncated && self.iter().eq(other.iter())
     }
+}
 
-    pub(super) fn reserve(&mut self, entries: usize) {
-        self.entries.reserve_exact(entries);
-    }
+impl Eq for FetchedList {}
 
-    /// Appends entries, truncating each comment to 255 bytes.
-    pub(super) fn extend<'a>(&mut self, entries: impl Iterator<Item = ServerEntry<'a>>) {
-        self.entries.extend(entries.map(|entry| {
-            let ServerEntry { name, os_version, server_type, comment } = entry;
-            let (comment_at, comment_len) =
-                (self.comments.len() as u32, comment.len().min(255) as u8);
-            if comment_len > 0 {
-                self.comments.extend_from_slice(&comment[..comment_len.into()]);
-            }
-            StoredEntry { name, os_version, server_type, comment_at, comment_len }
-        }));
+impl fmt::Debug for FetchedList {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("FetchedList")
+            .field("is_truncated", &self.is_truncated)
+            .field("entries", &Vec::from_iter(self.iter()))
+            .finish()
     }
 }
 
 impl<'a> FromIterator<ServerEntry<'a>> for FetchedList {
     fn from_iter<I: IntoIterator<Item = ServerEntry<'a>>>(entries: I) -> FetchedList {
-        let mut list = FetchedList::default();
-        list.extend(entries.into_iter());
-        list
+        let mut entries = entries.into_iter();
+        let parts = std::iter::from_fn(|| ResponseEntries::take_from(&mut entries)).collect();
+        FetchedList { is_truncated: false, parts }
     }
 }

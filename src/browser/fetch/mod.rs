@@ -135,8 +135,10 @@ impl ListSessions {
             out.push(SessionOutput::Send { stream, bytes });
         }
         let until = now + session.side.timeout(&self.profile);
-        self.deadlines.remove(&(std::mem::replace(&mut session.until, until), stream));
-        self.deadlines.insert((until, stream));
+        if until != session.until {
+            self.deadlines.remove(&(std::mem::replace(&mut session.until, until), stream));
+            self.deadlines.insert((until, stream));
+        }
     }
 
     /// Ends the sessions that have been silent or idle for too long.
@@ -225,7 +227,9 @@ impl ListSession {
             }
         }
         if !is_continued || rest.len() < self.unread.len() {
-            self.unread = rest.to_vec();
+            let mut unread = Vec::with_capacity(SessionPacket::stated_len(rest));
+            unread.extend_from_slice(rest);
+            self.unread = unread;
         }
         Ok(())
     }

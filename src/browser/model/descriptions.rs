@@ -45,7 +45,7 @@ pub(super) fn describe_status_change(
 
 pub(super) fn describe_browse_outcome(outcome: &Result<FetchedList, BrowseFailure>) -> String {
     match outcome {
-        Ok(servers) => format!("sees {}", amounts::plural(servers.iter().len(), "server")),
+        Ok(servers) => format!("sees {}", amounts::plural(servers.len(), "server")),
         Err(why) => format!("receives no browse list: {why}"),
     }
 }

@@ -21,7 +21,9 @@ use crate::{
 use std::any::Any;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, SimTime, SortedSet, SpareOutbox, SuspendedRngStream};
+use winstorm_base::{
+    Machine, Now, Outbox, SimTime, SortedSet, SpareOutbox, SuspendedRngStream, prefetch_all,
+};
 use winstorm_registry::KeyPath;
 use winstorm_scenario::HostRef;
 use winstorm_sim::cpu::CpuWork;
@@ -382,6 +384,11 @@ impl Service for BrowserService {
     fn on_stream_event(&mut self, id: TcpStreamId, event: &StreamEvent, cx: &mut HostContext<'_>) {
         let (stream, event) = self.streams.translate_event(id, event, cx);
         self.handle_input(BrowserInput::Stream(stream, event), cx);
+    }
+
+    fn prefetch(&self) {
+        prefetch_all(&self.adapters[..]);
+        self.machine.iter().for_each(BrowserHost::prefetch);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {

@@ -14,6 +14,8 @@ use winstorm_wire::NetbiosName;
 pub(super) struct LeasedBrowsers {
     workgroup_of: SortedMap<HostId, NetbiosName>,
     workgroups: SortedSet<NetbiosName>,
+    /// The number of subnets in the plan.
+    subnets: usize,
     /// The only subnet to search, if any.
     subnet: Option<SubnetId>,
 }
@@ -28,12 +30,12 @@ impl LeasedBrowsers {
             SortedMap::from_iter(hosts.map(|host| (host.id(), plan.workgroup_of(host))));
         workgroup_of.retain(|_, own| group.is_none_or(|group| group == *own));
         let workgroups = workgroup_of.values().copied().collect();
-        LeasedBrowsers { workgroup_of, workgroups, subnet }
+        LeasedBrowsers { workgroup_of, workgroups, subnets: plan.subnets.len(), subnet }
     }
 
     /// Returns the stranded host that comes first in the plan.
     pub(super) fn first_stranded(&self, census: &BrowserCensus, world: &World) -> Option<HostRef> {
-        if self.workgroups.is_empty() {
+        if self.workgroups.iter().all(|&group| census.subnets_with(group) == self.subnets) {
             return None;
         }
         let (all, mut first) = (world.hosts_without_address(), None);

@@ -152,7 +152,7 @@ fn lists_over_64_kb_need_support_on_both_sides() {
         let mut bench = Bench::of(&[(master, Server), (client, Workstation)]);
         (0..5000).for_each(|n| _ = bench.announce(server(&format!("S{n:04}"), 720)));
         let list = bench.browse(1).unwrap();
-        assert_eq!((list.iter().len(), list.is_truncated), (shown, shown < 5000));
+        assert_eq!((list.len(), list.is_truncated), (shown, shown < 5000));
         assert!(list.iter().is_sorted_by(|a, b| a.name.text() < b.name.text()));
     }
 }

@@ -36,13 +36,11 @@ impl<'a> SessionPacket<'a> {
     pub fn decode(
         stream: &'a [u8],
     ) -> Result<Option<(SessionPacket<'a>, usize)>, InvalidSessionPacket> {
-        let Some((&[kind, flags, high, low], rest)) = stream.split_first_chunk() else {
-            return Ok(None);
-        };
+        let Some(&[kind, flags, ..]) = stream.first_chunk::<HEADER_LEN>() else { return Ok(None) };
         if flags > 1 {
             return Err(InvalidSessionPacket);
         }
-        let Some(body) = rest.get(..u32::from_be_bytes([0, flags, high, low]) as usize) else {
+        let Some(body) = stream.get(HEADER_LEN..SessionPacket::stated_len(stream)) else {
             return Ok(None);
         };
         let packet = match (kind, body) {
@@ -59,6 +57,13 @@ impl<'a> SessionPacket<'a> {
             _ => return Err(InvalidSessionPacket),
         };
         Ok(Some((packet, HEADER_LEN + body.len())))
+    }
+
+    /// Returns the encoded length of the first packet in `stream` according to its header, or 0 if
+    /// the header is incomplete.
+    pub(crate) fn stated_len(stream: &[u8]) -> usize {
+        let Some(&[_, flags, high, low]) = stream.first_chunk() else { return 0 };
+        HEADER_LEN + u32::from_be_bytes([0, flags & 1, high, low]) as usize
     }
 
     /// Appends the encoded packet to `out`.

@@ -38,6 +38,11 @@ pub(super) struct Cache {
 }
 
 impl Cache {
+    /// Prefetches the first `count` entries.
+    pub(super) fn prefetch(&self, count: usize) {
+        winstorm_base::prefetch_all(&self.entries[..self.entries.len().min(count)]);
+    }
+
     /// Returns the entry for `name`, unless it has expired.
     pub(super) fn get(&self, name: &NetbiosName, now: SimTime) -> Option<&CacheEntry> {
         let index = self.entries.binary_search_by(|entry| entry.name.cmp(name)).ok()?;

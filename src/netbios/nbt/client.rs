@@ -11,9 +11,12 @@ use super::types::{
 };
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, SimTime};
+use winstorm_base::{Machine, Now, SimTime, prefetch_all};
 use winstorm_wire::name_service::{NamePacket, NodeType, PORT};
 use winstorm_wire::{NetbiosName, Suffix};
+
+/// The number of names, and of cache entries, that [`NbtClient::prefetch`] covers.
+const PREFETCHED_MAX: usize = 8;
 
 /// Maximum number of names that a host can hold. NetBIOS numbers names in one byte, excluding 0 and
 /// 255.
@@ -164,6 +167,12 @@ impl NbtClient {
     #[inline]
     pub(super) fn server_address(&self, server: u8) -> Ipv4Addr {
         self.server_list()[usize::from(server)]
+    }
+
+    /// Prefetches the client's names and name cache. Affects only performance.
+    pub fn prefetch(&self) {
+        prefetch_all(&self.names[..self.names.len().min(PREFETCHED_MAX)]);
+        self.cache.prefetch(PREFETCHED_MAX);
     }
 
     /// Returns the client's first address.

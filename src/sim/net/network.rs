@@ -102,9 +102,8 @@ pub struct Network {
     sent: u64,
     /// The number of packets lost in transit; see [`Network::disturbance_count`].
     lost: u64,
-    /// Whether any host might have more than one interface. If `false`, every host has at most one.
-    /// The flag can be `true` even though no host has several.
-    multihomed: bool,
+    /// The lowest host that might have more than one interface. Every lower host has at most one.
+    first_multihomed: ActorId,
     started: bool,
     prefetch_history: PrefetchHistory,
 }
@@ -136,7 +135,7 @@ impl Network {
             missed: SortedMap::new(),
             sent: 0,
             lost: 0,
-            multihomed: false,
+            first_multihomed: ActorId(u32::MAX),
             started: false,
             prefetch_history: PrefetchHistory::default(),
         }
@@ -278,7 +277,9 @@ impl Network {
             _ => on.assign(address, id.0)?,
         }
         let address = u32::from(address);
-        self.multihomed |= self.interfaces.last().is_some_and(|last| host <= last.host);
+        if self.interfaces.last().is_some_and(|last| host <= last.host) {
+            self.first_multihomed = self.first_multihomed.min(host);
+        }
         self.interfaces.push(Interface { subnet, address, host, up: true, attached: true });
         Ok(id)
     }
@@ -404,7 +405,7 @@ impl Network {
         } else if prefix.contains(Ipv4Addr::from(address)) {
             self.packets.slot_mut(index).subnet = here;
             self.deliver_on(index, here, sched);
-        } else if !(self.multihomed && self.is_own(interface.host, address)) {
+        } else if interface.host < self.first_multihomed || !self.is_own(interface.host, address) {
             self.send_to_router(index, here, address, sched);
         } else {
             self.packets.slot_mut(index).subnet = here;
@@ -495,6 +496,11 @@ impl Network {
         if self.interfaces.len() > INTERFACES_CACHED {
             self.prefetch_addressees(index);
         }
+    }
+
+    /// Prefetches the state that sending from `interface` will need.
+    pub(crate) fn prefetch_interface(&self, interface: InterfaceId) {
+        prefetch(&self.interfaces[interface.0 as usize]);
     }
 
     /// Prefetches the data that will be needed to deliver upcoming packets. Call this after

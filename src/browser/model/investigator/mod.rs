@@ -54,7 +54,7 @@ impl Investigator for BrowserInvestigator {
                 let shown = |all: &FetchedList| {
                     all.names().filter(|name| self.looked_for.contains(name)).collect()
                 };
-                history.browsed_count = outcome.as_ref().map_or(0, |all| all.iter().len());
+                history.browsed_count = outcome.as_ref().map_or(0, FetchedList::len);
                 history.browsed = Some((at, outcome.as_ref().map(shown).map_err(|why| *why)));
             }
             (_, Some(&ForeignRequest(domain))) => history.foreign_domain = Some(domain),

@@ -32,11 +32,10 @@ pub(in crate::model) struct BrowserCensus {
     /// clusters, sorted. Elsewhere in the metrics, a server is identified by its index in this
     /// vector.
     pub names: Vec<NetbiosName>,
-    server_of: SortedMap<HostId, usize>,
+    /// The browsers of each host, indexed by host ID.
+    hosts: Vec<HostBrowsers>,
     /// The names of the workgroups and domains that have a domain master browser or could get one.
     domains: SortedSet<NetbiosName>,
-    /// The status of each browser, with the index of its electorate.
-    statuses: SortedMap<BrowserId, (BrowserStatus, usize)>,
     paused: SortedSet<HostId>,
     isolated: SortedSet<HostId>,
     /// The backup browsers that have not finished a fetch since they took that role.
@@ -44,8 +43,18 @@ pub(in crate::model) struct BrowserCensus {
     pub electorates: Vec<ElectorateState>,
     /// The indices of the electorates, by workgroup and subnet.
     indices: SortedMap<(NetbiosName, SubnetId), Vec<usize>>,
+    /// The number of subnets on which each workgroup [has members](Self::has_members).
+    subnets_with: SortedMap<NetbiosName, usize>,
     servers: Vec<ServerState>,
     stale_times: Distribution,
+}
+
+#[derive(Debug, Default)]
+struct HostBrowsers {
+    /// The server that the host announces itself as.
+    server: usize,
+    /// The status of the browser on each adapter, with the index of its electorate.
+    statuses: Vec<Option<(BrowserStatus, usize)>>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -82,21 +91,22 @@ impl BrowserCensus {
             plan.virtual_servers().iter().map(|it| it.name.with_suffix(Suffix::WORKSTATION));
         let names = plan.browsers().map(|host| plan.listed_as(host)).chain(clustered);
         let names = Vec::from_iter(SortedSet::from_iter(names));
-        let number = |host| {
+        let mut hosts = Vec::from_iter(plan.host_refs().map(|_| HostBrowsers::default()));
+        for host in plan.browsers() {
             let own = plan.listed_as(host);
-            names.partition_point(|name| *name < own)
-        };
+            hosts[host.index()].server = names.partition_point(|name| *name < own);
+        }
         let domain_masters = plan.browsers().filter(|&host| plan.may_be_domain_master(host));
         BrowserCensus {
             run: plan.duration,
-            server_of: plan.browsers().map(|host| (host.id(), number(host))).collect(),
+            hosts,
             domains: domain_masters.map(|host| plan.workgroup_of(host)).collect(),
-            statuses: SortedMap::new(),
             paused: SortedSet::new(),
             isolated: SortedSet::new(),
             unfetched: SortedSet::new(),
             electorates: Vec::new(),
             indices: SortedMap::new(),
+            subnets_with: SortedMap::new(),
             servers: vec![ServerState::default(); names.len()],
             stale_times: Distribution::default(),
             names,
@@ -104,7 +114,18 @@ impl BrowserCensus {
     }
 
     pub(super) fn status_of(&self, id: BrowserId) -> Option<&BrowserStatus> {
-        self.statuses.get(&id).map(|(status, _)| status)
+        self.located(id).map(|(status, _)| status)
+    }
+
+    /// Returns the status of a browser, with the index of its electorate.
+    fn located(&self, (host, adapter): BrowserId) -> Option<&(BrowserStatus, usize)> {
+        self.hosts[host.0 as usize].statuses.get(usize::from(adapter))?.as_ref()
+    }
+
+    /// Returns the browsers of `host`, each with the index of its electorate.
+    fn browsers_of(&self, host: HostId) -> impl Iterator<Item = (BrowserId, usize)> {
+        let all = self.hosts[host.0 as usize].statuses.iter().zip(0..=u8::MAX);
+        all.filter_map(move |(status, adapter)| Some(((host, adapter), status.as_ref()?.1)))
     }
 
     /// Returns the electorate of a browser that has reported its status.
@@ -129,8 +150,12 @@ impl BrowserCensus {
         } else if !self.status_of(id).is_some_and(is_backup) {
             self.unfetched.insert(id);
         }
-        self.statuses.remove(&id);
-        self.statuses.extend(new.map(|status| (id, (status.clone(), index))));
+        let (statuses, adapter) = (&mut self.hosts[id.0.0 as usize].statuses, usize::from(id.1));
+        if statuses.len() <= adapter {
+            statuses.reserve_exact(adapter + 1 - statuses.len());
+            statuses.resize(adapter + 1, None);
+        }
+        statuses[adapter] = new.map(|status| (status.clone(), index));
         self.update(at, id, index, before);
     }
 
@@ -159,8 +184,7 @@ impl BrowserCensus {
 
     /// Returns `true` if `host` serves a browse list to clients on any adapter.
     pub(in crate::model) fn serves_list(&self, host: HostId) -> bool {
-        let mut all = self.statuses.range((host, 0)..=(host, u8::MAX));
-        all.any(|(&id, (_, index))| self.electorates[*index].lists.is_served_by(id))
+        self.browsers_of(host).any(|(id, index)| self.electorates[index].lists.is_served_by(id))
     }
 
     /// Returns `true` if a browser of the workgroup `group` is running on `subnet`, in any scope.
@@ -169,10 +193,28 @@ impl BrowserCensus {
         all.any(|&index| self.electorates[index].mastership.members > 0)
     }
 
+    /// Returns the number of subnets on which a browser of the workgroup `group` is running.
+    pub(in crate::model) fn subnets_with(&self, group: NetbiosName) -> usize {
+        self.subnets_with.get(&group).copied().unwrap_or(0)
+    }
+
+    /// Counts a browser that starts or stops running in the electorate `index`.
+    fn count_member(&mut self, index: usize, is_running: bool) {
+        let Electorate { subnet, group, .. } = self.electorates[index].electorate;
+        let had_members = self.has_members(subnet, group);
+        let members = &mut self.electorates[index].mastership.members;
+        *members = if is_running { *members + 1 } else { *members - 1 };
+        if self.has_members(subnet, group) != had_members {
+            let subnets = self.subnets_with.entry(group).or_default();
+            *subnets = if is_running { *subnets + 1 } else { *subnets - 1 };
+        }
+    }
+
     /// Applies a `change` that concerns the browsers of `host`, and updates their electorates.
     fn change_host(&mut self, at: SimTime, host: HostId, change: impl FnOnce(&mut Self)) {
-        let all = self.statuses.range((host, 0)..=(host, u8::MAX));
-        let all = Vec::from_iter(all.map(|(&id, (_, index))| (id, *index, self.presence(id))));
+        let all = Vec::from_iter(
+            self.browsers_of(host).map(|(id, index)| (id, index, self.presence(id))),
+        );
         change(self);
         all.into_iter().for_each(|(id, index, before)| self.update(at, id, index, before));
     }
@@ -189,14 +231,16 @@ impl BrowserCensus {
         let after = self.presence(id);
         // Isolation is determined for the subnet of the primary adapter.
         let is_serving = after.is_some() && !(id.1 == 0 && self.isolated.contains(&id.0));
-        let status = self.statuses.get(&id).map(|(status, _)| status);
-        let ElectorateState { mastership, lists, .. } = &mut self.electorates[index];
-        mastership.members =
-            mastership.members + u32::from(after.is_some()) - u32::from(before.is_some());
+        if after.is_some() != before.is_some() {
+            self.count_member(index, after.is_some());
+        }
+        let status = self.status_of(id);
         let claims = after.is_some() && status.is_some_and(BrowserStatus::is_master);
+        let keeps_list = status.is_some_and(BrowserStatus::keeps_list);
+        let ElectorateState { mastership, lists, .. } = &mut self.electorates[index];
         _ = if claims { mastership.claimants.insert(id) } else { mastership.claimants.remove(&id) };
         mastership.set(at, id, claims && is_serving);
-        let gone = if !status.is_some_and(BrowserStatus::keeps_list) {
+        let gone = if !keeps_list {
             lists.close(id)
         } else if !is_serving || self.unfetched.contains(&id) {
             lists.withhold(id)
@@ -216,14 +260,15 @@ impl BrowserCensus {
 
     /// Records that servers were added to or removed from a browser's list.
     pub(super) fn listed(&mut self, at: SimTime, id: BrowserId, changes: &[(NetbiosName, bool)]) {
-        let Some(&(_, index)) = self.statuses.get(&id) else { return };
+        let Some(&(_, index)) = self.located(id) else { return };
         let (mut known, mut previous) = (Vec::with_capacity(changes.len()), 0);
         for &(name, is_in) in changes {
             let Some(server) = search_from(&self.names, previous, name) else { continue };
-            self.track(index, server);
+            self.electorates[index].lists.prefetch(server);
             known.push((server, is_in));
             previous = server;
         }
+        known.iter().for_each(|&(server, _)| self.track(index, server));
         let gone = self.electorates[index].lists.listed(id, known.into_iter());
         self.electorates[index].sample(at);
         self.lingered(at, gone);
@@ -248,16 +293,18 @@ impl BrowserCensus {
         }
         let clustered =
             status.virtual_names.iter().filter_map(|it| self.names.binary_search(it).ok());
-        clustered.chain([self.server_of[&id.0]]).collect()
+        clustered.chain([self.hosts[id.0.0 as usize].server]).collect()
     }
 
     /// Records that `server` starts or stops announcing itself in the electorate `index`.
     fn announced(&mut self, at: SimTime, server: usize, index: usize, begins: bool) {
         let there = self.electorates[index].electorate.clone();
         if begins {
-            for other in Vec::from_iter(self.in_reach(&there)) {
-                self.track(other, server);
-            }
+            let others = Vec::from_iter(self.in_reach(&there));
+            others.iter().for_each(|&other| self.electorates[other].lists.prefetch(server));
+            let tracked_by = &mut self.servers[server].tracked_by;
+            tracked_by.reserve(others.len().saturating_sub(tracked_by.len()));
+            others.into_iter().for_each(|other| self.track(other, server));
         }
         let ServerState { left_at, announces_in, tracked_by } = &mut self.servers[server];
         if begins {
@@ -350,7 +397,7 @@ mod tests {
         let name = |letter| to_netbios_name(&[letter], Suffix::WORKSTATION);
         let mut census = BrowserCensus {
             names: Vec::from(b"ABC".map(name)),
-            server_of: (0..3).map(|host| (HostId(host), host as usize)).collect(),
+            hosts: (0..3).map(|server| HostBrowsers { server, statuses: Vec::new() }).collect(),
             domains: is_domain.then_some(name(b'G')).into_iter().collect(),
             servers: vec![ServerState::default(); 3],
             ..BrowserCensus::new(&Plan::default())
@@ -376,6 +423,20 @@ mod tests {
             let census = three_masters(is_domain);
             assert!(census.servers.iter().all(|it| it.tracked_by.len() == count));
             assert!(census.electorates.iter().all(|it| it.lists.missing() == count as u64));
+        }
+    }
+
+    #[test]
+    fn a_subnet_counts_while_any_member_runs_on_it() {
+        let mut census = three_masters(false);
+        let status = census.status_of((HostId(0), 0)).unwrap().clone();
+        let group = status.electorate.group;
+        assert_eq!(census.subnets_with(group), 3);
+        census.on_status(SimTime::ZERO, (HostId(1), 0), None);
+        census.on_status(SimTime::ZERO, (HostId(1), 1), Some(&status));
+        for (host, subnets) in [(0, 2), (1, 1), (2, 0)] {
+            census.set_paused(SimTime::ZERO, HostId(host), true);
+            assert_eq!(census.subnets_with(group), subnets);
         }
     }
 

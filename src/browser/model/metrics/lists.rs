@@ -91,8 +91,16 @@ impl ListAudit {
         all.filter(|(_, it)| it.copies > 0 && it.anywhere == 0).map(|(server, _)| server)
     }
 
+    /// Prefetches the state of `server`. The audits of a large domain far exceed the processor's
+    /// cache, and prefetching a batch of servers lets the misses overlap.
+    #[inline]
+    pub(super) fn prefetch(&self, server: usize) {
+        self.servers.prefetch(server);
+    }
+
     /// Notes that the announcements of `server` are reported to this audit from now on. Returns
     /// `false` if they already were.
+    #[inline]
     pub(super) fn track(&mut self, server: usize) -> bool {
         !std::mem::replace(&mut self.servers.get_mut(server).is_tracked, true)
     }

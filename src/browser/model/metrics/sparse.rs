@@ -13,6 +13,14 @@ impl<T: Copy + Default> SparseArray<T> {
         page.map_or_else(T::default, |page| page[index % PAGE_LEN])
     }
 
+    /// Prefetches an element into the processor's cache.
+    #[inline]
+    pub(super) fn prefetch(&self, index: usize) {
+        if let Some(Some(page)) = self.0.get(index / PAGE_LEN) {
+            winstorm_base::prefetch(&page[index % PAGE_LEN]);
+        }
+    }
+
     #[inline]
     pub(super) fn get_mut(&mut self, index: usize) -> &mut T {
         let page = index / PAGE_LEN;

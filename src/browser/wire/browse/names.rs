@@ -56,13 +56,16 @@ impl PaddedName {
     }
 
     /// Creates a name field from the [base](NetbiosName::base) of `name`.
-    #[inline]
     pub fn of(name: NetbiosName) -> PaddedName {
-        let word = u128::from_le_bytes(*name.as_bytes());
-        // Only a space and a NUL have no other bit than that of a space.
-        let letters = word & (repeated(!b' ') >> 8);
-        let base = u128::MAX.checked_shr(letters.leading_zeros() / 8 * 8).unwrap_or(0);
-        PaddedName((word & base).to_le_bytes())
+        PaddedName::prefix_of(name, name.base().len() as u8)
+    }
+
+    /// Creates a name field from the first `len` bytes of `name`. `len` must be less than 16.
+    #[inline]
+    pub(crate) fn prefix_of(name: NetbiosName, len: u8) -> PaddedName {
+        const MASKS: [[u8; 16]; 2] = [[0xFF; 16], [0; 16]];
+        let mask = &MASKS.as_flattened()[16 - usize::from(len % 16)..];
+        PaddedName(std::array::from_fn(|index| name.as_bytes()[index] & mask[index]))
     }
 
     /// Returns the bytes before the first NUL.

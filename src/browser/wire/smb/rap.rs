@@ -3,6 +3,7 @@
 
 use super::{MalformedSmb, SmbReader, push_words};
 use crate::wire::browse::{PaddedName, ServerType, before_nul};
+use std::ops::Range;
 
 /// ERROR_INVALID_FUNCTION: the request asked for both domains and servers.
 pub const INVALID_FUNCTION: u16 = 1;
@@ -23,6 +24,8 @@ const ENUM3: u16 = 215;
 const NAME_LEN: usize = 16;
 /// The length in bytes of a level 1 entry, excluding its comment.
 const ENTRY_LEN: usize = 26;
+/// The maximum length in bytes of a received comment.
+const COMMENT_MAX: usize = 255;
 
 /// A server or domain in a browse list. The comment excludes its NUL.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -114,76 +117,135 @@ impl ListResponse {
     }
 
     /// Encodes as many of `entries` as fit in the client's buffer, and counts the others.
-    pub fn set_entries<'a>(&mut self, entries: impl Iterator<Item = ServerEntry<'a>> + Clone) {
-        let (mut rest, mut count, mut len, mut left) = (entries.clone(), 0, 0, 0);
-        while let Some(entry) = rest.next() {
-            let more =
-                if self.has_details { ENTRY_LEN + entry.comment.len() + 1 } else { NAME_LEN };
-            if len + more > self.buffer.into() {
-                let (least, most) = rest.size_hint();
-                left = 1 + if most == Some(least) { least } else { rest.count() };
-                break;
-            }
-            (count, len) = (count + 1, len + more);
+    pub fn set_entries<'a>(&mut self, mut entries: impl Iterator<Item = ServerEntry<'a>>) {
+        let buffer = usize::from(self.buffer);
+        let (count, is_complete);
+        if self.has_details {
+            (self.data, count, is_complete) = encode_entries(&mut entries, buffer);
+        } else {
+            let names = entries.by_ref().take(buffer / NAME_LEN).map(|entry| entry.name.0);
+            self.data = Vec::from_iter(names).into_flattened();
+            (count, is_complete) = (self.data.len() / NAME_LEN, entries.next().is_none());
         }
+        let left = match entries.size_hint() {
+            _ if is_complete => 0,
+            (least, most) if most == Some(least) => 1 + least,
+            _ => 1 + entries.count(),
+        };
         let available = u16::try_from(count + left).unwrap_or(u16::MAX);
-        let status = if left > 0 { MORE_DATA } else { 0 };
+        let status = if is_complete { 0 } else { MORE_DATA };
         self.parameters = response_parameters(status, count as u16, available);
-        self.data = vec![0; len];
-        if !self.has_details {
-            let names = self.data.as_chunks_mut::<NAME_LEN>().0.iter_mut();
-            return names.zip(entries).for_each(|(name, entry)| *name = entry.name.0);
-        }
-        let (fixed, comments) = self.data.split_at_mut(count * ENTRY_LEN);
-        let mut comment_at = 0;
-        for (fixed, entry) in fixed.as_chunks_mut::<ENTRY_LEN>().0.iter_mut().zip(entries) {
-            let pointer = (count * ENTRY_LEN + comment_at) as u32;
-            let [name @ .., major, minor, a, b, c, d, e, f, g, h] = fixed;
-            (*name, [*major, *minor]) = (entry.name.0, entry.os_version);
-            [*a, *b, *c, *d] = entry.server_type.0.to_le_bytes();
-            [*e, *f, *g, *h] = pointer.to_le_bytes();
-            // Most comments are empty, and even an empty copy is a function call.
-            if !entry.comment.is_empty() {
-                comments[comment_at..][..entry.comment.len()].copy_from_slice(entry.comment);
-            }
-            comment_at += entry.comment.len() + 1;
-        }
     }
 }
 
-/// Returns the number of entries that a response states to be available, including those that did
-/// not fit, or 0 if the response does not state it.
-pub(crate) fn available_entries(parameters: &[u8]) -> u16 {
-    parameters.get(6..).and_then(<[u8]>::first_chunk).map_or(0, |&word| u16::from_le_bytes(word))
+/// Encodes level 1 entries until one does not fit in `buffer` bytes. Returns the data, the number
+/// of entries in it, and whether all entries fit.
+fn encode_entries<'a>(
+    entries: &mut impl Iterator<Item = ServerEntry<'a>>,
+    buffer: usize,
+) -> (Vec<u8>, usize, bool) {
+    let most = entries.size_hint().1.unwrap_or(0).min(buffer / (ENTRY_LEN + 1));
+    // The spare capacity is for the NULs that end the comments.
+    let mut fixed = Vec::<[u8; ENTRY_LEN]>::with_capacity(most + most.div_ceil(ENTRY_LEN));
+    let (mut comments, mut comments_len) = (Vec::new(), 0);
+    let is_complete = entries.all(|entry| {
+        let comment_end = comments_len + entry.comment.len() + 1;
+        if (fixed.len() + 1) * ENTRY_LEN + comment_end > buffer {
+            return false;
+        }
+        let mut bytes = [0; ENTRY_LEN];
+        let [name @ .., major, minor, a, b, c, d, low, high, _, _] = &mut bytes;
+        (*name, [*major, *minor]) = (entry.name.0, entry.os_version);
+        [*a, *b, *c, *d] = entry.server_type.0.to_le_bytes();
+        [*low, *high] = (comments_len as u16).to_le_bytes();
+        fixed.push(bytes);
+        // Most comments are empty, and even an empty copy is a function call.
+        if !entry.comment.is_empty() {
+            comments.resize(comments_len, 0);
+            comments.extend_from_slice(entry.comment);
+        }
+        comments_len = comment_end;
+        true
+    });
+    // The comments follow the last entry, so their pointers are known only now.
+    let (count, comments_at) = (fixed.len(), fixed.len() * ENTRY_LEN);
+    for [.., low, high, _, _] in &mut fixed {
+        [*low, *high] = (u16::from_le_bytes([*low, *high]) + comments_at as u16).to_le_bytes();
+    }
+    let mut data = fixed.into_flattened();
+    data.extend_from_slice(&comments);
+    data.resize(comments_at + comments_len, 0);
+    (data, count, is_complete)
 }
 
-/// Decodes the status and entries of a level 1 response. A comment with an invalid pointer is
-/// treated as empty.
-///
-/// # Errors
-///
-/// Returns [`MalformedSmb`] if the parameters are truncated or `data` holds fewer entries than they
-/// specify.
-pub(crate) fn decode_response<'a>(
-    parameters: &[u8],
-    data: &'a [u8],
-) -> Result<(u16, impl Iterator<Item = ServerEntry<'a>> + Clone + use<'a>), MalformedSmb> {
-    let mut reader = SmbReader::new(parameters);
-    let status = reader.u16()?;
-    let (converter, count) =
-        if matches!(status, 0 | MORE_DATA) { (reader.u16()?, reader.u16()?) } else { (0, 0) };
-    let fixed = data.as_chunks::<ENTRY_LEN>().0.get(..count.into()).ok_or(MalformedSmb)?;
-    let entries = fixed.iter().map(move |entry| {
-        let [name @ .., major, minor, a, b, c, d, low, high, _, _] = *entry;
-        let pointer = Some(u16::from_le_bytes([low, high])).filter(|&pointer| pointer != 0);
-        let comment =
-            pointer.and_then(|pointer| data.get(pointer.wrapping_sub(converter).into()..));
-        ServerEntry {
-            name: PaddedName(name),
-            os_version: [major, minor],
-            server_type: ServerType(u32::from_le_bytes([a, b, c, d])),
-            comment: before_nul(comment.unwrap_or_default()),
+/// The entries of a level 1 response. They stay in the bytes that were received, because a list has
+/// thousands of entries and is read at most once.
+#[derive(Clone, Debug)]
+pub(crate) struct ResponseEntries {
+    data: Vec<u8>,
+    /// The amount by which a comment pointer exceeds the comment's offset in `data`.
+    converter: u16,
+    /// The indices of the entries in `data`.
+    indices: Range<usize>,
+}
+
+impl ResponseEntries {
+    /// Decodes the status and entries of a response.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`MalformedSmb`] if the parameters are truncated or `data` holds fewer entries than
+    /// they specify.
+    pub(crate) fn decode(parameters: &[u8], data: Vec<u8>) -> Result<(u16, Self), MalformedSmb> {
+        let mut reader = SmbReader::new(parameters);
+        let status = reader.u16()?;
+        let (converter, count) =
+            if matches!(status, 0 | MORE_DATA) { (reader.u16()?, reader.u16()?) } else { (0, 0) };
+        if data.len() < usize::from(count) * ENTRY_LEN {
+            return Err(MalformedSmb);
         }
-    });
-    Ok((status, entries))
+        Ok((status, ResponseEntries { data, converter, indices: 0..count.into() }))
+    }
+
+    /// Takes and encodes as many of `entries` as are certain to fit in one response. Returns `None`
+    /// if there are none.
+    pub(crate) fn take_from<'a>(
+        entries: &mut dyn Iterator<Item = ServerEntry<'a>>,
+    ) -> Option<ResponseEntries> {
+        let buffer = usize::from(u16::MAX);
+        let mut taken = entries.take(buffer / (ENTRY_LEN + COMMENT_MAX + 1)).map(|entry| {
+            ServerEntry { comment: &entry.comment[..entry.comment.len().min(COMMENT_MAX)], ..entry }
+        });
+        let (data, count, _) = encode_entries(&mut taken, buffer);
+        (count > 0).then_some(ResponseEntries { data, converter: 0, indices: 0..count })
+    }
+
+    /// Removes the leading entries that have the given name.
+    pub(crate) fn skip_named(&mut self, name: PaddedName) {
+        self.indices.start += self.iter().take_while(|it| it.name.text() == name.text()).count();
+    }
+
+    /// Returns the entries. A comment with an invalid pointer is treated as empty, and a long one
+    /// is truncated to 255 bytes.
+    #[inline]
+    pub(crate) fn iter(
+        &self,
+    ) -> impl DoubleEndedIterator<Item = ServerEntry<'_>> + ExactSizeIterator {
+        self.data.as_chunks::<ENTRY_LEN>().0[self.indices.clone()].iter().map(|entry| {
+            let [name @ .., major, minor, a, b, c, d, low, high, _, _] = *entry;
+            let pointer = u16::from_le_bytes([low, high]);
+            let comment = match self.data.get(pointer.wrapping_sub(self.converter).into()..) {
+                Some(text @ [1..=255, ..]) if pointer != 0 => {
+                    before_nul(&text[..text.len().min(COMMENT_MAX)])
+                }
+                _ => &[],
+            };
+            ServerEntry {
+                name: PaddedName(name),
+                os_version: [major, minor],
+                server_type: ServerType(u32::from_le_bytes([a, b, c, d])),
+                comment,
+            }
+        })
+    }
 }

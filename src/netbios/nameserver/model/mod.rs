@@ -304,6 +304,10 @@ fn listen(host: &NameHost, on: SubnetId, listens: bool, cx: &mut HostContext<'_>
 }
 
 impl Service for NetbiosNameService {
+    fn prefetch(&self) {
+        self.own.netbt().into_iter().for_each(|client| client.prefetch());
+    }
+
     fn listens_on(&self, port: u16) -> bool {
         port == PORT || port == DISCOVERY_PORT && self.wins.is_some()
     }

@@ -70,6 +70,8 @@ pub(super) struct Connection {
     received: u64,
     /// Segments that arrived out of order, keyed by stream position.
     out_of_order: SortedMap<u64, Vec<u8>>,
+    /// The buffer of the last data event, if it held a full segment and so more is likely to follow.
+    pub(super) spare: Box<[u8]>,
     /// The stream position of the peer's FIN.
     fin_at: Option<u64>,
     peer_closed: bool,
@@ -129,6 +131,7 @@ impl Connection {
             receive_next: 0,
             received: 0,
             out_of_order: SortedMap::new(),
+            spare: Box::default(),
             fin_at: None,
             peer_closed: false,
             unacked_segments: 0,
@@ -421,7 +424,12 @@ impl Connection {
     fn deliver_in_order(&mut self, bytes: &[u8], out: &mut TcpOutbox) {
         self.received += bytes.len() as u64;
         self.receive_next = self.receive_next.wrapping_add(bytes.len() as u32);
-        self.report_event(StreamEvent::Data(bytes.into()), out);
+        let mut data = std::mem::take(&mut self.spare);
+        match data.len() == bytes.len() {
+            true => data.copy_from_slice(bytes),
+            false => data = bytes.into(),
+        }
+        self.report_event(StreamEvent::Data(data), out);
     }
 
     /// Moves a closing connection to its next state once the local FIN has been acknowledged.

@@ -357,6 +357,16 @@ impl TcpStack {
         }
     }
 
+    /// Takes back the `buffer` of a [`StreamEvent::Data`], so that a long transfer does not allocate
+    /// one for each segment.
+    pub(crate) fn recycle(&mut self, stream: TcpStreamId, buffer: Box<[u8]>) {
+        if buffer.len() == self.config.segment_bytes_max
+            && let Some(connection) = self.connections.get_mut(&stream)
+        {
+            connection.spare = buffer;
+        }
+    }
+
     /// Discards a stream without notifying the peer.
     pub fn forget(&mut self, id: TcpStreamId) {
         if let Some(gone) = self.connections.remove(&id) {
