@@ -10,7 +10,9 @@ use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime};
 use winstorm_scenario::metrics::IncidentKind;
-use winstorm_scenario::serving::{BootAborted, is_server, update_isolation, update_reachability};
+use winstorm_scenario::serving::{
+    BootAborted, TrackedServer, update_isolation, update_reachability,
+};
 use winstorm_scenario::{
     ActionContext, ActionState, Boot, DrawnFault, EntryRef, HostRef, Occurrence, Plan, PlanActors,
     ProbeSource, StepRef, WorkloadPlan, WorkloadRef,
@@ -33,8 +35,7 @@ pub(super) struct Driver {
     pub(super) without: Option<EntryRef>,
     /// The indices of the fault occurrences that are disabled in this run, in ascending order.
     pub(super) skipped: Vec<usize>,
-    /// The hosts whose reachability is tracked.
-    servers: Vec<HostRef>,
+    servers: Vec<TrackedServer>,
     /// The hosts whose isolation on their subnet is tracked.
     peers: Vec<HostRef>,
 }
@@ -62,7 +63,7 @@ impl Driver {
             without: None,
             budgets: Budgets::new(&plan, streams),
             skipped: Vec::new(),
-            servers: plan.host_refs().filter(|host| is_server(&plan.hosts[host.index()])).collect(),
+            servers: TrackedServer::all(&plan),
             plan,
         }
     }
@@ -199,7 +200,7 @@ impl Driver {
             other => unreachable!("no handler for events of kind {other:#x}"),
         }
         if matches!(event.payload & !kind::INDEX, kind::BEGIN | kind::END | kind::STEP) {
-            let mut cut_off = update_reachability(&self.servers, &self.plan, world, now);
+            let mut cut_off = update_reachability(&mut self.servers, &self.plan, world, now);
             cut_off.extend(update_isolation(&self.peers, &self.plan, world, now));
             if event.payload & !kind::INDEX == kind::BEGIN {
                 self.occurrences[index].cut_off = cut_off;

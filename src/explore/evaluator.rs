@@ -87,7 +87,10 @@ impl Evaluator {
         for (index, expect) in plan.expects.iter().enumerate() {
             use ConditionEvaluation::{Each, Event, Interval, Level, Lookup, Metric, Tally};
             match &expect.condition.evaluation {
-                Level(_) => on_events.add(index, None),
+                Level(level) => match level.name {
+                    Some(name) => on_events.add_for_name(index, name),
+                    None => on_events.add(index, None),
+                },
                 Each(each) => on_events.add(index, Some(&each.hosts)),
                 Event(hosts, _) => on_events.add(index, Some(hosts)),
                 Lookup(hosts, _) => on_lookups.add(index, Some(hosts)),
@@ -189,6 +192,9 @@ impl Evaluator {
             if expectation.is_concerned_by(&host_event.kind) {
                 expectation.update(host_event, view);
             }
+        });
+        self.on_events.for_each_name(&host_event.kind, &mut |index| {
+            self.expectations[index].update(host_event, view)
         });
     }
 

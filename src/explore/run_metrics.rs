@@ -170,20 +170,20 @@ impl RunMetrics {
             |&host: &HostRef| plan.plugins().setups().any(|it| it.serves_names(plan, host));
         let hosts = plan.host_refs().filter(|host| plan.hosts[host.index()].has_server);
         let servers = Vec::from_iter(hosts.filter(serves_names));
+        let ends = Vec::from_iter(servers.iter().map(|&server| endpoint(server, world)));
         for it in run.occurrences.iter().take(self.damage.measured()).filter(|it| it.took_effect())
         {
             let hit = Vec::from_iter(servers.iter().filter(|server| it.hosts.contains(server)));
             if end_of(it, plan) > end && hit.iter().any(|host| !is_serving(host.id(), world)) {
                 self.damage.server_stays_down(it.index, end);
             }
-            let ends = || servers.iter().map(|&server| endpoint(server, world));
-            let separates = |a| ends().any(|b| a != b && it.lies_between(a, b, end, world));
             let fault = &plan.faults[it.fault.index()].what;
             let (disturbs, obstructs) = match it.packets_hit(run.actions, world) {
                 _ if fault.is_instantaneous && it.until.is_none() => (false, false),
                 _ if fault.hosts.is_some() => (!hit.is_empty(), !hit.is_empty()),
                 Some(packets) => {
-                    let (has_hit, is_between) = (packets.count > 0, ends().any(separates));
+                    let (has_hit, is_between) =
+                        (packets.count > 0, it.lies_between_any(&ends, end, world));
                     (has_hit || is_between, has_hit && (is_between || it.impairs_link(world)))
                 }
                 None => (true, true),

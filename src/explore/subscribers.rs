@@ -1,20 +1,24 @@
 //! Finds the expectations or probes that may be interested in an event on a host.
 //!
-//! A scenario may have an expectation for each of its hosts. Offering every event to all of them
-//! would take time in proportion to the square of the number of hosts.
+//! A scenario may have an expectation for each of its hosts or names. Offering every event to all
+//! of them would take time in proportion to the square of the number of hosts.
 
 use winstorm_base::SortedMap;
-use winstorm_scenario::HostRef;
+use winstorm_scenario::serving::is_silent_change;
+use winstorm_scenario::{AffectedNames, HostRef, NameFilter};
+use winstorm_sim::HostEventKind;
+use winstorm_wire::NetbiosName;
 
 /// The maximum number of hosts for which a subscriber is listed individually. A subscriber with more
 /// hosts is offered the events of all hosts, which saves memory and a search per event.
 const LISTED_HOSTS_MAX: usize = 64;
 
-/// The indices of subscribers, by the hosts in which they are interested.
+/// The indices of subscribers, by the hosts or names in which they are interested.
 #[derive(Default)]
 pub(super) struct Subscribers {
     of_all_hosts: Vec<usize>,
     by_host: SortedMap<HostRef, Vec<usize>>,
+    by_name: Vec<(NameFilter, SortedMap<NetbiosName, Vec<usize>>)>,
 }
 
 impl Subscribers {
@@ -31,9 +35,19 @@ impl Subscribers {
         }
     }
 
+    /// Subscribes `index` to silent changes, and to the events that affect `name` according to
+    /// `filter`.
+    pub(super) fn add_for_name(&mut self, index: usize, (name, filter): (NetbiosName, NameFilter)) {
+        // A function can have several addresses, which merely splits its subscribers.
+        match self.by_name.iter_mut().find(|it| std::ptr::fn_addr_eq(it.0, filter)) {
+            Some((_, by_name)) => by_name.entry(name).or_default().push(index),
+            None => self.by_name.push((filter, [(name, vec![index])].into())),
+        }
+    }
+
     /// Returns `true` if there are no subscribers.
     pub(super) fn is_empty(&self) -> bool {
-        self.of_all_hosts.is_empty() && self.by_host.is_empty()
+        self.of_all_hosts.is_empty() && self.by_host.is_empty() && self.by_name.is_empty()
     }
 
     /// Calls `offer` once with each subscriber of `host`, and possibly with other subscribers.
@@ -43,6 +57,20 @@ impl Subscribers {
         for indices in [&self.of_all_hosts[..], listed.map_or(&[][..], Vec::as_slice)] {
             for &index in indices {
                 offer(index);
+            }
+        }
+    }
+
+    /// Calls `offer` once with each subscriber of a name that the event `what` affects.
+    #[inline]
+    pub(super) fn for_each_name(&self, what: &HostEventKind<'_>, offer: &mut dyn FnMut(usize)) {
+        for (filter, by_name) in &self.by_name {
+            match if is_silent_change(what) { AffectedNames::All } else { filter(what) } {
+                AffectedNames::None => {}
+                AffectedNames::One(name) => {
+                    by_name.get(&name).into_iter().flatten().for_each(|&index| offer(index))
+                }
+                AffectedNames::All => by_name.values().flatten().for_each(|&index| offer(index)),
             }
         }
     }
@@ -62,5 +90,28 @@ mod tests {
         let mut offered = Vec::new();
         subscribers.for_each(HostRef(7), |index| offered.push(index));
         assert_eq!(offered, [0, 1, 2]);
+    }
+
+    #[test]
+    fn a_subscriber_of_a_name_is_offered_only_the_events_that_affect_it() {
+        let filter: NameFilter = |what| match what {
+            HostEventKind::Up => AffectedNames::One(NetbiosName::from_bytes([1; 16])),
+            HostEventKind::Moved => AffectedNames::All,
+            _ => AffectedNames::None,
+        };
+        let mut subscribers = Subscribers::default();
+        for index in 0..2 {
+            subscribers.add_for_name(index, (NetbiosName::from_bytes([index as u8; 16]), filter));
+        }
+        for (what, expected) in [
+            (HostEventKind::Registry, &[][..]),
+            (HostEventKind::Up, &[1]),
+            (HostEventKind::Moved, &[0, 1]),
+            (HostEventKind::Paused(true), &[0, 1]),
+        ] {
+            let mut offered = Vec::new();
+            subscribers.for_each_name(&what, &mut |index| offered.push(index));
+            assert_eq!(offered, expected);
+        }
     }
 }

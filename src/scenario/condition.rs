@@ -13,6 +13,7 @@ use crate::metrics::{Collector, Violation};
 use std::any::Any;
 use winstorm_base::{Odds, SimDuration, SimTime};
 use winstorm_sim::{HostEventKind, World};
+use winstorm_wire::NetbiosName;
 
 /// A predicate over a run that an expectation requires or forbids.
 pub struct Condition {
@@ -64,8 +65,21 @@ pub enum ConditionEvaluation {
 
 /// A filter that returns `true` for host events that may change a condition's value.
 pub type EventFilter = fn(&HostEventKind) -> bool;
+/// A function that returns the names whose state a host event may change.
+pub type NameFilter = fn(&HostEventKind) -> AffectedNames;
 /// A function that computes a value from the current [`View`].
 pub type ViewFn<T> = Box<dyn Fn(&View<'_>) -> T + Send + Sync>;
+
+/// The names whose state a host event may change.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum AffectedNames {
+    /// The event changes the state of no name.
+    None,
+    /// The event may change the state of this name only.
+    One(NetbiosName),
+    /// The event may change the state of any name.
+    All,
+}
 
 /// A state predicate that is true or false at every instant.
 pub struct Level {
@@ -77,6 +91,8 @@ pub struct Level {
     /// Describes the current state of the predicate's subject. Returns `None` if the condition's
     /// own description is enough.
     pub found: ViewFn<Option<String>>,
+    /// The name and the filter of a condition that [`Condition::level_of_name`] has created.
+    pub name: Option<(NetbiosName, NameFilter)>,
 }
 
 /// A state predicate that is evaluated separately for each of many hosts. When a host changes, only
@@ -195,8 +211,28 @@ impl Condition {
         now: impl Fn(&View<'_>) -> Option<bool> + Send + Sync + 'static,
         found: impl Fn(&View<'_>) -> Option<String> + Send + Sync + 'static,
     ) -> Condition {
-        let level =
-            Level { concerns: Box::new(concerns), now: Box::new(now), found: Box::new(found) };
+        let level = Level {
+            concerns: Box::new(concerns),
+            now: Box::new(now),
+            found: Box::new(found),
+            name: None,
+        };
+        Condition::new(description, about, ConditionEvaluation::Level(level))
+    }
+
+    /// Like [`Condition::level`], for a condition that changes only if `filter` reports that an event
+    /// affects `name`. Events about other names cost nothing, however many such conditions there are.
+    pub fn level_of_name(
+        description: String,
+        about: Vec<HostRef>,
+        (name, filter): (NetbiosName, NameFilter),
+        now: ViewFn<Option<bool>>,
+        found: ViewFn<Option<String>>,
+    ) -> Condition {
+        let concerns = Box::new(move |what: &HostEventKind| {
+            [AffectedNames::One(name), AffectedNames::All].contains(&filter(what))
+        });
+        let level = Level { concerns, now, found, name: Some((name, filter)) };
         Condition::new(description, about, ConditionEvaluation::Level(level))
     }
 

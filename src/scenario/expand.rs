@@ -133,23 +133,39 @@ pub(crate) fn may_overlap(a: &str, b: &str) -> bool {
     a.as_bytes()[..common] == b.as_bytes()[..common]
 }
 
-/// An index of templates and plain names by their text before the first brace.
-pub(crate) struct PrefixIndex<'a>(SortedMap<&'a [u8], Vec<usize>>);
+/// An index of templates and plain names by the start of their names.
+pub(crate) struct PrefixIndex(SortedMap<Vec<u8>, Vec<usize>>);
 
-impl<'a> PrefixIndex<'a> {
+impl PrefixIndex {
     /// The number of leading bytes that are indexed. It bounds the cost of a search.
     const BYTES_MAX: usize = 32;
+    /// The number of templates that are filed under the same text before the first brace. Further
+    /// ones, as in `pc-{1..9}`, `pc-{10..19}` and so on, are filed under each word in the braces.
+    const SHARING_MAX: usize = 8;
+    /// The maximum number of words under which one template is filed.
+    const WORDS_MAX: usize = 256;
 
     /// Creates an index of `templates`, each of which comes with the number that identifies it.
-    pub(crate) fn new(templates: &mut dyn Iterator<Item = (usize, &'a str)>) -> Self {
-        let mut index = SortedMap::<_, Vec<_>>::new();
+    pub(crate) fn new(templates: &mut dyn Iterator<Item = (usize, &str)>) -> Self {
+        let mut index = SortedMap::<Vec<u8>, Vec<_>>::new();
         for (number, template) in templates {
-            index.entry(Self::prefix(template)).or_default().push(number);
+            let sharing = index.entry(Self::prefix(template).to_vec()).or_default();
+            let head = template.split_inclusive('}').next().unwrap_or(template);
+            if sharing.len() >= Self::SHARING_MAX
+                && size(head).is_some_and(|words| words <= Self::WORDS_MAX)
+                && let Ok(stems) = expand(head)
+            {
+                for stem in stems {
+                    index.entry(Self::prefix(&stem.name).to_vec()).or_default().push(number);
+                }
+            } else {
+                sharing.push(number);
+            }
         }
         PrefixIndex(index)
     }
 
-    /// Returns the numbers of the templates that [may overlap](may_overlap) with `template`, and
+    /// Returns the numbers of the templates that have a name in common with `template`, and
     /// possibly of others, in ascending order.
     pub(crate) fn candidates(&self, template: &str) -> Vec<usize> {
         let prefix = Self::prefix(template);
@@ -158,6 +174,7 @@ impl<'a> PrefixIndex<'a> {
         let longer = longer.take_while(|it| it.0.starts_with(prefix)).map(|it| it.1);
         let mut found = Vec::from_iter(shorter.chain(longer).flatten().copied());
         found.sort_unstable();
+        found.dedup();
         found
     }
 
@@ -250,6 +267,14 @@ fn parse_range(low: &str, high: &str, inner: &str) -> Result<(u32, u32, usize), 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_index_tells_apart_templates_with_the_same_prefix() {
+        let templates = Vec::from_iter((10..90).map(|i| format!("pc-{{{i}0..{i}9}}x")));
+        let index = PrefixIndex::new(&mut templates.iter().map(String::as_str).enumerate());
+        assert_eq!(index.candidates("pc-505x"), [0, 1, 2, 3, 4, 5, 6, 7, 40]);
+        assert_eq!(index.candidates("pc-{1..5}").len(), templates.len());
+    }
 
     #[test]
     fn the_first_names_are_those_of_the_whole_template() {

@@ -92,8 +92,8 @@ mod workload;
 mod world_plan;
 
 pub use condition::{
-    Condition, ConditionEvaluation, EventFilter, IntervalCondition, Level, MetricCondition,
-    PerHostCondition, Tally, View, ViewFn, first_mismatch,
+    AffectedNames, Condition, ConditionEvaluation, EventFilter, IntervalCondition, Level,
+    MetricCondition, NameFilter, PerHostCondition, Tally, View, ViewFn, first_mismatch,
 };
 pub use diagnose::{Diagnostic, Diagnostics, closing_line, nearest};
 pub use document::Span;

@@ -147,6 +147,16 @@ impl Occurrence {
                 && (has_ended || world.net.is_severed(a, b, now))
     }
 
+    /// Returns `true` if the occurrence [lies between](Self::lies_between) any two of `ends`.
+    pub fn lies_between_any(&self, ends: &[Endpoint], now: SimTime, world: &World) -> bool {
+        let is_involved = |&&end: &&Endpoint| {
+            !self.broken.is_empty()
+                || self.rules.iter().any(|&rule| world.net.rule(rule).0.effect.involves(end))
+        };
+        let mut involved = ends.iter().filter(is_involved);
+        involved.any(|&a| ends.iter().any(|&b| a != b && self.lies_between(a, b, now, world)))
+    }
+
     /// Returns `true` if the occurrence may have interrupted a service that depends on `hosts`,
     /// because it hit one of them, their shared disks, or the packets between them. `now` is the
     /// end of the run.

@@ -43,6 +43,22 @@ pub struct BootAborted;
 
 impl ProtocolEvent for BootAborted {}
 
+/// A server whose reachability is tracked.
+pub struct TrackedServer {
+    host: HostRef,
+    /// The host at which the search for a client that reaches the server begins: the client that
+    /// the previous search found. The result does not depend on it.
+    search_from: HostRef,
+}
+
+impl TrackedServer {
+    /// Returns the servers of `plan`.
+    pub fn all(plan: &WorldPlan) -> Vec<TrackedServer> {
+        let servers = plan.host_refs().filter(|host| is_server(&plan.hosts[host.index()]));
+        servers.map(|host| TrackedServer { host, search_from: host }).collect()
+    }
+}
+
 /// The servers that are currently unreachable. Only observers read this set.
 #[derive(Default)]
 struct UnreachableServers(SortedSet<HostId>);
@@ -90,19 +106,19 @@ pub fn endpoint(host: HostRef, world: &World) -> Endpoint {
 ///
 /// Returns the servers that have become unreachable.
 pub fn update_reachability(
-    servers: &[HostRef],
+    servers: &mut [TrackedServer],
     plan: &Plan,
     world: &mut World,
     now: SimTime,
 ) -> Vec<HostRef> {
     let mut lost = Vec::new();
-    for &server in servers {
-        let (id, is_cut_off) = (server.id(), is_cut_off(server, plan, world, now));
+    for server in servers {
+        let (id, is_cut_off) = (server.host.id(), is_cut_off(server, plan, world, now));
         if is_cut_off != is_unreachable(id, world) {
             let all = &mut world.shared_mut::<UnreachableServers>().0;
             _ = if is_cut_off { all.insert(id) } else { all.remove(&id) };
             world.events.emit(now, id, Reachable(!is_cut_off));
-            lost.extend(is_cut_off.then_some(server));
+            lost.extend(is_cut_off.then_some(server.host));
         }
     }
     lost
@@ -119,7 +135,7 @@ pub fn update_isolation(
     now: SimTime,
 ) -> Vec<HostRef> {
     let mut lost = Vec::new();
-    if !world.net.has_faults(now)
+    if !world.net.may_split_a_subnet(now)
         && world.shared::<IsolatedHosts>().is_none_or(|it| it.0.is_empty())
     {
         return lost;
@@ -159,8 +175,8 @@ fn only_port(server: HostRef, plan: &Plan) -> Option<u16> {
     (!has_others).then_some(port)
 }
 
-fn is_cut_off(server: HostRef, plan: &Plan, world: &World, now: SimTime) -> bool {
-    let net = &world.net;
+fn is_cut_off(tracked: &mut TrackedServer, plan: &Plan, world: &World, now: SimTime) -> bool {
+    let (server, first, net) = (tracked.host, tracked.search_from.0, &world.net);
     // The adapters of a host that is off are down too, but they come up with the host.
     let is_unplugged = |adapter| world.host(server.id()).is_up() && !net.is_interface_up(adapter);
     let is_primary_unplugged = world.adapters(server.id()).take(1).any(|it| is_unplugged(it.0));
@@ -171,7 +187,7 @@ fn is_cut_off(server: HostRef, plan: &Plan, world: &World, now: SimTime) -> bool
     let mut has_lost_a_client = false;
     let is_client =
         |&host: &HostRef| !is_server(&plan.hosts[host.index()]) && !is_spare(host, plan, world);
-    for client in plan.host_refs().filter(is_client) {
+    for client in (first..plan.hosts.len() as u32).chain(0..first).map(HostRef).filter(is_client) {
         let there = endpoint(client, world);
         for (adapter, subnet, _) in world.adapters(server.id()) {
             let has_route = net.is_reachable(subnet, there.0);
@@ -180,6 +196,7 @@ fn is_cut_off(server: HostRef, plan: &Plan, world: &World, now: SimTime) -> bool
             {
                 has_lost_a_client = true;
             } else if has_route {
+                tracked.search_from = client;
                 return false;
             }
         }

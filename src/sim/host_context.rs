@@ -306,14 +306,9 @@ impl HostContext<'_> {
     /// Returns the first adapter that received a broadcast, if any. A router may have forwarded the
     /// broadcast from another subnet.
     pub fn receiving_adapter(&mut self, received: &Received<'_>) -> Option<Adapter> {
-        let mut place = 0;
-        loop {
-            let here = self.adapters().nth(place)?;
-            if self.reaches(received, here.0) {
-                return Some(here);
-            }
-            place += 1;
-        }
+        let interface = self.receiving_interface(received)?;
+        let primary = self.adapter();
+        Some(if interface == primary.0 { primary } else { self.adapter_of(interface) })
     }
 
     /// Returns `true` if a broadcast reaches the given interface of the host.
@@ -323,11 +318,15 @@ impl HostContext<'_> {
 
     /// Returns `true` if a broadcast reaches any adapter that the host's services are bound to.
     pub fn reaches_host(&mut self, received: &Received<'_>) -> bool {
+        self.receiving_interface(received).is_some()
+    }
+
+    fn receiving_interface(&mut self, received: &Received<'_>) -> Option<InterfaceId> {
         let (net, host, now) = (&mut self.world.net, &self.world.hosts[self.h], self.sched.now());
         let more = host.system.iter().flat_map(|system| &system.bound).copied();
         std::iter::once(host.interface)
             .chain(more)
-            .any(|interface| net.receives_broadcast(received.packet, interface, now))
+            .find(|&interface| net.receives_broadcast(received.packet, interface, now))
     }
 
     /// Starts (`wants` is `true`) or stops sniffing the broadcasts to `port` on the subnet `on`.

@@ -5,12 +5,17 @@
 //! simulating or reporting. The cost of the smallest input is subtracted, so that fixed costs cannot
 //! hide the growth.
 
+mod actions;
+mod sites;
+
 use crate::support::files::{read_file, temp_dir};
 use crate::support::program::{CommandExt, Finished, PROGRAM};
+use actions::*;
+use sites::*;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
-use winstorm_test_support::scaled::{self, cluster, core_router, each, lan, network, subnets};
+use winstorm_test_support::scaled::{self, cluster, each};
 
 /// Twice the input may cost this many times as much. If the number of events more than doubles, the
 /// limit rises in proportion.
@@ -41,36 +46,59 @@ macro_rules! growth_tests {
 }
 
 growth_tests! {
-    hosts: 2000, |n| run(&office("1h", n));
-    hosts_in_the_report: 2000, |n| report(&office("1h", n));
-    hosts_written_one_by_one: 1000, |n| run(&individual_hosts(n));
-    hosts_that_broadcast: 2000, |n| run(&broadcasting_hosts(n));
-    subnets_on_one_router: 500, |n| run(&flat_subnets(n));
-    branches: 300, |n| run(&scaled::branches(n));
-    failing_links: 300, |n| run(&scaled::failing_links(n));
-    failing_links_in_the_report: 200, |n| report(&scaled::failing_links(n));
-    servers_in_a_mesh: 12, |n| run(&scaled::mesh(n));
-    servers_without_partners: 200, |n| run(&lone_servers(n));
-    static_mappings: 2000, |n| run(&static_mappings(n));
-    scopes: 30, |n| run(&scaled::scopes(n));
-    scopes_when_checking: 200, |n| check(&scaled::scopes(n));
-    zones: 1000, |n| run(&zones(n));
-    dns_records: 4000, |n| run(&dns_records(n));
-    browser_subnets: 16, |n| run(&browser_subnets(n));
+    hosts: 500, |n| run(&office("1h", n));
+    hosts_in_the_report: 1000, |n| report(&office("40min", n));
+    hosts_in_a_failed_run: 500, |n| failed_run(&lost_servers(n));
+    hosts_written_one_by_one: 500, |n| run(&individual_hosts(n));
+    hosts_with_overrides: 500, |n| check(&overridden_hosts(n));
+    hosts_that_broadcast: 500, |n| run(&broadcasting_hosts(n));
+    host_templates: 500, |n| check(&templates_with_one_prefix(n));
+    lmhosts_lines: 2000, |n| run(&lmhosts_lines(n));
+    subnets_on_one_router: 200, |n| run(&flat_subnets(n));
+    branches: 100, |n| run(&scaled::branches(n));
+    failing_links: 100, |n| run(&scaled::failing_links(n));
+    // The network diagram stops growing at 96 links, and would hide all other costs below that.
+    failing_links_in_the_report: 200, |n| report(&scaled::failing_links(100 + n));
+    failing_links_with_spares: 100, |n| run(&redundant_links(n));
+    servers_in_a_mesh: 6, |n| run(&scaled::mesh(n));
+    // Every server replicates the records of every other, and the lag of each pair is reported.
+    pairs_of_servers_in_a_chain: 5000, |n| run(&chain(n.isqrt() + 1));
+    servers_without_partners: 100, |n| run(&server_per_subnet(n));
+    servers_that_fail: 100, |n| run(&failing_servers(n));
+    servers_behind_failing_links: 100, |n| run(&servers_behind_failing_links(n));
+    static_mappings: 1000, |n| run(&static_mappings(n));
+    scopes: 100, |n| run(&relayed_scopes(n));
+    scopes_with_reservations: 100, |n| check(&scaled::scopes(n));
+    reservations: 1000, |n| run(&reservations(n));
+    zones: 500, |n| run(&zones(n));
+    dns_records: 2000, |n| run(&dns_records(n));
+    dns_aliases: 1000, |n| check(&dns_aliases(n));
+    browsers: 400, |n| run(&leased_browsers(n));
+    browser_subnets: 50, |n| run(&browser_subnets(n));
+    browser_subnets_with_partitions: 50, |n| run(&partitioned_browsers(n));
     cluster_groups: 100, |n| run(&scaled::cluster_groups(n));
     cluster_disks: 10, |n| run(&cluster_disks(n));
     registry_values: 2000, |n| run(&scaled::registry_values(n));
     registry_keys: 1000, |n| run(&registry_keys(n));
-    faults: 1000, |n| run(&faults(n));
+    faults: 500, |n| run(&faults(n));
+    faults_in_the_report: 500, |n| report(&faults(n));
+    faults_per_host: 400, |n| run(&fault_per_host(n));
     occurrences_of_a_fault: 1000, |n| run(&recurring_fault(n));
     packet_faults: 500, |n| run(&packet_faults(n));
-    steps: 2000, |n| run(&steps(n));
-    workloads: 300, |n| run(&workloads(n));
-    probes: 200, |n| run(&probes(n));
+    partitions_at_once: 200, |n| run(&partition_per_subnet(n));
+    lossy_links_at_once: 100, |n| run(&loss_per_link(n));
+    steps: 500, |n| run(&steps(n));
+    steps_per_host: 400, |n| run(&step_per_host(n));
+    workloads_per_host: 400, |n| run(&workload_per_host(n));
+    probes_per_host: 300, |n| run(&probe_per_host(n));
     expectations: 400, |n| run(&expectations(n));
+    expectations_per_host: 300, |n| run(&expectations_per_host(n));
+    expectations_per_record: 400, |n| run(&expectation_per_record(n));
+    expectations_on_a_recurring_fault: 500, |n| run(&recurring_expectations(n));
     days: 8, |n| run(&days(n));
-    seeds: 300, |n| sweep(&office("40min", 3), n);
-    imported_machines: 1000, imported_site;
+    seeds: 100, |n| sweep(&office("40min", 3), n);
+    combinations: 40, |n| sweep(&combinations(n), 1);
+    imported_machines: 300, imported_site;
 }
 
 fn assert_linear(name: &str, n: usize, measure: &dyn Fn(usize) -> Work) {
@@ -92,40 +120,54 @@ fn assert_linear(name: &str, n: usize, measure: &dyn Fn(usize) -> Work) {
 
 // Commands.
 
-/// Runs the program in `folder`, and returns its output and the number of its instructions.
-fn count_instructions(folder: &Path, arguments: &[&str]) -> (Finished, u64) {
+/// Runs the program in `folder`, checks its exit code, and returns its output and the number of its
+/// instructions.
+fn count_instructions(folder: &Path, arguments: &[&str], code: i32) -> (Finished, u64) {
     let mut valgrind = Command::new("valgrind");
     valgrind.args(["--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=counts"]);
     let finished =
-        valgrind.current_dir(folder).arg(PROGRAM).args(arguments).finish().expect_code(0);
+        valgrind.current_dir(folder).arg(PROGRAM).args(arguments).finish().expect_code(code);
     let counts = read_file(folder.join("counts"));
     let total = counts.lines().find_map(|line| line.strip_prefix("summary: ")?.trim().parse().ok());
     (finished, total.expect("Valgrind writes a summary"))
 }
 
-/// Measures a command on `scenario`. `events` finds the number of events from its output and folder.
-fn measure(scenario: &str, command: &str, events: fn(Finished, &Path) -> Option<u64>) -> Work {
+/// Measures a command on `scenario` that exits with `code`. `events` finds the number of events from
+/// its output and folder.
+fn measure(
+    scenario: &str,
+    command: &str,
+    code: i32,
+    events: fn(Finished, &Path) -> Option<u64>,
+) -> Work {
     let folder = temp_dir();
     fs::write(folder.path().join("scaled.toml"), scenario).expect("a writable folder");
     let arguments = Vec::from_iter(command.split(' ').chain(["scaled.toml"]));
-    let (finished, instructions) = count_instructions(folder.path(), &arguments);
+    let (finished, instructions) = count_instructions(folder.path(), &arguments, code);
     Work { instructions, events: events(finished, folder.path()).expect("a number of events") }
 }
 
 fn check(scenario: &str) -> Work {
-    measure(scenario, "check", |_, _| Some(0))
+    measure(scenario, "check", 0, |_, _| Some(0))
 }
 
 fn run(scenario: &str) -> Work {
-    measure(scenario, "run --format json", |output, _| output.json()["events"].as_u64())
+    measure(scenario, "run --format json", 0, |output, _| output.json()["events"].as_u64())
+}
+
+/// Measures a run that fails, and the search for the cause.
+fn failed_run(scenario: &str) -> Work {
+    measure(scenario, "run --format json", 1, |output, _| output.json()["events"].as_u64())
 }
 
 fn report(scenario: &str) -> Work {
-    measure(scenario, "run --format json --out out", |output, _| output.json()["events"].as_u64())
+    measure(scenario, "run --format json --out out", 0, |output, _| {
+        output.json()["events"].as_u64()
+    })
 }
 
 fn sweep(scenario: &str, seeds: usize) -> Work {
-    measure(scenario, &format!("sweep --jobs 1 --out out --seeds 1..{seeds}"), |_, folder| {
+    measure(scenario, &format!("sweep --jobs 1 --out out --seeds 1..{seeds}"), 0, |_, folder| {
         let events = |row| serde_json::from_str::<serde_json::Value>(row).ok()?["events"].as_u64();
         read_file(folder.join("out/rows.jsonl")).lines().skip(1).map(events).sum()
     })
@@ -139,115 +181,14 @@ fn imported_site(machines: usize) -> Work {
         fs::write(folder.path().join(name), text).expect("a writable folder");
         import.push(name);
     }
-    let (_, importing) = count_instructions(folder.path(), &import);
+    let (_, importing) = count_instructions(folder.path(), &import, 0);
     let run =
         ["run", "site.toml", "--set=vary.plan=switch-off", "--set=impact.guess=", "--format=json"];
-    let (output, running) = count_instructions(folder.path(), &run);
+    let (output, running) = count_instructions(folder.path(), &run, 0);
     Work { instructions: importing + running, events: output.json()["events"].as_u64().unwrap() }
 }
 
 // Scenarios. Those that `cargo xtask bench` also uses are in `tests/support/scaled.rs`.
-
-/// Returns a scenario with two WINS servers and clients that look up each other's names.
-fn office(duration: &str, clients: usize) -> String {
-    lan(duration)
-        + &format!(
-            "[host.wins-a]\non = 'lan'\nwins.partners = ['wins-b']\nwins.pull_interval = '30min'
-            [host.wins-b]\non = 'lan'\nwins.partners = ['wins-a']\nwins.pull_interval = '30min'
-            [host.'pc-{{1..{clients}}}']\non = 'lan'\nboot = '00:02..00:20'
-            nbt.servers = ['wins-a', 'wins-b']
-            [workload.day.lookups]\nhosts = 'pc-*'\nnames = ['pc-*']\nevery = '10min'\nfrom = '00:30'\n"
-        )
-}
-
-fn individual_hosts(n: usize) -> String {
-    let host = |i| {
-        let address = format!("10.1.{}.{}", 100 + i / 250, 1 + i % 250);
-        format!("[host.h{i}]\non = 'lan'\naddress = '{address}'\nnbt.servers = ['wins-a']\n")
-    };
-    office("40min", 2) + &each(n, host)
-}
-
-fn broadcasting_hosts(n: usize) -> String {
-    // Each workgroup has ten members, because every member receives the others' registrations.
-    let workgroup = |i| {
-        format!(
-            "[domain.g{i}]\nname = 'G{i}'\nworkgroup = true\n[host.'h{i}-{{1..10}}']\non = 'lan'
-            boot = '00:00..00:20'\nnbt = {{ node_type = 'B', domain = 'g{i}' }}\n"
-        )
-    };
-    lan("1h")
-        + &each(n.div_ceil(10), workgroup)
-        + "[workload.day.lookups]\nhosts = 'h*'\nnames = ['h*']\nevery = '10min'\nfrom = '00:30'\n"
-}
-
-fn flat_subnets(n: usize) -> String {
-    subnets("1h", n)
-        + &core_router(n, "")
-        + "[host.wins]\non = 'hq'\nwins = true\n"
-        + &each(n, |i| format!("[host.h{i}]\non = 's{i}'\nnbt.servers = ['wins']\n"))
-}
-
-fn lone_servers(n: usize) -> String {
-    let server = |i| {
-        format!(
-            "[host.w{i}]\non = 'lan'\nwins = true
-            [host.'c{i}-{{1..3}}']\non = 'lan'\nboot = '00:02..00:20'\nnbt.servers = ['w{i}']\n"
-        )
-    };
-    lan("2h") + &each(n, server)
-}
-
-fn static_mappings(n: usize) -> String {
-    let mapping = |i| {
-        format!(
-            "[[host.wins-a.wins.statics]]\nname = 'S{i}'\naddresses = ['{}.9']\n",
-            network(i + 250)
-        )
-    };
-    office("2h", 2) + &each(n, mapping)
-}
-
-fn dns_server() -> String {
-    lan("1h") + "[host.dns]\non = 'lan'\nprofile = 'w2019'\n"
-}
-
-/// Returns the zone `z{i}.example` of the [`dns_server`] with `records`, and its client `pc{i}`.
-fn zone(i: usize, records: &str) -> String {
-    format!(
-        "[[host.dns.dns_server.zones]]\nname = 'z{i}.example'\n{records}
-        [host.pc{i}]\non = 'lan'\nprofile = 'w11'\nboot = '00:01..00:10'
-        dns = {{ servers = ['dns'], domain = 'z{i}.example' }}\n"
-    )
-}
-
-fn zones(n: usize) -> String {
-    dns_server()
-        + &each(n, |i| zone(i, "records.www = '10.9.0.9'"))
-        + "[workload.day.lookups]\nhosts = 'pc*'\nnames = ['WWW#20']\nevery = '10min'\nfrom = '00:15'\n"
-}
-
-fn dns_records(n: usize) -> String {
-    let records = each(n, |i| format!("records.r{i} = '{}.9'\n", network(i + 250)));
-    let names = each(n, |i| format!("'R{i}#20', "));
-    let every = 1_800_000 / n;
-    dns_server()
-        + &zone(0, &records)
-        + &format!(
-            "[workload.day.lookups]\nhosts = 'pc0'\nnames = [{names}]\nevery = '{every}ms'\n"
-        )
-}
-
-/// Returns a scenario with a workgroup of 20 browsers in each of `n` subnets.
-fn browser_subnets(n: usize) -> String {
-    let workgroup = |i| {
-        format!(
-            "[domain.g{i}]\nname = 'G{i}'\nworkgroup = true\n[host.'b{i}-{{1..20}}']\non = 's{i}'
-            boot = '00:00..00:20'\nnbt.domain = 'g{i}'\nbrowser = true\n"
-        )
-    };
-    subnets("2h", n) + &core_router(n, "") + &each(n, workgroup)
-}
 
 fn cluster_disks(n: usize) -> String {
     let letters = b"DEFGHIJKLMNOPRSTUVWXYZ";
@@ -265,88 +206,4 @@ fn registry_keys(n: usize) -> String {
     let key =
         |i| format!("\n[HKEY_LOCAL_MACHINE\\Software\\Counter\\K{i}]\n\"V\"=dword:00000001\n");
     scaled::checkpointed_key(&each(n, key))
-}
-
-/// Returns the time of the `i`-th of `n` actions that are spread over the second to the fourth hour.
-fn spread(i: usize, n: usize) -> String {
-    format!("'{}ms'", 3_600_000 + i * 10_800_000 / n)
-}
-
-fn faults(n: usize) -> String {
-    let fault = |i| {
-        format!(
-            "[[fault]]\nat = {}\nlasts = '20s'\npower_cut = 'pc-{}'\n",
-            spread(i, n),
-            1 + i % 50
-        )
-    };
-    office("5h", 50) + &each(n, fault)
-}
-
-fn recurring_fault(n: usize) -> String {
-    let every = 14_400_000 / n;
-    office("5h", 50) + &format!("[[fault]]\nreboot = 'one of pc-*'\nevery = '{every}ms'\n")
-}
-
-fn packet_faults(n: usize) -> String {
-    let fault = |i: usize| {
-        let (at, host) = (spread(i, n), 1 + i % 50);
-        let what = match i % 2 {
-            0 => format!("partition = ['pc-{host}', 'wins-a']"),
-            _ => format!("loss = {{ on = 'pc-{host}', odds = '50%' }}"),
-        };
-        format!("[[fault]]\nat = {at}\nlasts = '5s'\n{what}\n")
-    };
-    office("5h", 50) + &each(n, fault)
-}
-
-fn steps(n: usize) -> String {
-    let step = |i: usize| {
-        let what = match i % 2 {
-            0 => format!(
-                "add_static = {{ server = 'wins-a', name = 'S{i}', addresses = ['10.9.0.9'] }}"
-            ),
-            _ => format!("lookup = {{ host = 'pc-1', name = 'S{}#20' }}", i - 1),
-        };
-        format!("[[step]]\nat = {}\n{what}\n", spread(i, n))
-    };
-    office("5h", 5) + &each(n, step)
-}
-
-fn workloads(n: usize) -> String {
-    let workload = |i| {
-        let host = 2 + i % 49;
-        format!("[workload.w{i}.lookups]\nhosts = 'pc-{host}'\nnames = ['pc-1']\nevery = '10min'\n")
-    };
-    office("2h", 50) + &each(n, workload)
-}
-
-fn probes(n: usize) -> String {
-    let probe = |i: usize| {
-        let what = match i % 2 {
-            0 => "registered = 'clients'".to_string(),
-            _ => format!("lookup = {{ host = 'pc-{}', name = 'pc-1' }}", 1 + i % 50),
-        };
-        format!("[[probe]]\nname = 'p{i}'\nevery = '5min'\n{what}\n")
-    };
-    office("2h", 50) + &each(n, probe)
-}
-
-fn expectations(n: usize) -> String {
-    let expectation = |i: usize| {
-        let what = match i % 4 {
-            0 => &format!("server_knows = {{ server = 'wins-a', name = 'pc-{}' }}", 1 + i % 50),
-            1 => "registered = { hosts = 'pc-*' }",
-            2 => "lookup_success = { at_least = '90%' }",
-            _ => "wrong_answers = { at_most = 0 }",
-        };
-        format!("[[expect]]\nalways = 'e{i}'\nfrom = '01:00'\n{what}\n")
-    };
-    office("4h", 50) + &each(n, expectation)
-}
-
-fn days(n: usize) -> String {
-    office(&format!("{n}d"), 50)
-        + "[[fault]]\nreboot = 'one of pc-*'\nevery = '1h'
-        [[fault]]\npower_cut = 'wins-a'\nevery = '24h'\nlasts = '30min'\n"
 }

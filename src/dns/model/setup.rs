@@ -116,7 +116,7 @@ fn with_replicas(
     writable: &WritableZones<'_>,
 ) -> DnsServerConfig {
     let mut config = config.clone();
-    for zone in &mut config.zones {
+    for zone in config.zones.iter_mut() {
         let servers = writable.get(&zone.name).into_iter().flatten();
         zone.replicas = servers.filter(|it| it.0 != host).map(|it| it.1).collect();
     }

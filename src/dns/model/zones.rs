@@ -4,7 +4,7 @@ use super::keywords::CHANGE;
 use super::plan::DnsPlanExt;
 use super::resolver_config::{dns_addresses, dns_name};
 use super::server::DnsService;
-use crate::{DnsName, DnsServerConfig, DnsSoftware, Zone, ZoneData};
+use crate::{DnsName, DnsServerConfig, DnsSoftware, Zone, ZoneData, ZoneList};
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
@@ -67,7 +67,7 @@ pub(super) fn dns_server(
     if !table.items("forwarders").is_empty() {
         builder.warn_no_effect(table, "reaches_internet", "the server asks only its `forwarders`");
     }
-    let (mut zones, mut names) = (Vec::new(), SortedSet::new());
+    let (mut zones, mut names) = (ZoneList::default(), SortedSet::new());
     for node in table.items("zones") {
         match read_zone(builder, host, software, node.keys()) {
             Some(zone) if !names.insert(zone.name.clone()) => {
@@ -384,7 +384,7 @@ impl<'a> AliasTargets<'a> {
 
     fn record(&self, name: &DnsName) -> Option<&'a ZoneData> {
         let all = self.records.get_or_init(|| {
-            let zones = Vec::from_iter(self.plan.dns_servers().flat_map(|it| &it.1.zones));
+            let zones = Vec::from_iter(self.plan.dns_servers().flat_map(|it| it.1.zones.iter()));
             zones.into_iter().rev().flat_map(|zone| &zone.records).collect()
         });
         all.get(name).copied()

@@ -3,8 +3,10 @@
 mod pending;
 mod replicas;
 mod zone;
+mod zone_list;
 
 pub use zone::{DnsServerConfig, DnsSoftware, WinsLookup, Zone, ZoneData};
+pub use zone_list::ZoneList;
 
 pub(crate) use zone::{Authority, Source};
 
@@ -167,7 +169,7 @@ impl DnsServer {
         };
         let is_blocked =
             self.config.block_updates && self.config.global_names.contains_key(name.split().0);
-        let zone = &mut self.config.zones[index];
+        let zone = &self.config.zones[index];
         let is_replica = client.from.port() == PORT && zone.replicas.contains(client.from.ip());
         match zone.records.get(&name) {
             _ if !zone.dynamic_update => {
@@ -183,10 +185,15 @@ impl DnsServer {
             None if zone.records.len() >= RECORDS_MAX => {
                 return refuse(client, UpdateRefusal::Full, out);
             }
-            _ => zone.records.insert(name.clone(), ZoneData::Registered(addresses, ttl)),
-        };
+            _ => self.config.zones.set_record(
+                index,
+                name.clone(),
+                ZoneData::Registered(addresses, ttl),
+            ),
+        }
         if !is_replica {
-            zone.replicas
+            self.config.zones[index]
+                .replicas
                 .iter()
                 .for_each(|&replica| self.backlogs.entry(replica).or_default().add(&name, &update));
             out.push(DnsServerOutput::Observe(name, DnsServerEvent::Updated));

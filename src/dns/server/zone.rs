@@ -1,5 +1,6 @@
 //! The configuration of a DNS server: its zones, and the servers it queries for other names.
 
+use super::ZoneList;
 use crate::{DnsAnswer, DnsName};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap};
@@ -99,7 +100,7 @@ pub struct DnsServerConfig {
     pub reaches_internet: bool,
     /// The code page in which labels are converted to NetBIOS names for WINS lookups.
     pub code_page: CodePage,
-    pub zones: Vec<Zone>,
+    pub zones: ZoneList,
     /// The servers queried, in order, for names outside `zones`. If there are none, such queries
     /// leave the simulated network.
     pub forwarders: Vec<Ipv4Addr>,
@@ -144,8 +145,7 @@ impl DnsServerConfig {
 
     /// Returns the authority for `name`, as given by the most specific zone that contains it.
     pub(crate) fn authority(&self, name: &DnsName) -> Authority<'_> {
-        let enclosing = self.zones.iter().enumerate().filter(|(_, zone)| name.is_in(&zone.name));
-        match enclosing.max_by_key(|(_, zone)| zone.name.as_str().len()) {
+        match self.zones.enclosing(name).map(|index| (index, &self.zones[index])) {
             Some((index, zone)) if zone.forwarders.is_empty() => Authority::Zone(index),
             Some((_, zone)) => Authority::Forwarders(&zone.forwarders),
             None => Authority::Forwarders(&self.forwarders),

@@ -50,8 +50,11 @@ fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
         _ => return None,
     };
     let (from, to) = (Side::read(builder, from_node), Side::read(builder, to_node));
-    let mut hosts = builder.plan.host_refs();
-    if let Some(host) = hosts.find(|&host| from.has(host, builder) && to.has(host, builder)) {
+    // Unless the sides share a subnet, a host that is on both is named by at least one.
+    let shares_subnet = from.subnets.iter().any(|subnet| to.subnets.contains(subnet));
+    let named = from.hosts.iter().chain(&to.hosts).copied();
+    let hosts = named.chain(builder.plan.host_refs().take_while(|_| shares_subnet));
+    if let Some(host) = hosts.filter(|&it| from.has(it, builder) && to.has(it, builder)).min() {
         let name = builder.plan.name_of(host);
         builder.report_error(to_node.span, format!("host `{name}` is on both sides"));
     }

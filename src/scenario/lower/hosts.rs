@@ -75,7 +75,6 @@ impl PlanBuilder<'_> {
                     self.group_entries.push(own);
                 }
                 self.add_host(merged, made, count, subnet);
-                self.hosts_of_entries[index] = first_host as u32..self.plan.hosts.len() as u32;
             }
             let is_split = self.plan.groups.len() > first_group + 1;
             for hosts in self.plan.world.hosts[first_host..].chunk_by(|a, b| a.group == b.group) {

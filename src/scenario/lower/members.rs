@@ -6,7 +6,7 @@
 
 use super::plan_builder::HostEntry;
 use crate::document::{Entry, Table, Toml};
-use crate::expand::{PrefixIndex, covers, expand, may_overlap, size};
+use crate::expand::{PrefixIndex, covers, expand, expand_first, may_overlap, size};
 use crate::plugins::Plugins;
 
 /// The templates among the entries of a `host` table.
@@ -14,7 +14,7 @@ pub(crate) struct HostTemplates<'a> {
     entries: &'a [Entry],
     /// The number of names of each entry, or `None` if the entry is not a valid template.
     sizes: Vec<Option<usize>>,
-    index: PrefixIndex<'a>,
+    index: PrefixIndex,
 }
 
 impl<'a> HostTemplates<'a> {
@@ -30,7 +30,10 @@ impl<'a> HostTemplates<'a> {
     pub(crate) fn enclosing(&self, key: &str) -> Option<usize> {
         let size_min = size(key)? + usize::from(key.contains('{'));
         let names = std::cell::LazyCell::new(|| expand(key).unwrap_or_default());
-        let larger = self.index.candidates(key).into_iter().filter_map(|index| {
+        // One name narrows the search more than the text before the first brace does.
+        let first = expand_first(key, 1).ok().and_then(|mut names| names.pop());
+        let candidates = self.index.candidates(first.as_ref().map_or(key, |it| &it.name));
+        let larger = candidates.into_iter().filter_map(|index| {
             let size = self.sizes[index].filter(|size| *size >= size_min)?;
             let other = &self.entries[index].key;
             let encloses =

@@ -38,7 +38,6 @@ pub(crate) use steps::default_step_label;
 
 use super::diagnose::Diagnostics;
 use super::document::{Span, Table};
-use super::expand::PrefixIndex;
 use super::plan::Plan;
 use super::setup::ReadPass;
 use super::values;
@@ -79,7 +78,6 @@ pub(crate) fn lower(
         );
     }
     let host_entries = members::host_entries(plugins, root.inner("host"));
-    let entry_keys = root.inner("host").entries.iter().map(|entry| entry.key.as_str());
     let mut builder = PlanBuilder {
         plugins,
         root,
@@ -92,9 +90,9 @@ pub(crate) fn lower(
         hosts_by_name: NameMap::default(),
         hosts_by_computer: NameMap::default(),
         hosts_by_subnet: Vec::new(),
-        entry_index: PrefixIndex::new(&mut entry_keys.enumerate()),
-        hosts_of_entries: vec![0..0; host_entries.len()],
         program_names: SortedSet::new(),
+        patterns_matched: 0,
+        hosts_in_name_order: Vec::new(),
         dead_end_links: OnceCell::new(),
         label_numbers: SortedMap::new(),
         addresses: SortedMap::new(),

@@ -7,7 +7,7 @@ use crate::expand;
 use crate::target::{HostTarget, Selection};
 use crate::types::HostRef;
 use std::net::Ipv4Addr;
-use winstorm_base::sort_by_key;
+use winstorm_base::{sort_by_key, sorted_by_key};
 use winstorm_registry::services::netbt;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
@@ -17,6 +17,10 @@ const LISTED: usize = 24;
 
 /// The maximum number of hosts that all selectors of a scenario may select together.
 const SELECTED_MAX: usize = 50_000_000;
+
+/// The number of patterns that are compared with every host. Sorting the hosts by name costs about
+/// as much, and makes further patterns cheap.
+const PATTERNS_SCANNED_MAX: usize = 16;
 
 impl PlanBuilder<'_> {
     /// Reads a set of hosts with an optional random selection, such as `one of wins-*`.
@@ -123,9 +127,7 @@ impl PlanBuilder<'_> {
                 |host: &HostRef| text == "hosts" || self.plan.group_of(*host).are_clients;
             self.plan.host_refs().filter(is_meant).collect()
         } else {
-            let entries = self.entry_index.candidates(text.split_once('*').map_or(text, |it| it.0));
-            let hosts = entries.into_iter().flat_map(|entry| self.hosts_of_entries[entry].clone());
-            hosts.map(HostRef).filter(|it| expand::matches(text, self.plan.name_of(*it))).collect()
+            self.hosts_matching(text)
         };
         // A router's services have a host only internally; scenarios cannot select it.
         found.retain(|host| !self.plan.hosts[host.index()].computer.is_empty());
@@ -135,6 +137,30 @@ impl PlanBuilder<'_> {
         }
         self.count_selected(found.len(), span)?;
         Some(found)
+    }
+
+    /// Returns the hosts whose names match `pattern`, in plan order.
+    fn hosts_matching(&mut self, pattern: &str) -> Vec<HostRef> {
+        let plan = &self.plan;
+        let is_match = |host: &HostRef| expand::matches(pattern, plan.name_of(*host));
+        let scan = || Vec::from_iter(plan.host_refs().filter(is_match));
+        self.patterns_matched += 1;
+        if self.patterns_matched <= PATTERNS_SCANNED_MAX {
+            return scan();
+        }
+        let sorted = &mut self.hosts_in_name_order;
+        // Hosts are only ever added.
+        if sorted.len() < plan.hosts.len() {
+            *sorted = sorted_by_key(plan.host_refs(), |&host| plan.name_of(host));
+        }
+        let prefix = pattern.split_once('*').map_or(pattern, |it| it.0);
+        let rest =
+            sorted[sorted.partition_point(|&it| plan.name_of(it) < prefix)..].iter().copied();
+        let candidates = rest.take_while(|&it| plan.name_of(it).starts_with(prefix));
+        let mut found = Vec::from_iter(candidates.filter(is_match));
+        found.sort();
+        debug_assert_eq!(found, scan());
+        found
     }
 
     /// Adds `hosts` to the number of selected hosts, and reports an error if it exceeds the limit.

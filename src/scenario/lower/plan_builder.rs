@@ -3,7 +3,6 @@
 use super::name_map::NameMap;
 use crate::diagnose::{Diagnostic, Diagnostics};
 use crate::document::{Entry, Item, Span, Table, Toml};
-use crate::expand::PrefixIndex;
 use crate::explain::Describer;
 use crate::plan::Plan;
 use crate::plugins::Plugins;
@@ -11,7 +10,6 @@ use crate::types::{FaultRef, HostRef, KbPlan, StepRef};
 use crate::values::{self, is_article};
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
-use std::ops::Range;
 use winstorm_base::{Digest, SimTime, SortedMap, SortedSet, sorted_by_key};
 
 /// The number of bytes after which a scenario cannot read further files.
@@ -65,12 +63,12 @@ pub struct PlanBuilder<'a> {
     pub hosts_by_computer: NameMap<HostRef>,
     /// The hosts whose primary adapter is on each subnet, once the addresses are assigned.
     pub(super) hosts_by_subnet: Vec<Vec<HostRef>>,
-    /// The indices of the entries of the `host` table, by the start of their names.
-    pub(super) entry_index: PrefixIndex<'a>,
-    /// For each entry of the `host` table, the indices of the hosts that it adds to the plan.
-    pub(super) hosts_of_entries: Vec<Range<u32>>,
     /// The index of each host group with the name of each of its programs, in lowercase.
     pub(super) program_names: SortedSet<(usize, String)>,
+    /// The number of patterns, such as `client-*`, that have been matched against the hosts.
+    pub(super) patterns_matched: usize,
+    /// The hosts in order of their names. The list is filled only if there are many patterns.
+    pub(super) hosts_in_name_order: Vec<HostRef>,
     /// Whether each link is a dead end. Only the checks of the complete plan use this.
     pub(super) dead_end_links: OnceCell<Vec<bool>>,
     /// The last number that was appended to a label to make it unique, by kind and label.

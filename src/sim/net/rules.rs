@@ -253,6 +253,18 @@ impl Rules {
         self.unfinished.all().iter().filter_map(move |&i| self.entries[i as usize].effect_at(now))
     }
 
+    /// Returns the links on which an active rule drops every packet.
+    pub(super) fn severed_links(&self, now: SimTime) -> SortedSet<LinkId> {
+        let link = |&i: &u32| self.entries[i as usize].effect_at(now)?.link();
+        self.unfinished.severing_links().iter().filter_map(link).collect()
+    }
+
+    /// Returns `false` if no active rule drops every packet between two hosts on the same subnet.
+    pub(super) fn may_split_a_subnet(&self, now: SimTime) -> bool {
+        let is_active = |&i: &u32| self.entries[i as usize].effect_at(now).is_some();
+        self.unfinished.splitting_subnets().iter().any(is_active)
+    }
+
     /// Returns `true` if an active rule drops every packet to `port` from `a` to `b`, or from `b`
     /// to `a`. Rules on links are not considered.
     pub(super) fn severs(&self, port: Option<u16>, a: Endpoint, b: Endpoint, now: SimTime) -> bool {
@@ -374,6 +386,17 @@ impl RuleEffect {
         })
     }
 
+    /// Returns `true` if the rule may apply to packets for `endpoint`. If the rule
+    /// [applies between](Self::applies_between) two endpoints, it involves at least one of them.
+    pub fn involves(&self, endpoint: Endpoint) -> bool {
+        match self {
+            RuleEffect::Partition { to, .. } | RuleEffect::Block(PacketFilter { to, .. }) => {
+                to.has(Some(endpoint.0), Some(endpoint.1))
+            }
+            RuleEffect::Impair { .. } => self.applies_between(endpoint, endpoint),
+        }
+    }
+
     /// Returns the link to which the rule is limited, if any.
     pub fn link(&self) -> Option<LinkId> {
         match *self {
@@ -480,6 +503,39 @@ mod tests {
         assert!(!stops(2, 1, Some((7, true))) && !stops(0, 2, Some((7, true))));
         assert!(!stops(0, 1, Some((8, true))) && !stops(0, 1, Some((7, false))));
         assert!(!stops(0, 1, None));
+    }
+
+    #[test]
+    fn the_shortcuts_agree_with_trying_all_pairs_of_endpoints() {
+        let (subnet, host) =
+            (|n| SideMembers::subnet(SubnetId(n)), |n| SideMembers::host(ActorId(n)));
+        let partition = |from, to| RuleEffect::Partition { from, to, both_ways: false };
+        let impairment = Impairment::Loss(Odds { numerator: 1, denominator: 1 });
+        let loss = |scope| RuleEffect::Impair { scope, impairment };
+        let ends = [0, 1, 2, 3].map(|n| (SubnetId(n / 2), ActorId(n)));
+        let pairs = || ends.iter().flat_map(|&a| ends.map(|b| (a, b)));
+        for effect in [
+            partition(subnet(0), subnet(1)),
+            partition(subnet(0), subnet(0)),
+            partition(host(0), subnet(0)),
+            partition(subnet(1), host(3)),
+            loss(RuleScope::Subnet(SubnetId(1))),
+            loss(RuleScope::Sent(ActorId(2), SubnetId(1))),
+            loss(RuleScope::Link(LinkId(0))),
+        ] {
+            for (a, b) in pairs().filter(|&(a, b)| effect.applies_between(a, b)) {
+                assert!(effect.involves(a) || effect.involves(b), "{effect:?}");
+            }
+            let (mut rules, link) = (Rules::default(), effect.link());
+            let rule = Rule { name: "cut".into(), begin: SimTime(1), end: SimTime(2), effect };
+            rules.add(rule, &RngFactory::new(1));
+            for now in [0, 1, 2].map(SimTime) {
+                let splits = pairs().any(|(a, b)| a.0 == b.0 && rules.severs(None, a, b, now));
+                assert_eq!(rules.may_split_a_subnet(now), splits);
+                let severed = rules.severed_links(now);
+                assert_eq!(severed.first().copied(), link.filter(|_| now == SimTime(1)));
+            }
+        }
     }
 
     #[test]

@@ -143,7 +143,8 @@ pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &
         let list = if registry_servers.is_empty() { &nbt.plain.servers } else { &registry_servers };
         for &address in list.iter().take(limit) {
             nbt.server_addresses.push(address);
-            nbt.server_hosts.push(builder.plan.server_at(address));
+            let itself = (runs_wins && address == own).then_some(host);
+            nbt.server_hosts.push(itself.or_else(|| builder.plan.server_at(address)));
         }
     }
     nbt.tags = read_tags(builder, &nbt, table);

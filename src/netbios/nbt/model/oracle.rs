@@ -22,12 +22,21 @@ use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, World};
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome};
 use winstorm_wire::{NetbiosName, Suffix};
 
+/// The largest number of WINS servers for which all names are checked whenever one starts or stops.
+/// That is cheaper than remembering which server knows each name.
+const FEW_SERVERS_MAX: usize = 16;
+
 pub(super) struct NbtOracle {
     plan: Arc<Plan>,
     servers: Vec<HostRef>,
     pub(super) held: UniqueNameHolders,
     /// The names that no server has a record of, as of the most recent report.
     unknown: SortedSet<NetbiosName>,
+    /// For each known name, a server that knows it; obsolete entries are harmless. The set is empty
+    /// if there are few servers.
+    known_by: SortedSet<(HostRef, NetbiosName)>,
+    /// Whether any server was running after the most recent start or stop of one.
+    has_running_server: bool,
     truth: NameGroundTruth,
     /// The servers that have lost their database and have not started since.
     wiped: SortedSet<HostRef>,
@@ -77,6 +86,8 @@ pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
         servers: plan.wins_servers().collect(),
         held: UniqueNameHolders::default(),
         unknown: SortedSet::new(),
+        known_by: SortedSet::new(),
+        has_running_server: false,
         truth: NameGroundTruth::new(plan),
         wiped: SortedSet::new(),
         asked: OutstandingLookups::default(),
@@ -120,7 +131,7 @@ impl Oracle for NbtOracle {
                 if matches!(event, WinsProtocolEvent::Up) {
                     self.wiped.remove(&host);
                 }
-                self.update_all(self.held.names().collect(), world, out);
+                self.on_server_change(host, world, out);
             }
             // The database of a clustered server is on a shared disk, which a wipe spares.
             (kind, _)
@@ -128,10 +139,10 @@ impl Oracle for NbtOracle {
                     && self.servers.iter().any(|it| self.plan.server_hosts(it) == [host]) =>
             {
                 self.wiped.insert(host);
-                self.update_all(self.held.names().collect(), world, out);
+                self.on_server_change(host, world, out);
             }
             (HostEventKind::Paused(_), _) if self.plan.server_on(host).is_some() => {
-                self.update_all(self.held.names().collect(), world, out);
+                self.on_server_change(host, world, out);
             }
             _ => {}
         }
@@ -263,6 +274,26 @@ impl NbtOracle {
         CompletedLookup { lookup, name: asked.name, found: &[], method, program }
     }
 
+    /// Checks the names that may depend on the server on `host`, which has started or stopped, or has
+    /// lost its database.
+    fn on_server_change(&mut self, host: HostRef, world: &World, out: &mut dyn OracleSink) {
+        let running = |server| running_wins_at(server, &self.plan, world);
+        let runs_now = self.servers.iter().any(|&server| running(server).is_some());
+        let ran_before = std::mem::replace(&mut self.has_running_server, runs_now);
+        // While no server runs, a different rule decides whether a name is known.
+        let is_local = self.servers.len() > FEW_SERVERS_MAX && ran_before && runs_now;
+        let Some(server) = self.plan.server_on(host).filter(|_| is_local) else {
+            return self.update_all(self.held.names().collect(), world, out);
+        };
+        let [first, last] = [0, u8::MAX].map(|byte| (server, NetbiosName::from_bytes([byte; 16])));
+        let mut names = Vec::from_iter(self.known_by.range(first..=last).map(|it| it.1));
+        if let Some(wins) = running(server) {
+            let stored = wins.core().names.iter().map(|record| record.name);
+            names.extend(stored.filter(|name| self.unknown.contains(name)));
+        }
+        self.update_all(names, world, out);
+    }
+
     fn update_all(&mut self, names: Vec<NetbiosName>, world: &World, out: &mut dyn OracleSink) {
         names.iter().for_each(|name| self.update_known(name, world, out));
     }
@@ -271,6 +302,7 @@ impl NbtOracle {
     /// if the result has changed. Only the `<20>` names of live hosts are tracked. See
     /// [`winstorm_scenario::metrics::losses`].
     fn update_known(&mut self, name: &NetbiosName, world: &World, out: &mut dyn OracleSink) {
+        let mut last_asked = None;
         let (Suffix::SERVER, Some(&first)) = (name.suffix(), self.servers.first()) else { return };
         let holder = self.held.of(name).iter().find_map(|host| {
             // Check the live client instead of the plan, because a lease may have supplied its
@@ -287,6 +319,7 @@ impl NbtOracle {
             let running = rest
                 .iter()
                 .chain(before)
+                .inspect(|&&one| last_asked = Some(one))
                 .filter_map(|one| running_wins_at(*one, &self.plan, world));
             let records = running.map(|wins| wins.core().names.get(name, &nbt.config().scope));
             let mut records = records.peekable();
@@ -298,6 +331,9 @@ impl NbtOracle {
             }
             records.flatten().any(|r| r.is_active() && r.addresses().any(leads))
         });
+        if known && self.servers.len() > FEW_SERVERS_MAX {
+            self.known_by.extend(last_asked.map(|server| (server, *name)));
+        }
         let has_changed =
             if known { self.unknown.remove(name) } else { self.unknown.insert(*name) };
         if has_changed {

@@ -5,6 +5,7 @@ use super::plan::{DomainRef, NbtPlanExt};
 use super::possible_holders::LookedUpNames;
 use super::targets::warn_unheld_names;
 use crate::nbt::Role;
+use winstorm_base::SortedSet;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::Table;
 use winstorm_scenario::{Edits, HostRef, PlanBuilder};
@@ -37,8 +38,10 @@ pub(crate) fn warn_about_clients(builder: &mut PlanBuilder<'_>) {
     warn_names_without_netbios(builder);
     warn_misplaced_users(builder);
     warn_idle_lookups(builder);
+    let groups = builder.plan.by_group();
+    let used = SortedSet::from_iter(groups.filter_map(|it| builder.plan.nbt_of(it.0)?.domain));
     for (domain, entry) in (0..).map(DomainRef).zip(builder.named("domain")) {
-        if builder.plan.members_of(domain).next().is_none() && !builder.is_varied("host.") {
+        if !used.contains(&domain) && !builder.is_varied("host.") {
             let name = &entry.key;
             let message = format!("`{name}` has no members: no host refers to it in `nbt.domain`");
             builder.out.warn(Diagnostic::new(entry.key_span, message));

@@ -3,6 +3,7 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "tests use files")]
 
 mod empty_subnets;
+mod many_servers;
 mod power_cut;
 mod power_cut_served;
 mod replication;

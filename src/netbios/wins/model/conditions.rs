@@ -22,8 +22,8 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
 use winstorm_scenario::{
-    Condition, CountRange, HostRef, Keyword, Plan, PlanBuilder, View, amounts, first_mismatch,
-    keyword, table_keyword,
+    AffectedNames, Condition, CountRange, HostRef, Keyword, Plan, PlanBuilder, View, amounts,
+    first_mismatch, keyword, table_keyword,
 };
 use winstorm_sim::HostEventKind;
 use winstorm_wire::{NetbiosName, ScopeId};
@@ -257,10 +257,11 @@ fn affects_records(what: &HostEventKind) -> bool {
     })
 }
 
-fn affects_name(name: NetbiosName) -> impl Fn(&HostEventKind) -> bool + Send + Sync + 'static {
-    move |what| match what.protocol_event() {
-        Some(WinsProtocolEvent::Record { name: changed, .. }) => *changed == name,
-        event => matches!(event, Some(WinsProtocolEvent::Up | WinsProtocolEvent::Down)),
+fn affected_names(what: &HostEventKind) -> AffectedNames {
+    match what.protocol_event() {
+        Some(WinsProtocolEvent::Record { name, .. }) => AffectedNames::One(*name),
+        Some(WinsProtocolEvent::Up | WinsProtocolEvent::Down) => AffectedNames::All,
+        _ => AffectedNames::None,
     }
 }
 
@@ -301,9 +302,15 @@ fn record_condition(
     };
     let about = hosts_of(&servers, &builder.plan);
     let causes = move |c: &RecordChanged| c.put == put && servers == [c.server] && c.name == name;
-    Condition::level(description, about, affects_name(name), now, found)
-        .with_fact(question)
-        .echoes(move |step| step.facts.of::<RecordChanged>().any(&causes))
+    Condition::level_of_name(
+        description,
+        about,
+        (name, affected_names),
+        Box::new(now),
+        Box::new(found),
+    )
+    .with_fact(question)
+    .echoes(move |step| step.facts.of::<RecordChanged>().any(&causes))
 }
 
 /// Builds a condition that holds if, for every server, the number that `count` returns is in the

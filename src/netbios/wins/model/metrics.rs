@@ -8,7 +8,7 @@ use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, pluralize};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::convergence::Convergence;
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
 use winstorm_scenario::metrics::distribution::Period;
@@ -99,7 +99,6 @@ impl ProtocolEvent for NameKnown {}
 
 struct MeasuredServer {
     name: String,
-    address: Ipv4Addr,
     /// The points of the queue chart, as time in seconds and number of waiting requests.
     queue: Vec<(f64, f64)>,
     counts: Counts,
@@ -111,6 +110,8 @@ struct MeasuredServer {
 pub(super) struct WinsCollector {
     places: ServerIndex,
     servers: Vec<MeasuredServer>,
+    /// The name of the server at each address.
+    names: SortedMap<Ipv4Addr, String>,
     /// The time resolution of charts. Samples closer together than this share a point.
     grain: SimDuration,
     pub(super) convergence: Convergence,
@@ -146,9 +147,8 @@ impl ServerIndex {
 pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
     let hosts = Vec::from_iter(plan.wins_servers());
     let names: Vec<String> = hosts.iter().map(|&server| plan.server_name(server)).collect();
-    let server = |(&host, name)| MeasuredServer {
+    let server = |name| MeasuredServer {
         name,
-        address: plan.server_address(host),
         queue: Vec::new(),
         counts: Counts::of(METRICS, |metric| !metric.is_counter()),
         started: SimTime::ZERO,
@@ -158,7 +158,8 @@ pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
     let grain = SimDuration(plan.duration.0 / 2000);
     Some(Box::new(WinsCollector {
         places: ServerIndex::of(plan, &hosts)?,
-        servers: hosts.iter().zip(names.clone()).map(server).collect(),
+        servers: names.iter().cloned().map(server).collect(),
+        names: hosts.iter().map(|&host| plan.server_address(host)).zip(names.clone()).collect(),
         grain,
         convergence: Convergence::new(names, grain),
         lost: LostNames::default(),
@@ -193,7 +194,7 @@ impl Collector for WinsCollector {
     fn end(&mut self, end: SimTime, out: &mut Readings) {
         out.under(Heading::NAMES).push(self.lost.metric(end));
         self.convergence.metrics(end, out.under(Heading::NAMES));
-        self.convergence.charts(end, &|owner| name_at(&self.servers, owner), out);
+        self.convergence.charts(end, &|owner| name_at(&self.names, owner), out);
         out.under(Heading::SERVERS).extend(self.counts.metrics(&[]));
         out.warnings.extend(self.warnings());
         for MeasuredServer { name, queue, counts, .. } in &self.servers {
@@ -210,9 +211,8 @@ impl Collector for WinsCollector {
 }
 
 /// Returns the name of the server at `address`, or the address if there is none.
-fn name_at(servers: &[MeasuredServer], address: Ipv4Addr) -> String {
-    let server = servers.iter().find(|it| it.address == address);
-    server.map_or_else(|| address.to_string(), |server| server.name.clone())
+fn name_at(names: &SortedMap<Ipv4Addr, String>, address: Ipv4Addr) -> String {
+    names.get(&address).cloned().unwrap_or_else(|| address.to_string())
 }
 
 impl WinsCollector {
@@ -264,7 +264,7 @@ impl WinsCollector {
         if self.servers.len() < 2 {
             return None;
         }
-        let name_of = |address| name_at(&self.servers, address);
+        let name_of = |address| name_at(&self.names, address);
         self.timeline.on_change(s, self.convergence.agree(&[]), at, name_of)
     }
 
@@ -273,7 +273,7 @@ impl WinsCollector {
         if self.servers.len() < 2 {
             return None;
         }
-        self.timeline.on_pull(s, seen, at, |address| name_at(&self.servers, address))
+        self.timeline.on_pull(s, seen, at, |address| name_at(&self.names, address))
     }
 
     /// Returns warnings that explain why running servers kept clients waiting.

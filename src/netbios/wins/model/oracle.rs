@@ -30,7 +30,7 @@ struct WinsOracle {
     seen: Option<HostRef>,
     /// The highest version that each server has of each owner, by server index. It is recorded
     /// during the run, because the database of a stopped server cannot be inspected.
-    known: SortedMap<(u32, Owner), VersionId>,
+    known: Vec<SortedMap<Owner, VersionId>>,
 }
 
 pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
@@ -40,11 +40,11 @@ pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
     Some(Box::new(WinsOracle {
         plan: plan.clone(),
         is_clustered: servers.iter().map(|&it| plan.wins_cluster(it).is_some()).collect(),
+        known: vec![SortedMap::new(); servers.len()],
         servers,
         places,
         waiting,
         seen: None,
-        known: SortedMap::new(),
     }))
 }
 
@@ -150,9 +150,7 @@ impl WinsOracle {
         };
         let names = &wins.core().names;
         report(host, ServerFinding::Opened(DatabaseFingerprint::of(names)), out);
-        for owner in self.servers.iter().map(|it| Owner(self.plan.server_address(*it))) {
-            self.known.insert((place, owner), names.maximum(owner));
-        }
+        self.known[place as usize] = names.owners().collect();
     }
 
     fn observed(
@@ -165,7 +163,7 @@ impl WinsOracle {
         let Some(place) = self.places.get(host) else { return };
         match *seen {
             Observation::CaughtUp { owner, version } => {
-                _ = self.known.insert((place, owner), version)
+                _ = self.known[place as usize].insert(owner, version)
             }
             Observation::Conflict { name, incoming, kept } => {
                 return note_conflict(host, name, incoming, kept, world, out);
@@ -192,8 +190,10 @@ impl WinsOracle {
         let running = |server| running_wins_at(server, &self.plan, world);
         let latest = |server| running(server).or_else(|| wins_at(server, &self.plan, world));
         let known = latest(server).map(|wins| wins.core().names.maximum(owner));
-        let next =
-            known.or(self.known.get(&(place, owner)).copied()).unwrap_or(VersionId(0)).next();
+        let next = known
+            .or(self.known[place as usize].get(&owner).copied())
+            .unwrap_or(VersionId(0))
+            .next();
         let is_stalled = running(server).is_none() || running(source).is_none();
         let mut lacks =
             |versions| report(server, ServerFinding::Lacks { owner, versions, is_stalled }, out);

@@ -3,9 +3,9 @@
 use super::Network;
 use crate::net::counters::DropCause;
 use crate::net::routes::{Hop, Part, Routes, Topology};
-use crate::net::rules::{Endpoint, RuleEffect};
+use crate::net::rules::Endpoint;
 use crate::net::topology::SubnetId;
-use winstorm_base::{SimTime, SortedSet};
+use winstorm_base::SimTime;
 
 impl Network {
     /// Returns `true` if there is a route from subnet `from` to subnet `to` that uses only links
@@ -32,12 +32,16 @@ impl Network {
         }
         // A link that loses every packet separates the same subnets as a link that is down.
         a.0 != b.0 && {
-            let total = self.rules.effects(now).filter(|it| it.drops_everything(port));
-            let lossy = SortedSet::from_iter(total.filter_map(RuleEffect::link));
+            let lossy = self.rules.severed_links(now);
             !lossy.is_empty()
                 && self.routes.connects(a.0, b.0)
                 && !self.routes.connects_without(&lossy, [a.0, b.0], self.topology())
         }
+    }
+
+    /// Returns `false` if no two hosts on the same subnet are [severed](Network::is_severed).
+    pub fn may_split_a_subnet(&self, now: SimTime) -> bool {
+        self.rules.may_split_a_subnet(now)
     }
 
     /// Returns the next hop from `node` to another node, the subnet `to`.

@@ -25,6 +25,8 @@ enum Anchor {
 pub(super) struct RuleIndex {
     all: Vec<u32>,
     by_anchor: SortedMap<Anchor, SortedSet<u32>>,
+    severing_links: SortedSet<u32>,
+    splitting_subnets: SortedSet<u32>,
 }
 
 impl RuleIndex {
@@ -33,9 +35,30 @@ impl RuleIndex {
         &self.all
     }
 
+    /// Returns the rules that drop every packet on a link.
+    pub(super) fn severing_links(&self) -> &SortedSet<u32> {
+        &self.severing_links
+    }
+
+    /// Returns the rules that may drop every packet between two hosts on the same subnet.
+    pub(super) fn splitting_subnets(&self) -> &SortedSet<u32> {
+        &self.splitting_subnets
+    }
+
     /// Adds a rule whose number is higher than all others.
     pub(super) fn insert(&mut self, rule: u32, effect: &RuleEffect) {
         self.all.push(rule);
+        match effect {
+            _ if !effect.drops_everything(None) => {}
+            RuleEffect::Impair { scope: RuleScope::Link(_), .. } => {
+                self.severing_links.insert(rule);
+            }
+            RuleEffect::Partition { from, to, .. }
+                if from.hosts.is_empty()
+                    && to.hosts.is_empty()
+                    && !from.subnets.iter().any(|subnet| to.subnets.contains(subnet)) => {}
+            _ => _ = self.splitting_subnets.insert(rule),
+        }
         // Many partitions may share one side, such as the head office, so prefer the other side.
         let load = |anchor| 1 + self.by_anchor.get(anchor).map_or(0, SortedSet::len);
         let choices = anchor_choices(effect);
@@ -52,6 +75,8 @@ impl RuleIndex {
             for anchor in anchor_choices(effect).concat() {
                 self.by_anchor.entry(anchor).and_modify(|rules| _ = rules.remove(&rule));
             }
+            self.severing_links.remove(&rule);
+            self.splitting_subnets.remove(&rule);
             false
         });
     }

@@ -1,0 +1,91 @@
+//! The zones of a DNS server, with an index that finds the zone of a name among thousands.
+
+use super::zone::{Zone, ZoneData};
+use crate::DnsName;
+use std::fmt;
+use std::iter::successors;
+use std::ops::{Deref, DerefMut};
+use std::sync::OnceLock;
+use winstorm_base::SortedMap;
+
+/// The largest number of zones for which trying them all is faster than searching the index.
+const SCANNED_MAX: usize = 8;
+
+/// The zones of a server, in the order of their configuration.
+#[derive(Clone, Default)]
+pub struct ZoneList {
+    zones: Vec<Zone>,
+    /// The index of the last zone with each name. Any access that could rename a zone discards it.
+    by_name: OnceLock<SortedMap<DnsName, usize>>,
+}
+
+impl ZoneList {
+    /// Returns the index of the most specific zone that contains `name`.
+    pub(super) fn enclosing(&self, name: &DnsName) -> Option<usize> {
+        let scan = || {
+            let enclosing = self.zones.iter().enumerate().filter(|it| name.is_in(&it.1.name));
+            enclosing.max_by_key(|it| it.1.name.as_str().len()).map(|it| it.0)
+        };
+        if self.zones.len() <= SCANNED_MAX {
+            return scan();
+        }
+        let names = self.zones.iter().map(|zone| zone.name.clone());
+        let by_name = self.by_name.get_or_init(|| names.zip(0..).collect());
+        let mut suffixes = successors(Some(name.as_str()), |it| Some(it.split_once('.')?.1));
+        let found = suffixes.find_map(|suffix| by_name.get(suffix).copied());
+        debug_assert_eq!(found, scan());
+        found
+    }
+
+    /// Sets the record of `name` in the zone with the index `zone`.
+    pub(super) fn set_record(&mut self, zone: usize, name: DnsName, data: ZoneData) {
+        self.zones[zone].records.insert(name, data);
+    }
+}
+
+impl Deref for ZoneList {
+    type Target = Vec<Zone>;
+
+    fn deref(&self) -> &Vec<Zone> {
+        &self.zones
+    }
+}
+
+impl DerefMut for ZoneList {
+    fn deref_mut(&mut self) -> &mut Vec<Zone> {
+        self.by_name.take();
+        &mut self.zones
+    }
+}
+
+impl PartialEq for ZoneList {
+    fn eq(&self, other: &ZoneList) -> bool {
+        self.zones == other.zones
+    }
+}
+
+impl Eq for ZoneList {}
+
+/// Omits the index, because this text identifies the plan.
+impl fmt::Debug for ZoneList {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.zones.fmt(f)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_index_finds_the_most_specific_zone_and_follows_changes() {
+        let (mut zones, name) = (ZoneList::default(), DnsName::new("pc.sub.z3.example"));
+        zones.extend((0..20).map(|i| Zone::new(DnsName::new(&format!("z{i}.example")))));
+        assert_eq!(zones.enclosing(&name), Some(3));
+        assert_eq!(zones.enclosing(&DnsName::new("xz3.example")), None);
+        for index in [20, 21] {
+            zones.push(Zone::new(DnsName::new("sub.z3.example")));
+            assert_eq!(zones.enclosing(&name), Some(index));
+        }
+    }
+}
