@@ -22,33 +22,39 @@ pub fn blend(image: &mut [u8], width: usize, mask: &[MaskPixel], at: (i32, i32),
             && x < width
             && let Some(pixel) = pixels.get_mut(y * width + x)
         {
-            for (old, new) in pixel.iter_mut().zip(color) {
-                *old =
-                    (i32::from(*old) + (i32::from(new) - i32::from(*old)) * coverage / 256) as u8;
-            }
+            let mix = |at: usize| {
+                let (old, new) = (i32::from(pixel[at]), i32::from(color[at]));
+                (old + (new - old) * coverage / 256) as u8
+            };
+            *pixel = if coverage == 256 { color } else { [mix(0), mix(1), mix(2)] };
         }
     }
 }
 
 /// Replaces `half` with an image that has the mean of each block of 2 by 2 pixels of `image`.
 /// `width` is the width of `image`, and must be even and positive.
-pub fn halve(image: &[u8], width: usize, half: &mut Vec<u8>) {
+///
+/// `image` is left white, which costs less than filling it again for the next drawing.
+pub fn halve(image: &mut [u8], width: usize, half: &mut Vec<u8>) {
     // Charts are mostly blank, and a blank stretch of this many bytes needs no arithmetic.
     const STRETCH: usize = 48;
     let row = width * 3;
     half.clear();
     half.resize(image.len() / 4, 0xFF);
-    for (means, rows) in half.chunks_exact_mut(row / 2).zip(image.chunks_exact(row * 2)) {
-        let (above, below) = rows.split_at(row);
-        let (above, above_rest) = above.as_chunks::<STRETCH>();
-        let (below, below_rest) = below.as_chunks::<STRETCH>();
+    for (means, rows) in half.chunks_exact_mut(row / 2).zip(image.chunks_exact_mut(row * 2)) {
+        let (above, below) = rows.split_at_mut(row);
+        let (above, above_rest) = above.as_chunks_mut::<STRETCH>();
+        let (below, below_rest) = below.as_chunks_mut::<STRETCH>();
         let (means, means_rest) = means.as_chunks_mut::<{ STRETCH / 2 }>();
         for ((means, above), below) in means.iter_mut().zip(above).zip(below) {
             if !is_blank(above) || !is_blank(below) {
                 average(above, below, means);
+                (*above, *below) = ([0xFF; STRETCH], [0xFF; STRETCH]);
             }
         }
         average(above_rest, below_rest, means_rest);
+        above_rest.fill(0xFF);
+        below_rest.fill(0xFF);
     }
 }
 
@@ -78,7 +84,8 @@ mod tests {
         for at in 0..width * 3 * 4 {
             let mut image = vec![0xFF; width * 3 * 4];
             image[at] = 0;
-            halve(&image, width, &mut half);
+            halve(&mut image, width, &mut half);
+            assert!(image.iter().all(|&byte| byte == 0xFF));
             let (x, y) = (at / 3 % width, at / 3 / width);
             let mut expected = vec![0xFF; image.len() / 4];
             expected[(y / 2 * width / 2 + x / 2) * 3 + at % 3] = 0xBF;

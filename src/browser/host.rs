@@ -346,7 +346,7 @@ impl ListSource for OwnLists<'_> {
         match wanted {
             // Without a filter the iterator knows its length, which every part of a long response
             // must state.
-            ServerType::NONE => response.set_entries(all.map(BrowseEntry::as_server_entry)),
+            ServerType::NONE => response.set_entries(crate::list::ServerEntries(all)),
             _ => response.set_entries(entries.map(BrowseEntry::as_server_entry)),
         }
         Ok(())

@@ -73,11 +73,16 @@ impl BrowseEntry {
     #[inline]
     pub(crate) fn as_server_entry(&self) -> ServerEntry<'_> {
         ServerEntry {
-            name: PaddedName::prefix_of(self.name, self.name_len),
+            name: self.padded_name(),
             os_version: self.os_version,
             server_type: self.server_type,
             comment: self.comment.as_deref().map_or(&[], |comment| comment),
         }
+    }
+
+    #[inline]
+    fn padded_name(&self) -> PaddedName {
+        PaddedName::prefix_of(self.name, self.name_len)
     }
 
     pub(crate) fn is_potential_browser(&self) -> bool {
@@ -162,6 +167,23 @@ impl<'a> Iterator for BrowseEntries<'a> {
 }
 
 impl ExactSizeIterator for BrowseEntries<'_> {}
+
+/// An iterator over entries in the form that is sent to clients. Unlike [`Iterator::map`], it is
+/// inlined into the encoder's loop.
+pub(super) struct ServerEntries<'a>(pub(super) BrowseEntries<'a>);
+
+impl<'a> Iterator for ServerEntries<'a> {
+    type Item = ServerEntry<'a>;
+
+    #[inline]
+    fn next(&mut self) -> Option<ServerEntry<'a>> {
+        Some(self.0.next()?.as_server_entry())
+    }
+
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        self.0.size_hint()
+    }
+}
 
 impl BrowseList {
     /// Returns the entries, sorted by name.
@@ -294,26 +316,30 @@ impl BrowseList {
     ) -> ListChanges {
         let mut is_listed = vec![false; self.fetched.len()];
         let (mut next, mut renewed, mut new) = (0, 0, Vec::new());
-        list.iter().for_each(|entry| {
-            // The list is usually sorted and much like the previous one, so that most entries are
-            // found without converting or searching for their names.
-            let place = match self.fetched.get(next) {
-                Some(own) if own.as_server_entry().name == entry.name => Ok(next),
-                _ => search_near(&self.fetched, next, entry.name.name(Suffix::WORKSTATION)),
-            };
-            match place {
-                // The first entry with a name counts.
-                Ok(index) if is_listed[index] => {}
-                Ok(index) => {
-                    self.fetched[index].update(entry, from, expires);
-                    (is_listed[index], next, renewed) = (true, index + 1, renewed + 1);
-                }
-                Err(index) => {
-                    new.push(BrowseEntry::new(entry, from, expires));
-                    next = index;
+        // Iterator adapters would not be inlined, and this loop is the hottest of a large domain.
+        for part in &list.parts {
+            for position in 0..part.len() {
+                let entry = part.get(position);
+                // The list is usually sorted and much like the previous one, so that most entries are
+                // found without converting or searching for their names.
+                let place = match self.fetched.get(next) {
+                    Some(own) if own.padded_name() == entry.name => Ok(next),
+                    _ => search_near(&self.fetched, next, entry.name.name(Suffix::WORKSTATION)),
+                };
+                match place {
+                    // The first entry with a name counts.
+                    Ok(index) if is_listed[index] => {}
+                    Ok(index) => {
+                        self.fetched[index].update(entry, from, expires);
+                        (is_listed[index], next, renewed) = (true, index + 1, renewed + 1);
+                    }
+                    Err(index) => {
+                        new.push(BrowseEntry::new(entry, from, expires));
+                        next = index;
+                    }
                 }
             }
-        });
+        }
         let mut first_expiry = if renewed > 0 { expires } else { SimTime::MAX };
         let mut changes = Vec::new();
         if renewed < self.fetched.len() {

@@ -60,17 +60,21 @@ pub(super) fn warn_unless_fits(need: MemoryEstimate) -> Result<(), Exit> {
 }
 
 fn shortage(need: MemoryEstimate, Capacity { bytes, source }: Capacity) -> String {
-    let part = need.largest;
+    let (part, count) = (need.largest, grouped(need.largest.count));
+    let note = match part.count > 1 && part.bytes() >= 1 << 20 {
+        true => format!(
+            "= note: the largest part of this estimate is {} for {count} {}\n  ",
+            size(part.bytes()),
+            part.what
+        ),
+        false => String::new(),
+    };
     format!(
-        "a run of this scenario needs about {} of memory, but {source} {}\n  \
-         = note: the largest part of this estimate is {} for {} {}\n  \
+        "a run of this scenario needs about {} of memory, but {source} {}\n  {note}\
          = help: make the scenario smaller, or set the environment variable {VARIABLE} to {}GB to \
          run it anyway",
         size(need.bytes),
         size(bytes),
-        size(part.bytes()),
-        grouped(part.count),
-        part.what,
         need.bytes.div_ceil(1 << 30),
     )
 }

@@ -53,7 +53,7 @@ impl SharedSweepWorker<'_> {
         share.request_seeds(&self.options.seeds).map_err(report_fatal)?;
         for _ in 0..ROUNDS_MAX {
             self.work(&share)?;
-            if self.signals.interruptible_with(|| self.merge(&share), abandon_runs)? {
+            if self.merge(&share)? {
                 return Ok(Exit::Success);
             }
         }
@@ -114,7 +114,8 @@ impl SharedSweepWorker<'_> {
     /// Merges the finished blocks and writes the sweep's result files, unless these are already up
     /// to date. Returns `false` if some runs are missing or damaged and must be executed first.
     fn merge(&self, share: &SharedSweep) -> Result<bool, Exit> {
-        let guard = share.lock_for_merge().map_err(report_fatal)?;
+        let guard = self.signals.interruptible_with(|| share.lock_for_merge(), abandon_runs);
+        let guard = guard.map_err(report_fatal)?;
         let list = share.list().map_err(report_fatal)?;
         if !list.open(self.empty_sweep.combinations.len(), &self.options.seeds).is_empty() {
             return Ok(false);
@@ -128,7 +129,8 @@ impl SharedSweepWorker<'_> {
             );
             return Ok(true);
         }
-        let (sweep, damaged) = share.gather(&list).map_err(share_failure)?;
+        let gathered = self.signals.interruptible_with(|| share.gather(&list), abandon_runs);
+        let (sweep, damaged) = gathered.map_err(share_failure)?;
         for path in &damaged {
             noteln!("warning: deleting `{}`, which is damaged", path.display());
             remove(path).map_err(report_fatal)?;
@@ -142,7 +144,8 @@ impl SharedSweepWorker<'_> {
         let extras =
             SummaryExtras { resume_commands, verbose: self.verbose, ..SummaryExtras::default() };
         let folder = guard.folder().map_err(output_failure)?;
-        write_and_show(&sweep, self.metrics, &folder, self.format, extras)?;
+        self.signals
+            .finishing(|| write_and_show(&sweep, self.metrics, &folder, self.format, extras))?;
         drop(folder);
         guard.mark_merged(&list, self.metrics).map_err(report_fatal)?;
         Ok(true)

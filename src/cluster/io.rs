@@ -604,8 +604,9 @@ pub enum ClusterObservation {
         state: ResourceState,
     },
     /// The node has reloaded its groups, resources and checkpoints from the database. Any of them
-    /// may have been added, removed or changed.
-    Reloaded,
+    /// may have been added, removed or changed, unless the field names the only group whose
+    /// properties, or whose resources' properties, have changed.
+    Reloaded(Option<GroupId>),
     /// A resource has failed and will not be restarted for now.
     GaveUp {
         resource: ResourceId,

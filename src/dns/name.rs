@@ -115,8 +115,11 @@ impl DnsName {
     }
 
     fn join(&self, suffix: &str) -> Option<DnsName> {
-        (self.text.len() + suffix.len() < NAME_MAX)
-            .then(|| DnsName::new(&[&self.text, ".", suffix].concat()))
+        let (mut buffer, own) = ([b'.'; NAME_MAX], self.text.len());
+        let text = buffer.get_mut(..own + 1 + suffix.len())?;
+        text[..own].copy_from_slice(self.text.as_bytes());
+        text[own + 1..].copy_from_slice(suffix.as_bytes());
+        Some(DnsName::new(str::from_utf8(text).expect("the parts are UTF-8")))
     }
 
     /// Returns `true` if the name is `zone` or lies below it.

@@ -14,7 +14,7 @@ use winstorm_wire::NetbiosName;
 /// The maximum number of rows of an impact table that are explained, most urgent first.
 pub(super) const ROWS_MAX: usize = 300;
 /// The number of lookups at the start of each row that are investigated, for effects that pass.
-const FIRST_LOOKUPS: u32 = 4;
+const FIRST_LOOKUPS: u32 = 1;
 /// The maximum number of lookups of one row that are investigated.
 const LOOKUPS_MAX: u32 = 32;
 

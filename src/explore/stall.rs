@@ -10,10 +10,13 @@ use winstorm_sim::kernel::Kernel;
 
 /// The simulated time that must pass before the limit on events is reached.
 const WINDOW: SimDuration = SimDuration::from_millis(100);
-/// The limit on the events within one [`WINDOW`], not counting [`EVENTS_PER_ACTOR`].
+/// The limit on the events within one [`WINDOW`], without the allowances below.
 const EVENTS_MAX: u64 = 5_000_000;
 /// The additional events allowed for each actor, so that a million hosts can act at once.
 const EVENTS_PER_ACTOR: u64 = 50;
+/// One more event is allowed for each pair of up to this many hosts, so that all hosts of a subnet
+/// can answer each other's broadcasts.
+const PAIRED_HOSTS_MAX: usize = 5000;
 
 /// A description of a run that was aborted because it made no progress in simulated time.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -67,7 +70,8 @@ impl StallDetector {
             *self = StallDetector { since: at, events_before: dispatched, scheduled: Vec::new() };
         }
         let events = dispatched - self.events_before;
-        if events <= EVENTS_MAX + EVENTS_PER_ACTOR * names.len() as u64 {
+        let pairs = hosts.min(PAIRED_HOSTS_MAX).pow(2) as u64;
+        if events <= EVENTS_MAX + EVENTS_PER_ACTOR * names.len() as u64 + pairs {
             return None;
         }
         let scheduled = |actor: usize| kernel.next_sequence(ActorId(actor as u32));

@@ -82,19 +82,18 @@ pub(super) struct PngRenderer {
 }
 
 impl PngRenderer {
-    /// Renders `shapes` as a PNG file. The first shape must be an opaque background.
+    /// Renders `shapes` as a PNG file. The first shape must be a white background.
     pub(super) fn render(&mut self, shapes: &[Shape], (width, height): (u32, u32)) -> Vec<u8> {
         const { assert!(SUPERSAMPLING == 2) };
         let size = (width * SUPERSAMPLING, height * SUPERSAMPLING);
-        let is_covered = matches!(shapes, [Shape::Rect { from, to, alpha: 1.0, .. }, ..]
-            if [fine(*from), fine(*to)] == [(0, 0), (size.0 as i32, size.1 as i32)]);
-        assert!(is_covered, "the background hides the previous image");
+        let is_white = matches!(shapes, [Shape::Rect { colour: WHITE, alpha: 1.0, .. }, ..]);
+        assert!(is_white, "the buffer is white, so the background need not be painted");
         let len = size.0 as usize * size.1 as usize * 3;
         if self.supersampled.len() < len {
-            self.supersampled = vec![0; len];
+            self.supersampled = vec![0xFF; len];
         }
-        self.paint(shapes, size);
-        halve(&self.supersampled[..len], size.0 as usize, &mut self.image);
+        self.paint(&shapes[1..], size);
+        halve(&mut self.supersampled[..len], size.0 as usize, &mut self.image);
         let mut bytes = Vec::new();
         let mut encoder = png::Encoder::new(&mut bytes, width, height);
         encoder.set_color(png::ColorType::Rgb);

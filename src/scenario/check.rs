@@ -142,7 +142,7 @@ fn belongs_in(
 struct Checker<'a> {
     vocabulary: &'a Vocabulary,
     page: CodePage,
-    templates: HostTemplates<'a>,
+    templates: HostTemplates,
     out: &'a mut Diagnostics,
 }
 

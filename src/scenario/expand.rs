@@ -134,6 +134,7 @@ pub(crate) fn may_overlap(a: &str, b: &str) -> bool {
 }
 
 /// An index of templates and plain names by the start of their names.
+#[derive(Clone)]
 pub(crate) struct PrefixIndex(SortedMap<Vec<u8>, Vec<usize>>);
 
 impl PrefixIndex {

@@ -91,7 +91,8 @@ fn load_checked(
     variants.check_small(&root, &mut diagnostics);
     variants.check_kb(&root, &mut diagnostics);
     let (texts, files) = (variants.no_errors.clone(), files.take());
-    plan.source = Arc::new(ScenarioSource { root: root.clone(), texts, picks: Vec::new(), files });
+    plan.source =
+        Arc::new(ScenarioSource { root: root.clone(), texts, files, ..Default::default() });
     if diagnostics.is_empty() { Ok((plan, root, variants.no_errors)) } else { Err(diagnostics) }
 }
 
@@ -312,7 +313,13 @@ impl SweepPlan {
                 .map(|root| {
                     let plan = plan_of(plugins, &root, comment, &mut diagnostics, &read_file);
                     let (texts, files) = (self.sources.clone(), self.plan.source.files.clone());
-                    let source = ScenarioSource { root, texts, picks: self.picks(index), files };
+                    let source = ScenarioSource {
+                        root,
+                        texts,
+                        picks: self.picks(index),
+                        files,
+                        ..Default::default()
+                    };
                     Plan { source: Arc::new(source), ..plan }
                 });
         plan.ok().filter(|_| diagnostics.is_empty()).ok_or(diagnostics)

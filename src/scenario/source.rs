@@ -2,6 +2,8 @@
 
 use super::diagnose::Diagnostics;
 use super::document::Table;
+use super::lower::HostTemplates;
+use std::sync::OnceLock;
 use winstorm_base::SortedMap;
 
 /// The document, texts and files from which a plan was built.
@@ -15,6 +17,8 @@ pub struct ScenarioSource {
     pub(crate) picks: Vec<String>,
     /// The contents of the files that the scenario refers to.
     pub(crate) files: SortedMap<String, Vec<u8>>,
+    /// The index of the `host` table in `root`, which is built when it is first needed.
+    pub(crate) templates: OnceLock<HostTemplates>,
 }
 
 /// Omits the contents. A sweep identifies a plan by its `Debug` text, which must not depend on the

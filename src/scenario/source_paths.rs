@@ -1,7 +1,7 @@
 //! Finds the settings of a loaded scenario by their paths, as `--set` writes them.
 
 use super::document::{Item, Span, Toml};
-use super::lower::enclosing_template;
+use super::lower::HostTemplates;
 use super::paths::split_path;
 use super::source::ScenarioSource;
 use crate::metrics::Origin;
@@ -59,7 +59,8 @@ impl ScenarioSource {
             && let Some((name, rest)) = rest.split_first()
         {
             let hosts = self.root.inner("host");
-            let parent = |key: &&str| Some(&*hosts.entries[enclosing_template(hosts, key)?].key);
+            let templates = self.templates.get_or_init(|| HostTemplates::of(hosts));
+            let parent = |key: &&str| Some(&*hosts.entries[templates.enclosing(key)?].key);
             let (entry, item) = successors(Some(&**name), parent)
                 .find_map(|key| Some((key.to_string(), below(hosts.get(key)?, rest)?)))?;
             keys[1] = entry;

@@ -238,6 +238,10 @@ impl NetbiosName {
         }
         let end = bytes.iter().rposition(|&byte| byte != b' ').map_or(0, |last| last + 1);
         let bytes = &bytes[..end];
+        // Nearly all names need no quotes or escapes, and read the same in every code page.
+        if end > 0 && bytes.iter().all(|byte| matches!(byte, b'A'..=b'Z' | b'0'..=b'9' | b'-')) {
+            return out.write_str(str::from_utf8(bytes).expect("the bytes are ASCII"));
+        }
         let upper = |byte: u8| page.map_or(byte.to_ascii_uppercase(), |it| it.to_uppercase(byte));
         let is_exact = |&byte: &u8| upper(byte) != byte || b" #<>".contains(&byte);
         let quote = if bytes.iter().any(is_exact) { "\"" } else { "" };

@@ -60,6 +60,7 @@ growth_tests! {
     // The network diagram stops growing at 96 links, and would hide all other costs below that.
     failing_links_in_the_report: 200, |n| report(&scaled::failing_links(100 + n));
     failing_links_with_spares: 100, |n| run(&redundant_links(n));
+    routers_in_a_ring: 40, |n| run(&ring(n + 1));
     servers_in_a_mesh: 6, |n| run(&scaled::mesh(n));
     // Every server replicates the records of every other, and the lag of each pair is reported.
     pairs_of_servers_in_a_chain: 5000, |n| run(&chain(n.isqrt() + 1));
@@ -77,6 +78,7 @@ growth_tests! {
     browser_subnets: 50, |n| run(&browser_subnets(n));
     browser_subnets_with_partitions: 50, |n| run(&partitioned_browsers(n));
     cluster_groups: 100, |n| run(&scaled::cluster_groups(n));
+    cluster_groups_taken_offline: 100, |n| run(&offline_groups(n));
     cluster_disks: 10, |n| run(&cluster_disks(n));
     registry_values: 2000, |n| run(&scaled::registry_values(n));
     registry_keys: 1000, |n| run(&registry_keys(n));
@@ -200,6 +202,11 @@ fn cluster_disks(n: usize) -> String {
         )
     };
     cluster("") + &each(n, disk)
+}
+
+fn offline_groups(n: usize) -> String {
+    let step = |i| format!("[[step]]\nat = '{}s'\noffline_group = 'g{i}'\n", 300 + i);
+    scaled::cluster_groups(n) + &each(n, step)
 }
 
 fn registry_keys(n: usize) -> String {

@@ -155,7 +155,7 @@ impl ListClient {
         if let Some(last) = self.list.iter().next_back() {
             entries.skip_named(last.name);
         }
-        let can_continue = profile.long_lists && entries.iter().len() > 0 && self.calls < CALLS_MAX;
+        let can_continue = profile.long_lists && entries.len() > 0 && self.calls < CALLS_MAX;
         self.list.parts.push(entries);
         self.list.is_truncated = status != 0;
         if !(self.list.is_truncated && can_continue) {

@@ -154,19 +154,18 @@ pub struct FetchedList {
     /// Whether the list is truncated because the server has more entries.
     pub is_truncated: bool,
     /// The entries of each response.
-    pub(super) parts: Vec<ResponseEntries>,
+    pub(crate) parts: Vec<ResponseEntries>,
 }
 
 impl FetchedList {
     /// Returns the entries in the order received.
-    #[inline]
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = ServerEntry<'_>> {
         self.parts.iter().flat_map(ResponseEntries::iter)
     }
 
     /// Returns the number of entries.
     pub fn len(&self) -> usize {
-        self.parts.iter().map(|part| part.iter().len()).sum()
+        self.parts.iter().map(ResponseEntries::len).sum()
     }
 
     /// Returns `true` if the list has no entries.

@@ -196,7 +196,10 @@ impl Database {
     /// Returns an error if a key or value to be removed does not exist, or if a path, name or value
     /// is invalid in a registry.
     pub fn apply(&mut self, changes: &[DbChange]) -> Result<(), RegistryError> {
-        if self.index.get().is_some() && changes.iter().any(affects_configuration) {
+        if self.index.get().is_some()
+            && changes.iter().any(affects_configuration)
+            && self.property_changes(changes).is_none()
+        {
             self.index.take();
         }
         match changes {

@@ -6,12 +6,12 @@
 use super::guid::{self, GuidKind};
 use super::layout::NONE;
 use crate::{
-    ClusterConfig, Database, DiskId, Failback, GroupConfig, GroupId, NetworkId, NodeId, NodeSet,
-    ResourceConfig, ResourceId, ResourceKind, RestartAction,
+    ClusterConfig, Database, DbChange, DiskId, Failback, GroupConfig, GroupId, NetworkId, NodeId,
+    NodeSet, ResourceConfig, ResourceId, ResourceKind, RestartAction,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, sort_by_key};
-use winstorm_registry::{KeyPath, RegKey, Value};
+use winstorm_registry::{KeyPath, RegKey, Value, names_equal};
 
 impl Database {
     /// Returns the cluster's instance ID, from which its GUIDs are derived.
@@ -44,6 +44,40 @@ impl Database {
         groups
     }
 
+    /// Returns the configuration of one group.
+    pub(crate) fn group_config(&self, id: GroupId) -> Option<GroupConfig> {
+        self.group_key(id).map(group)
+    }
+
+    /// Returns the group and those of its resources that `changes` concern, if the changes set only
+    /// properties within one existing group, and leave its contents and dependencies as they are.
+    pub(crate) fn property_changes(
+        &self,
+        changes: &[DbChange],
+    ) -> Option<(GroupId, Vec<ResourceId>)> {
+        let mut found: Option<(GroupId, Vec<ResourceId>)> = None;
+        for change in changes {
+            let DbChange::SetValue { key, name, .. } = change else { return None };
+            if ["Contains", "Dependencies", "Type"].iter().any(|it| names_equal(it, name)) {
+                return None;
+            }
+            let (group, resource) = match Vec::from_iter(key.split('\\'))[..] {
+                ["Groups", name] => (guid::group(self.instance(), name)?, None),
+                ["Resources", name] | ["Resources", name, "Parameters"] => {
+                    let resource = guid::resource(self.instance(), name)?;
+                    (self.group_of(resource)?, Some(resource))
+                }
+                _ => return None,
+            };
+            let (first, resources) = found.get_or_insert((group, Vec::new()));
+            if *first != group {
+                return None;
+            }
+            resources.extend(resource);
+        }
+        found.filter(|(group, _)| self.group_key(*group).is_some())
+    }
+
     /// Returns all resources that belong to a group, sorted by ID. Disks and networks are resolved
     /// against `config`.
     pub fn resources(&self, config: &ClusterConfig) -> Vec<(ResourceId, ResourceConfig)> {
@@ -69,9 +103,12 @@ impl Database {
         resource: ResourceId,
         config: &ClusterConfig,
     ) -> Option<ResourceConfig> {
+        self.resource(self.resource_key(resource)?, self.group_of(resource)?, config)
+    }
+
+    fn group_of(&self, resource: ResourceId) -> Option<GroupId> {
         let groups = &self.index().groups;
-        let (_, group) = groups[groups.binary_search_by_key(&resource, |it| it.0).ok()?];
-        self.resource(self.resource_key(resource)?, group, config)
+        Some(groups[groups.binary_search_by_key(&resource, |it| it.0).ok()?].1)
     }
 
     /// Returns the path of a checkpoint file on the quorum resource.

@@ -138,6 +138,40 @@ impl Failover {
         self.settle(cx);
     }
 
+    /// Has the effect of [`Failover::load`] after a change to only the properties of the group `id`
+    /// and of its `resources`, but rereads nothing else.
+    pub(crate) fn load_properties(
+        &mut self,
+        (id, resources): &(GroupId, Vec<ResourceId>),
+        database: &Database,
+        cx: &mut Context<'_>,
+    ) {
+        for &id in resources {
+            // A resource of an unknown type is not loaded.
+            let Some(resource) = self.resources.get_mut(&id) else { continue };
+            resource.config = database.resource_config(id, cx.config).expect("it has been loaded");
+            resource.persistent_state = database.persistent_state(id);
+        }
+        let group = self.groups.get_mut(id).expect("the group has been loaded");
+        group.config = database.group_config(*id).expect("the group exists");
+        let owners = group.resources.iter().map(|it| self.resources[it].possible_owners());
+        group.possible_owners = owners.fold(NodeSet::from_bits(u64::MAX), NodeSet::intersection);
+        group.reconciled = None;
+        self.dirty.insert(*id);
+        // Any reload is also an occasion to retry what other groups are waiting for.
+        for (&id, group) in &self.groups {
+            let is_at_rest = group.activity == Activity::Steady && !group.failback_due;
+            if !is_at_rest || self.stop.is_some() || !group.can_run_on(cx.me) {
+                self.dirty.insert(id);
+            }
+            if !self.members.is_empty() && self.is_vacant(group) {
+                self.unchecked.insert(id);
+            }
+        }
+        self.check_vacancies(cx);
+        self.settle(cx);
+    }
+
     fn load_groups(&mut self, database: &Database) {
         let mut gone: SortedSet<GroupId> = self.groups.keys().copied().collect();
         for (id, config) in database.groups() {

@@ -203,7 +203,7 @@ impl Failover {
     /// Finds owners for the vacant groups among those in `unchecked`. This node claims a group
     /// immediately if it is the group's first candidate. If it is a later candidate, it schedules a
     /// claim in case the earlier candidates do not act.
-    fn check_vacancies(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn check_vacancies(&mut self, cx: &mut Context<'_>) {
         if !self.members.contains(cx.me) {
             return;
         }

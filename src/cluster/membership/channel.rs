@@ -8,7 +8,7 @@
 //! that it connects are both members.
 
 use crate::ClusterProfile;
-use crate::context::{Buffers, Context};
+use crate::context::Buffers;
 use crate::wire::{FRAGMENT_MAX, Segment};
 use std::collections::VecDeque;
 use winstorm_base::{SimTime, SortedMap, earliest};
@@ -140,11 +140,12 @@ impl Channel {
     pub(super) fn receive(
         &mut self,
         segment: &Segment<'_>,
+        now: SimTime,
+        profile: &ClusterProfile,
         complete: &mut Vec<(u8, Vec<u8>)>,
-        cx: &mut Context<'_>,
+        buffers: &mut Buffers,
     ) {
-        let (now, profile) = (cx.now.time, &cx.config.profile);
-        self.acknowledged(segment, now, cx.buffers);
+        self.acknowledged(segment, now, buffers);
         self.send_due = self.find_send_due();
         let Segment { sequence, kind, flags, bytes, .. } = *segment;
         if sequence == 0 || sequence > self.received.saturating_add(WINDOW) {
@@ -158,11 +159,11 @@ impl Channel {
             return;
         }
         if in_order {
-            self.take(kind, flags, bytes, complete, cx.buffers);
+            self.take(kind, flags, bytes, complete, buffers);
             while !self.early.is_empty()
                 && let Some(piece) = self.early.remove(&(self.received + 1))
             {
-                self.take(piece.kind, piece.flags, &piece.bytes, complete, cx.buffers);
+                self.take(piece.kind, piece.flags, &piece.bytes, complete, buffers);
             }
         } else {
             let early = || EarlySegment { kind, flags, bytes: bytes.to_vec() };

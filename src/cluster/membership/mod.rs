@@ -249,7 +249,14 @@ impl Membership {
                 }
                 self.record_reception(sender, network, cx);
                 let mut complete = std::mem::take(&mut self.complete);
-                self.peers[index(sender)].channel.receive(&segment, &mut complete, cx);
+                let channel = &mut self.peers[index(sender)].channel;
+                channel.receive(
+                    &segment,
+                    cx.now.time,
+                    &cx.config.profile,
+                    &mut complete,
+                    cx.buffers,
+                );
                 self.flush(sender, cx);
                 complete.reverse();
                 while let Some((kind, body)) = complete.pop() {

@@ -91,7 +91,8 @@ impl ClusterHost {
                 self.set_state(resource, state);
                 self.record_change(resource, cx);
             }
-            ClusterObservation::Reloaded => self.site(cx).record_change_of_all_groups(),
+            ClusterObservation::Reloaded(Some(group)) => self.site(cx).changes.record(group),
+            ClusterObservation::Reloaded(None) => self.site(cx).record_change_of_all_groups(),
             ClusterObservation::Applied { digest, .. } => cx.fold(digest),
             _ => {}
         }

@@ -51,7 +51,7 @@ pub enum ClusterProtocolEvent {
     },
     /// An event on a registry key that the cluster service watches, saves or restores.
     Key {
-        /// The key's identifier, from [`key_number`].
+        /// The key's identifier, from [`KeyPath::digest`](winstorm_registry::KeyPath::digest).
         key: u64,
         /// The kind of event.
         event: KeyEvent,
@@ -91,11 +91,6 @@ pub enum KeyEvent {
 impl KeyEvent {
     /// Returns the protocol event for this event on `key`, whose subtree now has `digest`.
     pub(super) fn on(self, key: &KeyPath, digest: u64) -> ClusterProtocolEvent {
-        ClusterProtocolEvent::Key { key: key_number(key), event: self, digest }
+        ClusterProtocolEvent::Key { key: key.digest(), event: self, digest }
     }
-}
-
-/// Returns a case-insensitive hash that identifies `key`.
-pub fn key_number(key: &KeyPath) -> u64 {
-    key.digest()
 }

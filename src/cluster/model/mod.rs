@@ -31,7 +31,7 @@ mod steps;
 mod storage;
 
 pub use admin::{ClusterWorld, ClusteredHost};
-pub use events::{ClusterProtocolEvent, KeyEvent, key_number};
+pub use events::{ClusterProtocolEvent, KeyEvent};
 pub(crate) use service::CLUSTER_KEY;
 pub use service::ClusterHost;
 pub use site::{ClusterSite, ClusterSpec};

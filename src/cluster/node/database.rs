@@ -18,14 +18,18 @@ impl Service {
         self.database.sequence = sequence;
         match update {
             Update::Database(changes) => {
+                let reload = changes.iter().any(affects_configuration);
+                let properties = reload.then(|| self.database.property_changes(&changes)).flatten();
                 if self.database.apply(&changes).is_err() {
                     return self.halt(HaltReason::UpdateFailed, cx);
                 }
-                let reload = changes.iter().any(affects_configuration);
                 cx.registry(TICKET, RegistryAction::ClusterHive(changes));
                 let flush = cx.now.time + cx.config.profile.database_flush;
                 self.flush.get_or_insert(flush);
-                if reload {
+                if let Some(properties) = properties {
+                    self.failover.load_properties(&properties, &self.database, cx);
+                    cx.observe(ClusterObservation::Reloaded(Some(properties.0)));
+                } else if reload {
                     self.reload(cx);
                 }
             }
@@ -47,7 +51,7 @@ impl Service {
         let holds_quorum = self.quorum.owner() == Some(cx.me);
         self.failover.load(&self.database, cx);
         self.checkpoints.load(listed, holds_quorum, cx);
-        cx.observe(ClusterObservation::Reloaded);
+        cx.observe(ClusterObservation::Reloaded(None));
         if !nodes.contains(cx.me) {
             self.halt(HaltReason::Evicted, cx);
         }

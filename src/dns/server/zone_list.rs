@@ -79,12 +79,13 @@ mod tests {
 
     #[test]
     fn the_index_finds_the_most_specific_zone_and_follows_changes() {
-        let (mut zones, name) = (ZoneList::default(), DnsName::new("pc.sub.z3.example"));
-        zones.extend((0..20).map(|i| Zone::new(DnsName::new(&format!("z{i}.example")))));
+        let parse = |text: &str| text.parse::<DnsName>().unwrap();
+        let (mut zones, name) = (ZoneList::default(), parse("pc.sub.z3.example"));
+        zones.extend((0..20).map(|i| Zone::new(parse(&format!("z{i}.example")))));
         assert_eq!(zones.enclosing(&name), Some(3));
-        assert_eq!(zones.enclosing(&DnsName::new("xz3.example")), None);
+        assert_eq!(zones.enclosing(&parse("xz3.example")), None);
         for index in [20, 21] {
-            zones.push(Zone::new(DnsName::new("sub.z3.example")));
+            zones.push(Zone::new(parse("sub.z3.example")));
             assert_eq!(zones.enclosing(&name), Some(index));
         }
     }

@@ -9,44 +9,44 @@ use crate::document::{Entry, Table, Toml};
 use crate::expand::{PrefixIndex, covers, expand, expand_first, may_overlap, size};
 use crate::plugins::Plugins;
 
-/// The templates among the entries of a `host` table.
-pub(crate) struct HostTemplates<'a> {
-    entries: &'a [Entry],
-    /// The number of names of each entry, or `None` if the entry is not a valid template.
-    sizes: Vec<Option<usize>>,
+/// An index of the templates among the entries of a `host` table.
+#[derive(Clone)]
+pub(crate) struct HostTemplates {
+    keys: Vec<String>,
     index: PrefixIndex,
 }
 
-impl<'a> HostTemplates<'a> {
-    pub(crate) fn of(hosts: &'a Table) -> Self {
-        let keys = || hosts.entries.iter().map(|entry| entry.key.as_str());
-        let sizes = Vec::from_iter(keys().map(|key| key.find('{').and_then(|_| size(key))));
-        let index = PrefixIndex::new(&mut keys().enumerate().filter(|it| sizes[it.0].is_some()));
-        HostTemplates { entries: &hosts.entries, sizes, index }
+impl HostTemplates {
+    pub(crate) fn of(hosts: &Table) -> Self {
+        let keys = Vec::from_iter(hosts.entries.iter().map(|entry| entry.key.clone()));
+        let all = keys.iter().map(String::as_str).enumerate();
+        HostTemplates { index: PrefixIndex::new(&mut all.filter(|it| it.1.contains('{'))), keys }
     }
 
     /// Returns the entry index of the smallest template that has all the names of `key` and more.
     /// A plain name also belongs to a template that has no other name.
     pub(crate) fn enclosing(&self, key: &str) -> Option<usize> {
-        let size_min = size(key)? + usize::from(key.contains('{'));
-        let names = std::cell::LazyCell::new(|| expand(key).unwrap_or_default());
         // One name narrows the search more than the text before the first brace does.
         let first = expand_first(key, 1).ok().and_then(|mut names| names.pop());
         let candidates = self.index.candidates(first.as_ref().map_or(key, |it| &it.name));
-        let larger = candidates.into_iter().filter_map(|index| {
-            let size = self.sizes[index].filter(|size| *size >= size_min)?;
-            let other = &self.entries[index].key;
-            let encloses =
-                may_overlap(other, key) && names.iter().all(|it| covers(other, &it.name));
-            encloses.then_some((size, index))
-        });
-        larger.min().map(|(_, index)| index)
+        smallest_enclosing(&mut candidates.into_iter().map(|it| (it, &*self.keys[it])), key)
     }
 }
 
-/// Returns [`HostTemplates::enclosing`] for a single key.
+/// Returns [`HostTemplates::enclosing`] for a single key, without building the index.
 pub(crate) fn enclosing_template(hosts: &Table, key: &str) -> Option<usize> {
-    HostTemplates::of(hosts).enclosing(key)
+    smallest_enclosing(&mut hosts.entries.iter().map(|it| &*it.key).enumerate(), key)
+}
+
+fn smallest_enclosing(keys: &mut dyn Iterator<Item = (usize, &str)>, key: &str) -> Option<usize> {
+    let size_min = size(key)? + usize::from(key.contains('{'));
+    let names = std::cell::LazyCell::new(|| expand(key).unwrap_or_default());
+    let templates = keys.filter(|(_, other)| other.contains('{') && may_overlap(other, key));
+    let larger = templates.filter_map(|(index, other)| {
+        let size = size(other).filter(|size| *size >= size_min)?;
+        names.iter().all(|it| covers(other, &it.name)).then_some((size, index))
+    });
+    larger.min().map(|(_, index)| index)
 }
 
 /// Resolves the inheritance between the entries of `hosts`.

@@ -17,6 +17,8 @@ use winstorm_base::{SortedMap, SortedSet};
 
 /// The number of edges from which a node is a hub. The value affects only performance.
 const HUB_DEGREE: usize = 8;
+/// The most hubs that a region borders. A search tries every pair of them.
+const BORDERING_MAX: usize = 4;
 
 /// The cost of an edge or a path. Costs are compared by `outage` first.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
@@ -109,18 +111,11 @@ struct Tables {
 impl Paths {
     /// Creates a graph whose nodes are numbered below `node_count`.
     pub(super) fn new(node_count: usize, edges: &[Edge]) -> Paths {
-        let mut degrees = vec![0; node_count];
-        edges.iter().flat_map(|edge| edge.ends).for_each(|node| degrees[node] += 1);
-        let is_hub = |node: usize| degrees[node] >= HUB_DEGREE;
-        let mut connected = UnionFind::new(node_count);
-        for edge in edges.iter().filter(|edge| !edge.ends.into_iter().any(is_hub)) {
-            connected.union(edge.ends[0], edge.ends[1]);
-        }
-
+        let is_hub = find_hubs(node_count, edges);
         let mut paths = Paths::default();
         let mut region_of_root = vec![None; node_count];
-        for (node, root) in connected.into_labeling().into_iter().enumerate() {
-            let place = if is_hub(node) {
+        for (node, root) in region_roots(&is_hub, edges).into_iter().enumerate() {
+            let place = if is_hub[node] {
                 paths.hub_count += 1;
                 Place::Hub(paths.hub_count - 1)
             } else {
@@ -251,6 +246,31 @@ impl Paths {
         }
         backbone
     }
+}
+
+/// Returns whether each node is a hub.
+fn find_hubs(node_count: usize, edges: &[Edge]) -> Vec<bool> {
+    let mut degrees = vec![0; node_count];
+    edges.iter().flat_map(|edge| edge.ends).for_each(|node| degrees[node] += 1);
+    let is_hub = Vec::from_iter(degrees.iter().map(|&degree| degree >= HUB_DEGREE));
+    let (roots, mut bordering) = (region_roots(&is_hub, edges), vec![SortedSet::new(); node_count]);
+    for [inner, hub] in edges.iter().flat_map(|&Edge { ends: [a, b], .. }| [[a, b], [b, a]]) {
+        if is_hub[hub] && !is_hub[inner] {
+            bordering[roots[inner]].insert(hub);
+        }
+    }
+    // Without its forks, a region falls apart into chains, each of which borders at most two hubs.
+    let is_cut = |node: usize| degrees[node] > 2 && bordering[roots[node]].len() > BORDERING_MAX;
+    (0..node_count).map(|node| is_hub[node] || is_cut(node)).collect()
+}
+
+/// Returns for each node a representative of the nodes that it reaches without passing a hub.
+fn region_roots(is_hub: &[bool], edges: &[Edge]) -> Vec<usize> {
+    let mut connected = UnionFind::new(is_hub.len());
+    for edge in edges.iter().filter(|edge| !is_hub[edge.ends[0]] && !is_hub[edge.ends[1]]) {
+        connected.union(edge.ends[0], edge.ends[1]);
+    }
+    connected.into_labeling()
 }
 
 impl Region {

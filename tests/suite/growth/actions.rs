@@ -8,14 +8,14 @@ fn spread(i: usize, n: usize) -> String {
     format!("'{}ms'", 3_600_000 + i * 10_800_000 / n)
 }
 
-pub fn faults(n: usize) -> String {
+pub(super) fn faults(n: usize) -> String {
     let fault = |i| {
         format!("[[fault]]\nat = {}\nlasts = '5s'\npower_cut = 'pc-{}'\n", spread(i, n), 1 + i % 5)
     };
     office("5h", 5) + &each(n, fault)
 }
 
-pub fn recurring_fault(n: usize) -> String {
+pub(super) fn recurring_fault(n: usize) -> String {
     let every = 14_400_000 / n;
     office("5h", 20) + &format!("[[fault]]\nreboot = 'one of pc-*'\nevery = '{every}ms'\n")
 }
@@ -25,24 +25,24 @@ fn per_host(n: usize, entry: &str) -> String {
     office("40min", n) + &each(n, |i| entry.replace("HOST", &format!("pc-{}", i + 1)) + "\n")
 }
 
-pub fn fault_per_host(n: usize) -> String {
+pub(super) fn fault_per_host(n: usize) -> String {
     per_host(n, "[[fault]]\nbetween = '00:25..00:30'\nlasts = '5min'\npower_cut = 'HOST'")
 }
 
-pub fn failing_servers(n: usize) -> String {
+pub(super) fn failing_servers(n: usize) -> String {
     let fault =
         |i| format!("[[fault]]\nbetween = '00:25..00:45'\nlasts = '5min'\npower_cut = 'w{i}'\n");
     server_per_subnet(n) + &each(n, fault)
 }
 
 /// Returns the [`scaled::failing_links`] scenario with a WINS server in each branch.
-pub fn servers_behind_failing_links(n: usize) -> String {
+pub(super) fn servers_behind_failing_links(n: usize) -> String {
     scaled::failing_links(n).replace("lasts = '2min'", "lasts = '20min'").replace("5min", "30min")
         + &each(n, |i| format!("[host.w{i}]\non = 's{i}'\nwins = true\n"))
 }
 
 /// Returns a scenario whose expectation fails, because both WINS servers stop.
-pub fn lost_servers(n: usize) -> String {
+pub(super) fn lost_servers(n: usize) -> String {
     office("40min", n).replace("nbt.servers", "nbt.node_type = 'P'\nnbt.servers")
         + "[[fault]]\nat = '00:25'\npower_cut = 'wins-*'
         [[expect]]\nalways = 'found'\nlookup_success = { at_least = '100%' }\n"
@@ -54,20 +54,20 @@ fn partitions(n: usize) -> String {
     each(n, |i| format!("[[fault]]\nat = '00:25'\nlasts = '30min'\npartition = {}\n", sides(i)))
 }
 
-pub fn partition_per_subnet(n: usize) -> String {
+pub(super) fn partition_per_subnet(n: usize) -> String {
     flat_subnets(n) + &partitions(n)
 }
 
-pub fn partitioned_browsers(n: usize) -> String {
+pub(super) fn partitioned_browsers(n: usize) -> String {
     browser_subnets(n) + &partitions(n)
 }
 
-pub fn loss_per_link(n: usize) -> String {
+pub(super) fn loss_per_link(n: usize) -> String {
     let fault = |i| format!("[[fault]]\nat = '00:25'\nloss = {{ on = 'l{i}', odds = '1%' }}\n");
     scaled::branches(n) + &each(n, fault)
 }
 
-pub fn packet_faults(n: usize) -> String {
+pub(super) fn packet_faults(n: usize) -> String {
     let fault = |i: usize| {
         let (at, host) = (spread(i, n), 1 + i % 5);
         let what = match i % 2 {
@@ -79,7 +79,7 @@ pub fn packet_faults(n: usize) -> String {
     office("5h", 5) + &each(n, fault)
 }
 
-pub fn steps(n: usize) -> String {
+pub(super) fn steps(n: usize) -> String {
     let step = |i: usize| {
         let what = match i % 2 {
             0 => format!(
@@ -92,7 +92,7 @@ pub fn steps(n: usize) -> String {
     office("5h", 5) + &each(n, step)
 }
 
-pub fn step_per_host(n: usize) -> String {
+pub(super) fn step_per_host(n: usize) -> String {
     per_host(
         n,
         "[[fault]]\nat = '00:25'\npower_cut = 'HOST'
@@ -101,11 +101,11 @@ pub fn step_per_host(n: usize) -> String {
     )
 }
 
-pub fn workload_per_host(n: usize) -> String {
+pub(super) fn workload_per_host(n: usize) -> String {
     per_host(n, "[workload.HOST.lookups]\nhosts = 'HOST'\nnames = ['wins-a']\nevery = '10min'")
 }
 
-pub fn probe_per_host(n: usize) -> String {
+pub(super) fn probe_per_host(n: usize) -> String {
     per_host(
         n,
         "[[probe]]\nname = 'success-HOST'\nevery = '10min'\nsuccess = 'HOST'
@@ -113,7 +113,7 @@ pub fn probe_per_host(n: usize) -> String {
     )
 }
 
-pub fn expectations(n: usize) -> String {
+pub(super) fn expectations(n: usize) -> String {
     let expectation = |i: usize| {
         let what = match i % 4 {
             0 => &format!("server_knows = {{ server = 'wins-a', name = 'pc-{}' }}", 1 + i % 5),
@@ -126,7 +126,7 @@ pub fn expectations(n: usize) -> String {
     office("2h", 5) + &each(n, expectation)
 }
 
-pub fn expectations_per_host(n: usize) -> String {
+pub(super) fn expectations_per_host(n: usize) -> String {
     per_host(
         n,
         "[[expect]]\nalways = 'a-HOST'\nfrom = '00:30'\nregistered = { hosts = 'HOST' }
@@ -136,7 +136,7 @@ pub fn expectations_per_host(n: usize) -> String {
     .replace("every = '10min'", "every = '3min'\ndistribution = 'fixed'")
 }
 
-pub fn expectation_per_record(n: usize) -> String {
+pub(super) fn expectation_per_record(n: usize) -> String {
     per_host(
         n,
         "[[expect]]\nalways = 'HOST'\nfrom = '00:30'
@@ -145,7 +145,7 @@ pub fn expectation_per_record(n: usize) -> String {
 }
 
 /// Returns a scenario with expectations that apply during each of `n` occurrences of a fault.
-pub fn recurring_expectations(n: usize) -> String {
+pub(super) fn recurring_expectations(n: usize) -> String {
     let conditions = [
         "registered = { hosts = 'pc-2' }",
         "lookup_success = { at_least = '0%' }",
@@ -159,12 +159,12 @@ pub fn recurring_expectations(n: usize) -> String {
         + &each(conditions.len(), expectation)
 }
 
-pub fn combinations(n: usize) -> String {
+pub(super) fn combinations(n: usize) -> String {
     office("40min", 3)
         + &format!("[vary]\n'workload.day.lookups.every' = '100s..{}s step 1s'\n", 99 + n)
 }
 
-pub fn days(n: usize) -> String {
+pub(super) fn days(n: usize) -> String {
     office(&format!("{n}d"), 3)
         + "[[fault]]\nreboot = 'one of pc-*'\nevery = '1h'
         [[fault]]\npower_cut = 'wins-a'\nevery = '24h'\nlasts = '30min'\n"

@@ -6,7 +6,7 @@ const ONE_MASTER: &str =
     "[[expect]]\nalways = 'one master'\nmaster_browsers = { count = 1 }\nfrom = '00:50'\n";
 
 /// Returns a scenario with two WINS servers and clients that look up each other's names.
-pub fn office(duration: &str, clients: usize) -> String {
+pub(super) fn office(duration: &str, clients: usize) -> String {
     lan(duration)
         + &format!(
             "[host.wins-a]\non = 'lan'\nwins.partners = ['wins-b']\nwins.pull_interval = '30min'
@@ -17,7 +17,7 @@ pub fn office(duration: &str, clients: usize) -> String {
         )
 }
 
-pub fn individual_hosts(n: usize) -> String {
+pub(super) fn individual_hosts(n: usize) -> String {
     let host = |i| {
         let address = format!("10.1.{}.{}", 100 + i / 250, 1 + i % 250);
         format!("[host.h{i}]\non = 'lan'\naddress = '{address}'\nnbt.servers = ['wins-a']\n")
@@ -25,12 +25,12 @@ pub fn individual_hosts(n: usize) -> String {
     office("40min", 2) + &each(n, host)
 }
 
-pub fn overridden_hosts(n: usize) -> String {
+pub(super) fn overridden_hosts(n: usize) -> String {
     office("1h", n + 1) + &each(n, |i| format!("[host.pc-{}]\nboot = '00:05'\n", i + 1))
 }
 
 /// Returns a scenario with the templates `h-{0..1}x`, `h-{2..3}x` and so on, and a fault on each.
-pub fn templates_with_one_prefix(n: usize) -> String {
+pub(super) fn templates_with_one_prefix(n: usize) -> String {
     let template = |i| {
         format!(
             "[host.'h-{{{}..{}}}x']\non = 'lan'\n[[fault]]\nat = '00:30'\nreboot = 'h-{}x*'\n",
@@ -42,7 +42,7 @@ pub fn templates_with_one_prefix(n: usize) -> String {
     lan("1h") + &each(n, template)
 }
 
-pub fn lmhosts_lines(n: usize) -> String {
+pub(super) fn lmhosts_lines(n: usize) -> String {
     let lines = each(n, |i| format!("'{}.9 L{i}', ", network(i + 250)));
     lan("1h") + &format!("[host.pc0]\non = 'lan'\nnbt.lmhosts = [{lines}]\n") + &lookups("L", n)
 }
@@ -53,7 +53,7 @@ fn lookups(prefix: &str, n: usize) -> String {
     format!("[workload.day.lookups]\nhosts = 'pc0'\nnames = [{names}]\nevery = '{every}ms'\n")
 }
 
-pub fn broadcasting_hosts(n: usize) -> String {
+pub(super) fn broadcasting_hosts(n: usize) -> String {
     // Each workgroup has ten members, because every member receives the others' registrations.
     let workgroup = |i| {
         format!(
@@ -66,7 +66,7 @@ pub fn broadcasting_hosts(n: usize) -> String {
         + "[workload.day.lookups]\nhosts = 'h*'\nnames = ['h*']\nevery = '10min'\nfrom = '00:30'\n"
 }
 
-pub fn flat_subnets(n: usize) -> String {
+pub(super) fn flat_subnets(n: usize) -> String {
     subnets("1h", n)
         + &core_router(n, "")
         + "[host.wins]\non = 'hq'\nwins = true\n"
@@ -75,14 +75,35 @@ pub fn flat_subnets(n: usize) -> String {
 }
 
 /// Returns a scenario with failing links, in which each branch has a second link to another router.
-pub fn redundant_links(n: usize) -> String {
+pub(super) fn redundant_links(n: usize) -> String {
     scaled::failing_links(n).replace("['d0-*']", "['d*']")
         + "[router.spare]\non = 'hq'\n"
         + &each(n, |i| format!("[link.m{i}]\njoins = ['spare', 'r{i}']\n"))
 }
 
+/// Returns a scenario with a ring of `n` routers, in which four links fail. Each router has a subnet
+/// with a client, and a link to another router with eight subnets.
+pub(super) fn ring(n: usize) -> String {
+    let site = |i| {
+        let (floors, next) = (each(8, |j| format!("'s{}', ", 9 * i + 1 + j)), (i + 1) % n);
+        format!(
+            "[router.d{i}]\non = [{floors}]\n[router.c{i}]\non = 's{0}'
+            [link.u{i}]\njoins = ['d{i}', 'c{i}']\n[link.r{i}]\njoins = ['c{i}', 'c{next}']
+            [host.pc{i}]\non = 's{0}'\nnbt.servers = ['wins']\n",
+            9 * i
+        )
+    };
+    let fault =
+        |i| format!("[[fault]]\nat = '00:1{i}'\nlasts = '50s'\nlink_down = 'r{}'\n", i * n / 4);
+    subnets("20min", 9 * n)
+        + "[host.wins]\non = 's1'\nwins = true\n"
+        + &each(n, site)
+        + &each(4, fault)
+        + "[workload.day.lookups]\nhosts = 'pc*'\nnames = ['pc*']\nevery = '30s'\n"
+}
+
 /// Returns a scenario with a chain of WINS servers that have no clients.
-pub fn chain(n: usize) -> String {
+pub(super) fn chain(n: usize) -> String {
     let server = |i: usize| {
         let neighbors = [i.wrapping_sub(1), i + 1].into_iter().filter(|&j| j < n);
         let partners = String::from_iter(neighbors.map(|j| format!("'w{j}', ")));
@@ -94,7 +115,7 @@ pub fn chain(n: usize) -> String {
 }
 
 /// Returns a scenario in which each subnet has the WINS server `w{i}` and three clients.
-pub fn server_per_subnet(n: usize) -> String {
+pub(super) fn server_per_subnet(n: usize) -> String {
     let server = |i| {
         format!(
             "[host.w{i}]\non = 's{i}'\nwins = true
@@ -104,7 +125,7 @@ pub fn server_per_subnet(n: usize) -> String {
     subnets("1h", n) + &core_router(n, "") + &each(n, server)
 }
 
-pub fn static_mappings(n: usize) -> String {
+pub(super) fn static_mappings(n: usize) -> String {
     let mapping = |i| {
         format!(
             "[[host.wins-a.wins.statics]]\nname = 'S{i}'\naddresses = ['{}.9']\n",
@@ -115,7 +136,7 @@ pub fn static_mappings(n: usize) -> String {
 }
 
 /// Returns a scenario with a scope, five clients and a step for each subnet, and one relay agent.
-pub fn relayed_scopes(n: usize) -> String {
+pub(super) fn relayed_scopes(n: usize) -> String {
     let scope = |i| {
         let net = network(i);
         format!(
@@ -132,7 +153,7 @@ pub fn relayed_scopes(n: usize) -> String {
 }
 
 /// Returns a scenario with one scope that has `n` reservations.
-pub fn reservations(n: usize) -> String {
+pub(super) fn reservations(n: usize) -> String {
     let range = format!("'10.1.100.0..10.1.{}.{}'", 100 + (n - 1) / 256, (n - 1) % 256);
     lan("20min")
         + &format!(
@@ -155,25 +176,25 @@ fn zone(i: usize, records: &str) -> String {
     )
 }
 
-pub fn zones(n: usize) -> String {
+pub(super) fn zones(n: usize) -> String {
     dns_server()
         + &each(n, |i| zone(i, "records.www = '10.9.0.9'"))
         + "[workload.day.lookups]\nhosts = 'pc*'\nnames = ['WWW#20']\nevery = '10min'\nfrom = '00:15'\n"
 }
 
-pub fn dns_records(n: usize) -> String {
+pub(super) fn dns_records(n: usize) -> String {
     let records = each(n, |i| format!("records.r{i} = '{}.9'\n", network(i + 250)));
     dns_server() + &zone(0, &records) + &lookups("R", n)
 }
 
-pub fn dns_aliases(n: usize) -> String {
+pub(super) fn dns_aliases(n: usize) -> String {
     dns_server()
         + &zone(0, &each(n, |i| format!("records.a{i} = 'd-{}'\n", i + 1)))
         + &format!("[host.'d-{{1..{n}}}']\non = 'lan'\n")
 }
 
 /// Returns a scenario with `n` browsers in one subnet, which obtain their addresses by DHCP.
-pub fn leased_browsers(n: usize) -> String {
+pub(super) fn leased_browsers(n: usize) -> String {
     lan("1h")
         + &format!(
             "[host.server]\non = 'lan'\nprofile = 'w2k'\nbrowser.preferred_master = true
@@ -184,7 +205,7 @@ pub fn leased_browsers(n: usize) -> String {
 }
 
 /// Returns a scenario with a workgroup of five browsers in each of `n` subnets.
-pub fn browser_subnets(n: usize) -> String {
+pub(super) fn browser_subnets(n: usize) -> String {
     let workgroup = |i| {
         format!(
             "[domain.g{i}]\nname = 'G{i}'\nworkgroup = true\n[host.'b{i}-{{1..5}}']\non = 's{i}'

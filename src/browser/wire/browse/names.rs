@@ -63,9 +63,8 @@ impl PaddedName {
     /// Creates a name field from the first `len` bytes of `name`. `len` must be less than 16.
     #[inline]
     pub(crate) fn prefix_of(name: NetbiosName, len: u8) -> PaddedName {
-        const MASKS: [[u8; 16]; 2] = [[0xFF; 16], [0; 16]];
-        let mask = &MASKS.as_flattened()[16 - usize::from(len % 16)..];
-        PaddedName(std::array::from_fn(|index| name.as_bytes()[index] & mask[index]))
+        let mask = !(u128::MAX << (8 * (len % 16)));
+        PaddedName((u128::from_le_bytes(*name.as_bytes()) & mask).to_le_bytes())
     }
 
     /// Returns the bytes before the first NUL.

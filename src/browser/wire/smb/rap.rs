@@ -148,10 +148,12 @@ fn encode_entries<'a>(
     // The spare capacity is for the NULs that end the comments.
     let mut fixed = Vec::<[u8; ENTRY_LEN]>::with_capacity(most + most.div_ceil(ENTRY_LEN));
     let (mut comments, mut comments_len) = (Vec::new(), 0);
-    let is_complete = entries.all(|entry| {
+    let mut is_complete = true;
+    for entry in entries {
         let comment_end = comments_len + entry.comment.len() + 1;
         if (fixed.len() + 1) * ENTRY_LEN + comment_end > buffer {
-            return false;
+            is_complete = false;
+            break;
         }
         let mut bytes = [0; ENTRY_LEN];
         let [name @ .., major, minor, a, b, c, d, low, high, _, _] = &mut bytes;
@@ -165,8 +167,7 @@ fn encode_entries<'a>(
             comments.extend_from_slice(entry.comment);
         }
         comments_len = comment_end;
-        true
-    });
+    }
     // The comments follow the last entry, so their pointers are known only now.
     let (count, comments_at) = (fixed.len(), fixed.len() * ENTRY_LEN);
     for [.., low, high, _, _] in &mut fixed {
@@ -225,27 +226,34 @@ impl ResponseEntries {
         self.indices.start += self.iter().take_while(|it| it.name.text() == name.text()).count();
     }
 
-    /// Returns the entries. A comment with an invalid pointer is treated as empty, and a long one
-    /// is truncated to 255 bytes.
+    /// Returns the number of entries.
+    pub(crate) fn len(&self) -> usize {
+        self.indices.len()
+    }
+
+    /// Returns the entries in the order received.
+    pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = ServerEntry<'_>> {
+        (0..self.len()).map(|index| self.get(index))
+    }
+
+    /// Returns the entry at `index`. A comment with an invalid pointer is treated as empty, and a
+    /// long one is truncated to 255 bytes.
     #[inline]
-    pub(crate) fn iter(
-        &self,
-    ) -> impl DoubleEndedIterator<Item = ServerEntry<'_>> + ExactSizeIterator {
-        self.data.as_chunks::<ENTRY_LEN>().0[self.indices.clone()].iter().map(|entry| {
-            let [name @ .., major, minor, a, b, c, d, low, high, _, _] = *entry;
-            let pointer = u16::from_le_bytes([low, high]);
-            let comment = match self.data.get(pointer.wrapping_sub(self.converter).into()..) {
-                Some(text @ [1..=255, ..]) if pointer != 0 => {
-                    before_nul(&text[..text.len().min(COMMENT_MAX)])
-                }
-                _ => &[],
-            };
-            ServerEntry {
-                name: PaddedName(name),
-                os_version: [major, minor],
-                server_type: ServerType(u32::from_le_bytes([a, b, c, d])),
-                comment,
+    pub(crate) fn get(&self, index: usize) -> ServerEntry<'_> {
+        let entry = &self.data.as_chunks::<ENTRY_LEN>().0[self.indices.start + index];
+        let [name @ .., major, minor, a, b, c, d, low, high, _, _] = *entry;
+        let pointer = u16::from_le_bytes([low, high]);
+        let comment = match self.data.get(pointer.wrapping_sub(self.converter).into()..) {
+            Some(text @ [1..=255, ..]) if pointer != 0 => {
+                before_nul(&text[..text.len().min(COMMENT_MAX)])
             }
-        })
+            _ => &[],
+        };
+        ServerEntry {
+            name: PaddedName(name),
+            os_version: [major, minor],
+            server_type: ServerType(u32::from_le_bytes([a, b, c, d])),
+            comment,
+        }
     }
 }

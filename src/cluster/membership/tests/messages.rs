@@ -123,7 +123,7 @@ fn channels_deliver_once_and_in_order() {
                 let (to, bytes, segment) = due.remove();
                 let mut complete = Vec::new();
                 let segment = Segment { bytes: &bytes, ..segment };
-                ends[to].receive(&segment, time, &profile, &mut complete);
+                ends[to].receive(&segment, time, &profile, &mut complete, &mut Default::default());
                 for (kind, body) in complete {
                     let number = u32::from_le_bytes(body[..4].try_into().expect("four"));
                     assert_eq!((kind, number), (9, got[to]), "seed {seed}");

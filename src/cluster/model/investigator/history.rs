@@ -2,7 +2,7 @@
 
 use crate::model::current::{group_online, member, resource};
 use crate::model::plan::ClusterPlan;
-use crate::model::{ClusterProtocolEvent, ClusterSite, KeyEvent, key_number};
+use crate::model::{ClusterProtocolEvent, ClusterSite, KeyEvent};
 use crate::{
     ClusterObservation, GroupId, Inaction, NodeId, ResourceId, ResourceKind, ResourceState,
 };
@@ -179,7 +179,7 @@ impl NodeEvent {
     pub(super) fn key_event(self, key: &KeyPath) -> Option<KeyEvent> {
         match self.kind {
             NodeEventKind::Service(ClusterProtocolEvent::Key { key: number, event, .. }) => {
-                (number == key_number(key)).then_some(event)
+                (number == key.digest()).then_some(event)
             }
             _ => None,
         }

@@ -6,7 +6,7 @@ use super::inspector::{ClusterInspector, ClusterStateView};
 use super::key_parts::differences;
 use crate::model::ClusterWorld;
 use crate::model::current::resource;
-use crate::model::events::{ClusterProtocolEvent, KeyEvent, key_number};
+use crate::model::events::{ClusterProtocolEvent, KeyEvent};
 use crate::model::explain::group_phrase;
 use crate::model::metrics::nodes_of;
 use crate::model::plan::ClusterPlanExt;
@@ -70,7 +70,7 @@ impl EventFormatter for ClusterFormatter {
                     format!("{does} resource {}{state}", now.resource(node, resource));
                 for (_, key) in now.database(node).map_or(Vec::new(), |it| it.checkpoints(resource))
                 {
-                    let was_restored = known.restored.remove(&key_number(&key));
+                    let was_restored = known.restored.remove(&key.digest());
                     let is = if was_restored { "restored" } else { "not restored" };
                     description.extend(runs.then(|| format!(", with {key} {is}")));
                 }
@@ -230,7 +230,7 @@ impl NodeMemory {
             | ClusterObservation::Joined
             | ClusterObservation::GroupTaken(_)
             | ClusterObservation::Resource { .. }
-            | ClusterObservation::Reloaded
+            | ClusterObservation::Reloaded(_)
             | ClusterObservation::GaveUp { .. }
             | ClusterObservation::CheckpointRestored { .. }
             | ClusterObservation::CheckpointWatched { .. } => return None,

@@ -2,7 +2,6 @@
 //! receive. The interface is small, so that tests can implement it without a world.
 
 use crate::model::current::name_of;
-use crate::model::events::key_number;
 use crate::model::plan::{ClusterPlan, ClusterPlanExt};
 use crate::model::{ClusterSite, ClusteredHost};
 use crate::{ClusterNode, ClusterProfile, Database, GroupId, NodeId, ResourceId};
@@ -17,7 +16,7 @@ pub(super) struct SeenCheckpoint {
     pub resource: ResourceId,
     /// The checkpoint's number within the resource's list.
     pub number: u32,
-    /// The key's identifier, from [`key_number`].
+    /// The key's identifier, from [`KeyPath::digest`](winstorm_registry::KeyPath::digest).
     pub key: u64,
     /// The path of the checkpoint file, relative to the root of the quorum disk.
     pub file: String,
@@ -148,7 +147,7 @@ impl ClusterStateView<'_> {
         Some(SeenCheckpoint {
             resource,
             number,
-            key: key_number(key),
+            key: key.digest(),
             file: self.database(node)?.checkpoint_file(resource, number),
             digest: self.registry(node).map_or(0, |registry| registry.digest(key)),
         })

@@ -14,7 +14,7 @@
 //! write counts.
 
 use super::inspector::{ClusterInspector, ClusterStateView};
-use crate::model::events::{ClusterProtocolEvent, KeyEvent, key_number};
+use crate::model::events::{ClusterProtocolEvent, KeyEvent};
 use crate::model::metrics::ClusterFinding;
 use crate::{ClusterConfig, ClusterObservation, Database, NodeId, NodeSet, ResourceId, SaveCause};
 use std::sync::Arc;
@@ -173,7 +173,7 @@ impl KeyTracker {
 
     fn observed(&mut self, node: NodeId, observation: ClusterObservation, now: &ClusterStateView) {
         match observation {
-            ClusterObservation::Reloaded => self.reloaded(node, now),
+            ClusterObservation::Reloaded(None) => self.reloaded(node, now),
             ClusterObservation::CheckpointWatched { resource, number, watched } => {
                 let of = (node, (resource, number));
                 match watched {
@@ -185,7 +185,7 @@ impl KeyTracker {
                 let id = (resource, number);
                 // A checkpoint that is being added or deleted is not listed.
                 let Some(key) = self.listed.get(&id) else { return };
-                let read = self.read.get(&(node, key_number(key))).copied().unwrap_or(now.at);
+                let read = self.read.get(&(node, key.digest())).copied().unwrap_or(now.at);
                 self.saving.insert((node, id), (read, cause));
             }
             ClusterObservation::CheckpointSaved { resource, number, .. } => {
@@ -281,7 +281,7 @@ impl KeyTracker {
                     self.watched.contains(&(node, *id))
                         || owner_of(id.0, now.site, now.world) == Some(node)
                 };
-                let owned = Vec::from_iter(self.listed.ids_of(key_number(key)).filter(is_owned));
+                let owned = Vec::from_iter(self.listed.ids_of(key.digest()).filter(is_owned));
                 copy.update(has.cloned(), now.at, &owned);
             });
         }

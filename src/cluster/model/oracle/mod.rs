@@ -369,9 +369,11 @@ impl ObservedCluster {
                 self.notes.push(format!("owns {}", observed.name));
                 self.update_group(event, node, group, now);
             }
-            ClusterObservation::GroupGiven(group) => self.update_group(event, node, group, now),
+            ClusterObservation::GroupGiven(group) | ClusterObservation::Reloaded(Some(group)) => {
+                self.update_group(event, node, group, now)
+            }
             // The groups' resources may have been deleted, created or moved between groups.
-            ClusterObservation::Reloaded => self.update_groups(event, node, now),
+            ClusterObservation::Reloaded(None) => self.update_groups(event, node, now),
             ClusterObservation::Resource { resource: id, state } => {
                 if state == ResourceState::Failed {
                     self.notes.push(format!("{} has failed", name_of(id, site, world)));

@@ -66,7 +66,7 @@ pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &m
         Some(Down(_)) => set(LaneTone::Troubled, "cluster service stopped"),
         Some(Observed(RegroupBegan)) => set(LaneTone::Troubled, "regrouping"),
         Some(Observed(Formed | Joined | Members(_))) => set(LaneTone::Serving, "cluster member"),
-        Some(Observed(Resource { .. } | GroupTaken(_) | GroupGiven(_) | Reloaded)) => {}
+        Some(Observed(Resource { .. } | GroupTaken(_) | GroupGiven(_) | Reloaded(_))) => {}
         _ if is_silent_change(event) || is_service_exit(event) => {}
         _ => return,
     }
@@ -74,7 +74,7 @@ pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &m
     let of =
         if view.plan.clusters().len() > 1 { format!(" of {}", plan.name) } else { String::new() };
     let groups: Vec<GroupId> = match event.protocol_event() {
-        Some(&Observed(GroupTaken(id) | GroupGiven(id))) => vec![id],
+        Some(&Observed(GroupTaken(id) | GroupGiven(id) | Reloaded(Some(id)))) => vec![id],
         Some(&Observed(Resource { resource: id, .. })) => {
             let config = service(view.me.id(), view.world).and_then(|node| node.resource(id));
             Vec::from_iter(config.map(|config| config.group))

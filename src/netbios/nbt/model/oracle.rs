@@ -35,6 +35,9 @@ pub(super) struct NbtOracle {
     /// For each known name, a server that knows it; obsolete entries are harmless. The set is empty
     /// if there are few servers.
     known_by: SortedSet<(HostRef, NetbiosName)>,
+    /// The held names that are being registered again, possibly in another scope, and have not been
+    /// checked since. The set is empty if there are few servers.
+    unchecked: SortedSet<NetbiosName>,
     /// Whether any server was running after the most recent start or stop of one.
     has_running_server: bool,
     truth: NameGroundTruth,
@@ -87,6 +90,7 @@ pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
         held: UniqueNameHolders::default(),
         unknown: SortedSet::new(),
         known_by: SortedSet::new(),
+        unchecked: SortedSet::new(),
         has_running_server: false,
         truth: NameGroundTruth::new(plan),
         wiped: SortedSet::new(),
@@ -248,7 +252,11 @@ impl NbtOracle {
                 self.held.release(host, name);
                 self.update_known(&name, world, out);
             }
-            NbtProtocolEvent::Name(_, NameState::Registering) => {}
+            NbtProtocolEvent::Name(name, NameState::Registering) => {
+                if self.servers.len() > FEW_SERVERS_MAX && !self.held.of(&name).is_empty() {
+                    self.unchecked.insert(name);
+                }
+            }
             NbtProtocolEvent::HasServer(_) => {
                 self.update_all(self.held.names_of(host), world, out);
             }
@@ -287,6 +295,7 @@ impl NbtOracle {
         };
         let [first, last] = [0, u8::MAX].map(|byte| (server, NetbiosName::from_bytes([byte; 16])));
         let mut names = Vec::from_iter(self.known_by.range(first..=last).map(|it| it.1));
+        names.extend(std::mem::take(&mut self.unchecked));
         if let Some(wins) = running(server) {
             let stored = wins.core().names.iter().map(|record| record.name);
             names.extend(stored.filter(|name| self.unknown.contains(name)));

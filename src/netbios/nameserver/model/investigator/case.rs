@@ -204,26 +204,29 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Returns the names in the name tables of `host`, including those of its cluster addresses.
     pub(super) fn names_of(&self, host: HostRef) -> Vec<Holder<'a>> {
-        let Some(service) = self.world.host(host.id()).service::<NetbiosNameService>() else {
-            return Vec::new();
-        };
-        let names = service.netbt_clients().flat_map(|nbt| {
-            nbt.owned_names().map(move |it| Holder {
-                host,
-                nbt,
-                name: it.name,
-                kind: it.kind,
-                state: it.state,
-            })
-        });
-        names.collect()
+        self.names_where(host, |_| true)
+    }
+
+    fn names_where(
+        &self,
+        host: HostRef,
+        is_wanted: impl Fn(NetbiosName) -> bool,
+    ) -> Vec<Holder<'a>> {
+        let service = self.world.host(host.id()).service::<NetbiosNameService>();
+        let mut names = Vec::new();
+        for nbt in service.into_iter().flat_map(NetbiosNameService::netbt_clients) {
+            for it in nbt.owned_names().filter(|it| is_wanted(it.name)) {
+                names.push(Holder { host, nbt, name: it.name, kind: it.kind, state: it.state });
+            }
+        }
+        names
     }
 
     /// Returns the clients that hold or claim `name` in any scope. Those in conflict come last.
     pub(super) fn holders(&self, name: NetbiosName) -> Vec<Holder<'a>> {
-        let all = self.plan.host_refs().flat_map(|host| self.names_of(host));
+        let all = self.plan.host_refs().flat_map(|host| self.names_where(host, |it| it == name));
         let (mut holders, refused): (Vec<_>, Vec<_>) =
-            all.filter(|it| it.name == name).partition(|it| it.state != NameState::Conflict);
+            all.partition(|it| it.state != NameState::Conflict);
         holders.extend(refused);
         holders
     }

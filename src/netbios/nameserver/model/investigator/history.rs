@@ -112,6 +112,8 @@ impl History {
         let (at, host, kind) = (host_event.at, HostRef(host_event.host.0), &host_event.kind);
         let state = view.world.host(host.id());
         match kind.protocol_event() {
+            // Lookups are by far the most frequent events, and leave nothing to record.
+            Some(NbtProtocolEvent::LookupStarted(..) | NbtProtocolEvent::Resolved { .. }) => return,
             Some(&NbtProtocolEvent::Name(name, NameState::Released))
                 if state.state() == HostState::On =>
             {
