@@ -146,7 +146,8 @@ fn detect() -> Option<Capacity> {
     is_known.then_some(Capacity { bytes: status.ullTotalPhys, source: "this computer has" })
 }
 
-#[cfg(all(test, not(windows)))]
+#[cfg(not(windows))]
+#[cfg(test)]
 mod tests {
     use super::*;
 

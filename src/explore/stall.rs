@@ -14,8 +14,8 @@ const WINDOW: SimDuration = SimDuration::from_millis(100);
 const EVENTS_MAX: u64 = 5_000_000;
 /// The additional events allowed for each actor, so that a million hosts can act at once.
 const EVENTS_PER_ACTOR: u64 = 50;
-/// One more event is allowed for each pair of up to this many hosts, so that all hosts of a subnet
-/// can answer each other's broadcasts.
+/// The most hosts for whose pairs an additional event is allowed, so that all hosts of a subnet can
+/// answer each other's broadcasts.
 const PAIRED_HOSTS_MAX: usize = 5000;
 
 /// A description of a run that was aborted because it made no progress in simulated time.

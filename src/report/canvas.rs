@@ -21,6 +21,8 @@ const FAMILY: &str = "sans-serif";
 /// by its line height, whereas a browser uses the font size.
 const LINE_HEIGHT: f64 = 1.24;
 
+/// A stretch of white pixels.
+static BLANK: [u8; 4096] = [0xFF; 4096];
 static FONT: &[u8] = include_bytes!("fonts/DejaVuSans.ttf");
 static REGISTER: Once = Once::new();
 
@@ -89,8 +91,10 @@ impl PngRenderer {
         let is_white = matches!(shapes, [Shape::Rect { colour: WHITE, alpha: 1.0, .. }, ..]);
         assert!(is_white, "the buffer is white, so the background need not be painted");
         let len = size.0 as usize * size.1 as usize * 3;
-        if self.supersampled.len() < len {
-            self.supersampled = vec![0xFF; len];
+        let missing = len.saturating_sub(self.supersampled.len());
+        // `resize` would write one byte at a time, because this crate is optimized for size.
+        for start in (0..missing).step_by(BLANK.len()) {
+            self.supersampled.extend_from_slice(&BLANK[..BLANK.len().min(missing - start)]);
         }
         self.paint(&shapes[1..], size);
         halve(&mut self.supersampled[..len], size.0 as usize, &mut self.image);

@@ -6,11 +6,11 @@
 use super::diagnose::{Basis, Diagnostic, Diagnostics, listed, nearest};
 use super::document::{Entry, Item, Span, Table, Toml, text_node, write_value};
 use super::grammar::{Key, Kind, Spec, Vocabulary};
+use super::host_templates::HostTemplates;
 use super::include::INCLUDE;
 use super::language::{
     AliasTarget, EACH_OF, HOST, SCENARIO, keys_for_alias, resolve_alias, tables_of,
 };
-use super::lower::HostTemplates;
 use super::values::{self, ParseError};
 use winstorm_base::parse::{parse_error, split_unit};
 use winstorm_wire::{CodePage, ParsedName, Suffix, UnknownCodePage};

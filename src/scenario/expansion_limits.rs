@@ -6,8 +6,8 @@
 use crate::diagnose::Diagnostic;
 use crate::document::{Entry, Item, Span, Table, Toml};
 use crate::expand::{TEXT_BYTES_MAX, longest, size};
+use crate::host_templates::HostTemplates;
 use crate::language::EACH_OF;
-use crate::lower::HostTemplates;
 use crate::plugins::Plugins;
 use crate::vary_ranges::{EXPANDED_MAX, VALUES_MAX};
 

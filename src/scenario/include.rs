@@ -9,7 +9,7 @@ use crate::diagnose::{Diagnostic, Diagnostics};
 use crate::document::{self, Entry, Item, Span, Table, Toml};
 use crate::expand::{PrefixIndex, covers, expand, may_overlap, size};
 use crate::expansion_limits::check_expansion;
-use crate::lower::enclosing_template;
+use crate::host_templates::enclosing_template;
 use crate::normalize::Normalizer;
 use crate::paths::split_path;
 use crate::plugins::Plugins;

@@ -5,7 +5,7 @@ use super::document::{Item, Span, Table, Toml, span_of};
 use super::grammar::Kind;
 use super::language::SCENARIO;
 use crate::grammar::Vocabulary;
-use crate::lower::{HostTemplates, enclosing_template};
+use crate::host_templates::{HostTemplates, enclosing_template};
 use std::iter::successors;
 
 /// A segment of a path, with its source location.

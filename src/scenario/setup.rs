@@ -7,7 +7,7 @@
 use super::document::{Span, Table};
 use super::grammar::ContributedKeys;
 use super::lower::PlanBuilder;
-use super::memory::MemoryUse;
+use super::memory_use::MemoryUse;
 use super::plan::Plan;
 use super::registry_file::RegistryValues;
 use super::target::HostTarget;

@@ -2,7 +2,7 @@
 
 use super::diagnose::Diagnostics;
 use super::document::Table;
-use super::lower::HostTemplates;
+use super::host_templates::HostTemplates;
 use std::sync::OnceLock;
 use winstorm_base::SortedMap;
 

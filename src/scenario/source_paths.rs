@@ -1,7 +1,7 @@
 //! Finds the settings of a loaded scenario by their paths, as `--set` writes them.
 
 use super::document::{Item, Span, Toml};
-use super::lower::HostTemplates;
+use super::host_templates::HostTemplates;
 use super::paths::split_path;
 use super::source::ScenarioSource;
 use crate::metrics::Origin;

@@ -4,31 +4,29 @@
 //! fires. Its state lies behind a chain of pointers, each of which can be followed only after the
 //! previous one has been loaded, so the links are prefetched in successive calls.
 
-use super::host::{Host, ServiceSlot};
 use super::kind;
-use crate::net::Network;
-use std::cell::Cell;
+use super::world::World;
 use winstorm_base::{Event, SimTime, prefetch, prefetch_all};
 
 /// The number of hosts up to which their state is assumed to stay in the caches.
-pub(super) const HOSTS_CACHED: usize = 1024;
+const HOSTS_CACHED: usize = 1024;
 
-/// The hosts of the last three upcoming events, newest first. Each comes with the time by which a
-/// service must be due in order to be prefetched.
-///
-/// The array is in a `Cell` because prefetching has only a shared reference to the world.
-#[derive(Default)]
-pub(super) struct UpcomingHosts(Cell<[(u32, SimTime); 3]>);
+impl World {
+    /// Returns `true` if the hosts are so many that prefetching their state pays off.
+    #[inline]
+    pub(super) fn exceeds_caches(&self) -> bool {
+        self.hosts.len() > HOSTS_CACHED
+    }
 
-impl UpcomingHosts {
     /// Prefetches the host that `event` targets, and the next link for each of the earlier hosts.
     #[inline(never)]
-    pub(super) fn advance(&self, event: &Event, hosts: &[Host], net: &Network) {
+    pub(super) fn look_ahead(&self, event: &Event) {
+        let World { hosts, net, upcoming, .. } = self;
         let Some(host) = hosts.get(event.target.0 as usize) else { return };
         prefetch_all(host);
         let due_by = if event.payload == kind::TIMER { event.time } else { SimTime::MAX };
-        let [first, second, third] = self.0.get();
-        self.0.set([(event.target.0, due_by), first, second]);
+        let [first, second, third] = upcoming.get();
+        upcoming.set([(event.target.0, due_by), first, second]);
 
         let host = &hosts[first.0 as usize];
         prefetch_all(&host.services[..]);
@@ -41,12 +39,12 @@ impl UpcomingHosts {
         due_services(second).for_each(prefetch_all);
         due_services(third).for_each(|service| service.prefetch());
     }
-}
 
-/// Prefetches a service that is about to be called, so that its cache misses overlap.
-pub(super) fn prefetch_service(slot: &ServiceSlot) {
-    if let Some(service) = slot.service.as_deref() {
-        prefetch_all(service);
-        service.prefetch();
+    /// Prefetches a service that is about to be called, so that its cache misses overlap.
+    pub(super) fn prefetch_service(&self, h: usize, slot: usize) {
+        if let Some(service) = self.hosts[h].services[slot].service.as_deref() {
+            prefetch_all(service);
+            service.prefetch();
+        }
     }
 }

@@ -13,7 +13,6 @@ use super::host_event::{HostEventKind, HostEvents};
 use super::host_state::{HostId, HostState};
 use super::kernel::Kernel;
 use super::kind;
-use super::lookahead::{HOSTS_CACHED, UpcomingHosts, prefetch_service};
 use super::ports::{Ports, Sniffer, TopicReader};
 use super::service::{Control, HostNotice, Received, Service};
 use super::shared::SharedBus;
@@ -23,6 +22,7 @@ use crate::net::{
     Transport, reset_for_unknown_stream,
 };
 use std::any::{Any, TypeId};
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{
@@ -102,7 +102,9 @@ pub struct World {
     pub(super) tcp_out: SpareOutbox<StreamOutput>,
     woken: Vec<u32>,
     wake_ups: u64,
-    upcoming: UpcomingHosts,
+    /// The hosts of the last three upcoming events, newest first, each with the time by which a
+    /// service must be due in order to be prefetched.
+    pub(super) upcoming: Cell<[(u32, SimTime); 3]>,
     /// A reusable buffer for the payload being delivered.
     payload: Option<Box<[u8; PAYLOAD_MAX]>>,
 }
@@ -128,7 +130,7 @@ impl World {
             tcp_out: SpareOutbox::default(),
             woken: Vec::new(),
             wake_ups: 0,
-            upcoming: UpcomingHosts::default(),
+            upcoming: Cell::default(),
             payload: None,
         }
     }
@@ -420,8 +422,8 @@ impl World {
     pub fn prefetch(&self, upcoming: &Event) {
         if upcoming.payload & NETWORK_EVENT != 0 {
             self.net.prefetch(upcoming.payload);
-        } else if self.hosts.len() > HOSTS_CACHED {
-            self.upcoming.advance(upcoming, &self.hosts, &self.net);
+        } else if self.exceeds_caches() {
+            self.look_ahead(upcoming);
         }
         if let Some(host) = self.hosts.get(upcoming.target.0 as usize) {
             prefetch(&host.state);
@@ -455,8 +457,8 @@ impl World {
             if host.is_running()
                 && let Some(slot) = host.slot_for_datagram(port, self.net.packet(packet).payload)
             {
-                if self.hosts.len() > HOSTS_CACHED {
-                    prefetch_service(&host.services[slot]);
+                if self.exceeds_caches() {
+                    self.prefetch_service(h as usize, slot);
                 }
                 self.deliver_datagram(h as usize, slot, packet, sched, |service, received, cx| {
                     let received = &Received { broadcast: true, ..*received };

@@ -29,6 +29,9 @@ const SECONDS: f64 = 15.0;
 const ROUNDS_MAX: usize = 5;
 /// The workload that is also timed alone, with every processor available.
 const ALONE: &str = "million";
+/// The workload that only the working tree runs. The reference commit imports this site with all
+/// machines starting at once, and then simulates a different, overloaded network for ten minutes.
+const NEW_ONLY: &str = "site-5000";
 
 /// Where a scenario comes from.
 enum Source {
@@ -60,7 +63,7 @@ const WORKLOADS: &[(&str, Job)] = &[
     ("storm-100000", Run(Resized(MILLION, "{1..125000}", "{1..12500}"))),
     ("retirement", Sweep(Exports("docs/retire"), "1..5")),
     ("site-500", Sweep(Site(500), "1")),
-    ("site-5000", Sweep(Site(5000), "1")),
+    (NEW_ONLY, Sweep(Site(5000), "1")),
     ("failing-links-400", Run(Generated(scaled::failing_links, 400))),
     ("cluster-groups-200", Run(Generated(scaled::cluster_groups, 200))),
     ("registry-values-500", Run(Generated(scaled::registry_values, 500))),
@@ -129,6 +132,14 @@ fn release_settings(sh: &Shell) -> Result<Vec<String>> {
 
 /// Returns the rows of the table for one workload.
 fn compare(name: &str, job: &Job, builds: &[Build<'_>; 2]) -> Result<String> {
+    if name == NEW_ONLY {
+        let build = &builds[1];
+        build.sh.remove_path(build.folder.join("sweep"))?;
+        let cost = cost(build.cmd(&build.command(job)?), ANY_VERDICT)?;
+        let (events, Cost { cpu, memory, .. }) = (build.events(job, &cost)?, cost);
+        let events = events.context("a sweep has events")?;
+        return Ok(format!("| {name}, new only | | | {cpu:.2} | {events} | {memory:.0} |\n"));
+    }
     let [old, new] = builds.each_ref().map(|build| build.command(job));
     let commands = [old?, new?];
     let (mut rounds, mut spent) = (Vec::new(), 0.0);

@@ -49,7 +49,7 @@ const STEPS: &[Step] = &[
     step("main-job", Always, Foreground(main_job)),
     step("samba-suites", Always, Background(&["tests/samba/suites.sh"])),
     step("samba-browser", Always, Background(&["tests/samba/browser.sh"])),
-    step("samba-import", Always, Background(&["tests/samba/import.sh"])),
+    step("samba-import", Full, Background(&["tests/samba/import.sh"])),
     step("samba-peers", Always, Background(SAMBA_PEERS)),
     step("clippy", Always, Foreground(clippy)),
     step("doc", Always, Foreground(doc)),
@@ -63,7 +63,7 @@ const STEPS: &[Step] = &[
     step("pages", Always, Foreground(pages)),
     step("tables", Always, Foreground(tables)),
     step("test-release", Always, Foreground(test_release)),
-    step("benches", Always, Foreground(benches)),
+    step("benches", Full, Foreground(benches)),
     step("growth", Full, Foreground(growth)),
     step("sweeps", Full, Foreground(sweeps)),
     step(

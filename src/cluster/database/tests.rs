@@ -108,6 +108,25 @@ fn guids_of_two_clusters_differ_and_a_lost_signature_is_a_lost_disk() {
     assert!(matches!(disk.kind, ResourceKind::PhysicalDisk { disk: DiskId(u16::MAX), .. }));
 }
 
+#[test]
+fn only_properties_within_one_group_are_reloaded_alone() {
+    let (database, wins) = (Database::initial(&config()), ResourceId(4));
+    let group = database.resource_config(wins, &config()).unwrap().group;
+    let set = |id, name| database.set_resource(id, name, DbData::Number(0));
+    let state = set(wins, "PersistentState");
+    let both = [state.clone(), database.set_group(group, "PersistentState", DbData::Number(0))];
+    assert_eq!(database.property_changes(&both), Some((group, vec![wins])));
+    for other in [
+        set(wins, "DEPENDENCIES"),
+        set(ResourceId(0), "PersistentState"),
+        set(ResourceId(99), "PersistentState"),
+        database.set_group(group, "Contains", DbData::Texts(Vec::new())),
+        database.add_checkpoint(wins, &key("New"), &[]).unwrap().1.remove(0),
+    ] {
+        assert_eq!(database.property_changes(&[state.clone(), other]), None);
+    }
+}
+
 // cluster rule: checkpoint/twice
 #[test]
 fn checkpoints_take_the_next_free_number() {

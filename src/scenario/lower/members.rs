@@ -6,48 +6,8 @@
 
 use super::plan_builder::HostEntry;
 use crate::document::{Entry, Table, Toml};
-use crate::expand::{PrefixIndex, covers, expand, expand_first, may_overlap, size};
+use crate::host_templates::HostTemplates;
 use crate::plugins::Plugins;
-
-/// An index of the templates among the entries of a `host` table.
-#[derive(Clone)]
-pub(crate) struct HostTemplates {
-    keys: Vec<String>,
-    index: PrefixIndex,
-}
-
-impl HostTemplates {
-    pub(crate) fn of(hosts: &Table) -> Self {
-        let keys = Vec::from_iter(hosts.entries.iter().map(|entry| entry.key.clone()));
-        let all = keys.iter().map(String::as_str).enumerate();
-        HostTemplates { index: PrefixIndex::new(&mut all.filter(|it| it.1.contains('{'))), keys }
-    }
-
-    /// Returns the entry index of the smallest template that has all the names of `key` and more.
-    /// A plain name also belongs to a template that has no other name.
-    pub(crate) fn enclosing(&self, key: &str) -> Option<usize> {
-        // One name narrows the search more than the text before the first brace does.
-        let first = expand_first(key, 1).ok().and_then(|mut names| names.pop());
-        let candidates = self.index.candidates(first.as_ref().map_or(key, |it| &it.name));
-        smallest_enclosing(&mut candidates.into_iter().map(|it| (it, &*self.keys[it])), key)
-    }
-}
-
-/// Returns [`HostTemplates::enclosing`] for a single key, without building the index.
-pub(crate) fn enclosing_template(hosts: &Table, key: &str) -> Option<usize> {
-    smallest_enclosing(&mut hosts.entries.iter().map(|it| &*it.key).enumerate(), key)
-}
-
-fn smallest_enclosing(keys: &mut dyn Iterator<Item = (usize, &str)>, key: &str) -> Option<usize> {
-    let size_min = size(key)? + usize::from(key.contains('{'));
-    let names = std::cell::LazyCell::new(|| expand(key).unwrap_or_default());
-    let templates = keys.filter(|(_, other)| other.contains('{') && may_overlap(other, key));
-    let larger = templates.filter_map(|(index, other)| {
-        let size = size(other).filter(|size| *size >= size_min)?;
-        names.iter().all(|it| covers(other, &it.name)).then_some((size, index))
-    });
-    larger.min().map(|(_, index)| index)
-}
 
 /// Resolves the inheritance between the entries of `hosts`.
 pub(super) fn host_entries<'a>(plugins: &Plugins, hosts: &'a Table) -> Vec<HostEntry<'a>> {

@@ -30,7 +30,6 @@ mod workloads;
 
 pub use bundles::bundle_members;
 pub(crate) use faults::default_label;
-pub(crate) use members::{HostTemplates, enclosing_template};
 pub use names::netbios_uppercase;
 pub use plan_builder::PlanBuilder;
 pub(crate) use plan_builder::{AddressOwner, ReadFile};

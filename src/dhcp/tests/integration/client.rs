@@ -221,3 +221,23 @@ fn more_domains_than_wins_can_list_are_noted() {
         assert_eq!(plan(&format!("{SITE}{domains}")).notes.len(), notes);
     }
 }
+
+#[test]
+fn a_name_that_cannot_be_registered_in_a_new_scope_is_lost_with_any_number_of_servers() {
+    for spares in [1, 20] {
+        let text = format!(
+            "title = 'new scope'\nduration = '30min'\nsubnet.lan = '10.1.0.0/24'
+            host.'w{{1..2}}' = {{ on = 'lan', wins = true }}
+            host.'spare-{{1..{spares}}}' = {{ on = 'lan', boot = 'off', wins = true }}
+            host.pc = {{ on = 'lan', profile = 'nt40', nbt.node_type = 'P', dhcp = true }}
+            step = [{{ at = '5min', set_dhcp_options = {{ server = 'dh', netbios_scope = 'x.y' }} }}]
+            [host.dh]\non = 'lan'\nprofile = 'w2k'\ndhcp_server.lease = '6min'
+            dhcp_server.wins = ['w1']
+            dhcp_server.scopes = [{{ subnet = 'lan', range = '10.1.0.100..10.1.0.120' }}]
+            [[fault]]\nat = '4min'\npartition = ['pc', 'w1']
+            [[fault]]\nat = '20min'\nlasts = '1min'\npower_cut = 'w2'\n"
+        );
+        let result = crate::lab::run_seed(&text, 1);
+        assert_eq!(crate::lab::figure(&result, "loss.lost_registrations"), 1.0, "{spares}");
+    }
+}

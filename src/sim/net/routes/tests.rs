@@ -83,6 +83,19 @@ impl Model {
         model
     }
 
+    /// Creates a ring of routers, each of which has a link to a hub.
+    fn ring(rng: &mut RngStream, sites: u32) -> Model {
+        let mut model = Model::default();
+        (0..sites).for_each(|_| _ = model.add_router(&[]));
+        for site in 0..sites {
+            let subnets = Vec::from_iter((0..7).map(|_| model.add_subnet(1)));
+            let hub = model.add_router(&subnets);
+            model.add_link([RouterId(site), hub], 1);
+            model.add_link([RouterId(site), RouterId((site + 1) % sites)], rng.below(3));
+        }
+        model
+    }
+
     fn toggle(&mut self, part: Part) {
         match part {
             Part::Subnet(it) => self.media[self.subnets[it.index()].medium as usize].up ^= true,
@@ -175,7 +188,7 @@ impl Model {
 fn routes_and_blame_equal_those_of_a_full_computation() {
     for seed in 0..150 {
         let rng = &mut RngFactory::new(seed).stream("network");
-        let mut model = Model::random(rng);
+        let mut model = if seed < 3 { Model::ring(rng, 5) } else { Model::random(rng) };
         let mut routes = Routes::new(model.topology());
         for _ in 0..12 {
             (0..model.subnets.len() as u32).for_each(|to| model.check(&mut routes, SubnetId(to)));
