@@ -45,6 +45,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &DiffArguments) -> Result<Exit,
             }
             let other =
                 failed.plan.with_overrides(&arguments.with_set).map_err(report_invalid_input)?;
+            super::memory::ensure_fits(other.memory())?;
             let title = failed.failure.title();
             let has_it = |plan: &Plan| plan.expects.iter().any(|it| it.title() == title);
             if has_it(&failed.plan) && !has_it(&other) {

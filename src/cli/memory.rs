@@ -72,7 +72,7 @@ fn shortage(need: MemoryEstimate, Capacity { bytes, source }: Capacity) -> Strin
     format!(
         "a run of this scenario needs about {} of memory, but {source} {}\n  {note}\
          = help: make the scenario smaller, or set the environment variable {VARIABLE} to {}GB to \
-         run it anyway",
+         try it anyway, at the risk of running out of memory",
         size(need.bytes),
         size(bytes),
         need.bytes.div_ceil(1 << 30),
@@ -100,13 +100,13 @@ fn capacity() -> Result<Option<Capacity>, Exit> {
     Ok(Some(Capacity { bytes, source: "WINSTORM_MEMORY allows" }))
 }
 
-#[cfg(not(windows))]
+#[cfg(target_os = "linux")]
 fn detect() -> Option<Capacity> {
     linux_capacity(&|path| std::fs::read_to_string(path).unwrap_or_default())
 }
 
 /// Finds the limits of Linux in the files that `read` returns. A missing file is empty.
-#[cfg(not(windows))]
+#[cfg(target_os = "linux")]
 fn linux_capacity(read: &dyn Fn(&str) -> String) -> Option<Capacity> {
     let number_after = |path: &str, label: &str| -> Option<u64> {
         let text = read(path);
@@ -134,6 +134,11 @@ fn linux_capacity(read: &dyn Fn(&str) -> String) -> Option<Capacity> {
     Some(Capacity { bytes, source })
 }
 
+#[cfg(not(any(windows, target_os = "linux")))]
+fn detect() -> Option<Capacity> {
+    None
+}
+
 #[cfg(windows)]
 #[expect(unsafe_code, reason = "the standard library does not report the amount of memory")]
 fn detect() -> Option<Capacity> {
@@ -146,7 +151,7 @@ fn detect() -> Option<Capacity> {
     is_known.then_some(Capacity { bytes: status.ullTotalPhys, source: "this computer has" })
 }
 
-#[cfg(not(windows))]
+#[cfg(target_os = "linux")]
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -8,10 +8,6 @@ use super::swarm::thin_out;
 use winstorm_base::{Fork, RngFactory, RngStream, SimDuration, SimTime, sort_by_key};
 use winstorm_scenario::{FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan};
 
-/// The maximum number of occurrences of one fault; a longer schedule is truncated. One fault per
-/// second for a whole day stays below the limit.
-const OCCURRENCES_MAX: usize = 100_000;
-
 /// Returns all fault occurrences of a run, in order of start time.
 pub(super) fn occurrences(plan: &Plan, streams: &RngFactory, fork: Fork) -> Vec<Occurrence> {
     let mut all = Vec::new();
@@ -45,7 +41,7 @@ fn start_times(fault: &FaultPlan, duration: SimDuration, stream: &mut RngStream)
         FaultSchedule::Every { first, every, until } => {
             let mut times = Vec::new();
             let mut at = first;
-            while at < until.min(end) && times.len() < OCCURRENCES_MAX {
+            while at < until.min(end) && times.len() < FaultSchedule::OCCURRENCES_MAX {
                 times.push(at);
                 // A gap of zero would never advance the time.
                 at = stream.draw_future_time(|stream| {

@@ -227,7 +227,8 @@ fn run_observed<O: Observer>(
                 proceeds = progress(at);
                 break;
             }
-            if let Some(stall) = stalls.check(&kernel, &actor_names, plan.hosts.len()) {
+            let packets = state.world.net.packets_live();
+            if let Some(stall) = stalls.check(&kernel, &actor_names, plan.hosts.len(), packets) {
                 return Err(RunError::Stalled(stall));
             }
             // A run that stopped among its last events would appear to be complete.

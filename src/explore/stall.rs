@@ -12,6 +12,9 @@ use winstorm_sim::kernel::Kernel;
 const WINDOW: SimDuration = SimDuration::from_millis(100);
 /// The limit on the events within one [`WINDOW`], without the allowances below.
 const EVENTS_MAX: u64 = 5_000_000;
+/// The limit on the packets in transit, without the allowances below. Packets that multiply in a loop
+/// would exhaust the memory before they reached the limit on events.
+const PACKETS_MAX: u64 = 1_000_000;
 /// The additional events allowed for each actor, so that a million hosts can act at once.
 const EVENTS_PER_ACTOR: u64 = 50;
 /// The most hosts for whose pairs an additional event is allowed, so that all hosts of a subnet can
@@ -55,7 +58,7 @@ pub(super) struct StallDetector {
 
 impl StallDetector {
     /// Checks the progress of the run after a batch of events. `names` are the names of all actors,
-    /// of which the first `hosts` are hosts.
+    /// of which the first `hosts` are hosts. `packets` is the number of packets in transit.
     ///
     /// A stall is reported one batch after the limit is exceeded. That batch shows which host is the
     /// busiest.
@@ -64,6 +67,7 @@ impl StallDetector {
         kernel: &Kernel,
         names: &[String],
         hosts: usize,
+        packets: usize,
     ) -> Option<Stall> {
         let (at, dispatched) = (kernel.now(), kernel.events_dispatched());
         if at.since(self.since) >= WINDOW {
@@ -71,7 +75,9 @@ impl StallDetector {
         }
         let events = dispatched - self.events_before;
         let pairs = hosts.min(PAIRED_HOSTS_MAX).pow(2) as u64;
-        if events <= EVENTS_MAX + EVENTS_PER_ACTOR * names.len() as u64 + pairs {
+        let allowance = EVENTS_PER_ACTOR * names.len() as u64 + pairs;
+        let is_flooded = events > 0 && packets as u64 > PACKETS_MAX + allowance;
+        if events <= EVENTS_MAX + allowance && !is_flooded {
             return None;
         }
         let scheduled = |actor: usize| kernel.next_sequence(ActorId(actor as u32));
@@ -116,7 +122,7 @@ mod tests {
         }
         (0..12).find_map(|_| {
             kernel.run_some(SimTime::MAX, EVENTS_MAX / 10, &mut Repeating);
-            detector.check(&kernel, &names, 2)
+            detector.check(&kernel, &names, 2, 0)
         })
     }
 

@@ -74,6 +74,12 @@ pub enum FaultSchedule {
     },
 }
 
+impl FaultSchedule {
+    /// The maximum number of occurrences of one fault; a longer schedule is truncated. One fault per
+    /// second for a whole day stays below the limit.
+    pub const OCCURRENCES_MAX: usize = 100_000;
+}
+
 /// The behavior of a fault: its targets, and how it begins and ends.
 pub struct Fault {
     /// A human-readable description of the fault.

@@ -6,6 +6,7 @@
 use super::fault::FaultSchedule;
 use super::memory_use::MemoryUse;
 use super::plan::Plan;
+use super::target::HostTarget;
 use super::world_plan::GroupPlan;
 use winstorm_base::SimTime;
 
@@ -33,7 +34,7 @@ impl Plan {
     }
 
     /// Lists the items that belong to no protocol.
-    fn own_memory(&self) -> [MemoryUse; 8] {
+    fn own_memory(&self) -> [MemoryUse; 10] {
         let per_host = |count: fn(&GroupPlan) -> usize| {
             self.sum_over_hosts(|host| count(self.group_of(host)) as u64)
         };
@@ -46,13 +47,20 @@ impl Plan {
             self.duration.nanos() / it.every.nanos().max(1) * it.probe.lines.len().max(1) as u64
         });
         let end = SimTime::ZERO + self.duration;
-        let occurrences = self.faults.iter().map(|fault| match fault.schedule {
-            FaultSchedule::Every { first, every, until } => {
-                let mean = every.low.nanos().midpoint(every.high.nanos()).max(1);
-                until.min(end).0.saturating_sub(first.0) / mean
-            }
-            FaultSchedule::At(_) | FaultSchedule::Between(..) => 1,
-        });
+        let (mut occurrences, mut targets) = (0, 0);
+        for fault in &self.faults {
+            let count = match fault.schedule {
+                FaultSchedule::Every { first, every, until } => {
+                    let mean = every.low.nanos().midpoint(every.high.nanos()).max(1);
+                    let count = until.min(end).0.saturating_sub(first.0) / mean;
+                    count.min(FaultSchedule::OCCURRENCES_MAX as u64)
+                }
+                FaultSchedule::At(_) | FaultSchedule::Between(..) => 1,
+            };
+            occurrences += count;
+            targets += count * fault.what.hosts.as_ref().map_or(0, HostTarget::drawn_count) as u64;
+        }
+        let watched = self.expects.iter().map(|it| it.condition.about.len() as u64).sum();
         [
             MemoryUse::new("hosts", self.hosts.len() as u64, 1500),
             MemoryUse::new("subnets, routers and links", network as u64, 4500),
@@ -61,7 +69,9 @@ impl Plan {
             MemoryUse::new("programs", per_host(|group| group.programs.len()), 350),
             MemoryUse::new("hosts in workloads", workers, 128),
             MemoryUse::new("samples of probes", samples.sum(), 48),
-            MemoryUse::new("occurrences of faults", occurrences.fold(0, u64::saturating_add), 1100),
+            MemoryUse::new("occurrences of faults", occurrences, 1100),
+            MemoryUse::new("hosts in occurrences of faults", targets, 5),
+            MemoryUse::new("hosts in expectations", watched, 20),
         ]
     }
 }

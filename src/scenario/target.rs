@@ -62,21 +62,29 @@ pub struct HostTarget {
 }
 
 impl HostTarget {
+    /// Returns the number of hosts that [`HostTarget::draw`] returns.
+    pub(crate) fn drawn_count(&self) -> usize {
+        self.hosts.len().min(match self.selection {
+            Selection::All => usize::MAX,
+            Selection::One => 1,
+            Selection::Half => self.hosts.len().div_ceil(2),
+            Selection::Count(n) => n as usize,
+            // No host has a role yet.
+            Selection::Dynamic(_) => 0,
+        })
+    }
+
     /// Selects hosts from the candidates, using `stream` for a random selection. Returns an empty
     /// list for a dynamic target, whose hosts depend on the state of the world at the time of the
     /// action.
     pub fn draw(&self, stream: &mut RngStream) -> Vec<HostRef> {
-        let count = match self.selection {
-            Selection::All => return self.hosts.clone(),
-            Selection::One => 1,
-            Selection::Half => self.hosts.len().div_ceil(2),
-            Selection::Count(n) => self.hosts.len().min(n as usize),
-            // No host has a role yet.
-            Selection::Dynamic(_) => 0,
-        };
+        if matches!(self.selection, Selection::All) {
+            return self.hosts.clone();
+        }
         let mut hosts = self.hosts.clone();
         stream.shuffle(&mut hosts);
-        hosts.truncate(count);
+        hosts.truncate(self.drawn_count());
+        hosts.shrink_to_fit();
         hosts.shrink_to_fit();
         hosts.sort();
         hosts

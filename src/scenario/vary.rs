@@ -332,6 +332,12 @@ pub(crate) fn choose(
         return Some(Err(diagnostic.suggest(Some(near))));
     };
     alternatives.table()?;
+    let mut errors = Diagnostics::default();
+    axes(vocabulary, root, &mut errors);
+    if !errors.is_empty() {
+        // The entry stays in the document, whose check then reports the errors.
+        return Some(Ok(()));
+    }
     let found = axis_named(vocabulary, root, axis)?;
     let Some(variant) = found.variants.iter().find(|v| v.name == value) else {
         return Some(Err(no_alternative(&found, value, span)));

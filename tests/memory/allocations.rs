@@ -34,17 +34,17 @@ fn allocations_per_event_are_as_recorded() {
     // Each workload has a number of seeds, and its allocations per 1,000 events. These include
     // building the world and evaluating the run.
     let workloads = [
-        ("main job", shipped("wins/primary-failover.toml", &[]), 1, 1),
-        ("names swarm", shipped("swarms/names.toml", &[]), 20, 1),
-        ("cluster swarm", shipped("swarms/cluster.toml", &["vary.bug=nothing"]), 10, 1),
-        ("idle cluster", shipped("cluster/quiet-day.toml", &[]), 1, 1),
-        ("Monday morning", shipped("storms/monday-morning.toml", &[SMALL]), 1, 1),
-        ("storm", shipped("storms/million.toml", &[SMALL]), 1, 1),
-        ("retirement", retirement(), 1, 1),
-        ("failing links", lab::plan(&scaled::failing_links(100)), 1, 1),
-        ("cluster groups", lab::plan(&scaled::cluster_groups(100)), 1, 1),
-        ("registry values", lab::plan(&scaled::registry_values(500)), 1, 1),
-        ("mesh", lab::plan(&scaled::mesh(8)), 1, 1),
+        ("main job", shipped("wins/primary-failover.toml", &[]), 1, 30),
+        ("names swarm", shipped("swarms/names.toml", &[]), 20, 2000),
+        ("cluster swarm", shipped("swarms/cluster.toml", &["vary.bug=nothing"]), 10, 2440),
+        ("idle cluster", shipped("cluster/quiet-day.toml", &[]), 1, 15),
+        ("Monday morning", shipped("storms/monday-morning.toml", &[SMALL]), 1, 1270),
+        ("storm", shipped("storms/million.toml", &[SMALL]), 1, 900),
+        ("retirement", retirement(), 1, 1560),
+        ("failing links", lab::plan(&scaled::failing_links(100)), 1, 280),
+        ("cluster groups", lab::plan(&scaled::cluster_groups(100)), 1, 10600),
+        ("registry values", lab::plan(&scaled::registry_values(500)), 1, 5120),
+        ("mesh", lab::plan(&scaled::mesh(8)), 1, 1140),
     ];
     let mut changed = Vec::new();
     for (name, plan, seeds, recorded) in workloads {

@@ -22,6 +22,7 @@ fn the_explanation_of_a_large_run_costs_little_more_than_one_replay() {
     let (bytes, allocations) = cost_since(start);
     assert!(why.warnings.iter().any(|it| it.contains("not tried")), "{:?}", why.warnings);
     assert!(bytes <= 2 * run_bytes, "{bytes} bytes, against {run_bytes} for the run");
-    // Every formatted line allocates, and so does every further replay.
-    assert!(allocations <= 2 * run_allocations, "{allocations}, against {run_allocations}");
+    // The replay and its records take twice the run's allocations. A second replay would make it
+    // three times, and so would formatting every line.
+    assert!(2 * allocations <= 5 * run_allocations, "{allocations}, against {run_allocations}");
 }

@@ -56,6 +56,13 @@ fn cases() -> Vec<(&'static str, String)> {
         |i| format!("[workload.w{i}.lookups]\nhosts = 'pc*'\nnames = ['hub']\nevery = '20h'\n");
     let probe = |i| format!("[[probe]]\nname = 'p{i}'\nevery = '100ms'\nregistered = 'pc1'\n");
     let fault = "[[fault]]\npause = 'one of pc*'\nevery = '400ms'\nlasts = '100ms'\n";
+    // The lists of hosts are drawn in advance, so the hosts need not be running.
+    let big_fault = "[host.'off{1..2000}']\non = 'lan'\nboot = 'off'\n[[fault]]\npause = 'off*'
+        every = '1s'\nlasts = '10ms'\n";
+    let expectation = |i| {
+        format!("[[expect]]\nalways = 'e{i}'\nregistered = {{ hosts = 'pc*', at_least = '0%' }}\n")
+    };
+    let names = each(100, |i| format!("'N{i}X{{n}}#20', "));
     vec![
         ("hosts", hosts(4000, "", CLIENT)),
         ("hosts", hosts(3000, dhcp, "dhcp = true")),
@@ -66,6 +73,9 @@ fn cases() -> Vec<(&'static str, String)> {
         ("hosts in workloads", hosts(1000, "", CLIENT) + &each(60, workload)),
         ("samples of probes", hosts(1, "", CLIENT) + &each(5, probe)),
         ("occurrences of faults", hosts(20, "", CLIENT) + fault),
+        ("hosts in occurrences of faults", hosts(1, "", CLIENT) + big_fault),
+        ("hosts in expectations", hosts(3000, "", CLIENT) + &each(200, expectation)),
+        ("additional names", hosts(300, "", &format!("{CLIENT}\nnames = [{names}]"))),
         ("pairs of replicating WINS servers", star(100, 1)),
         ("WINS records on all servers", star(20, 2000)),
         ("replication partners", scaled::mesh(40).replace("{1..20}", "1").replace("'6h'", "'3h'")),

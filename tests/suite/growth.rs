@@ -77,7 +77,9 @@ growth_tests! {
     browsers: 400, |n| run(&leased_browsers(n));
     browser_subnets: 50, |n| run(&browser_subnets(n));
     browser_subnets_with_partitions: 50, |n| run(&partitioned_browsers(n));
-    cluster_groups: 100, |n| run(&scaled::cluster_groups(n));
+    // With between 100 and 200 groups, a node runs out of NetBIOS names, and resources begin to fail.
+    cluster_groups: 50, |n| run(&scaled::cluster_groups(n));
+    cluster_groups_that_fail: 200, |n| run(&scaled::cluster_groups(n));
     cluster_groups_taken_offline: 100, |n| run(&offline_groups(n));
     cluster_disks: 10, |n| run(&cluster_disks(n));
     registry_values: 2000, |n| run(&scaled::registry_values(n));
@@ -205,8 +207,14 @@ fn cluster_disks(n: usize) -> String {
 }
 
 fn offline_groups(n: usize) -> String {
-    let step = |i| format!("[[step]]\nat = '{}s'\noffline_group = 'g{i}'\n", 300 + i);
-    scaled::cluster_groups(n) + &each(n, step)
+    let group = |i| {
+        format!(
+            "[cluster.mars.group.g{i}.resource.a{i}]\ntype = 'generic-application'
+            command = 'a.exe'\n[[step]]\nat = '{}s'\noffline_group = 'g{i}'\n",
+            100 + i
+        )
+    };
+    cluster("") + &each(n, group)
 }
 
 fn registry_keys(n: usize) -> String {

@@ -10,9 +10,10 @@ use winstorm::language::{Keyword, Kind, key, keyword};
 use winstorm::machine::{SimDuration, SimTime};
 use winstorm::plugin::{InstalledService, Keywords, Plugin};
 use winstorm::sim::{CpuWork, HostContext, Received, Service, StopKind};
-use winstorm_explore::{RunOptions, SweepOptions, begin_sweep, run, sweep};
+use winstorm_explore::{RunError, RunOptions, SweepOptions, begin_sweep, run, sweep};
 use winstorm_scenario::load_sweep;
 use winstorm_test_support::lab;
+use winstorm_test_support::scaled::each;
 
 /// A service whose timer fires every nanosecond.
 #[derive(Debug)]
@@ -128,6 +129,31 @@ fn ctrl_c_does_not_wait_for_a_large_world() {
     }
 }
 
+#[test]
+#[cfg_attr(debug_assertions, ignore = "needs a million packets; use --release")]
+fn packets_that_multiply_in_a_loop_stop_the_run_early() {
+    let subnet = |i| {
+        format!("subnet.s{i} = {{ network = '10.{i}.0.0/16', delay = '0s', duplicate = '100%' }}\n")
+    };
+    let text = format!(
+        "title = 'loop'\nduration = '10min'\nhost.pc = {{ on = 's0', dhcp = true }}\n{}{}",
+        each(3, subnet),
+        each(3, |i| format!(
+            "[router.r{i}]\non = ['s0', 's1', 's2']\nforward_broadcasts = true
+            dhcp_relay = ['10.0.255.255', '10.1.255.255']\n"
+        )),
+    );
+    let outcome = run("loop", &crate::lab::plan(&text), RunOptions::default());
+    assert!(matches!(outcome, Err(RunError::Stalled(stall)) if stall.events < 1_000_000));
+}
+
+#[test]
+fn a_faulty_alternative_is_reported_even_if_it_is_selected() {
+    let (_folder, path) = temp_file("faulty.toml", &format!("{GROWING}small2.host.x.on = 'lan'\n"));
+    let refused = winstorm(&["run", "--set=vary.size=small2"]).arg(&path).finish().expect_code(2);
+    assert_contains(&refused.stderr, &["this would replace everything below `host`"]);
+}
+
 /// A scenario that needs about 14 MB, or 4 GB with `vary.size=large`.
 const GROWING: &str = r#"
 title = "many replicas"
@@ -138,7 +164,7 @@ host."pc-{1..20000}" = { on = "lan", nbt.servers = ["hub"], count = 2 }
 [vary.size]
 small = {}
 large.remove = ['host."pc-{1..20000}".count']
-large.set.'host."spoke-{1..800}"' = { on = "lan", wins.pull_from = ["hub"] }
+large.'host."spoke-{1..800}"' = { on = "lan", wins.pull_from = ["hub"] }
 "#;
 
 #[test]
@@ -153,7 +179,7 @@ fn a_scenario_that_is_too_large_for_the_memory_does_not_start() {
         [&["run", "--set=vary.size=large"][..], &["why", "--set=vary.size=large"], &sweep]
     {
         let refused = with_memory("1GB", command).expect_code(4);
-        let estimate = ["needs about 3.9 GB", "allows 1.0 GB", "WINS records on all servers"];
+        let estimate = ["needs about 4.0 GB", "allows 1.0 GB", "WINS records on all servers"];
         assert_contains(&refused.stderr, &estimate);
         assert!(!out.exists());
     }

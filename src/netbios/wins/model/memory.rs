@@ -1,7 +1,7 @@
 //! Estimates the memory of the WINS servers in a plan.
 
 use super::plan::WinsPlanExt;
-use crate::nbt::model::plan::NbtPlanExt;
+use crate::nbt::model::plan::{AdditionalNames, NbtPlanExt};
 use petgraph::unionfind::UnionFind;
 use winstorm_scenario::{HostRef, MemoryUse, WorldPlan};
 
@@ -37,17 +37,24 @@ pub(crate) fn wins_memory(plan: &WorldPlan) -> Vec<MemoryUse> {
     }
     // A lease may name any server. Assume one with the most replicas.
     let largest = (0..sets.len()).max_by_key(|&set| sets[set].servers);
+    let additional = plan.parts.of::<AdditionalNames>();
     for (first, hosts) in plan.by_group() {
         let Some(nbt) = plan.nbt_of(first) else { continue };
         let own = nbt.server_hosts.iter().flatten().find_map(|&host| index_of(host));
         let leased = largest.filter(|_| hosts[0].obtains_address);
         if let Some(set) = own.map(|index| set_of[index]).or(leased) {
-            sets[set].records += NAMES_EACH * hosts.len() as u64;
+            let more = additional.get(first.index()).map_or(0, |it| it.extra.len()) as u64;
+            sets[set].records += (NAMES_EACH + more) * hosts.len() as u64;
         }
     }
     let total = |count: fn(&Replicas) -> u64| sets.iter().map(count).sum();
     vec![
         MemoryUse::new("WINS servers", servers.len() as u64, 75_000),
+        MemoryUse::new(
+            "additional names",
+            additional.iter().map(|it| it.extra.len() as u64).sum(),
+            140,
+        ),
         MemoryUse::new("replication partners", partners, 4000),
         MemoryUse::new("pairs of replicating WINS servers", total(|it| it.servers.pow(2)), 1000),
         MemoryUse::new("registered names", total(|it| it.records), 130),
