@@ -77,7 +77,7 @@ growth_tests! {
     browsers: 400, |n| run(&leased_browsers(n));
     browser_subnets: 50, |n| run(&browser_subnets(n));
     browser_subnets_with_partitions: 50, |n| run(&partitioned_browsers(n));
-    // With between 100 and 200 groups, a node runs out of NetBIOS names, and resources begin to fail.
+    // Between 100 and 200 groups, addresses begin to exceed the limits of a node, and then fail often.
     cluster_groups: 50, |n| run(&scaled::cluster_groups(n));
     cluster_groups_that_fail: 200, |n| run(&scaled::cluster_groups(n));
     cluster_groups_taken_offline: 100, |n| run(&offline_groups(n));
