@@ -85,7 +85,6 @@ impl HostTarget {
         stream.shuffle(&mut hosts);
         hosts.truncate(self.drawn_count());
         hosts.shrink_to_fit();
-        hosts.shrink_to_fit();
         hosts.sort();
         hosts
     }
