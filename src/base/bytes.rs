@@ -149,6 +149,16 @@ impl<'a, E: BinaryFormatError> ByteReader<'a, E> {
     }
 }
 
+/// Returns the first eight of `bytes`, padded with zeros, as a number. If the numbers of two byte
+/// strings differ, they are in the same order as the strings.
+#[inline]
+pub fn leading_bytes(bytes: &[u8]) -> u64 {
+    match bytes.first_chunk() {
+        Some(&first) => u64::from_be_bytes(first),
+        None => (0..bytes.len()).fold(0, |all, at| all | u64::from(bytes[at]) << (56 - 8 * at)),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -43,7 +43,9 @@ pub mod text;
 mod time;
 mod timer_phase;
 
-pub use bytes::{BigEndian, BinaryFormatError, ByteReader, LittleEndian, TruncatedInput};
+pub use bytes::{
+    BigEndian, BinaryFormatError, ByteReader, LittleEndian, TruncatedInput, leading_bytes,
+};
 pub use csv::csv_row;
 pub use digest::{Digest, hash_bytes, hash_path};
 pub use enum_names::{EnumNames, keyword_of};

@@ -124,6 +124,14 @@ impl<K, V> SortedMap<K, V> {
         self.refill_last();
     }
 
+    /// Prefetches the entries if there are at most `count`. Affects only performance.
+    #[inline]
+    pub fn prefetch(&self, count: usize) {
+        if self.earlier.is_none() && self.last.len() <= count {
+            crate::prefetch_all(&self.last[..]);
+        }
+    }
+
     #[inline]
     fn earlier(&self) -> &[Vec<(K, V)>] {
         match &self.earlier {

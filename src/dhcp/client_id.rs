@@ -5,6 +5,7 @@ use super::options::CLIENT_ID_MAX;
 use dhcproto::v4::OptionCode;
 use std::fmt;
 use std::sync::Arc;
+use winstorm_base::leading_bytes;
 
 /// The key by which a DHCP server identifies a client. The key is the client identifier (option 61)
 /// if the client sends one, and otherwise its hardware type and address (RFC 2131 4.2).
@@ -20,9 +21,7 @@ pub struct ClientId {
 
 impl ClientId {
     fn new(bytes: Arc<[u8]>) -> ClientId {
-        let mut head = [0; 8];
-        head.iter_mut().zip(&*bytes).for_each(|(to, byte)| *to = *byte);
-        ClientId { head: u64::from_be_bytes(head), bytes }
+        ClientId { head: leading_bytes(&bytes), bytes }
     }
 
     /// Returns the identifier of a client with the given hardware address.

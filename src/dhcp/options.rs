@@ -62,27 +62,27 @@ impl Options {
 
     /// Returns the raw value of an option, if present.
     pub fn get(&self, code: OptionCode) -> Option<&[u8]> {
-        self.find_entry(code).map(|(start, end)| &self.bytes[start + HEAD..end])
+        self.find_entry(code.into()).map(|(start, end)| &self.bytes[start + HEAD..end])
     }
 
     /// Sets an option. An existing option keeps its position; a new one is appended.
     pub fn set(&mut self, code: OptionCode, value: &[u8]) -> &mut Options {
-        // No real value comes close to the limit of the two-byte length.
-        let value = &value[..value.len().min(usize::from(u16::MAX))];
-        let length = (value.len() as u16).to_be_bytes();
-        let head = [code.into(), length[0], length[1]];
-        if let Some((start, end)) = self.find_entry(code) {
-            self.bytes.splice(start..end, [&head, value].concat());
-        } else {
-            self.bytes.extend_from_slice(&head);
-            self.bytes.extend_from_slice(value);
+        let code = code.into();
+        match self.find_entry(code) {
+            Some((start, end)) => {
+                let following = self.bytes.split_off(end);
+                self.bytes.truncate(start);
+                self.append(code, value);
+                self.bytes.extend(following);
+            }
+            None => self.append(code, value),
         }
         self
     }
 
     /// Removes an option, if present.
     pub fn remove(&mut self, code: OptionCode) {
-        if let Some((start, end)) = self.find_entry(code) {
+        if let Some((start, end)) = self.find_entry(code.into()) {
             self.bytes.drain(start..end);
         }
     }
@@ -169,9 +169,9 @@ impl Options {
                     let length = usize::from(*rest.split_off_first().ok_or(cut_off)?);
                     let value = rest.split_off(..length).ok_or(cut_off)?;
                     match self.get(option) {
-                        None => self.set(option, value),
-                        Some(before) => self.set(option, &[before, value].concat()),
-                    };
+                        None => self.append(code, value),
+                        Some(before) => _ = self.set(option, &[before, value].concat()),
+                    }
                 }
             }
         }
@@ -198,8 +198,16 @@ impl Options {
         left_out
     }
 
-    fn find_entry(&self, code: OptionCode) -> Option<(usize, usize)> {
-        let code = u8::from(code);
+    /// Appends an option that the list does not contain.
+    fn append(&mut self, code: u8, value: &[u8]) {
+        // No real value comes close to the limit of the two-byte length.
+        let value = &value[..value.len().min(usize::from(u16::MAX))];
+        let [high, low] = (value.len() as u16).to_be_bytes();
+        self.bytes.extend_from_slice(&[code, high, low]);
+        self.bytes.extend_from_slice(value);
+    }
+
+    fn find_entry(&self, code: u8) -> Option<(usize, usize)> {
         let place = self.entries().find(|place| place.0 == code);
         place.map(|(_, start, end)| (start, end))
     }

@@ -23,6 +23,12 @@ impl AnswerCache {
         self.0.get(name).filter(|(until, _)| now < *until)
     }
 
+    /// Prefetches the answers if they are few. Affects only performance.
+    #[cfg(feature = "model")]
+    pub(crate) fn prefetch(&self) {
+        self.0.prefetch(8);
+    }
+
     /// Stores `answer` for its TTL, but no longer than `max`.
     pub(crate) fn put(
         &mut self,

@@ -1,9 +1,10 @@
 //! Domain names (RFC 1035 2.3.4).
 
+use smol_str::{SmolStr, StrExt};
 use std::borrow::Borrow;
 use std::fmt;
 use std::str::FromStr;
-use std::sync::Arc;
+use winstorm_base::leading_bytes;
 
 const LABEL_MAX: usize = 63;
 /// The maximum length of a name as dotted text, in bytes.
@@ -15,9 +16,9 @@ pub const CONTROLLERS: &str = "_ldap._tcp.dc._msdcs";
 /// A domain name of one or more labels, in lower case and without the trailing dot.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct DnsName {
-    /// The first bytes of `text`, which decide most comparisons without a read from the heap.
+    /// The first bytes of `text`, which decide most comparisons.
     head: u64,
-    text: Arc<str>,
+    text: SmolStr,
 }
 
 /// An error from parsing a [`DnsName`]: the text, and the reason why it is invalid.
@@ -31,10 +32,11 @@ impl FromStr for DnsName {
     /// Accepts what Microsoft's servers accept: RFC 1123 names, plus underscores and letters of any
     /// script.
     fn from_str(text: &str) -> Result<DnsName, BadDnsName> {
-        let name = text.strip_suffix('.').unwrap_or(text).to_lowercase();
-        if let Some(name) = DnsName::from_canonical(&name) {
+        let name = text.strip_suffix('.').unwrap_or(text);
+        if let Some(name) = DnsName::from_canonical(&name.to_ascii_lowercase_smolstr()) {
             return Ok(name);
         }
+        let name = name.to_lowercase();
         let why = if name.len() > NAME_MAX {
             "it is longer than 253 bytes"
         } else if !name.split('.').all(|label| (1..=LABEL_MAX).contains(&label.len())) {
@@ -51,9 +53,7 @@ impl FromStr for DnsName {
 impl DnsName {
     /// Creates a name from valid text.
     fn new(text: &str) -> DnsName {
-        let mut head = [0; 8];
-        head.iter_mut().zip(text.bytes()).for_each(|(to, byte)| *to = byte);
-        DnsName { head: u64::from_be_bytes(head), text: text.into() }
+        DnsName { head: leading_bytes(text.as_bytes()), text: text.into() }
     }
 
     /// Like `parse`, but faster, and only for ASCII text in lower case without a trailing dot.

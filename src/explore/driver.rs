@@ -8,7 +8,7 @@
 use super::swarm::Budgets;
 use super::timeline::Timeline;
 use std::sync::Arc;
-use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime};
+use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime, prefetch};
 use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::serving::{
     BootAborted, TrackedServer, update_isolation, update_reachability,
@@ -109,6 +109,14 @@ impl Driver {
                 let payload = if works { kind::WORK | index as u32 } else { kind::BOOT };
                 sched.schedule(at, ActorId(host.0), payload);
             }
+        }
+    }
+
+    /// Prefetches the part of the plan that an upcoming action of a workload will read.
+    #[inline]
+    pub(super) fn prefetch(&self, upcoming: &Event) {
+        if upcoming.payload & !kind::INDEX == kind::WORK {
+            prefetch(&self.plan.hosts[upcoming.target.0 as usize].group);
         }
     }
 

@@ -1,7 +1,7 @@
 //! Compares lookups before and after a change, to compute an [`Impact`].
 
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
+use winstorm_base::{HashIndex, SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::impact::ImpactKind::{
     Elsewhere, FailedBefore, Interrupted, NotAsked, NotFound, Slower, Unaffected,
 };
@@ -54,8 +54,7 @@ struct TrackedNeed {
     is_evaluated: bool,
     /// Whether a lookup began so late that even a cached answer dates from after the change.
     has_late_lookup: bool,
-    /// The entries are boxed, so that a search reads few cache lines.
-    hosts: SortedMap<HostRef, Box<TrackedHost>>,
+    hosts: TrackedHosts,
     /// The addresses that the name resolved to before the change.
     known_addresses: SortedSet<Ipv4Addr>,
     /// The time of the most recent recovery, at which a host resolved the name again after failing
@@ -63,8 +62,17 @@ struct TrackedNeed {
     healed: SimTime,
 }
 
+/// The hosts that have looked up a name.
+#[derive(Default)]
+struct TrackedHosts {
+    all: Vec<TrackedHost>,
+    /// The index of each host in `all`, until that is sorted at the end of the run.
+    index: HashIndex,
+}
+
 /// The lookups of one name by one kind of program on one host.
 struct TrackedHost {
+    host: HostRef,
     baseline: HostBaseline,
     harm: Option<HostHarm>,
     outcome: ProgramOutcome,
@@ -185,7 +193,10 @@ impl ImpactCollector {
         let (mut cut_off, mut touched) = (SortedSet::new(), SortedSet::new());
         for ((group, name), TrackedName { evidence, programs }) in self.needs {
             let mut programs = Vec::from_iter(programs.into_values());
-            programs.iter_mut().for_each(TrackedNeed::assume_recoveries);
+            for tracked in &mut programs {
+                sort_by_key(&mut tracked.hosts.all, |it| it.host);
+                tracked.assume_recoveries();
+            }
             sort_by_key(&mut programs, |it| it.harm().unwrap_or(Unaffected));
             // Programs share caches, so one may always find the answer that another has fetched.
             let is_judged = programs.iter().any(|it| it.is_evaluated)
@@ -207,15 +218,15 @@ impl ImpactCollector {
                 let is_uninformative = need.harm() == Some(NotAsked) && !tracked.is_evaluated
                     || tracked.harm() == Some(FailedBefore) && tracked.before.always_failed();
                 impact.lookups += if is_uninformative { 0 } else { tracked.after.asked };
-                outcomes.extend(tracked.hosts);
+                outcomes.extend(tracked.hosts.all);
             }
-            sort_by_key(&mut outcomes, |(host, own)| {
-                (*host, own.harm.map_or(Unaffected, |it| it.harm), own.outcome.after.is_none())
+            sort_by_key(&mut outcomes, |own| {
+                (own.host, own.harm.map_or(Unaffected, |it| it.harm), own.outcome.after.is_none())
             });
             let mut outcomes = outcomes.into_iter().peekable();
-            while let Some(&(host, _)) = outcomes.peek() {
+            while let Some(&TrackedHost { host, .. }) = outcomes.peek() {
                 let (mut programs, mut has_asked, mut is_failing) = (Vec::new(), false, false);
-                while let Some((_, own)) = outcomes.next_if(|it| it.0 == host) {
+                while let Some(own) = outcomes.next_if(|it| it.host == host) {
                     has_asked |= own.baseline.asked > 0;
                     is_failing |= own.baseline.is_failing;
                     programs
@@ -270,7 +281,7 @@ impl TrackedNeed {
             ended.method.description().clone_into(&mut before.way);
             before.is_misdirected = !is_right && !ended.found.is_empty();
         }
-        let TrackedHost { baseline: past, outcome, .. } = client_in(&mut self.hosts, ended);
+        let TrackedHost { baseline: past, outcome, .. } = self.hosts.client_of(ended);
         if !ended.found.is_empty() {
             ended.found.clone_into(&mut outcome.before);
         }
@@ -308,7 +319,7 @@ impl TrackedNeed {
         if took > self.after.took_ns {
             (self.after.took_ns, self.after.way) = (took, ended.method.description().into());
         }
-        let host = client_in(&mut self.hosts, ended);
+        let host = self.hosts.client_of(ended);
         ended.found.clone_into(host.outcome.after.get_or_insert_default());
         let past = &mut host.baseline;
         let slower = (took >= Some(past.took_ns.or(self.before.took_ns).unwrap_or(0) + NOTICED_NS))
@@ -346,7 +357,7 @@ impl TrackedNeed {
     /// has failed since they recovered.
     fn assume_recoveries(&mut self) {
         let healed = self.harmed().filter(|(_, own)| own.harm == Interrupted).count();
-        let harms = self.hosts.values_mut().filter_map(|it| it.harm.as_mut());
+        let harms = self.hosts.all.iter_mut().filter_map(|it| it.harm.as_mut());
         let mut missing = Vec::from_iter(harms.filter(|it| it.harm <= Elsewhere));
         if missing.len() < healed && missing.iter().all(|own| own.last < self.healed) {
             missing.iter_mut().for_each(|own| own.harm = Interrupted);
@@ -358,20 +369,31 @@ impl TrackedNeed {
     }
 
     fn harmed(&self) -> impl Iterator<Item = (HostRef, HostHarm)> {
-        self.hosts.iter().filter_map(|(&host, own)| Some((host, own.harm?)))
+        self.hosts.all.iter().filter_map(|own| Some((own.host, own.harm?)))
     }
 }
 
-/// Returns the entry of the client of `ended`, and creates it if necessary.
-fn client_in<'a>(
-    hosts: &'a mut SortedMap<HostRef, Box<TrackedHost>>,
-    ended: &CompletedLookup<'_>,
-) -> &'a mut TrackedHost {
-    hosts.entry(HostRef(ended.lookup.client)).or_insert_with(|| {
-        let outcome =
-            ProgramOutcome { program: ended.program, before: Vec::new(), after: None, harm: None };
-        Box::new(TrackedHost { baseline: HostBaseline::default(), harm: None, outcome })
-    })
+impl TrackedHosts {
+    /// Returns the entry of the client of `ended`, and creates it if necessary.
+    fn client_of(&mut self, ended: &CompletedLookup<'_>) -> &mut TrackedHost {
+        let (TrackedHosts { all, index }, host) = (self, HostRef(ended.lookup.client));
+        let hash = index.hash(&u128::from(host.0).to_le_bytes(), &[]);
+        let place =
+            index.find(hash, |place| all[place as usize].host == host).unwrap_or_else(|| {
+                let (program, place) = (ended.program, all.len() as u32);
+                let outcome =
+                    ProgramOutcome { program, before: Vec::new(), after: None, harm: None };
+                all.push(TrackedHost {
+                    host,
+                    baseline: HostBaseline::default(),
+                    harm: None,
+                    outcome,
+                });
+                index.insert(hash, place);
+                place
+            });
+        &mut all[place as usize]
+    }
 }
 
 impl HostBaseline {

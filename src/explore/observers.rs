@@ -79,6 +79,11 @@ impl RunObservers {
         world: &World,
     ) {
         for host_event in world.events.iter() {
+            if matches!(host_event.kind, HostEventKind::Protocol(_, it) if it.is_for_investigators())
+            {
+                self.investigate(world, |it, view| it.on_event(&host_event, view));
+                continue;
+            }
             let (at, host) = (host_event.at, HostRef(host_event.host.0));
             if matches!(host_event.kind, HostEventKind::Up) {
                 driver.action_state.host_came_up(host);

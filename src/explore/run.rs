@@ -108,6 +108,7 @@ impl kernel::Actors for RunState {
     #[inline(always)]
     fn prefetch(&self, upcoming: &Event) {
         self.world.prefetch(upcoming);
+        self.driver.prefetch(upcoming);
     }
 }
 

@@ -8,7 +8,8 @@
 //! The first question is the [`FailedLookup`](crate::FailedLookup) if a lookup violated the
 //! expectation. Otherwise, the questions are the condition's [`Facts`](crate::Facts), a
 //! [`FailedMetric`], a [`FailedInvariant`] or an [`UnexpectedEvent`]. For a metric of lookups, a
-//! representative lookup is also investigated when it completes.
+//! representative lookup is also investigated. A lookup is always investigated at the simulated time
+//! at which it completes.
 
 use super::condition::View;
 use super::occurrence::Occurrence;

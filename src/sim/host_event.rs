@@ -80,6 +80,12 @@ pub trait ProtocolEvent: Any + Debug + Send {
     fn is_routine(&self) -> bool {
         false
     }
+
+    /// Returns `true` if the event serves only to explain failures. Such events are offered to the
+    /// investigators and to no other observer.
+    fn is_for_investigators(&self) -> bool {
+        false
+    }
 }
 
 /// The event emitted when a host's disk is wiped, whether or not the host was up.

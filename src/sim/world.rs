@@ -27,7 +27,7 @@ use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{
     ActorId, Event, RngFactory, Scheduler, SimTime, SortedMap, SortedSet, SpareOutbox, TimerPhase,
-    prefetch, reserve_in_large_pages,
+    prefetch, prefetch_all, reserve_in_large_pages,
 };
 
 /// A placeholder that is used as the sending service's index when a notice does not come from a
@@ -347,6 +347,9 @@ impl World {
     }
 
     fn deliver_notice(&mut self, h: usize, from: usize, notice: &dyn Any, sched: &mut Kernel) {
+        if self.exceeds_caches() {
+            self.hosts[h].services().for_each(prefetch_all);
+        }
         for slot in (0..self.hosts[h].services.len()).filter(|&slot| slot != from) {
             self.call(h, slot, sched, |service, cx| service.notice(notice, cx));
         }

@@ -55,6 +55,17 @@ impl Resolver {
         llmnr.into_iter().chain(mdns)
     }
 
+    /// Prefetches the state that a lookup needs. Affects only performance.
+    #[cfg(feature = "model")]
+    pub(crate) fn prefetch(&self) {
+        use winstorm_base::{prefetch, prefetch_all};
+        let state = &self.state;
+        prefetch_all(state.suffixes());
+        prefetch_all(&state.leased_servers[..]);
+        prefetch(&state.config.profile);
+        state.cache.prefetch();
+    }
+
     fn on_datagram(
         &mut self,
         from: SocketAddrV4,

@@ -29,7 +29,11 @@ pub(super) enum ResolverEvent {
     Progress(u32, DnsName, QueryStep),
 }
 
-impl ProtocolEvent for ResolverEvent {}
+impl ProtocolEvent for ResolverEvent {
+    fn is_for_investigators(&self) -> bool {
+        true
+    }
+}
 
 #[derive(Debug)]
 pub(crate) struct ResolverService {
@@ -150,6 +154,10 @@ impl ResolverService {
 }
 
 impl Service for ResolverService {
+    fn prefetch(&self) {
+        self.machine.prefetch();
+    }
+
     fn listens_on(&self, port: u16) -> bool {
         [CLIENT_PORT, LLMNR_PORT, MDNS_PORT].contains(&port)
     }

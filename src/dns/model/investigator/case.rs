@@ -132,8 +132,10 @@ impl<'a> Case<'_, 'a> {
     /// Returns a server with a record that consists of `label` and any suffix, and its name.
     pub(super) fn find_label(&self, label: &DnsName) -> Option<(HostRef, &'a DnsName)> {
         self.servers().into_iter().find_map(|server| {
-            let mut names =
-                self.server(server).config.zones.iter().flat_map(|it| it.records.keys());
+            let mut names = self.server(server).config.zones.iter().flat_map(|zone| {
+                let rest = zone.records.range::<DnsName>(label..).map(|(name, _)| name);
+                rest.take_while(|name| name.as_str().starts_with(label.as_str()))
+            });
             Some((server, names.find(|name| name.split().0 == label.as_str())?))
         })
     }

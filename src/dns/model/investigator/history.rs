@@ -12,8 +12,13 @@ use winstorm_wire::NetbiosName;
 
 #[derive(Default)]
 pub(super) struct History {
-    /// The history of each resolver, indexed by host.
-    pub clients: Vec<ClientHistory>,
+    /// The lookups in progress, by request number and client.
+    open: SortedMap<(u32, HostRef), Attempt>,
+    /// The lookups that finished last, all at the same time. A lookup is investigated at the time
+    /// at which it finishes, so earlier ones are not needed.
+    finished: Vec<(HostRef, Attempt)>,
+    /// The server that last responded to each resolver, indexed by host.
+    pub responders: Vec<Option<Ipv4Addr>>,
     /// The latest response of each server for each name.
     pub answers: SortedMap<(HostRef, DnsName), (SimTime, DnsStatus)>,
     /// The result of the latest WINS lookup of each server for each name.
@@ -26,18 +31,9 @@ pub(super) struct History {
     pub wiped: SortedMap<HostRef, SimTime>,
 }
 
-#[derive(Default)]
-pub(super) struct ClientHistory {
-    /// The lookups in progress, by request number.
-    open: SortedMap<u32, (NetbiosName, Attempt)>,
-    /// The latest finished lookup of each name.
-    pub lookups: SortedMap<NetbiosName, Attempt>,
-    /// The server that last responded.
-    pub responder: Option<Ipv4Addr>,
-}
-
 /// A lookup that went through a resolver.
 pub(super) struct Attempt {
+    name: NetbiosName,
     pub caller: CallerKind,
     pub started: SimTime,
     pub ended: SimTime,
@@ -55,8 +51,13 @@ pub(super) struct Query {
 
 impl History {
     pub(super) fn new(hosts: usize) -> History {
-        let clients = std::iter::repeat_with(ClientHistory::default).take(hosts).collect();
-        History { clients, ..History::default() }
+        History { responders: vec![None; hosts], ..History::default() }
+    }
+
+    /// Returns the lookup of `name` that `client` has just finished, if it went through a resolver.
+    pub(super) fn attempt(&self, client: HostRef, name: NetbiosName) -> Option<&Attempt> {
+        let found = self.finished.iter().rfind(|(host, it)| (*host, it.name) == (client, name));
+        found.map(|(_, attempt)| attempt)
     }
 
     pub(super) fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>) {
@@ -64,9 +65,12 @@ impl History {
         if let Some(event) = kind.protocol_event() {
             self.on_resolver_event(at, host, event);
         } else if let Some(&NbtProtocolEvent::Resolved { request, .. }) = kind.protocol_event()
-            && let Some((name, attempt)) = self.clients[host.index()].open.remove(&request)
+            && let Some(attempt) = self.open.remove(&(request, host))
         {
-            self.clients[host.index()].lookups.insert(name, Attempt { ended: at, ..attempt });
+            if self.finished.last().is_some_and(|(_, last)| last.ended < at) {
+                self.finished.clear();
+            }
+            self.finished.push((host, Attempt { ended: at, ..attempt }));
         } else if let Some(DnsProtocolEvent(name, event)) = kind.protocol_event() {
             self.on_server_event(at, host, name.clone(), *event);
         } else if let Some(DiskWiped) = kind.protocol_event() {
@@ -75,20 +79,17 @@ impl History {
     }
 
     fn on_resolver_event(&mut self, at: SimTime, host: HostRef, event: &ResolverEvent) {
-        let client = &mut self.clients[host.index()];
         match *event {
             ResolverEvent::Started(request, name, caller) => {
-                let attempt = Attempt { caller, started: at, ended: at, queries: Vec::new() };
-                client.open.insert(request, (name, attempt));
+                let attempt = Attempt { name, caller, started: at, ended: at, queries: Vec::new() };
+                self.open.insert((request, host), attempt);
             }
             ResolverEvent::Progress(request, ref name, step) => {
-                let Some((_, attempt)) = client.open.get_mut(&request) else { return };
+                let Some(attempt) = self.open.get_mut(&(request, host)) else { return };
                 if let QueryStep::Answered(server, _) = step {
-                    client.responder = Some(server);
+                    self.responders[host.index()] = Some(server);
                     attempt.queries.last_mut().expect("a query was sent").step = (step, at);
                 } else {
-                    // Most lookups try only one name.
-                    attempt.queries.reserve_exact(1);
                     attempt.queries.push(Query {
                         name: name.clone(),
                         started: at,

@@ -65,7 +65,7 @@ impl Case<'_, '_> {
         if self.is_unavailable(client) {
             return;
         }
-        let Some(attempt) = self.history.clients[client.index()].lookups.get(&failed.name) else {
+        let Some(attempt) = self.history.attempt(client, failed.name) else {
             self.inquiry.ask(&UnresolvedName { client, name: failed.name });
             return;
         };
@@ -211,9 +211,7 @@ impl Case<'_, '_> {
     ) -> Option<(HostRef, SimTime)> {
         let (address, since) = match query.step.0 {
             QueryStep::Sent => return None,
-            QueryStep::Cached => {
-                (self.history.clients[lookup.client.index()].responder?, SimTime::ZERO)
-            }
+            QueryStep::Cached => (self.history.responders[lookup.client.index()]?, SimTime::ZERO),
             QueryStep::Answered(address, _) => (address, query.started),
         };
         Some((self.server_at(address)?, since))

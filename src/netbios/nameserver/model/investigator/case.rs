@@ -8,10 +8,11 @@ use crate::wins::model::current::{current_host, wins_at};
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{NameRecord, WinsServer};
 use std::any::Any;
+use std::cell::RefCell;
 use std::fmt::Display;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_registry::services::wins::SERVICE;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind};
@@ -33,6 +34,8 @@ pub(super) struct Case<'a, 'i> {
     pub at: SimTime,
     /// The servers whose outage has been reported.
     outages: Vec<HostRef>,
+    /// The results of [`Case::holders`], each of which takes a visit to every host.
+    known_holders: RefCell<SortedMap<NetbiosName, Vec<Holder<'a>>>>,
 }
 
 /// A cause that has not been reported yet.
@@ -98,7 +101,15 @@ impl Reason {
 impl<'a, 'i> Case<'a, 'i> {
     pub(super) fn new(history: &'a History, inquiry: &'a mut Inquiry<'i>) -> Case<'a, 'i> {
         let (plan, world, at) = (inquiry.view.plan, inquiry.view.world, inquiry.at);
-        Case { inquiry, history, plan, world, at, outages: Vec::new() }
+        Case {
+            inquiry,
+            history,
+            plan,
+            world,
+            at,
+            outages: Vec::new(),
+            known_holders: RefCell::default(),
+        }
     }
 
     /// Reports a cause, and returns `true`.
@@ -224,11 +235,15 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Returns the clients that hold or claim `name` in any scope. Those in conflict come last.
     pub(super) fn holders(&self, name: NetbiosName) -> Vec<Holder<'a>> {
-        let all = self.plan.host_refs().flat_map(|host| self.names_where(host, |it| it == name));
-        let (mut holders, refused): (Vec<_>, Vec<_>) =
-            all.partition(|it| it.state != NameState::Conflict);
-        holders.extend(refused);
-        holders
+        let search = || {
+            let hosts = self.plan.host_refs();
+            let all = hosts.flat_map(|host| self.names_where(host, |it| it == name));
+            let (mut holders, refused): (Vec<_>, Vec<_>) =
+                all.partition(|it| it.state != NameState::Conflict);
+            holders.extend(refused);
+            holders
+        };
+        self.known_holders.borrow_mut().entry(name).or_insert_with(search).clone()
     }
 
     /// Returns the step that `host` performed at `at`.

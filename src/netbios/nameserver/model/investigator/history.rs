@@ -137,6 +137,12 @@ impl History {
             let record = record.map(|record| record.into_owned());
             self.conflicts.insert((host, name), Conflict { at, by, record });
         }
+        let is_of_other_protocol = matches!(kind, HostEventKind::Protocol(..))
+            && kind.protocol_event::<WinsProtocolEvent>().is_none()
+            && kind.protocol_event::<DiskWiped>().is_none();
+        if is_of_other_protocol {
+            return;
+        }
         let Some(server) = view.plan.server_on(host) else { return };
         let past = self.servers.entry(server).or_default();
         match (kind, kind.protocol_event()) {
