@@ -31,15 +31,21 @@ pub struct Stall {
     /// The name of the host that scheduled the most events at the end. If no host scheduled any,
     /// this is the name of another actor, such as `router core`.
     pub busiest: String,
+    /// Whether `busiest` is a host.
+    pub is_host: bool,
 }
 
 impl fmt::Display for Stall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (at, events, busiest) = (self.at, grouped(self.events), &self.busiest);
+        let (who, advice) = match self.is_host {
+            true => ("the busiest host is", "its timers, and the delays of its network"),
+            false => ("no host is active; the busiest part of the network is", "for packet loops"),
+        };
         write!(
             f,
             "the run makes no progress at {at}: {events} events took less than {WINDOW} of simulated \
-             time, and the busiest host is {busiest}; check its timers, and the delays of its network"
+             time, and {who} {busiest}; check {advice}"
         )
     }
 }
@@ -89,7 +95,8 @@ impl StallDetector {
             let recent = scheduled(actor) - self.scheduled[actor];
             (actor < hosts && recent > 0, recent)
         });
-        Some(Stall { at, events, busiest: names[busiest.expect("an actor is busy")].clone() })
+        let busiest = busiest.expect("an actor is busy");
+        Some(Stall { at, events, busiest: names[busiest].clone(), is_host: busiest < hosts })
     }
 }
 
@@ -129,6 +136,25 @@ mod tests {
     #[test]
     fn a_stall_names_the_busiest_host_even_if_a_router_is_busier() {
         assert_eq!(stall([50, 10, 5]).unwrap().busiest, "second");
+    }
+
+    #[test]
+    fn a_stall_without_an_active_host_does_not_call_the_router_a_host() {
+        let message = stall([u32::MAX, u32::MAX, 5]).unwrap().to_string();
+        assert!(message.contains("the busiest part of the network is router core"), "{message}");
+    }
+
+    #[test]
+    fn many_hosts_may_answer_each_other_at_once() {
+        let (mut kernel, names) = (Kernel::new(), vec![String::new(); 2000]);
+        let actors = Vec::from_iter(names.iter().map(|_| kernel.add_actor()));
+        kernel.schedule(SimTime::ZERO, actors[0], 1);
+        kernel.run_some(SimTime::MAX, 1, &mut Repeating);
+        let stalls = |hosts| {
+            let mut detector = StallDetector::default();
+            (0..2).any(|_| detector.check(&kernel, &names, hosts, 2000 * 2000).is_some())
+        };
+        assert!(stalls(10) && !stalls(2000));
     }
 
     #[test]
