@@ -333,12 +333,12 @@ pub(crate) fn choose(
     };
     alternatives.table()?;
     let mut errors = Diagnostics::default();
-    axes(vocabulary, root, &mut errors);
+    let all = axes(vocabulary, root, &mut errors);
     if !errors.is_empty() {
         // The entry stays in the document, whose check then reports the errors.
         return Some(Ok(()));
     }
-    let found = axis_named(vocabulary, root, axis)?;
+    let found = all.into_iter().find(|it| it.name == axis)?;
     let Some(variant) = found.variants.iter().find(|v| v.name == value) else {
         return Some(Err(no_alternative(&found, value, span)));
     };
@@ -346,11 +346,6 @@ pub(crate) fn choose(
         *root = changed;
         keep_axes(root, |entry| entry.key != axis);
     }))
-}
-
-fn axis_named(vocabulary: &Vocabulary, root: &Table, name: &str) -> Option<Axis> {
-    // Structural errors are reported when the file itself is checked.
-    axes(vocabulary, root, &mut Diagnostics::default()).into_iter().find(|axis| axis.name == name)
 }
 
 fn no_alternative(axis: &Axis, value: &str, span: Span) -> Diagnostic {
@@ -372,7 +367,9 @@ pub(crate) fn apply_vary(
     span: Span,
     values: Vec<Item>,
 ) -> Result<(), Diagnostic> {
-    let known = axis_named(vocabulary, root, name);
+    // Structural errors are reported when the file itself is checked.
+    let all = axes(vocabulary, root, &mut Diagnostics::default());
+    let known = all.into_iter().find(|axis| axis.name == name);
     let mut table = root.inner("vary").clone();
     if let (Some(axis), Some(all)) = (known, table.get(name).and_then(Item::table)) {
         let chosen = values.iter().map(|value| {

@@ -160,8 +160,7 @@ impl Failover {
         self.dirty.insert(*id);
         // Any reload is also an occasion to retry what other groups are waiting for.
         for (&id, group) in &self.groups {
-            let is_at_rest = group.activity == Activity::Steady && !group.failback_due;
-            if !is_at_rest || self.stop.is_some() || !group.can_run_on(cx.me) {
+            if !self.is_at_rest(group, cx.me) {
                 self.dirty.insert(id);
             }
             if !self.members.is_empty() && self.is_vacant(group) {

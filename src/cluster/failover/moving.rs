@@ -131,6 +131,9 @@ impl Failover {
     /// Advances the current activity of a group that this node owns.
     pub(super) fn advance_group(&mut self, id: GroupId, cx: &mut Context<'_>) {
         let group = &self.groups[&id];
+        if self.is_at_rest(group, cx.me) {
+            return;
+        }
         let idle = self.is_idle(group);
         match group.activity {
             Activity::Steady if self.stop.is_some() => self.evacuate(id, cx),
@@ -156,6 +159,14 @@ impl Failover {
             | Activity::HandingOver { .. }
             | Activity::Closing => {}
         }
+    }
+
+    /// Returns `true` if `group` is not moving and has no reason to leave the node `me`.
+    pub(super) fn is_at_rest(&self, group: &Group, me: NodeId) -> bool {
+        group.activity == Activity::Steady
+            && !group.failback_due
+            && self.stop.is_none()
+            && group.can_run_on(me)
     }
 
     /// Cancels the move of a group that has no destination left.
