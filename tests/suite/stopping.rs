@@ -154,11 +154,12 @@ fn a_faulty_alternative_is_reported_even_if_it_is_selected() {
     assert_contains(&refused.stderr, &["this would replace everything below `host`"]);
 }
 
-/// A scenario that needs about 14 MB, or 4 GB with `vary.size=large`.
+/// A scenario that needs about 14 MB, or 4 GB with `vary.size=large`. Its expectation fails.
 const GROWING: &str = r#"
 title = "many replicas"
 duration = "1min"
 subnet.lan = "10.0.0.0/16"
+expect = [{ always = "the hub has no records", record_count = { server = "hub", at_most = 0 } }]
 host.hub = { on = "lan", wins = true }
 host."pc-{1..20000}" = { on = "lan", nbt.servers = ["hub"], count = 2 }
 [vary.size]
@@ -175,9 +176,12 @@ fn a_scenario_that_is_too_large_for_the_memory_does_not_start() {
         winstorm(command).arg(&path).env("WINSTORM_MEMORY", memory).finish()
     };
     let sweep = ["sweep", "--seeds=1..3", "--out", arg(&out)];
-    for command in
-        [&["run", "--set=vary.size=large"][..], &["why", "--set=vary.size=large"], &sweep]
-    {
+    for command in [
+        &["run", "--set=vary.size=large"][..],
+        &["why", "--set=vary.size=large"],
+        &["diff", "--with-set=vary.size=large"],
+        &sweep,
+    ] {
         let refused = with_memory("1GB", command).expect_code(4);
         let estimate = ["needs about 4.0 GB", "allows 1.0 GB", "WINS records on all servers"];
         assert_contains(&refused.stderr, &estimate);
@@ -192,6 +196,6 @@ fn a_scenario_that_is_too_large_for_the_memory_does_not_start() {
     let small = [&sweep[..], &["--vary=size=small"]].concat();
     let refused = with_memory("20MB", &[&small[..], &["--jobs=2"]].concat()).expect_code(4);
     assert_contains(&refused.stderr, &["--jobs 2: each run needs about 14 MB", "use --jobs 1"]);
-    let reduced = with_memory("20MB", &small).expect_code(0);
+    let reduced = with_memory("20MB", &small).expect_code(1);
     assert_eq!(reduced.stderr.contains("running 1 at a time"), winstorm_explore::threads() > 1);
 }
