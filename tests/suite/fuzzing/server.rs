@@ -134,6 +134,8 @@ struct Rig {
     starts: u32,
     /// Whether a requested backup is still running.
     backup: bool,
+    /// Whether a scavenging pass has ended while the latest deadline was served.
+    pass_ended: bool,
     /// The operation of the current step.
     op: Op,
 }
@@ -200,6 +202,7 @@ impl Rig {
             records_max: 16,
             starts: 1,
             backup: false,
+            pass_ended: false,
             op: Op::Restart,
         };
         rig.server.handle(WinsInput::Start, now, &mut rig.out);
@@ -344,11 +347,13 @@ impl Rig {
         for _ in 0..2_000 {
             let Some(at) = self.server.next_deadline().filter(|&at| at <= end) else { break };
             self.pass_to(at.max(self.now.time));
+            self.pass_ended = false;
             self.server.on_deadline(self.now, &mut self.out);
             self.settle(16, features);
             let next = self.server.next_deadline();
             let ahead = next.is_none_or(|next| next > self.now.time);
-            assert!(ahead, "a deadline that was served is still due: {next:?}");
+            // When a scavenging pass ends, the next queued pass is due at once.
+            assert!(ahead || self.pass_ended, "a deadline that was served is still due: {next:?}");
         }
         let rest = self.server.next_deadline().map_or(end, |at| at.min(end));
         self.pass_to(rest.max(self.now.time));
@@ -450,6 +455,7 @@ impl Rig {
                     self.last_version = VersionId::ZERO;
                 }
             }
+            Observation::Scavenged { .. } => self.pass_ended = true,
             Observation::State { name, kind, before, after } => {
                 features.shape(54, &(kind, before, after));
                 let changes = [(before, -1), (after, 1)];
