@@ -200,7 +200,7 @@ pub(super) struct Packets {
 
 impl Packets {
     /// Stores a packet and returns its slot index. The payload must not exceed [`PAYLOAD_MAX`].
-    #[inline]
+    #[inline(always)]
     pub(super) fn insert(
         &mut self,
         header: &PacketHeader,

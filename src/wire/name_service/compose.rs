@@ -75,6 +75,7 @@ pub fn release(claim: &Claim<'_>, out: &mut Vec<u8>) {
 }
 
 /// Appends a name query request (RFC 1002 4.2.12), with flags 0x0100, or 0x0110 if broadcast.
+#[inline]
 pub fn query(id: u16, name: &NetbiosName, scope: &ScopeId, broadcast: bool, out: &mut Vec<u8>) {
     let flags = Flags::request(Opcode::Query).with_recursion_desired(true);
     push_header(id, flags.with_broadcast(broadcast), [1, 0, 0, 0], out);
@@ -175,6 +176,7 @@ pub fn wack(
 ///
 /// The recursion desired (RD) bit is copied from the query. The truncation (TC) bit is set if not
 /// all `entries` fit in 576 bytes (RFC 1002 4.2.1.1).
+#[inline]
 pub fn query_answer(
     question: &Question,
     (id, asked): (u16, Flags),
@@ -198,6 +200,7 @@ pub fn query_answer(
 ///
 /// The query is assumed to have had the recursion desired (RD) bit set, as almost all queries do.
 /// The flags are 0x8580 from a name server and 0x8500 from the name's holder.
+#[inline]
 pub fn positive_query_response(
     id: u16,
     responder: Responder,
@@ -311,6 +314,7 @@ fn push_question(name: &NetbiosName, scope: &ScopeId, rr_type: u16, out: &mut Ve
     out.extend_from_slice(&[t0, t1, c0, c1]);
 }
 
+#[inline]
 fn push_nb_answer(
     id: u16,
     flags: Flags,
