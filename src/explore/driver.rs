@@ -5,6 +5,7 @@
 //! stream. A host's own activity (its next lookup or outage) is an event of that host, drawn from
 //! the host's stream.
 
+use super::formatting::describe_packet;
 use super::swarm::Budgets;
 use super::timeline::Timeline;
 use std::sync::Arc;
@@ -54,9 +55,12 @@ impl Driver {
         let is_peer =
             |&host: &HostRef| plan.plugins().setups().any(|it| it.serves_its_subnet(&plan, host));
         let hosts = plan.host_refs().take_while(|_| !occurrences.is_empty());
+        let described = plan.clone();
+        let kind =
+            move |header: &_, payload: &[u8]| describe_packet(&described, header, payload).label;
         Driver {
             peers: hosts.filter(is_peer).collect(),
-            action_state: ActionState::new(actors, streams.clone()),
+            action_state: ActionState::new(actors, streams.clone(), Arc::new(kind)),
             occurrences,
             stopping: Vec::new(),
             workload_rngs: workload_rngs.collect(),
@@ -70,8 +74,20 @@ impl Driver {
 
     /// Schedules the events that are known before the run starts: boots, faults, steps and each
     /// host's first lookup. Each event is scheduled on behalf of the actor that causes it.
-    pub(super) fn schedule(&mut self, sched: &mut Kernel) {
+    pub(super) fn schedule(&mut self, step_times: &[Option<SimTime>], sched: &mut Kernel) {
         let (plan, ActionState { actors, rng_factory, .. }) = (&self.plan, &self.action_state);
+        // A message that is sent at time zero can be intercepted only by the very first event.
+        let is_first = |it: &Occurrence| {
+            it.from == SimTime::ZERO && plan.faults[it.fault.index()].what.trigger.is_some()
+        };
+        for it in self.occurrences.iter().filter(|it| is_first(it)) {
+            sched.set_lane(ActorId(0));
+            sched.schedule(
+                it.from,
+                actors.fault_actors[it.fault.index()],
+                kind::BEGIN | it.index as u32,
+            );
+        }
         for (index, host) in plan.hosts.iter().enumerate() {
             let actor = ActorId(index as u32);
             let at = match host.boot {
@@ -84,14 +100,16 @@ impl Driver {
             sched.set_lane(actor);
             sched.schedule(at, actor, kind::BOOT);
         }
-        for (index, occurrence) in self.occurrences.iter().enumerate() {
+        for (index, occurrence) in self.occurrences.iter().enumerate().filter(|it| !is_first(it.1))
+        {
             let actor = actors.fault_actors[occurrence.fault.index()];
             sched.set_lane(actor);
             sched.schedule(occurrence.from, actor, kind::BEGIN | index as u32);
         }
-        for (index, step) in plan.steps.iter().enumerate() {
+        for (index, at) in step_times.iter().enumerate() {
+            let Some(at) = *at else { continue };
             sched.set_lane(actors.operator);
-            sched.schedule(step.at, actors.operator, kind::STEP | index as u32);
+            sched.schedule(at, actors.operator, kind::STEP | index as u32);
         }
         for (index, probe) in plan.probes.iter().enumerate() {
             if let ProbeSource::Lookup(..) = probe.probe.source {

@@ -4,6 +4,7 @@
 use super::caveats::add_caveats;
 use super::faults::Moments;
 use super::formatting::describe_lookup;
+use super::signal::Truth;
 use super::signal::{Mode, Signal, VerdictWithDetail};
 use super::subscribers::Subscribers;
 use super::tallies::{
@@ -20,7 +21,7 @@ use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
 use winstorm_scenario::serving::{Hung, Isolated, Reachable, is_silent_change};
 use winstorm_scenario::{
     Assumption, CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan,
-    FailedLookup, HostRef, Level, Moment, Occurrence, Plan, StepRef, View, hosts_by_name,
+    FailedLookup, HostRef, Level, Moment, Plan, StepRef, View, hosts_by_name,
 };
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
@@ -74,17 +75,48 @@ pub(super) struct Evaluator {
 const OBSERVATIONS_MAX: usize = 1000;
 
 impl Evaluator {
-    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Evaluator {
-        let moments = Moments::new(&plan, occurrences);
-        let expectations: Vec<Expectation> =
-            plan.expects.iter().map(|expect| track(expect, &moments)).collect();
+    pub(super) fn new(plan: Arc<Plan>, moments: &Moments<'_>) -> Evaluator {
+        let expectations =
+            plan.expects.iter().map(|it| track(it, intervals_of(it, moments))).collect();
+        Evaluator::of(plan, expectations)
+    }
+
+    /// Creates an evaluator that tracks the conditions of triggers, each from the given time on.
+    pub(super) fn of_triggers<'a>(
+        plan: Arc<Plan>,
+        conditions: impl Iterator<Item = (&'a Arc<ExpectPlan>, SimTime)>,
+    ) -> Evaluator {
+        let end = SimTime::ZERO + plan.duration;
+        let tracked = conditions.map(|(it, since)| track(it, (Mode::Reach, vec![(since, end)])));
+        Evaluator::of(plan, tracked.collect())
+    }
+
+    /// Returns how often the condition of the trigger at `index` has become true by `now`, and when it
+    /// last did.
+    pub(super) fn times_true(&self, index: usize, now: SimTime) -> (u64, SimTime) {
+        let Tracking::Signal(signal) = &self.expectations[index].tracking else {
+            unreachable!("the loader accepts only such conditions in triggers")
+        };
+        signal.times_true(now)
+    }
+
+    /// Returns a number that increases whenever a state that an expectation tests changes.
+    pub(super) fn state_changes(&self) -> usize {
+        let changes = |it: &Expectation| match &it.tracking {
+            Tracking::Signal(Signal { truth: Truth::Level(changes), .. }) => changes.len(),
+            _ => 0,
+        };
+        self.expectations.iter().map(changes).sum()
+    }
+
+    fn of(plan: Arc<Plan>, expectations: Vec<Expectation>) -> Evaluator {
         let mut observations = SortedSet::new();
         for (index, expectation) in expectations.iter().enumerate() {
             let edges = expectation.tracking.edges();
             observations.extend(edges.into_iter().take(OBSERVATIONS_MAX).map(|at| (at, index)));
         }
         let (mut on_events, mut on_lookups) = (Subscribers::default(), Subscribers::default());
-        for (index, expect) in plan.expects.iter().enumerate() {
+        for (index, expect) in expectations.iter().map(|it| &it.plan).enumerate() {
             use ConditionEvaluation::{Each, Event, Interval, Level, Lookup, Metric, Tally};
             match &expect.condition.evaluation {
                 Level(level) => match level.name {
@@ -99,7 +131,7 @@ impl Evaluator {
             }
         }
         let watches_routine_events =
-            plan.expects.iter().any(|it| it.condition.watches_routine_events);
+            expectations.iter().any(|it| it.plan.condition.watches_routine_events);
         Evaluator {
             plan,
             expectations,
@@ -205,7 +237,7 @@ impl Evaluator {
     /// the step removes something, the goal cannot be reached until the removal is complete.
     pub(super) fn before_step(&mut self, index: usize, world: &World) {
         let step = &self.plan.steps[index];
-        let same = [Moment::Step(StepRef(index as u32)), Moment::At(step.at)];
+        let same = [Moment::Step(StepRef(index as u32)), Moment::At(step.time_in(world))];
         let Some(gone) = step.action.completion_check(world) else { return };
         for (index, expectation) in self.expectations.iter_mut().enumerate() {
             if let ExpectKind::Goal { after, .. } = expectation.plan.kind
@@ -378,8 +410,11 @@ fn observed_state(how: &ConditionEvaluation, view: &View<'_>) -> Option<String> 
     }
 }
 
-fn track(expect: &Arc<ExpectPlan>, moments: &Moments<'_>) -> Expectation {
-    let (mode, intervals) = match &expect.kind {
+/// The times at which a condition must hold, and the intervals to which that applies.
+type Demand = (Mode, Vec<(SimTime, SimTime)>);
+
+fn intervals_of(expect: &ExpectPlan, moments: &Moments<'_>) -> Demand {
+    match &expect.kind {
         ExpectKind::Never(period) => (Mode::Never, moments.intervals_of(period)),
         ExpectKind::Always(period) => (Mode::Always, moments.intervals_of(period)),
         ExpectKind::Reach(period) => (Mode::Reach, moments.intervals_of(period)),
@@ -389,7 +424,10 @@ fn track(expect: &Arc<ExpectPlan>, moments: &Moments<'_>) -> Expectation {
             let intervals = starts.into_iter().map(|at| (at, at + *within)).collect();
             (Mode::Goal { stays }, intervals)
         }
-    };
+    }
+}
+
+fn track(expect: &Arc<ExpectPlan>, (mode, intervals): Demand) -> Expectation {
     let how = &expect.condition.evaluation;
     let tracking = match how {
         ConditionEvaluation::Metric(_) => Tracking::Metric,

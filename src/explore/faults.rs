@@ -4,31 +4,59 @@
 //! Each fault draws from its own streams (`fault/LABEL/...`), so adding a fault does not change the
 //! others. Charts shade these occurrences, and expectations refer to them.
 
+use super::firing::{Firing, Firings};
 use super::swarm::thin_out;
 use winstorm_base::{Fork, RngFactory, RngStream, SimDuration, SimTime, sort_by_key};
+use winstorm_scenario::{EntryRef, SwarmPlan};
 use winstorm_scenario::{FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan};
 
-/// Returns all fault occurrences of a run, in order of start time.
-pub(super) fn occurrences(plan: &Plan, streams: &RngFactory, fork: Fork) -> Vec<Occurrence> {
-    let mut all = Vec::new();
+/// Returns all fault occurrences of a run, in order of start time. A fault with a trigger occurs only
+/// if `fired` has its time.
+///
+/// Also returns the faults whose trigger is not in `fired`, each with the time from which it waits.
+pub(super) fn occurrences(
+    plan: &Plan,
+    streams: &RngFactory,
+    fork: Fork,
+    fired: &Firings,
+) -> (Vec<Occurrence>, Vec<(EntryRef, SimTime)>) {
+    let (mut all, mut waiting) = (Vec::new(), Vec::new());
     for (index, fault) in plan.faults.iter().enumerate() {
         let mut when = streams.stream(&format!("fault/{}/when", fault.label));
         let mut target = streams.stream(&format!("fault/{}/target", fault.label));
         let mut lasts = streams.stream(&format!("fault/{}/lasts", fault.label));
-        for from in start_times(fault, plan.duration, &mut when) {
+        let entry = EntryRef::Fault(FaultRef(index as u32));
+        let (mut starts, firing) =
+            (start_times(fault, plan.duration, &mut when), fired.get(&entry));
+        if fault.trigger.is_some() {
+            let is_enabled =
+                |it: &SwarmPlan| it.families_of(streams).contains(&fault.family.as_str());
+            if firing.is_none() && plan.swarm.as_ref().is_none_or(is_enabled) {
+                waiting.push((entry, starts[0]));
+            }
+            starts = Vec::from_iter(firing.and_then(|it| it.due(entry, plan, streams)));
+        }
+        for from in starts {
             let until = fault.length().map(|range| {
                 lasts.draw_future_time(|lasts| from + lasts.duration(range.low, range.high))
             });
             let _fresh = streams.activate_fork(from).filter(|_| from > fork.at);
             let hosts = fault.what.hosts.as_ref();
             let hosts = hosts.map_or(Vec::new(), |t| t.draw(&mut target));
-            all.push(Occurrence::new(FaultRef(index as u32), from, until, hosts));
+            let mut occurrence = Occurrence::new(FaultRef(index as u32), from, until, hosts);
+            if let (Some(&Firing::At { time, preceding }), Some(_)) = (firing, &fault.what.trigger)
+            {
+                let last = if until.is_some() { u64::MAX } else { preceding + 1 };
+                occurrence.message_positions = preceding..last;
+                occurrence.until = Some(until.unwrap_or(from).max(time + SimDuration(1)));
+            }
+            all.push(occurrence);
         }
     }
     thin_out(&mut all, plan, streams);
     sort_by_key(&mut all, |occurrence| (occurrence.from, occurrence.fault));
     all.iter_mut().enumerate().for_each(|(index, occurrence)| occurrence.index = index);
-    all
+    (all, waiting)
 }
 
 fn start_times(fault: &FaultPlan, duration: SimDuration, stream: &mut RngStream) -> Vec<SimTime> {
@@ -56,17 +84,23 @@ fn start_times(fault: &FaultPlan, duration: SimDuration, stream: &mut RngStream)
 /// The times in one run of the moments to which expectations refer.
 pub(super) struct Moments<'a> {
     plan: &'a Plan,
+    /// The time of each step, unless its trigger never fires.
+    steps: &'a [Option<SimTime>],
     /// The occurrences of each fault, in order of start time.
     by_fault: Vec<Vec<&'a Occurrence>>,
     last_heal: Option<SimTime>,
 }
 
 impl<'a> Moments<'a> {
-    pub(super) fn new(plan: &'a Plan, occurrences: &'a [Occurrence]) -> Self {
+    pub(super) fn new(
+        plan: &'a Plan,
+        occurrences: &'a [Occurrence],
+        steps: &'a [Option<SimTime>],
+    ) -> Self {
         let mut by_fault = vec![Vec::new(); plan.faults.len()];
         occurrences.iter().for_each(|it| by_fault[it.fault.index()].push(it));
         let last_heal = occurrences.iter().map(|it| it.until.unwrap_or(it.from)).max();
-        Moments { plan, by_fault, last_heal }
+        Moments { plan, steps, by_fault, last_heal }
     }
 
     /// Returns the times of `moment`: several for a repeating fault, none if it never occurs.
@@ -77,7 +111,7 @@ impl<'a> Moments<'a> {
             Moment::FaultBegins(fault) => of(fault).map(|o| o.from).collect(),
             Moment::FaultHeals(fault) => of(fault).filter_map(|o| o.until).collect(),
             Moment::LastHeal => self.last_heal.into_iter().collect(),
-            Moment::Step(step) => vec![self.plan.steps[step.index()].at],
+            Moment::Step(step) => Vec::from_iter(self.steps[step.index()]),
         }
     }
 

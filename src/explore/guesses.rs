@@ -100,7 +100,7 @@ pub fn weigh_guesses_with(
 /// Such a plan has no effect that a guess could alter.
 fn has_change(plan: &Plan, since_ns: u64) -> bool {
     let is_earlier = |fault: &FaultPlan| match fault.schedule {
-        FaultSchedule::At(at) => {
+        FaultSchedule::At(at) if fault.trigger.is_none() => {
             at == SimTime::ZERO && fault.lasts.is_none_or(|it| it.high.nanos() < since_ns)
         }
         _ => false,

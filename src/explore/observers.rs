@@ -17,6 +17,7 @@ use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{
     CompletedLookup, EventFormatter, HostRef, Occurrence, Oracle, OracleSink, Plan, View,
 };
+use winstorm_sim::trace::Dispatched;
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
 /// The maximum number of recent fault occurrences that are searched for the cause when a client
@@ -39,13 +40,34 @@ pub(super) struct RunObservers {
     pub(super) evaluator: Evaluator,
 }
 
+/// Inspects a run after each event. A watcher does not affect the events, but can end the run.
+pub(super) trait EventWatcher {
+    /// Called before the first event.
+    fn begin(&mut self, world: &mut World, observers: &mut RunObservers);
+
+    /// Called after each event. Returns `false` to end the run.
+    fn after_event(
+        &mut self,
+        dispatched: &Dispatched,
+        world: &World,
+        observers: &RunObservers,
+    ) -> bool;
+
+    /// Called when the run has ended at `now`.
+    fn end(&mut self, _now: SimTime, _observers: &RunObservers) {}
+}
+
 /// Creates the oracles that `plan` needs.
 pub(super) fn oracles(plan: &Arc<Plan>) -> Vec<Box<dyn Oracle>> {
     plan.plugins().iter().filter_map(|plugin| (plugin.instrumentation.oracle)(plan)).collect()
 }
 
 impl RunObservers {
-    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> RunObservers {
+    pub(super) fn new(
+        plan: Arc<Plan>,
+        occurrences: &[Occurrence],
+        evaluator: Evaluator,
+    ) -> RunObservers {
         RunObservers {
             oracles: oracles(&plan),
             formatters: Vec::new(),
@@ -54,7 +76,7 @@ impl RunObservers {
             metrics: RunMetrics::new(plan.clone(), occurrences),
             timeline: Timeline::new(plan.clone()),
             probes: Probes::new(plan.clone()),
-            evaluator: Evaluator::new(plan.clone(), occurrences),
+            evaluator,
             plan,
         }
     }

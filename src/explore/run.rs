@@ -2,12 +2,15 @@
 
 use super::caveats::{assumptions, mark_assumed_metrics};
 use super::driver::Driver;
-use super::faults::occurrences;
+use super::evaluator::Evaluator;
+use super::faults::{Moments, occurrences};
+use super::firing::{self, Firings};
 use super::formatting::formatters;
 use super::investigation::Investigation;
 use super::lanes::LaneRecorder;
 use super::name_history::NameHistory;
-use super::observers::RunObservers;
+use super::observers::{EventWatcher, RunObservers};
+use super::rehearsal::Rehearsal;
 use super::stall::StallDetector;
 use super::tracer::{TraceLine, Tracer};
 use super::world_builder::{BuiltWorld, RunError, build};
@@ -15,8 +18,10 @@ use std::sync::Arc;
 use winstorm_base::{ActorId, Event, Fork, RngFactory, Scheduler, SimDuration, SimTime};
 use winstorm_scenario::metrics::cost::charge_interruptions;
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
-use winstorm_scenario::metrics::{EventOrigin, Readings, RunResult};
-use winstorm_scenario::{DrawnActions, EntryRef, HostRef, Occurrence, Plan};
+use winstorm_scenario::metrics::{EventOrigin, Readings, RunResult, faults};
+use winstorm_scenario::{
+    DrawnActions, EntryRef, HostRef, Occurrence, Plan, StepRef, TriggeredSteps,
+};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
@@ -112,6 +117,31 @@ impl kernel::Actors for RunState {
     }
 }
 
+impl RunState {
+    /// Dispatches at most [`BATCH`] events up to `end`, and shows each to `watcher`. Returns their
+    /// number, or `None` if the watcher has ended the run.
+    fn run_watched(
+        &mut self,
+        end: SimTime,
+        kernel: &mut Kernel,
+        watcher: &mut dyn EventWatcher,
+    ) -> Option<u64> {
+        struct Latest(Option<Dispatched>);
+        impl Observer for Latest {
+            fn dispatched(&mut self, dispatched: &Dispatched) {
+                self.0 = Some(*dispatched);
+            }
+        }
+        for count in 0..BATCH {
+            let mut latest = Latest(None);
+            kernel.run_observed(end, 1, self, &mut latest);
+            let Some(dispatched) = latest.0 else { return Some(count) };
+            watcher.after_event(&dispatched, &self.world, &self.observers).then_some(())?;
+        }
+        Some(BATCH)
+    }
+}
+
 /// The number of slices in which a run is executed. Progress is reported after each.
 const SLICES: u64 = 200;
 /// The number of events after which progress is reported and checked within a slice.
@@ -138,7 +168,18 @@ pub fn run_keeping_world(
     plan: &Arc<Plan>,
     options: RunOptions<'_>,
 ) -> Result<(RunResult, World), RunError> {
-    run_observed(name, plan, options, &mut ())
+    run_observed(name, plan, options, Firings::new(), None, &mut ())
+}
+
+/// Like [`run`], but does not rehearse the triggers whose outcome `fired` already has, and shows each
+/// event to `watcher`.
+pub(super) fn run_watched(
+    plan: &Arc<Plan>,
+    options: RunOptions<'_>,
+    fired: Firings,
+    watcher: Option<&mut dyn EventWatcher>,
+) -> Result<RunResult, RunError> {
+    run_observed("", plan, options, fired, watcher, &mut ()).map(|(result, _)| result)
 }
 
 /// Runs a plan twice, recording every event, and describes where the runs first differ. Returns
@@ -155,8 +196,8 @@ pub fn first_difference(
 ) -> Result<Option<String>, RunError> {
     let options = || RunOptions { seed, until, ..RunOptions::default() };
     let (mut first, mut second) = (RunTrace::default(), RunTrace::default());
-    let result = run_observed(name, plan, options(), &mut first)?.0;
-    run_observed(name, plan, options(), &mut second)?;
+    let result = run_observed(name, plan, options(), Firings::new(), None, &mut first)?.0;
+    run_observed(name, plan, options(), Firings::new(), None, &mut second)?;
     let names: Vec<&str> = result.host_digests.iter().map(|(name, _)| name.as_str()).collect();
     Ok(first.difference(&second).map(|difference| describe_difference(&difference, &names)))
 }
@@ -174,10 +215,61 @@ fn describe_difference(difference: &trace::Difference, names: &[&str]) -> String
     format!("event {n} is the first that differs\n  first run   {first}\n  second run  {second}")
 }
 
+/// Rehearses the run until the outcome of every trigger is known, and then executes it.
 fn run_observed<O: Observer>(
     name: &str,
     plan: &Arc<Plan>,
     mut options: RunOptions<'_>,
+    mut fired: Firings,
+    watcher: Option<&mut dyn EventWatcher>,
+    observer: &mut O,
+) -> Result<(RunResult, World), RunError> {
+    let RunOptions { seed, without, fork, .. } = options;
+    while let Some(waiting) = waiting_entries(plan, seed, fork, &fired) {
+        let (mut rehearsal, skipped) =
+            (Rehearsal::new(plan.clone(), &waiting), options.skipped.clone());
+        let progress = options.progress.as_mut().map(|it| &mut **it as _);
+        let same = RunOptions {
+            seed,
+            without,
+            skipped,
+            fork,
+            progress,
+            skips_evaluation: true,
+            ..RunOptions::default()
+        };
+        execute(name, plan, same, &fired, Some(&mut rehearsal), &mut ())?;
+        fired.extend(rehearsal.finish());
+    }
+    execute(name, plan, options, &fired, watcher, observer)
+}
+
+/// Returns the faults and steps whose trigger is not in `fired`, each with the time from which it
+/// waits, or `None` if there are none.
+fn waiting_entries(
+    plan: &Plan,
+    seed: Option<u64>,
+    fork: Fork,
+    fired: &Firings,
+) -> Option<Vec<(EntryRef, SimTime)>> {
+    if plan.triggers().count() == fired.len() {
+        return None;
+    }
+    let streams = &RngFactory::with_fork(seed.unwrap_or(plan.seed), fork);
+    let _fork_guard = streams.activate_fork(SimTime::ZERO);
+    let (_, mut waiting) = occurrences(plan, streams, fork, fired);
+    let steps = (0..).map(StepRef).map(EntryRef::Step).zip(&plan.steps);
+    let steps = steps.filter(|(entry, step)| step.trigger.is_some() && !fired.contains_key(entry));
+    waiting.extend(steps.map(|(entry, step)| (entry, step.at)));
+    Some(waiting).filter(|it| !it.is_empty())
+}
+
+fn execute<O: Observer>(
+    name: &str,
+    plan: &Arc<Plan>,
+    mut options: RunOptions<'_>,
+    fired: &Firings,
+    mut watcher: Option<&mut dyn EventWatcher>,
     observer: &mut O,
 ) -> Result<(RunResult, World), RunError> {
     assert!(options.name_history.is_none() || options.tracers.is_empty());
@@ -187,9 +279,14 @@ fn run_observed<O: Observer>(
     // While this guard exists, random numbers come from the fork.
     let mut fork_guard = streams.activate_fork(SimTime::ZERO);
     let BuiltWorld { mut kernel, mut world, actors, actor_names } = build(plan, streams)?;
-    let occurrences = occurrences(plan, streams, fork);
+    let (occurrences, _) = occurrences(plan, streams, fork, fired);
+    let step_times = firing::step_times(plan, fired, streams);
+    for (step, at) in plan.steps.iter().zip(&step_times).filter(|it| it.0.trigger.is_some()) {
+        world.shared_mut::<TriggeredSteps>().0.extend(at.map(|at| (step.label.clone(), at)));
+    }
     world.net.set_capture(options.capture.take());
-    let mut observers = RunObservers::new(plan.clone(), &occurrences);
+    let evaluator = Evaluator::new(plan.clone(), &Moments::new(plan, &occurrences, &step_times));
+    let mut observers = RunObservers::new(plan.clone(), &occurrences, evaluator);
     if options.lanes {
         observers.lanes = LaneRecorder::new(plan, &occurrences);
     }
@@ -200,7 +297,8 @@ fn run_observed<O: Observer>(
     driver.without = options.without;
     driver.skipped = options.skipped;
     driver.action_state.drawn = options.drawn.is_some().then(DrawnActions::default);
-    driver.schedule(&mut kernel);
+    driver.schedule(&step_times, &mut kernel);
+    watcher.iter_mut().for_each(|it| it.begin(&mut world, &mut observers));
     observers.with_evaluator(&world, |evaluator, view| evaluator.begin(view));
     let mut state = RunState { world, driver, observers };
     let faults: Vec<_> = state.driver.occurrences.iter().map(|one| (one.from, one.until)).collect();
@@ -215,7 +313,13 @@ fn run_observed<O: Observer>(
         fork_guard = fork_guard.or_else(|| streams.activate_fork(at));
         at = (at + step).min(if fork_guard.is_some() { end } else { end.min(fork.at) });
         while proceeds {
-            let events = if let Some(history) = &mut options.name_history {
+            let events = if let Some(watcher) = &mut watcher {
+                let Some(events) = state.run_watched(at, &mut kernel, &mut **watcher) else {
+                    (at, proceeds) = (kernel.now(), false);
+                    break;
+                };
+                events
+            } else if let Some(history) = &mut options.name_history {
                 state.world.called_hosts.get_or_insert_default();
                 kernel.run_some(at, BATCH, &mut RunWithHistory { state: &mut state, history })
             } else if options.tracers.is_empty() {
@@ -239,6 +343,7 @@ fn run_observed<O: Observer>(
         }
         events_by_time.push((at, kernel.events_dispatched()));
     }
+    watcher.iter_mut().for_each(|it| it.end(at, &state.observers));
     if let Some(at_end) = &mut options.at_end {
         at_end(&state.world);
     }
@@ -257,7 +362,10 @@ fn run_observed<O: Observer>(
     let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
     let evaluated = match options.skips_evaluation {
         true => RunResult::default(),
-        false => evaluate(plan, at, &world, driver, observers),
+        false => {
+            let unfired = firing::warnings(plan, fired, streams, planned);
+            evaluate(plan, at, &world, driver, observers, unfired)
+        }
     };
     let mut result = RunResult {
         scenario: name.to_string(),
@@ -274,13 +382,15 @@ fn run_observed<O: Observer>(
     Ok((result, world))
 }
 
-/// Ends the observation of a run at `end`, and returns its metrics, verdicts and timeline.
+/// Ends the observation of a run at `end`, and returns its metrics, verdicts and timeline. `unfired`
+/// has a warning for each trigger that does not fire.
 fn evaluate(
     plan: &Plan,
     end: SimTime,
     world: &World,
     mut driver: Driver,
     mut observers: RunObservers,
+    unfired: Vec<String>,
 ) -> RunResult {
     observers.probes.sample(end, world);
     observers
@@ -295,11 +405,14 @@ fn evaluate(
         histograms,
         mut interruptions,
         lanes,
-        warnings,
+        mut warnings,
         impact,
     } = observers.metrics.end(end, occurrences, &world.net.totals());
-    let metrics: Vec<_> =
+    let mut metrics: Vec<_> =
         metrics.into_values().flatten().chain(driver.budgets.metrics(plan, occurrences)).collect();
+    metrics
+        .extend(plan.triggers().next().map(|_| faults::UNFIRED.count(&[], unfired.len() as f64)));
+    warnings.extend(unfired);
     let assumptions = assumptions(plan);
     mark_assumed_metrics(&mut metric_caveats, &metrics, &assumptions, plan);
     observers.probes.charts(&mut series);

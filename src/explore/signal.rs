@@ -324,6 +324,19 @@ impl Signal {
         Some((at, self.found.iter().rfind(|(time, _)| *time == at).map(|(_, found)| found.clone())))
     }
 
+    /// Returns how often the condition has become true between the start of its first interval and
+    /// `now`, and when it last did. A level that is true at that start counts once.
+    pub(super) fn times_true(&self, now: SimTime) -> (u64, SimTime) {
+        let since = self.intervals[0].0;
+        match &self.truth {
+            Truth::Level(_) if now < since => (0, now),
+            Truth::Level(changes) => {
+                held(changes, true, since, now).fold((0, now), |(count, _), run| (count + 1, run.0))
+            }
+            Truth::Pulses(pulses) => (pulses[0].good, now),
+        }
+    }
+
     /// Returns the verdict at the end of the run: the worst verdict among the conclusive intervals.
     pub(super) fn evaluate(&self, end: SimTime) -> VerdictWithDetail {
         if self.intervals.is_empty() {

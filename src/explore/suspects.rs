@@ -201,7 +201,7 @@ impl Suspects {
             };
             let can_harm = match harm {
                 Harm::Slow => true,
-                Harm::Failed => packets.how == "dropped",
+                Harm::Failed => ["dropped", "corrupted"].contains(&packets.how),
                 Harm::HostDown => false,
             };
             can_harm && self.servers.iter().chain(&owner).any(is_behind)

@@ -347,15 +347,18 @@ fn causes_of(
     for (expectation, diagnosis) in
         failures.take(1 + (REPLAY_EVENTS / result.events.max(1)) as usize)
     {
-        let causes = diagnosis.causes()?.causes;
-        let each = |text: fn(&Cause) -> String| Vec::from_iter(causes.iter().map(text));
-        let signature = each(|it| format!("{} at {}", it.code, role_of(&it.host))).join(", ");
-        let summary = each(|it| it.summary.clone()).join(" ");
-        all.extend((!causes.is_empty()).then_some(FailureCause {
-            expectation,
-            signature,
-            summary,
-        }));
+        let cause = |(signature, summary)| FailureCause { expectation, signature, summary };
+        all.extend(cause_of(&diagnosis)?.map(cause));
     }
     Ok(all)
+}
+
+/// Returns the signature by which a failure is grouped and the summary of its causes, if any is found.
+pub(super) fn cause_of(
+    diagnosis: &Diagnosis<'_>,
+) -> Result<Option<(String, String)>, DiagnosisError> {
+    let causes = diagnosis.causes()?.causes;
+    let each = |text: fn(&Cause) -> String| Vec::from_iter(causes.iter().map(text));
+    let signature = each(|it| format!("{} at {}", it.code, role_of(&it.host))).join(", ");
+    Ok((!causes.is_empty()).then(|| (signature, each(|it| it.summary.clone()).join(" "))))
 }

@@ -6,9 +6,11 @@ use super::explain::describe_hosts;
 use super::target::{HostTarget, Selection};
 use super::types::{HostRef, StepRef};
 use super::world_plan::WorldPlan;
+use std::sync::Arc;
 use winstorm_base::{ActorId, RngFactory, RngStream, Scheduler, SimTime, SortedMap, SortedSet};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::Carrier;
+use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{HostState, StopKind, World, kind};
 
 /// The key under which [`ActionContext::hold`] records that a fault is keeping a host powered off.
@@ -27,6 +29,9 @@ pub struct PlanActors {
     pub operator: ActorId,
 }
 
+/// A function that returns the kind of a message, given its header and payload.
+pub type MessageKindFn = Arc<dyn Fn(&PacketHeader, &[u8]) -> String + Send + Sync>;
+
 /// The state that persists between the actions of faults, steps and workloads.
 pub struct ActionState {
     /// The actors that run the parts of the plan.
@@ -35,6 +40,7 @@ pub struct ActionState {
     pub rng_factory: RngFactory,
     /// The record of randomly drawn actions, or `None` if recording is off.
     pub drawn: Option<DrawnActions>,
+    pub(crate) message_kind: MessageKindFn,
     next_request: u32,
     /// The scenario step that is being executed, if any. Responses to the requests that the step
     /// sends are later attributed to the step.
@@ -306,11 +312,16 @@ impl ActionContext<'_> {
 
 impl ActionState {
     /// Creates the state for the start of a run.
-    pub fn new(actors: PlanActors, rng_factory: RngFactory) -> ActionState {
+    pub fn new(
+        actors: PlanActors,
+        rng_factory: RngFactory,
+        message_kind: MessageKindFn,
+    ) -> ActionState {
         ActionState {
             actors,
             rng_factory,
             drawn: None,
+            message_kind,
             next_request: 1,
             current_step: None,
             step_by_request: SortedMap::new(),

@@ -3,7 +3,9 @@
 //! Each fault or step is its own entry, unless `each_of` expands one entry into several. Those form
 //! a bundle, which is treated as one entry.
 
+use super::condition::Condition;
 use super::plan::Plan;
+use super::trigger::{AwaitedEvent, Trigger};
 use super::types::{BundleRef, FaultRef, StepRef, WorkloadRef};
 
 /// A reference to a scenario entry that makes something happen during a run: a workload, a fault, a
@@ -30,6 +32,30 @@ impl Plan {
         let mut entries: Vec<EntryRef> = each.map(|entry| self.enclosing_entry(entry)).collect();
         entries.dedup();
         entries
+    }
+
+    /// Returns the event that the fault or step `entry` waits for, if any.
+    pub fn trigger_of(&self, entry: EntryRef) -> Option<&Trigger> {
+        match entry {
+            EntryRef::Fault(fault) => self.faults[fault.index()].trigger.as_ref(),
+            EntryRef::Step(step) => self.steps[step.index()].trigger.as_ref(),
+            EntryRef::Workload(_) | EntryRef::Bundle(_) => None,
+        }
+    }
+
+    /// Returns the triggers of all faults and steps.
+    pub fn triggers(&self) -> impl Iterator<Item = &Trigger> {
+        let steps = self.steps.iter().flat_map(|step| &step.trigger);
+        self.faults.iter().flat_map(|fault| &fault.trigger).chain(steps)
+    }
+
+    /// Returns the conditions of all expectations and triggers.
+    pub fn conditions(&self) -> impl Iterator<Item = &Condition> {
+        let awaited = self.triggers().filter_map(|trigger| match &trigger.event {
+            AwaitedEvent::Condition(expect) => Some(expect),
+            _ => None,
+        });
+        self.expects.iter().chain(awaited).map(|expect| &expect.condition)
     }
 
     /// Returns the bundle that `entry` belongs to, or `entry` itself if it is in none.

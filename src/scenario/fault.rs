@@ -4,6 +4,7 @@
 use super::action_context::ActionContext;
 use super::occurrence::{CounterSpan, Occurrence, Undo};
 use super::target::HostTarget;
+use super::trigger::Trigger;
 use super::types::{BundleRef, DurationRange, HostRef};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_sim::{HostState, World};
@@ -20,8 +21,10 @@ pub struct FaultPlan {
     /// The name of the family to which the fault belongs. A swarm uses the name to group related
     /// faults.
     pub family: String,
-    /// The times at which the fault begins.
+    /// The times at which the fault begins or, if it has a trigger, begins to wait.
     pub schedule: FaultSchedule,
+    /// The event that the fault waits for, if any. Such a fault occurs at most once.
+    pub trigger: Option<Trigger>,
     /// The range from which each occurrence's duration is drawn, if the file specifies one.
     pub lasts: Option<DurationRange>,
     /// The scenario's explanation of why no expectation depends on this fault. `None` unless the
@@ -92,6 +95,8 @@ pub struct Fault {
     pub crashed_service: Option<String>,
     /// The duration used if the scenario gives none. `None` means the rest of the run.
     pub default_duration: Option<SimDuration>,
+    /// The message that the fault waits for and then acts on, if it selects one by its position.
+    pub trigger: Option<Trigger>,
     /// Begins an occurrence and returns the action that undoes it.
     pub begin: Box<dyn Fn(&mut Occurrence, &mut ActionContext<'_>) -> Undo + Send + Sync>,
     /// Detects an occurrence that would have no effect; see [`Fault::with_no_effect_check`].
@@ -116,6 +121,7 @@ impl Fault {
             is_instantaneous: false,
             crashed_service: None,
             default_duration: None,
+            trigger: None,
             begin: Box::new(begin),
             no_effect_check: Box::new(|_, _| None),
         }

@@ -17,6 +17,7 @@ use super::oracle::{EventFormatter, Oracle};
 use super::plan::Plan;
 use super::setup::Setup;
 use super::step::Step;
+use super::trigger::WriteKind;
 use super::types::Port;
 use super::workload::{Probe, Workload};
 use crate::metrics::catalogue::InvariantGroup;
@@ -153,6 +154,10 @@ pub struct Reporting {
     pub investigator: fn(&Arc<Plan>) -> Option<Box<dyn Investigator>>,
     /// Describes a packet, or returns `None` if it belongs to another protocol.
     pub packet: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketDescription>,
+    /// Every label that `packet` can give. Triggers and message faults select messages by these kinds.
+    pub message_kinds: &'static [&'static str],
+    /// The kinds of disk write that the plugin's services make. The first kind that matches applies.
+    pub write_kinds: &'static [WriteKind],
     /// Adds a host's current protocol state to the state tables.
     pub state: fn(&HostView<'_>, &mut StateTables),
     /// Creates the reader for the history of a name, which is given as the user wrote it. Returns
@@ -176,6 +181,8 @@ impl Reporting {
         formatter: |_| None,
         investigator: |_| None,
         packet: |_, _, _| None,
+        message_kinds: &[],
+        write_kinds: &[],
         state: |_, _| (),
         name_reader: |_, _| None,
         lane: |_, _, _| (),

@@ -85,6 +85,7 @@ mod step;
 mod suspect;
 mod swarm;
 mod target;
+mod trigger;
 mod types;
 pub mod values;
 mod variants;
@@ -147,7 +148,9 @@ pub use world_plan::{
     SubnetPlan, WorldPlan,
 };
 
-pub use action_context::{ActionContext, ActionState, PlanActors, unavailable_reason};
+pub use action_context::{
+    ActionContext, ActionState, MessageKindFn, PlanActors, unavailable_reason,
+};
 pub use assumption::Assumption;
 pub use keyword::{
     BuiltinInvariants, Instrumentation, Keyword, KeywordReader, KeywordSelector, Keywords, Plugin,
@@ -160,6 +163,9 @@ pub use suspect::Suspect;
 pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
 pub(crate) use target::CONDITION_NODES_HELP;
 pub use target::{DynamicTarget, HostTarget, NODES_HELP, Selection};
+pub use trigger::{
+    AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, TriggeredSteps, WriteKind, ordinal,
+};
 pub use types::{
     BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, HostRef, ImpactGuess, KbPlan,
     ParameterOverride, Port, StepRef, VaryPlan, VaryValue, WorkloadRef,

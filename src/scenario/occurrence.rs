@@ -8,8 +8,10 @@ use super::action_context::{ActionContext, ActionState};
 use super::types::{FaultRef, HostRef};
 use super::world_plan::WorldPlan;
 use crate::metrics::PacketsHit;
+use std::ops::Range;
 use winstorm_base::{ActorId, SimDuration, SimTime};
 use winstorm_sim::net::{Carrier, Endpoint, Impairment, Rule, RuleEffect, RuleId, RuleScope};
+use winstorm_sim::net::{MessageEffect, MessageRule};
 use winstorm_sim::{HostId, World};
 
 /// The shortest packet delay that is assumed to be able to interrupt a service. With it, a round
@@ -60,6 +62,9 @@ pub struct Occurrence {
     pub repaired_at: Option<SimTime>,
     /// The time at which the occurrence took effect, if that was after its start.
     pub effective_from: Option<SimTime>,
+    /// For a fault on selected messages, the positions of the affected ones among those that match
+    /// after the start of the occurrence, counted from 0.
+    pub message_positions: Range<u64>,
     /// The count of all packets sent on the network; `None` until the occurrence begins.
     pub(super) sent: Option<CounterSpan>,
     pub(super) rules: Vec<RuleId>,
@@ -107,6 +112,7 @@ impl Occurrence {
             stops_hosts: false,
             repaired_at: None,
             effective_from: None,
+            message_positions: 0..u64::MAX,
             sent: None,
             rules: Vec::new(),
             broken: Vec::new(),
@@ -272,6 +278,9 @@ impl Occurrence {
 
 /// Returns `true` if `effect` lets every packet arrive in time.
 fn is_mild(effect: &RuleEffect) -> bool {
+    if let RuleEffect::Messages(MessageRule { effect, .. }) = effect {
+        return matches!(*effect, MessageEffect::Delay(_, most) if most < HARMFUL_DELAY_MIN);
+    }
     let RuleEffect::Impair { impairment, .. } = effect else { return false };
     match *impairment {
         Impairment::Delay(_, most) | Impairment::Reorder(_, most) => most < HARMFUL_DELAY_MIN,
@@ -284,6 +293,12 @@ fn describe_effect(effect: &RuleEffect) -> &'static str {
     use Impairment::{Corrupt, Delay, Duplicate, Loss, Reorder};
     match effect {
         RuleEffect::Partition { .. } | RuleEffect::Block(_) => "dropped",
+        RuleEffect::Messages(rule) => match rule.effect {
+            MessageEffect::Drop => "dropped",
+            MessageEffect::Delay(..) => "delayed",
+            MessageEffect::Duplicate => "duplicated",
+            MessageEffect::FlipBit => "corrupted",
+        },
         RuleEffect::Impair { impairment, .. } => match impairment {
             Loss(_) | Corrupt(_) => "dropped",
             Delay(..) | Reorder(..) => "delayed",

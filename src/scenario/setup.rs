@@ -156,6 +156,12 @@ pub trait Setup: Sync {
         None
     }
 
+    /// Returns a workload, as an inline TOML table, in which the hosts of `plan` look up each other's
+    /// names. A search uses it to measure single points of failure if the scenario has no lookups.
+    fn assumed_lookups(&self, plan: &Plan) -> Option<String> {
+        None
+    }
+
     /// Returns whether `host` answers or forwards the lookups of other hosts, so that a fault on it
     /// may be charged with their failure. This is implied for a host that is installed as a server.
     fn resolves_for_others(&self, plan: &WorldPlan, host: HostRef) -> bool {

@@ -28,10 +28,13 @@ use winstorm_base::{RngStream, SimDuration, SimTime, SortedMap};
 
 mod image;
 mod lease;
+mod watch;
 
 use image::FileImage;
 pub use image::LazyContent;
 pub use lease::{DiskLease, Drive};
+pub(crate) use watch::{DiskPlace, WriteLog};
+pub use watch::{DiskWrite, PendingWrites};
 
 /// The size in bytes of a sector, the smallest unit that a disk writes atomically. A power cut can
 /// interrupt a write only at a sector boundary.
@@ -133,6 +136,10 @@ struct DiskState {
     /// Cost of reads since the last `submit`.
     read_cost: SimDuration,
     counters: DiskCounters,
+    /// The log to which submitted writes are appended, if they are being observed.
+    watcher: Option<(DiskPlace, WriteLog)>,
+    /// What the next fault does to the pending writes; `None` leaves each of them to chance.
+    pending_writes: Option<PendingWrites>,
 }
 
 #[derive(Clone)]
@@ -327,6 +334,9 @@ impl Disk {
             op.times = Some((begin, at));
         }
         state.busy_until = at;
+        if state.watcher.is_some() {
+            state.log_writes(first);
+        }
         Some(at)
     }
 
@@ -541,13 +551,19 @@ impl DiskState {
         let mut reached = how != DiskLoss::Wipe;
         while let Some(segment) = segments.next() {
             // The sync that ends this segment may have completed without being acknowledged.
-            let synced = reached && segments.peek().is_some() && rng.below(2) == 0;
+            let is_kept = |it| it == PendingWrites::Kept;
+            let synced = reached
+                && segments.peek().is_some()
+                && self.pending_writes.map_or_else(|| rng.below(2) == 0, is_kept);
             for op in segment {
                 let issued = op.times.is_none_or(|(begin, _)| begin <= now);
-                let fate = match how {
+                let fate = match (self.pending_writes, how) {
                     _ if !reached || !issued => Fate::Dropped,
                     _ if synced => Fate::Kept,
-                    DiskLoss::Crash => [Fate::Kept, Fate::Dropped][rng.below(2) as usize],
+                    (Some(PendingWrites::Lost), _) => Fate::Dropped,
+                    (Some(PendingWrites::Kept), _) => Fate::Kept,
+                    (Some(PendingWrites::Torn), _) => Fate::Torn,
+                    (None, DiskLoss::Crash) => [Fate::Kept, Fate::Dropped][rng.below(2) as usize],
                     _ => [Fate::Kept, Fate::Dropped, Fate::Torn][rng.below(3) as usize],
                 };
                 if let DiskChange::Rename { from, .. } = op.change {

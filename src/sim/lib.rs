@@ -40,6 +40,7 @@ pub mod queue;
 pub mod shared;
 pub mod trace;
 
+mod disk_access;
 mod hardware;
 mod host;
 mod host_context;

@@ -34,6 +34,7 @@ pub static NTP: Plugin = Plugin {
             let label = describe(bytes).filter(|_| header.has_port(PORT))?;
             Some(PacketDescription::new(label, format!("a {label}")))
         },
+        message_kinds: &["time request", "time reply", "time reply with alarm"],
         investigator: |plan| is_used(plan).then(|| Box::new(TimeInvestigator::default()) as _),
         ..Reporting::EMPTY
     },

@@ -82,6 +82,7 @@ pub static BROWSERS: Plugin = Plugin {
         formatter: formatter::formatter,
         investigator: investigator::investigator,
         packet: packets::packet,
+        message_kinds: packets::KINDS,
         state: state::state,
         lane: state::lane,
         assumptions: setup::assumptions,

@@ -14,6 +14,41 @@ use winstorm_scenario::metrics::PacketDescription;
 use winstorm_sim::net::PacketHeader;
 use winstorm_wire::{NetbiosName, Suffix};
 
+/// Every label that [`packet`] can give.
+pub(super) const KINDS: &[&str] = &[
+    "host announcement",
+    "announcement request",
+    "request election frame",
+    "get backup list request",
+    "get backup list response",
+    "become backup",
+    "domain announcement",
+    "master announcement",
+    "reset state",
+    "local master announcement",
+    "lan man announcement",
+    "datagram",
+    "session request",
+    "session accepted",
+    "session refused",
+    "keep-alive",
+    "browse list",
+    "browse list request",
+    "browse list reply",
+    "negotiate request",
+    "negotiate reply",
+    "session setup request",
+    "session setup reply",
+    "tree connect request",
+    "tree connect reply",
+    "tree disconnect request",
+    "tree disconnect reply",
+    "logoff request",
+    "logoff reply",
+    "other request",
+    "other reply",
+];
+
 pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     if header.has_port(session::PORT) {
         return Some(describe_session(payload));

@@ -94,6 +94,25 @@ pub static CLUSTER: Plugin = Plugin {
         formatter: oracle::formatter,
         investigator: investigator::investigator,
         packet: packets::packet,
+        message_kinds: packets::KINDS,
+        write_kinds: &[
+            winstorm_scenario::WriteKind {
+                name: "quorum log",
+                has_file: |path| path.ends_with(crate::quorum::LOG),
+            },
+            winstorm_scenario::WriteKind {
+                name: "registry checkpoint",
+                has_file: |path| path.ends_with(".CPT"),
+            },
+            winstorm_scenario::WriteKind {
+                name: "cluster database",
+                has_file: |path| path.ends_with(crate::io::CLUSDB),
+            },
+            winstorm_scenario::WriteKind {
+                name: "other quorum file",
+                has_file: |path| path.contains("MSCS"),
+            },
+        ],
         state: oracle::state,
         lane: oracle::lane,
         topology,

@@ -10,6 +10,43 @@ use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::PacketDescription;
 use winstorm_sim::net::PacketHeader;
 
+/// Every label that [`packet`] can give.
+pub(super) const KINDS: &[&str] = &[
+    "heartbeat",
+    "regroup",
+    "poison",
+    "leave",
+    "shutdown",
+    "probe",
+    "offer",
+    "join",
+    "refusal",
+    "ack",
+    "RPC fragment",
+    "snapshot",
+    "snapshot loaded",
+    "join notice",
+    "join vote",
+    "join result",
+    "request to owner",
+    "owner's response",
+    "stopping",
+    "recover",
+    "update request",
+    "update result",
+    "lock request",
+    "lock",
+    "update",
+    "applied",
+    "unlock",
+    "report",
+    "repaired",
+    "file read",
+    "file write",
+    "file delete",
+    "file response",
+];
+
 pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     let packet = header.has_port(PORT).then(|| Packet::decode(payload).ok())??;
     // Mix in the instance, to keep the transactions of different clusters apart.
@@ -54,21 +91,25 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
 
 fn describe_call(segment: &Segment<'_>) -> Option<PacketDescription> {
     if segment.kind == KIND_JOIN {
-        let description = match JoinMessage::decode(segment.bytes).ok()? {
+        let (label, description) = match JoinMessage::decode(segment.bytes).ok()? {
             JoinMessage::Snapshot { sequence, .. } => {
-                format!("the database as of update {sequence}")
+                ("snapshot", format!("the database as of update {sequence}"))
             }
-            JoinMessage::Loaded { .. } => "a confirmation that it has loaded the database".into(),
+            JoinMessage::Loaded { .. } => {
+                ("snapshot loaded", "a confirmation that it has loaded the database".into())
+            }
             JoinMessage::Announcement { joiner, .. } => {
-                format!("a notice that node {} is joining", joiner.0)
+                ("join notice", format!("a notice that node {} is joining", joiner.0))
             }
-            JoinMessage::Answer { joiner, .. } => format!("a vote on admitting node {}", joiner.0),
+            JoinMessage::Answer { joiner, .. } => {
+                ("join vote", format!("a vote on admitting node {}", joiner.0))
+            }
             JoinMessage::End { joiner, .. } => {
-                format!("the result of the join of node {}", joiner.0)
+                ("join result", format!("the result of the join of node {}", joiner.0))
             }
             JoinMessage::Unknown { .. } => return None,
         };
-        return Some(PacketDescription::new("join", description));
+        return Some(PacketDescription::new(label, description));
     }
     let (label, description) = match RpcKind::decode(&[segment.kind]).ok()? {
         RpcKind::GlobalUpdate => {

@@ -42,6 +42,11 @@ pub static DHCP: Plugin = Plugin {
         formatter: formatter::formatter,
         investigator: investigator::investigator,
         packet: packets::packet,
+        message_kinds: packets::KINDS,
+        write_kinds: &[winstorm_scenario::WriteKind {
+            name: "DHCP database",
+            has_file: |path| path.to_lowercase().ends_with("dhcp.mdb"),
+        }],
         state: state::state,
         lane: state::lane,
         assumptions: checks::assumptions,

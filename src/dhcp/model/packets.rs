@@ -6,6 +6,18 @@ use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::PacketDescription;
 use winstorm_sim::net::PacketHeader;
 
+/// Every label that [`packet`] can give.
+pub(super) const KINDS: &[&str] = &[
+    "DHCPDISCOVER",
+    "DHCPOFFER",
+    "DHCPREQUEST",
+    "DHCPDECLINE",
+    "DHCPACK",
+    "DHCPNAK",
+    "DHCPRELEASE",
+    "DHCPINFORM",
+];
+
 pub(super) fn packet(
     plan: &Plan,
     header: &PacketHeader,

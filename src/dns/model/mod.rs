@@ -42,6 +42,7 @@ pub static DNS: Plugin = Plugin {
         formatter: formatter::formatter,
         investigator: investigator::investigator,
         packet: packets::packet,
+        message_kinds: packets::KINDS,
         state: state::state,
         name_reader: state::name_reader,
         lane: state::lane,

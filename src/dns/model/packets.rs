@@ -8,6 +8,21 @@ use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::PacketDescription;
 use winstorm_sim::net::PacketHeader;
 
+/// Every label that [`packet`] can give.
+pub(super) const KINDS: &[&str] = &[
+    "DNS query",
+    "DNS positive response",
+    "DNS negative response",
+    "DNS failure",
+    "DNS update",
+    "DNS update response",
+    "DNS negative update response",
+    "LLMNR query",
+    "LLMNR positive response",
+    "mDNS query",
+    "mDNS positive response",
+];
+
 pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     let ports = [(PORT, "DNS"), (LLMNR_PORT, "LLMNR"), (MDNS_PORT, "mDNS")];
     let (_, protocol) = ports.into_iter().find(|(port, _)| header.has_port(*port))?;

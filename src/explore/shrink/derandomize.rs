@@ -10,6 +10,7 @@ use super::node::{EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
 use super::times::{ends_of, exactly, grain_within, shift, time_at, time_form};
 use std::sync::Arc;
 use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime, sort_by_key};
+use winstorm_scenario::Plan;
 use winstorm_scenario::document::override_value;
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::metrics::definition::slug;
@@ -50,7 +51,9 @@ pub(super) fn faults_as_drawn(best: &Counterexample) -> Vec<Candidate> {
     let happened = Vec::from_iter(happened);
     let expected = best.scenario.get(EXPECT).map(inline).unwrap_or_default();
     let candidate = |later: usize| {
-        let mut entries = Vec::from_iter(happened.iter().map(|drawn| fault_entry(best, drawn)));
+        let mut entries = Vec::from_iter(
+            happened.iter().map(|drawn| fault_entry(&best.scenario, &best.plan, drawn)),
+        );
         for (index, fault) in best.plan.faults.iter().enumerate() {
             let names = [format!("{}\"", fault.label), format!(".{}.", slug(&fault.label))];
             let own = (0..happened.len()).filter(|&at| happened[at].fault.index() == index);
@@ -75,10 +78,20 @@ pub(super) fn faults_as_drawn(best: &Counterexample) -> Vec<Candidate> {
     (0..REFERENTS_MAX).filter(|_| happened.len() <= FAULTS_MAX).map(candidate).collect()
 }
 
-fn fault_entry(best: &Counterexample, drawn: &DrawnFault) -> ScenarioNode {
-    let fault = &best.plan.faults[drawn.fault.index()];
-    let mut entry = best.scenario.children_of("fault")[drawn.fault.index()].clone();
-    entry.unset(&["label", "family", "between", "every", "until"]);
+/// Returns an entry without a label for the occurrence `drawn` of a fault of `scenario`.
+pub(crate) fn fault_entry(
+    scenario: &ScenarioNode,
+    plan: &Plan,
+    drawn: &DrawnFault,
+) -> ScenarioNode {
+    let fault = &plan.faults[drawn.fault.index()];
+    let mut entry = scenario.children_of("fault")[drawn.fault.index()].clone();
+    entry.unset(&["label", "family"]);
+    // A message is identified by its position, which is counted from the entry's own start time.
+    if fault.what.trigger.is_some() {
+        return entry;
+    }
+    entry.unset(&["between", "every", "until", "when"]);
     entry.set("at", time_form(drawn.from.0));
     let lasts = drawn.until.map(|until| until.since(drawn.from));
     let is_default = fault.lasts.is_none() && lasts == fault.what.default_duration;
@@ -89,7 +102,7 @@ fn fault_entry(best: &Counterexample, drawn: &DrawnFault) -> ScenarioNode {
     let is_chosen = fault.what.hosts.as_ref().is_some_and(|it| it.selection != Selection::All);
     let victims = entry.paths(|it| matches!(it.kind, Kind::Hosts)).into_iter().next();
     if let Some(path) = victims.filter(|_| is_chosen) {
-        let names = drawn.hosts.iter().map(|&host| NodeForm::Text(best.plan.name_of(host).into()));
+        let names = drawn.hosts.iter().map(|&host| NodeForm::Text(plan.name_of(host).into()));
         let victims = entry.at_mut(&path);
         let node = |name| ScenarioNode::new(&victims.vocabulary, "", name, Kind::Hosts);
         victims.children = names.map(node).collect();

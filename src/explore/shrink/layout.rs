@@ -8,7 +8,7 @@ use winstorm_base::sort_by_key;
 use winstorm_scenario::document::{is_literal, quoted, quoted_key};
 
 /// The maximum line length, unless a single value is longer.
-pub(super) const COLUMNS_MAX: usize = 110;
+pub(crate) const COLUMNS_MAX: usize = 110;
 const INDENT: &str = "    ";
 /// The top-level keys that are written at the start of a shrunk scenario file. The keys in `LAST`
 /// are written at the end, and all remaining keys keep their original order.
@@ -16,13 +16,13 @@ const FIRST: [&str; 3] = ["title", "duration", "seed"];
 const LAST: [&str; 5] = ["workload", "step", "fault", "probe", EXPECT];
 
 /// Formats a scenario as TOML in as few lines as possible.
-pub(super) fn toml_of(scenario: &ScenarioNode) -> String {
+pub(crate) fn toml_of(scenario: &ScenarioNode) -> String {
     let is_wide = |item: &ScenarioNode| !fits(&format!("{INDENT}{},", inline(item)));
     laid_out(scenario, "", |it| is_list_of_tables(it) && it.children.iter().any(is_wide))
 }
 
 /// Formats a scenario as TOML in the conventional style, with headers and blank lines.
-pub(super) fn pretty_toml_of(scenario: &ScenarioNode) -> String {
+pub(crate) fn pretty_toml_of(scenario: &ScenarioNode) -> String {
     laid_out(scenario, "\n", |it| {
         !it.children.is_empty() && (it.form == NodeForm::Table || is_list_of_tables(it))
     })
@@ -64,7 +64,7 @@ fn sections(node: &ScenarioNode) -> Vec<(String, &ScenarioNode)> {
 }
 
 /// Formats a value on one line.
-pub(super) fn inline(node: &ScenarioNode) -> String {
+pub(crate) fn inline(node: &ScenarioNode) -> String {
     let all = |each: fn(&ScenarioNode) -> String| {
         Vec::from_iter(node.children.iter().map(each)).join(", ")
     };

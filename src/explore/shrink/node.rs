@@ -8,20 +8,20 @@ use winstorm_scenario::language::{EACH_OF, SCENARIO};
 use winstorm_scenario::{Span, bundle_members};
 
 /// The keys of the lists of timed actions.
-pub(super) const ACTION_LISTS: [&str; 2] = ["fault", "step"];
+pub(crate) const ACTION_LISTS: [&str; 2] = ["fault", "step"];
 /// The scenario key that holds the expectations. The shrinker never makes an expectation harder to
 /// satisfy.
-pub(super) const EXPECT: &str = "expect";
+pub(crate) const EXPECT: &str = "expect";
 /// The scenario key that holds the swarm table. The shrinker never reduces this table. It removes
 /// the table when it replaces the table's random faults with explicit ones.
-pub(super) const SWARM: &str = "swarm";
+pub(crate) const SWARM: &str = "swarm";
 
 /// The path to a node: its index among its siblings at each level.
-pub(super) type NodePath = Vec<usize>;
+pub(crate) type NodePath = Vec<usize>;
 
 /// A key with its value, an item of a list, or the whole scenario.
 #[derive(Clone)]
-pub(super) struct ScenarioNode {
+pub(crate) struct ScenarioNode {
     /// The scenario keys that the plugins define. Used to look up the kind of a newly added child.
     pub vocabulary: Arc<Vocabulary>,
     /// The key, or an empty string for a list item.
@@ -43,7 +43,7 @@ pub(super) struct ScenarioNode {
 }
 
 #[derive(Clone, PartialEq, Eq)]
-pub(super) enum NodeForm {
+pub(crate) enum NodeForm {
     Text(String),
     /// A number or boolean, as written.
     Bare(String),
@@ -68,7 +68,7 @@ impl ScenarioNode {
         ScenarioNode::read(vocabulary, "", &whole, Kind::Table(&SCENARIO))
     }
 
-    pub(super) fn new(vocabulary: &Arc<Vocabulary>, key: &str, form: NodeForm, kind: Kind) -> Self {
+    pub(crate) fn new(vocabulary: &Arc<Vocabulary>, key: &str, form: NodeForm, kind: Kind) -> Self {
         Self {
             vocabulary: vocabulary.clone(),
             key: key.to_string(),
@@ -81,7 +81,7 @@ impl ScenarioNode {
         }
     }
 
-    pub(super) fn read(vocabulary: &Arc<Vocabulary>, key: &str, item: &Item, kind: Kind) -> Self {
+    pub(crate) fn read(vocabulary: &Arc<Vocabulary>, key: &str, item: &Item, kind: Kind) -> Self {
         let kind = resolve_kind(kind, item);
         let (form, children) = match &item.value {
             Toml::Text(text) => (NodeForm::Text(text.clone()), Vec::new()),
@@ -102,19 +102,19 @@ impl ScenarioNode {
         Self { children, ..Self::new(vocabulary, key, form, kind) }
     }
 
-    pub(super) fn text(&self) -> Option<&str> {
+    pub(crate) fn text(&self) -> Option<&str> {
         if let NodeForm::Text(text) = &self.form { Some(text) } else { None }
     }
 
-    pub(super) fn index_of(&self, key: &str) -> Option<usize> {
+    pub(crate) fn index_of(&self, key: &str) -> Option<usize> {
         self.children.iter().position(|part| part.key == key)
     }
 
-    pub(super) fn get(&self, key: &str) -> Option<&ScenarioNode> {
+    pub(crate) fn get(&self, key: &str) -> Option<&ScenarioNode> {
         self.children.iter().find(|part| part.key == key)
     }
 
-    pub(super) fn get_mut(&mut self, key: &str) -> Option<&mut ScenarioNode> {
+    pub(crate) fn get_mut(&mut self, key: &str) -> Option<&mut ScenarioNode> {
         self.children.iter_mut().find(|part| part.key == key)
     }
 
@@ -124,7 +124,7 @@ impl ScenarioNode {
     }
 
     /// Sets the form of `key` in this table, appending the key if it is absent.
-    pub(super) fn set(&mut self, key: &str, form: NodeForm) -> &mut ScenarioNode {
+    pub(crate) fn set(&mut self, key: &str, form: NodeForm) -> &mut ScenarioNode {
         let place = self.index_of(key).unwrap_or_else(|| {
             let (kind, _) = kind_below(&self.vocabulary, self.kind, key);
             self.children.push(ScenarioNode::new(&self.vocabulary, key, form.clone(), kind));
@@ -138,7 +138,7 @@ impl ScenarioNode {
         self.children.retain(|part| !keys.contains(&part.key.as_str()));
     }
 
-    pub(super) fn at(&self, path: &[usize]) -> &ScenarioNode {
+    pub(crate) fn at(&self, path: &[usize]) -> &ScenarioNode {
         path.iter().fold(self, |node, &place| &node.children[place])
     }
 
@@ -147,7 +147,7 @@ impl ScenarioNode {
     }
 
     /// Returns the paths of all descendants that satisfy `wanted`, in breadth-first order.
-    pub(super) fn paths(&self, wanted: impl Fn(&ScenarioNode) -> bool) -> Vec<NodePath> {
+    pub(crate) fn paths(&self, wanted: impl Fn(&ScenarioNode) -> bool) -> Vec<NodePath> {
         let (mut all, mut next) = (vec![NodePath::new()], 0);
         while let Some(path) = all.get(next).cloned() {
             all.extend((0..self.at(&path).children.len()).map(|at| [&path[..], &[at]].concat()));
@@ -157,12 +157,12 @@ impl ScenarioNode {
     }
 
     /// Returns the top-level key at which `path` starts.
-    pub(super) fn section(&self, path: &[usize]) -> &str {
+    pub(crate) fn section(&self, path: &[usize]) -> &str {
         &self.children[path[0]].key
     }
 
     /// Formats a path for users, such as `host.client.boot` or `fault.2.lasts`.
-    pub(super) fn name_of(&self, path: &[usize]) -> String {
+    pub(crate) fn name_of(&self, path: &[usize]) -> String {
         let names = (0..path.len()).map(|level| match self.at(&path[..=level]).key.as_str() {
             "" => (path[level] + 1).to_string(),
             key => key.to_string(),
@@ -178,13 +178,29 @@ impl ScenarioNode {
         below.for_each(|it| it.change_all(change));
     }
 
+    /// Replaces each name of one of `files`, which is relative to the scenario file `origin`, by the
+    /// result of `rename`.
+    pub(crate) fn rename_files(
+        &mut self,
+        origin: &std::path::Path,
+        files: &[std::path::PathBuf],
+        rename: &mut dyn FnMut(&std::path::Path) -> String,
+    ) {
+        self.change_all(&mut |node| {
+            let named = node.text().map(|text| origin.with_file_name(text));
+            if let Some(named) = named.filter(|named| files.contains(named)) {
+                node.form = NodeForm::Text(rename(&named));
+            }
+        });
+    }
+
     /// Removes the descendants at `paths`.
     ///
     /// A parent is also removed if it loses a required child or becomes empty. An empty table of
     /// settings is kept, because it still installs its service.
     ///
     /// Returns `true` if the caller should remove this node under the same rules.
-    pub(super) fn cut(&mut self, paths: &[impl AsRef<[usize]>]) -> bool {
+    pub(crate) fn cut(&mut self, paths: &[impl AsRef<[usize]>]) -> bool {
         let (mut place, mut is_void) = (0, false);
         self.children.retain_mut(|part| {
             let inner = paths.iter().filter_map(|path| path.as_ref().strip_prefix(&[place]));
@@ -240,7 +256,7 @@ impl ScenarioNode {
 
     /// Returns a copy of the scenario without the parts that are suspected of causing the failure.
     /// The copy serves as an experimental control.
-    pub(super) fn control(&self) -> ScenarioNode {
+    pub(crate) fn control(&self) -> ScenarioNode {
         let mut control = self.clone();
         control.change_all(&mut |node| {
             for other in std::mem::take(&mut node.control_overrides) {

@@ -2,7 +2,7 @@
 
 use super::candidate::Counterexample;
 use super::layout::{COLUMNS_MAX, pretty_toml_of, toml_of};
-use super::node::{NodeForm, ScenarioNode};
+use super::node::ScenarioNode;
 use crate::fingerprint::Fingerprint;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -131,12 +131,7 @@ impl ShrunkScenario {
     /// its path relative to the new file.
     pub fn text(&self, mut rename: impl FnMut(&Path) -> String) -> String {
         let ((file, seed), mut scenario) = (&self.origin, self.scenario.clone());
-        scenario.change_all(&mut |node| {
-            let named = node.text().map(|text| file.with_file_name(text));
-            if let Some(named) = named.filter(|named| self.files.contains(named)) {
-                node.form = NodeForm::Text(rename(&named));
-            }
-        });
+        scenario.rename_files(file, &self.files, &mut rename);
         let name = file.file_name().unwrap_or_default().display();
         let mut origin = format!("Shrunk from seed {seed} of {name}.");
         if !self.passes.is_empty() {
@@ -173,7 +168,7 @@ impl ShrunkScenario {
 }
 
 /// Wraps `text` into TOML comment lines.
-fn comment(text: &str) -> String {
+pub(crate) fn comment(text: &str) -> String {
     text.split_whitespace().fold("#".to_string(), |comment, word| {
         let is_full = comment.lines().last().map_or(0, str::len) + word.len() >= COLUMNS_MAX;
         comment + if is_full { "\n# " } else { " " } + word

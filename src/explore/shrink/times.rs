@@ -21,7 +21,7 @@ const GRAINS: [u64; 10] =
 const PAUSES_MAX: u64 = 8;
 
 /// Formats a time to the nanosecond, such as `1h 5min 0.25s`.
-pub(super) fn exactly(time: u64) -> String {
+pub(crate) fn exactly(time: u64) -> String {
     let large = [(time / DAY, "d"), (time % DAY / HOUR, "h"), (time % HOUR / MINUTE, "min")];
     let large = large.iter().filter(|(count, _)| *count > 0);
     let mut words: Vec<String> = large.map(|(count, unit)| format!("{count}{unit}")).collect();
@@ -34,7 +34,7 @@ pub(super) fn exactly(time: u64) -> String {
     words.join(" ")
 }
 
-pub(super) fn time_form(time: u64) -> NodeForm {
+pub(crate) fn time_form(time: u64) -> NodeForm {
     NodeForm::Text(exactly(time))
 }
 

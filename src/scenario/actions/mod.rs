@@ -25,7 +25,16 @@ pub static COMMON: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     instrumentation: Instrumentation { oracle: invariants::oracle, ..Instrumentation::EMPTY },
-    reporting: Reporting { investigator: crate::causes::investigator, ..Reporting::EMPTY },
+    reporting: Reporting {
+        investigator: crate::causes::investigator,
+        // The TCP segments without data, and the packets that no plugin recognizes.
+        message_kinds: &["connect", "connected", "ack", "close", "reset", "unknown"],
+        write_kinds: &[crate::WriteKind {
+            name: "registry hive",
+            has_file: |path| path.starts_with("config/"),
+        }],
+        ..Reporting::EMPTY
+    },
     ..Plugin::named("common")
 };
 

@@ -165,6 +165,14 @@ impl<'a> Route<'a> {
                 };
                 Some(("network.filter", fate?))
             }
+            RuleEffect::Messages(rule) => {
+                let actor = |end: End| end.host.map(|host| winstorm_base::ActorId(host.0));
+                let selects = |a, b| actor(a).is_some_and(|from| rule.ends.matches(from, actor(b)));
+                let is_lost = has_acted && rule.effect == winstorm_sim::net::MessageEffect::Drop;
+                let fate = "or their replies are dropped";
+                (is_lost && (selects(a, b) || selects(b, a)))
+                    .then(|| ("network.loss-fault", fate.into()))
+            }
             RuleEffect::Impair { .. } => None,
         }
     }

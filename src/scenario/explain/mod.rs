@@ -69,7 +69,13 @@ pub fn explain(plan: &Plan) -> String {
     section(&mut out, "services", rows);
     let mut steps: Vec<_> = plan.steps.iter().collect();
     sort_by_key(&mut steps, |step| step.at);
-    let rows = steps.iter().map(|s| action_row(&clock(s.at), &s.action.description, &s.background));
+    let rows = steps.iter().map(|step| {
+        let (mut when, mut text) = (clock(step.at), step.action.description.clone());
+        if let Some(trigger) = &step.trigger {
+            (when, text) = (format!("from {when}"), format!("{text}, {}", trigger.describe()));
+        }
+        action_row(&when, &text, &step.background)
+    });
     section(&mut out, "steps", rows);
     let rows = (0..).map(BundleRef).zip(&plan.bundles);
     let rows =
@@ -221,7 +227,11 @@ fn fault(fault: &FaultPlan) -> Cells {
             format!("{}..{} every {}", clock(first), clock(until), drawn(every))
         }
     };
+    let when = if fault.trigger.is_some() { format!("from {when}") } else { when };
     let mut text = fault.what.description.clone();
+    text.extend(
+        fault.trigger.iter().filter(|it| !it.intercepts).map(|it| format!(", {}", it.describe())),
+    );
     if let Some(lasts) = fault.lasts {
         let _ = write!(text, ", for {}", drawn(lasts));
     }

@@ -8,6 +8,7 @@ mod clock_drift;
 mod clock_jump;
 mod full_disk;
 mod link_down;
+mod messages;
 mod outage;
 mod packets;
 mod partition;
@@ -44,6 +45,10 @@ pub(crate) static FAULTS: &[Keyword<Fault>] = &[
     full_disk::FULL_DISK,
     service_crash::SERVICE_CRASH,
     block::BLOCK,
+    messages::DROP_MESSAGE,
+    messages::DELAY_MESSAGE,
+    messages::DUPLICATE_MESSAGE,
+    messages::CORRUPT_MESSAGE,
 ];
 
 /// Returns the message and hint of a warning that a disk fault has no effect, because none of

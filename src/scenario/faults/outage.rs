@@ -2,8 +2,13 @@
 //! fault ends.
 
 use super::*;
+use crate::grammar::{
+    Kind::{self, Either, Table},
+    Spec, required_key, spec,
+};
 use winstorm_base::SimDuration;
 use winstorm_sim::StopKind;
+use winstorm_sim::disk::PendingWrites;
 
 pub(super) const CRASH: Keyword<Fault> = keyword(
     key(
@@ -17,10 +22,30 @@ pub(super) const CRASH: Keyword<Fault> = keyword(
 );
 
 pub(super) const POWER_CUT: Keyword<Fault> = keyword(
-    key("power_cut", Hosts, "Cuts the power; each unflushed disk write is lost, kept or torn."),
+    key(
+        "power_cut",
+        Either(CUT_SYNTAXES),
+        "Cuts the power; each unflushed disk write is lost, kept or torn.",
+    ),
     "The power fails, or the plug is pulled. Each write that the disk had not finished may be \
      lost, complete or partly written.",
     |builder, entry| outage(builder, entry, StopKind::PowerCut, ["loses power", "lose power"]),
+);
+
+const CUT_SYNTAXES: &[Kind] = &[Hosts, Table(&CUT)];
+
+static CUT: Spec = spec(
+    "a power cut",
+    &[
+        required_key("hosts", Hosts, "The hosts that lose power."),
+        key(
+            "writes",
+            Kind::Keyword(&["lost", "kept", "torn"]),
+            "What happens to all the disk writes that are not yet durable. A write of a single sector \
+             cannot be torn, and is kept or lost at random. Default: each write is lost, kept or torn \
+             at random.",
+        ),
+    ],
 );
 
 pub(super) const REBOOT: Keyword<Fault> = keyword(
@@ -54,8 +79,15 @@ fn outage(
     how: StopKind,
     predicate: [&str; 2],
 ) -> Option<Fault> {
-    let hosts = builder.target(&entry.node)?;
-    let description = builder.describer().clause(&hosts, predicate);
+    let hosts = builder.target(entry.node.or_key("hosts")?)?;
+    let mut description = builder.describer().clause(&hosts, predicate);
+    let word = entry.node.keys().text("writes");
+    description.extend(word.map(|word| format!(", and unflushed writes are {word}")));
+    let writes = word.map(|word| match word {
+        "lost" => PendingWrites::Lost,
+        "kept" => PendingWrites::Kept,
+        _ => PendingWrites::Torn,
+    });
     let fault = Fault::new(description, move |hit, context| {
         hit.silences_hosts(context.world);
         (hit.prevents_boot, hit.stops_hosts) = (true, true);
@@ -64,7 +96,9 @@ fn outage(
                 Some(_) => context.keep_down(host),
                 None => context.keep_down_indefinitely(host),
             }
+            context.world.set_pending_writes(host.id(), writes);
             context.stop_by_fault(host, how);
+            context.world.set_pending_writes(host.id(), None);
         }
         Undo::by(|hit, context| hit.hosts.iter().for_each(|&host| context.release_down(host)))
     });

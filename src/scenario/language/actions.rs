@@ -2,6 +2,7 @@
 //! individual keywords come from the plugins.
 
 use super::Kind::*;
+use super::triggers::WHEN;
 use super::{Choice, Key, Spec, key, required_key, spec};
 use crate::grammar::KeywordKind;
 
@@ -72,7 +73,8 @@ const FAULT_KEYS: &[Key] = &[
         "at",
         TimeRange,
         "The time at which the fault starts; with `every`, the first such time. A range means the \
-         same as `between`. A fault needs `at`, `between` or `every`. Default: with `every`, after the shortest interval.",
+         same as `between`. A fault needs `at`, `between`, `every` or `when`. Default: with \
+         `every`, after the shortest interval; with `when`, `00:00`.",
     ),
     key(
         "between",
@@ -80,6 +82,7 @@ const FAULT_KEYS: &[Key] = &[
         "A time range from which the start is drawn at random, instead of `at`. Default: the \
          fault starts at `at`.",
     ),
+    WHEN,
     key(
         "every",
         Range,
@@ -120,7 +123,13 @@ pub static STEP: Spec = Spec {
                 "The name by which expectations refer to the step. Default: the step's action and \
                  time.",
             ),
-            required_key("at", Time, "The time at which the step is performed."),
+            key(
+                "at",
+                Time,
+                "The time at which the step is performed. A step needs `at` or `when`. Default: with \
+                 `when`, `00:00`.",
+            ),
+            WHEN,
             BACKGROUND,
         ],
     )
@@ -129,8 +138,8 @@ pub static STEP: Spec = Spec {
 static SEVERAL_STEPS: Key = key(
     EACH_OF,
     List(&Table(&ONE_STEP)),
-    "Several steps that belong together. An `at` next to `each_of` applies to each step that does \
-     not set its own.",
+    "Several steps that belong together. An `at` or `when` next to `each_of` applies to each step \
+     that does not set its own.",
 );
 
 static ONE_STEP: Spec = Spec {
@@ -149,6 +158,7 @@ static ONE_STEP: Spec = Spec {
                 Time,
                 "The time at which the step is performed. Default: the `at` next to `each_of`.",
             ),
+            WHEN,
         ],
     )
 };

@@ -12,6 +12,7 @@ mod expects;
 mod hosts;
 mod kb;
 mod swarm;
+mod triggers;
 
 pub use super::grammar::{Choice, Key, Kind, Spec};
 pub use actions::{EACH_OF, FAULT, PROBE, STEP, WORKLOAD};
@@ -20,6 +21,7 @@ pub(crate) use aliases::{add_tables, keys_for_alias};
 pub use expects::EXPECT;
 pub(crate) use hosts::{CPU_PARAMETERS, PROFILES};
 pub use hosts::{DISK_PARAMETERS, HOST};
+pub(crate) use triggers::{MESSAGE_KEYS, POSITION};
 
 use super::grammar::{KeywordKind, key, required_key, spec};
 use Kind::*;

@@ -24,13 +24,17 @@ impl PlanBuilder<'_> {
                     let hint = "this key applies only to conditions about lookups";
                     self.misplaced(table, &["lookups_min"], hint);
                 }
-                let known = self.plan.plugins().iter().flat_map(|it| it.keywords.conditions);
-                let keyword = known.map(|it| it.key.name).find(|it| table.get(it).is_some());
-                let keyword = keyword.unwrap_or_default();
+                let keyword = self.condition_keyword(table);
                 let expect = ExpectPlan { name, kind, condition, keyword, lookups_min };
                 self.plan.expects.push(Arc::new(expect));
             }
         }
+    }
+
+    /// Returns the keyword of the condition in `table`.
+    pub(super) fn condition_keyword(&self, table: &Table) -> &'static str {
+        let mut known = self.plugins.keywords(|it| it.keywords.conditions).map(|it| it.key.name);
+        known.find(|it| table.get(it).is_some()).unwrap_or_default()
     }
 
     fn expect_kind(&mut self, node: &Item, table: &Table) -> Option<(String, ExpectKind)> {

@@ -10,6 +10,7 @@ use crate::language::{FAULT, Kind, tables_of};
 use crate::metrics::values::slug;
 use crate::types::FaultRef;
 use crate::values;
+use crate::{Fault, Trigger};
 use winstorm_base::SimTime;
 
 impl PlanBuilder<'_> {
@@ -18,7 +19,12 @@ impl PlanBuilder<'_> {
             let table = node.table().expect("bundles expand to tables");
             self.current_span = node.span;
             let what = self.read_first_keyword(table, |p| p.keywords.faults);
-            let schedule = self.schedule(&node, table);
+            let trigger = self.fault_trigger(&node, table, what.as_ref());
+            // A fault that is invalid may have been meant to wait for a message.
+            let waits = table.get("when").is_some()
+                || trigger.is_some()
+                || what.is_none() && has_nth(table);
+            let schedule = self.schedule(&node, table, waits);
             let lasts = table.parse("lasts", values::range);
             if let (Some(lasts), Some(node)) = (lasts, table.get("lasts")) {
                 if lasts.high.is_zero() {
@@ -62,6 +68,7 @@ impl PlanBuilder<'_> {
                 what,
                 family,
                 schedule,
+                trigger,
                 lasts,
                 background,
                 bundle,
@@ -112,7 +119,29 @@ impl PlanBuilder<'_> {
         same.then(|| label.to_string()).or_else(|| self.plain_labels.get(&slug(label)).cloned())
     }
 
-    fn schedule(&mut self, node: &Item, table: &Table) -> Option<FaultSchedule> {
+    /// Returns the trigger of a fault: its `when` key, or the message that the fault intercepts.
+    fn fault_trigger(
+        &mut self,
+        node: &Item,
+        table: &Table,
+        what: Option<&Fault>,
+    ) -> Option<Trigger> {
+        let (written, own) = (self.trigger(table), what.and_then(|it| it.trigger.clone()));
+        if let Some(span) = table.key_span("when").filter(|_| own.is_some()) {
+            let hint = "remove `nth` to affect every matching message while the fault lasts";
+            self.out.refuse_literal(span, "a fault cannot have both `when` and `nth`", hint);
+        }
+        let trigger = written.or(own)?;
+        if let Some(span) = table.key_span("every") {
+            let message = "a fault that waits for an event cannot repeat";
+            self.out.refuse_literal(span, message, "write one fault for each value of `nth`");
+        }
+        self.check_trigger_count(node);
+        Some(trigger)
+    }
+
+    /// Reads the times at which a fault begins or, if it `waits` for an event, begins to wait.
+    fn schedule(&mut self, node: &Item, table: &Table, waits: bool) -> Option<FaultSchedule> {
         let at = self.start(table, "at");
         let at_range = table.get("at").filter(|it| it.text().is_some_and(|it| it.contains("..")));
         let start_range = table.get("between").or(at_range);
@@ -168,13 +197,20 @@ impl PlanBuilder<'_> {
             return Some(FaultSchedule::Between(low, high));
         }
         let is_given = |key| has_key_or_misspelling(self.plugins.vocabulary(), table, key, &FAULT);
-        if !["at", "between", "every"].into_iter().any(is_given) {
+        if waits && table.get("at").is_none() {
+            return Some(FaultSchedule::At(SimTime::ZERO));
+        }
+        if !["at", "between", "every", "when"].into_iter().any(is_given) {
             let note = "write at = \"09:00\", between = \"09:00..17:00\" or every = \"2h\"";
             let error = Diagnostic::new(node.start(), "this fault has no start time");
             self.out.add(error.note(note).based_on(Basis::Literal));
         }
         Some(FaultSchedule::At(at?))
     }
+}
+
+fn has_nth(fault: &Table) -> bool {
+    fault.entries.iter().any(|entry| entry.node.keys().get("nth").is_some())
 }
 
 /// Derives a label from a fault's keyword and target, such as `power_cut wins-a`.

@@ -26,6 +26,7 @@ mod programs;
 mod registry;
 mod steps;
 mod swarm;
+mod triggers;
 mod workloads;
 
 pub use bundles::bundle_members;

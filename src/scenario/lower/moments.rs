@@ -2,6 +2,7 @@
 //! moment that never occurs, or occurs too late for anything to be evaluated, is an error.
 
 use super::PlanBuilder;
+use crate::EntryRef;
 use crate::diagnose::{Basis, Diagnostic, nearest};
 use crate::document::Item;
 use crate::expectation::Moment;
@@ -33,8 +34,12 @@ impl PlanBuilder<'_> {
     /// be determined before the run.
     pub(super) fn time_bounds(&self, moment: Moment) -> Option<TimeBounds> {
         let fault = |fault: FaultRef| &self.plan.faults[fault.index()];
+        let waits = |entry| self.plan.trigger_of(entry).is_some();
         match moment {
             Moment::At(time) => Some(TimeBounds::at(time)),
+            Moment::Step(step) if waits(EntryRef::Step(step)) => None,
+            Moment::FaultBegins(f) | Moment::FaultHeals(f) if waits(EntryRef::Fault(f)) => None,
+            Moment::LastHeal if self.plan.faults.iter().any(|it| it.trigger.is_some()) => None,
             Moment::Step(step) => Some(TimeBounds::at(self.plan.steps[step.index()].at)),
             Moment::FaultBegins(f) => Some(begin(fault(f))),
             Moment::FaultHeals(f) => end(fault(f)),

@@ -1,21 +1,32 @@
 //! Lowers steps: what operators and users do, and when.
 
 use super::PlanBuilder;
+use crate::check::has_key_or_misspelling;
 use crate::document::{Entry, Table};
 use crate::language::STEP;
 use crate::metrics::values::slug;
 use crate::step::StepPlan;
 use crate::types::StepRef;
+use winstorm_base::SimTime;
 
 impl PlanBuilder<'_> {
     pub(super) fn steps(&mut self) {
         for (node, bundle) in self.expand_bundles("step") {
             let table = node.table().expect("bundles expand to tables");
-            if let (None, Some(_)) = (table.get("at"), bundle) {
-                let hint = "add `at` here, or next to `each_of` for all steps";
+            let is_given =
+                |key| has_key_or_misspelling(self.plugins.vocabulary(), table, key, &STEP);
+            if !["at", "when"].into_iter().any(is_given) {
+                let hint = match bundle {
+                    Some(_) => "add `at` here, or next to `each_of` for all steps",
+                    None => "add `at`, or `when` to wait for an event",
+                };
                 self.out.refuse_literal(node.start(), "this step has no time", hint);
             }
-            let at = self.start(table, "at");
+            let trigger = self.trigger(table);
+            if trigger.is_some() {
+                self.check_trigger_count(&node);
+            }
+            let at = self.start(table, "at").or(trigger.as_ref().map(|_| SimTime::ZERO));
             if action(table).is_none() {
                 continue;
             }
@@ -40,7 +51,8 @@ impl PlanBuilder<'_> {
             self.step_labels.insert(unique.clone(), Some(StepRef(self.plan.steps.len() as u32)));
             let is_named = table.text("label").is_some();
             let background = table.text("background").map(str::to_string);
-            let step = StepPlan { label: unique, is_named, at, action: what, background, bundle };
+            let step =
+                StepPlan { label: unique, is_named, at, trigger, action: what, background, bundle };
             self.plan.steps.push(step);
         }
     }
@@ -55,5 +67,8 @@ fn action(table: &Table) -> Option<&Entry> {
 /// Derives a label from a step's keyword and time, such as `scavenge at 09:00`.
 pub(crate) fn default_step_label(table: &Table) -> String {
     let key = action(table).map_or("step", |action| &action.key);
-    format!("{key} at {}", table.text("at").unwrap_or_default())
+    match table.get("when") {
+        Some(_) => key.to_string(),
+        None => format!("{key} at {}", table.text("at").unwrap_or_default()),
+    }
 }

@@ -45,6 +45,9 @@ metrics! {
          fault to end.";
     PACKETS_SENT = "fault.LABEL.packets_sent", "Packets sent", "packets", Neither, always,
         "The number of packets that subnets and links carried while the fault lasted.";
+    UNFIRED = "trigger.unfired", "Faults and steps whose trigger never fired", "1", Less, has_triggers, Cost,
+        "The number of faults and steps that did not occur because the event that they wait for did \
+         not occur in time.";
     FAMILY = "swarm.FAMILY.faults", "Injected {FAMILY} faults", "1", Neither, always,
         "The number of faults of this family that the swarm injected in the run.";
     WITHHELD = "swarm.withheld", "Faults withheld by the budget", "1", Neither, withholds_faults,

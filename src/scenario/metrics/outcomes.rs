@@ -216,7 +216,7 @@ pub struct FaultSpan {
 /// The effect of a fault on packets.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct PacketsHit {
-    /// The kind of effect: `dropped`, `delayed` or `duplicated`.
+    /// The kind of effect: `dropped`, `delayed`, `duplicated` or `corrupted`.
     pub how: &'static str,
     /// The number of affected packets.
     pub count: u64,

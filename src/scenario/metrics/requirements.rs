@@ -22,6 +22,10 @@ pub(super) fn has_impact(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
     plan.impact_since.is_none().then_some("the scenario has no `impact` table")
 }
 
+pub(super) fn has_triggers(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
+    plan.triggers().next().is_none().then_some("no fault or step waits for an event")
+}
+
 pub(super) fn withholds_faults(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
     has_budget(plan, true)
 }

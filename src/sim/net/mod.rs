@@ -19,6 +19,7 @@ mod address;
 mod capture;
 mod counters;
 mod medium;
+mod messages;
 mod network;
 mod outage;
 mod packet;
@@ -31,6 +32,7 @@ mod topology;
 
 pub use capture::{Capture, Frame, FrameLocation, Station};
 pub use counters::{DropCause, MediumCounters};
+pub use messages::{ContentTest, MessageEffect, MessageEnds, MessageRule};
 pub use network::{Delivery, NETWORK_EVENT, Network, SendError};
 pub use outage::Carrier;
 pub use packet::{PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, TTL_DEFAULT, Transport};

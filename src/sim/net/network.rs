@@ -802,6 +802,10 @@ impl Network {
     ) {
         let now = sched.now();
         let mut fate = self.packet_fate(medium, index, now);
+        let is_first_hop = forwarder.is_none() && may_duplicate && medium != LOOPBACK;
+        if is_first_hop && self.rules.may_select_messages() {
+            self.apply_message_rules(index, now, &mut fate);
+        }
         let bytes = self.packets.slot(index).wire_bytes();
         let on = &mut self.media[medium as usize];
         self.sent += 1;
@@ -880,6 +884,18 @@ impl Network {
             self.rules.apply(&packet, now, &mut fate);
         }
         fate
+    }
+
+    #[cold]
+    fn apply_message_rules(&mut self, index: u32, now: SimTime, fate: &mut PacketFate) {
+        let slot = self.packets.slot(index);
+        let host = |interface: u32| self.interfaces[interface as usize].host;
+        let ends = (host(slot.from.0), self.holder_anywhere(slot.destination).map(host));
+        let (header, payload) = (self.packets.header(index), self.packets.payload(index));
+        let message = PacketView { header, payload, from: slot.from };
+        for bit in self.rules.apply_to_message(ends, message, now, fate) {
+            self.packets.payload_mut(index)[bit / 8] ^= 1 << (bit % 8);
+        }
     }
 
     /// Copies a packet and returns the slot of the copy, which is tracked as the same message.

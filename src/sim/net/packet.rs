@@ -293,6 +293,15 @@ impl Packets {
         }
     }
 
+    pub(super) fn payload_mut(&mut self, index: u32) -> &mut [u8] {
+        let slot = &mut self.slots[index as usize];
+        let length = usize::from(slot.length);
+        match slot.spill {
+            0 => &mut slot.inline.as_flattened_mut()[..length],
+            spill => &mut self.spills[spill as usize - 1][..length],
+        }
+    }
+
     /// Copies the payload to the start of `buffer`, and returns that part of the buffer.
     #[inline]
     pub(super) fn copy_payload<'a>(

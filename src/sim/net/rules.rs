@@ -9,6 +9,8 @@ mod index;
 use super::capture::FrameLocation;
 use super::counters::DropCause;
 use super::medium::PacketFate;
+use super::messages::{MessageEffect, MessageRule};
+use super::packet::PacketView;
 use super::topology::{Interface, LinkId, SubnetId};
 use index::RuleIndex;
 use winstorm_base::{ActorId, Odds, RngFactory, RngStream, SimDuration, SimTime, SortedSet};
@@ -54,6 +56,8 @@ pub enum RuleEffect {
         /// The kind of degradation.
         impairment: Impairment,
     },
+    /// Drops, delays, duplicates or corrupts selected messages as they are sent.
+    Messages(MessageRule),
 }
 
 /// A firewall filter that selects packets to drop.
@@ -142,6 +146,8 @@ pub(super) struct PacketAttributes {
 struct RuleEntry {
     rule: Rule,
     counters: RuleCounters,
+    /// The number of messages that have matched a [`MessageRule`].
+    matched: u64,
     rng: RngStream,
 }
 
@@ -222,7 +228,12 @@ impl Rules {
     pub(super) fn add(&mut self, rule: Rule, streams: &RngFactory) -> RuleId {
         let stream = streams.stream(&format!("fault/{}", rule.name));
         self.unfinished.insert(self.entries.len() as u32, &rule.effect);
-        self.entries.push(RuleEntry { rule, counters: RuleCounters::default(), rng: stream });
+        self.entries.push(RuleEntry {
+            rule,
+            counters: RuleCounters::default(),
+            matched: 0,
+            rng: stream,
+        });
         self.next_change = SimTime::ZERO;
         RuleId(self.entries.len() as u32 - 1)
     }
@@ -311,6 +322,50 @@ impl Rules {
         }
     }
 
+    /// Applies the active message rules to a message that `ends.0` is sending to `ends.1`, and records
+    /// the effects in `fate`. Returns the positions of the payload bits to invert.
+    pub(super) fn apply_to_message(
+        &mut self,
+        ends: (ActorId, Option<ActorId>),
+        PacketView { header, payload, .. }: PacketView<'_>,
+        now: SimTime,
+        fate: &mut PacketFate,
+    ) -> Vec<usize> {
+        let mut flipped = Vec::new();
+        for &i in self.unfinished.on_messages() {
+            let RuleEntry { rule, counters, matched, rng } = &mut self.entries[i as usize];
+            let RuleEffect::Messages(it) = &rule.effect else {
+                unreachable!("rule {i} is misfiled")
+            };
+            if !(rule.begin..rule.end).contains(&now)
+                || !it.ends.matches(ends.0, ends.1)
+                || !(it.content)(&header, payload)
+            {
+                continue;
+            }
+            *matched += 1;
+            match it.effect {
+                _ if fate.dropped.is_some() || !it.positions.contains(&(*matched - 1)) => continue,
+                MessageEffect::Drop => fate.dropped = Some(DropCause::RuleLoss),
+                MessageEffect::Delay(low, high) => fate.extra_delay += rng.duration(low, high),
+                MessageEffect::Duplicate => fate.duplicate = true,
+                MessageEffect::FlipBit if payload.is_empty() => continue,
+                MessageEffect::FlipBit => {
+                    flipped.push(rng.below(8 * payload.len() as u64) as usize)
+                }
+            }
+            counters.count(now);
+            self.acted += 1;
+        }
+        flipped
+    }
+
+    /// Returns `true` if a [`MessageRule`] may be active.
+    #[inline]
+    pub(super) fn may_select_messages(&self) -> bool {
+        !self.unfinished.on_messages().is_empty()
+    }
+
     /// Returns `true` if a rule that is active at `now` impairs the packets that a particular host
     /// receives.
     #[inline]
@@ -367,7 +422,7 @@ impl Rules {
             let can_block = match rule.effect {
                 RuleEffect::Partition { .. } => true,
                 RuleEffect::Block(_) => packet.port.is_some(),
-                RuleEffect::Impair { .. } => false,
+                RuleEffect::Impair { .. } | RuleEffect::Messages(_) => false,
             };
             can_block && (rule.begin..rule.end).contains(&now) && rule.effect.applies_to(packet)
         })
@@ -394,6 +449,9 @@ impl RuleEffect {
                 to.has(Some(endpoint.0), Some(endpoint.1))
             }
             RuleEffect::Impair { .. } => self.applies_between(endpoint, endpoint),
+            RuleEffect::Messages(it) => {
+                it.ends.from.as_ref().is_none_or(|it| it.contains(&endpoint.1))
+            }
         }
     }
 
@@ -416,6 +474,7 @@ impl RuleEffect {
             RuleEffect::Impair { impairment, .. } => {
                 matches!(impairment, Impairment::Loss(odds) if odds.numerator >= odds.denominator)
             }
+            RuleEffect::Messages(_) => false,
         }
     }
 
@@ -435,6 +494,10 @@ impl RuleEffect {
                         (is_broadcast || !only_broadcasts)
                             && (ports.is_empty() || ports.contains(&port))
                     })
+            }
+            // `Rules::apply_to_message` handles actual packets.
+            RuleEffect::Messages(it) => {
+                packet.port.is_none() && it.ends.matches(source_host, to_host)
             }
             RuleEffect::Impair { scope, .. } => match (*scope, packet.place) {
                 (RuleScope::Everything, _) => true,

@@ -102,6 +102,11 @@ impl SharedBus {
         reports
     }
 
+    /// Returns each disk's platter, with the node that mounted its volume most recently.
+    pub(crate) fn platters(&self) -> impl Iterator<Item = (&crate::disk::Disk, Option<Initiator>)> {
+        self.disks.iter().map(|disk| (&disk.platter, disk.last_mounter))
+    }
+
     /// Pauses a node, so that it neither renews reservations nor writes. Its adapter still
     /// terminates the bus.
     pub fn pause(&mut self, node: Initiator, now: SimTime) {

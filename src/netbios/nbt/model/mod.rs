@@ -53,6 +53,7 @@ pub static NBT: Plugin = Plugin {
         events: || EVENTS.to_vec(),
         formatter: formatter::formatter,
         packet: packets::packet,
+        message_kinds: packets::KINDS,
         state: state::state,
         name_reader: state::name_reader,
         lane: state::lane,

@@ -7,6 +7,23 @@ use winstorm_scenario::metrics::PacketDescription;
 use winstorm_sim::net::PacketHeader;
 use winstorm_wire::name_service::{NamePacket, Opcode, PORT, Rcode, TYPE_NBSTAT};
 
+/// Every label that [`packet`] can give.
+pub(super) const KINDS: &[&str] = &[
+    "query",
+    "positive response",
+    "negative response",
+    "registration",
+    "refresh",
+    "registration accepted",
+    "registration refused",
+    "WACK",
+    "conflict demand",
+    "release",
+    "release response",
+    "status request",
+    "node status",
+];
+
 pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     // Check both ports, because a DNS server queries from its own port, which is the lower one.
     let is_name_service = header.source.port() == PORT || header.destination.port() == PORT;
@@ -40,15 +57,16 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
             ("release response", format!("a positive release response for {name}"))
         }
         (true, _, Rcode::Ok) => (
-            "positive response",
+            "registration accepted",
             format!("a positive registration response for {name} (TTL {ttl} s)"),
         ),
         (true, _, Rcode::NameError) => {
             ("negative response", format!("a negative response ({name} not found)"))
         }
-        (true, _, Rcode::Active) => {
-            ("negative response", format!("a negative response ({name} is owned by another host)"))
-        }
+        (true, _, Rcode::Active) => (
+            "registration refused",
+            format!("a negative response ({name} is owned by another host)"),
+        ),
         (true, _, Rcode::Conflict) => {
             ("conflict demand", format!("a name conflict demand for {name}"))
         }

@@ -53,6 +53,11 @@ pub static WINS: Plugin = Plugin {
         events: events::events,
         formatter: formatter::formatter,
         packet: packets::packet,
+        message_kinds: packets::KINDS,
+        write_kinds: &[winstorm_scenario::WriteKind {
+            name: "WINS database",
+            has_file: |path| path.to_lowercase().ends_with("wins.mdb"),
+        }],
         state: state::state,
         name_reader: state::name_reader,
         lane: state::lane,

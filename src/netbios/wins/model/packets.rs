@@ -7,6 +7,19 @@ use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::PacketDescription;
 use winstorm_sim::net::{PacketHeader, Transport};
 
+/// Every label that [`packet`] can give.
+pub(super) const KINDS: &[&str] = &[
+    "announcement",
+    "start request",
+    "start response",
+    "stop",
+    "map request",
+    "version map",
+    "pull",
+    "pulled records",
+    "push",
+];
+
 /// Describes a packet to or from port 42. Returns `None` for other ports and unknown messages.
 pub(super) fn packet(
     plan: &Plan,

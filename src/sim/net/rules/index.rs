@@ -27,6 +27,7 @@ pub(super) struct RuleIndex {
     by_anchor: SortedMap<Anchor, SortedSet<u32>>,
     severing_links: SortedSet<u32>,
     splitting_subnets: SortedSet<u32>,
+    on_messages: Vec<u32>,
 }
 
 impl RuleIndex {
@@ -45,10 +46,16 @@ impl RuleIndex {
         &self.splitting_subnets
     }
 
+    /// Returns the rules that select individual messages, in ascending order.
+    pub(super) fn on_messages(&self) -> &[u32] {
+        &self.on_messages
+    }
+
     /// Adds a rule whose number is higher than all others.
     pub(super) fn insert(&mut self, rule: u32, effect: &RuleEffect) {
         self.all.push(rule);
         match effect {
+            RuleEffect::Messages(_) => self.on_messages.push(rule),
             _ if !effect.drops_everything(None) => {}
             RuleEffect::Impair { scope: RuleScope::Link(_), .. } => {
                 self.severing_links.insert(rule);
@@ -70,6 +77,7 @@ impl RuleIndex {
 
     /// Removes each rule for which `ended` returns the rule's effect.
     pub(super) fn remove<'a>(&mut self, ended: impl Fn(u32) -> Option<&'a RuleEffect>) {
+        self.on_messages.retain(|&rule| ended(rule).is_none());
         self.all.retain(|&rule| {
             let Some(effect) = ended(rule) else { return true };
             for anchor in anchor_choices(effect).concat() {
@@ -124,6 +132,7 @@ fn anchor_choices(effect: &RuleEffect) -> Vec<Vec<Anchor>> {
     };
     match effect {
         RuleEffect::Partition { from, to, .. } => vec![of_side(from), of_side(to)],
+        RuleEffect::Messages(_) => vec![vec![Anchor::Everywhere]],
         RuleEffect::Block(filter) => filter.from.iter().chain([&filter.to]).map(of_side).collect(),
         RuleEffect::Impair { scope, .. } => vec![vec![match *scope {
             RuleScope::Everything => Anchor::Everywhere,

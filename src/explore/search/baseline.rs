@@ -1,0 +1,249 @@
+//! The scenarios to which a search adds its faults.
+//!
+//! A baseline is a self-contained document with all overrides applied and all invariants enabled. An
+//! added fault must not move the scenario's own deadlines or be withheld by a swarm, so `heal` becomes
+//! a fixed time, and a swarm's faults are either removed or written out as they were drawn.
+
+use crate::pool::catch_panic;
+use crate::run::{RunOptions, run};
+use crate::shrink::{
+    EXPECT, NodeForm, SWARM, ScenarioNode, fault_entry, inline, time_form, toml_of,
+};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_scenario::document::override_value;
+use winstorm_scenario::language::Kind;
+use winstorm_scenario::metrics::search::{AddedFault, Witness};
+use winstorm_scenario::{DrawnActions, Plan, Plugins, SweepPlan, load_text};
+
+const FAULT: &str = "fault";
+const ALL_INVARIANTS: &str = r#"{ always = "all invariants hold", invariants_hold = true }"#;
+
+/// An error that prevents a search from starting or continuing.
+#[derive(Debug, thiserror::Error)]
+pub enum SearchError {
+    /// The scenario fails before the search has added a fault.
+    #[error("the scenario already fails without an added fault")]
+    FailsAlready {
+        /// The failure. It has no added faults.
+        witness: Box<Witness>,
+        /// How the failing run differs from the scenario, as in `Baseline::description`.
+        baseline: String,
+        /// The text of a scenario with that failure. Its file names are those of the original.
+        text: String,
+    },
+    /// Nothing in the scenario can fail.
+    #[error("there is nothing to search: the scenario has no server, link or router{0}")]
+    NoPoints(&'static str),
+    /// The user interrupted the program.
+    #[error("interrupted")]
+    Stopped,
+    /// A run could not be built, or a run without an added fault panicked or stalled.
+    #[error("{0}")]
+    Internal(String),
+}
+
+/// A scenario to which faults can be added.
+#[derive(Clone)]
+pub(super) struct Document {
+    /// How the scenario differs from the original, as a phrase. Empty if it does not.
+    pub description: &'static str,
+    scenario: ScenarioNode,
+    plugins: Plugins,
+    /// The path of the original, to which the names of other files are relative.
+    file: PathBuf,
+    /// The scenario's own faults as inline tables, and the text of all its other keys.
+    parts: (Vec<String>, String),
+}
+
+impl Document {
+    /// Returns the baselines of the scenario `loaded`, and adds to `notes` what they leave out.
+    pub(super) fn baselines(
+        loaded: &SweepPlan,
+        seed: u64,
+        notes: &mut Vec<String>,
+        stopped: &dyn Fn() -> bool,
+    ) -> Result<(Vec<Document>, u64), SearchError> {
+        let (plugins, file) = (loaded.plan.plugins().clone(), loaded.plan.files[0].clone());
+        let mut scenario = ScenarioNode::from_document(plugins.vocabulary(), &loaded.document());
+        scenario.unset(&["small", "kb"]);
+        scenario.get_mut("impact").into_iter().for_each(|impact| impact.unset(&["guess"]));
+        scenario.set("seed", NodeForm::Bare(seed.to_string()));
+        if let Some(swarm) = scenario.get_mut(SWARM) {
+            swarm.unset(&["beyond"]);
+            swarm.set("odds", NodeForm::Text("100%".into()));
+        }
+        let original =
+            Document { description: "", scenario, plugins, file, parts: Default::default() };
+        let mut original = original.changed("", |_| ());
+        let checked = original.changed("", |it| _ = append(it, EXPECT, ALL_INVARIANTS));
+        let checks_all = |it: &ScenarioNode| {
+            it.children.len() == 2
+                && it.get("always").is_some()
+                && it.get("invariants_hold").map(inline) == Some("true".into())
+        };
+        // The expectation is an error in a scenario to which no invariant applies.
+        if !original.scenario.children_of(EXPECT).iter().any(checks_all)
+            && checked.load(&[]).is_ok()
+        {
+            original = checked;
+        }
+        let is_heal = |it: &ScenarioNode| {
+            matches!(it.kind, Kind::Moment) && it.text().map(str::trim) == Some("heal")
+        };
+        if loaded.plan.swarm.is_none() && original.scenario.paths(is_heal).is_empty() {
+            return Ok((vec![original], 0));
+        }
+        let (plan, mut drawn) = (Arc::new(original.load(&[])?), DrawnActions::default());
+        guarded(stopped, |progress| {
+            run("", &plan, RunOptions { drawn: Some(&mut drawn), ..polling(progress) })
+        })?
+        .map_err(SearchError::Internal)?;
+        let last_heal = drawn.faults.iter().map(|it| it.until.unwrap_or(it.from)).max();
+        let heal = plan.swarm.as_ref().map(|it| it.heal_at).or(last_heal).unwrap_or(SimTime::MAX);
+        let pinned = original.changed("", |scenario| {
+            scenario.unset(&[SWARM]);
+            scenario.change_all(&mut |it| {
+                if is_heal(it) {
+                    it.form = time_form(heal.0);
+                }
+            });
+        });
+        let mut all = vec![pinned];
+        if plan.swarm.is_some() {
+            let quiet =
+                all[0].changed("without the swarm's random faults", |it| it.unset(&[FAULT]));
+            let entries = fixed_faults(&original.scenario, &plan, &drawn);
+            let busy = (!entries.is_empty()).then(|| {
+                all[0].changed("with the random faults of all the swarm's families", |it| {
+                    it.set(FAULT, NodeForm::List).children = entries;
+                })
+            });
+            all = [quiet].into_iter().chain(busy).collect();
+        }
+        Ok((all.into_iter().map(|it| it.without_invalid_expectations(notes)).collect(), 1))
+    }
+
+    /// Returns this scenario with a further workload, given as an inline table.
+    pub(super) fn with_workload(&self, description: &'static str, workload: &str) -> Document {
+        self.changed(description, |scenario| {
+            let all = scenario.set("workload", NodeForm::Table);
+            let entry = override_value(0, 0, &format!("{{ assumed-lookups = {workload} }}"));
+            all.children.extend(ScenarioNode::read(&all.vocabulary, "", &entry, all.kind).children);
+        })
+    }
+
+    /// Returns the text of the scenario with the faults `added`.
+    pub(super) fn text(&self, added: &[AddedFault]) -> String {
+        let faults = self.parts.0.iter().chain(added.iter().map(|it| &it.entry));
+        let faults = Vec::from_iter(faults.map(String::as_str)).join(", ");
+        format!("{FAULT} = [{faults}]\n{}", self.parts.1)
+    }
+
+    /// Returns the plan of the scenario with the faults `added`, which become its last faults.
+    pub(super) fn load(&self, added: &[AddedFault]) -> Result<Plan, SearchError> {
+        let loaded = load_text(&self.plugins, &self.file, self.text(added), &[], &[]);
+        loaded.map(|it| it.plan).map_err(|errors| SearchError::Internal(errors.to_string()))
+    }
+
+    /// Returns the scenario in which `witness` is the only expectation that fails.
+    pub(super) fn reproducing(
+        &self,
+        witness: &Witness,
+        files: &[PathBuf],
+        rename: &mut dyn FnMut(&Path) -> String,
+    ) -> ScenarioNode {
+        let mut scenario = self.scenario.clone();
+        witness.faults.iter().for_each(|added| _ = append(&mut scenario, FAULT, &added.entry));
+        if let Some(list) = scenario.index_of(EXPECT) {
+            scenario.cut(&Vec::from_iter(witness.excused.iter().map(|&index| [list, index])));
+        }
+        scenario.rename_files(&self.file, files, rename);
+        scenario
+    }
+
+    fn changed(
+        &self,
+        description: &'static str,
+        change: impl FnOnce(&mut ScenarioNode),
+    ) -> Document {
+        let mut scenario = self.scenario.clone();
+        change(&mut scenario);
+        let (faults, mut rest) =
+            (scenario.children_of(FAULT).iter().map(inline).collect(), scenario.clone());
+        rest.unset(&[FAULT]);
+        let (plugins, file) = (self.plugins.clone(), self.file.clone());
+        Document { description, scenario, plugins, file, parts: (faults, toml_of(&rest)) }
+    }
+
+    /// Removes the expectations that refer to a fault which the scenario no longer has.
+    fn without_invalid_expectations(self, notes: &mut Vec<String>) -> Document {
+        if self.load(&[]).is_ok() {
+            return self;
+        }
+        let with = |expects: Vec<ScenarioNode>| {
+            self.changed(self.description, |it| it.set(EXPECT, NodeForm::List).children = expects)
+        };
+        let all = self.scenario.children_of(EXPECT).iter().cloned();
+        let (valid, invalid): (Vec<_>, Vec<_>) =
+            all.partition(|it| with(vec![it.clone()]).load(&[]).is_ok());
+        for expect in invalid {
+            let name =
+                ["always", "never", "goal", "reach"].iter().find_map(|key| expect.get(key)?.text());
+            let (name, run) = (name.unwrap_or_default(), format!("the run {}", self.description));
+            notes.push(format!(
+                "`{name}` is not checked: it refers to a fault that {} does not have.",
+                run.trim()
+            ));
+        }
+        with(valid)
+    }
+}
+
+/// Returns an entry for each fault that occurred in a run of the swarm `scenario`.
+fn fixed_faults(scenario: &ScenarioNode, plan: &Plan, drawn: &DrawnActions) -> Vec<ScenarioNode> {
+    let (mut entries, mut labeled) = (Vec::new(), vec![false; plan.faults.len()]);
+    for it in &drawn.faults {
+        let fault = &plan.faults[it.fault.index()];
+        // A target such as `owner-of GROUP` may have matched no host.
+        if fault.what.hosts.is_none() || !it.hosts.is_empty() {
+            let mut entry = fault_entry(scenario, plan, it);
+            if fault.has_own_label && !std::mem::replace(&mut labeled[it.fault.index()], true) {
+                entry.set("label", NodeForm::Text(fault.label.clone()));
+            }
+            entries.push(entry);
+        }
+    }
+    entries
+}
+
+/// Appends the inline table `entry` to the top-level array `key`.
+fn append(scenario: &mut ScenarioNode, key: &str, entry: &str) {
+    let list = scenario.set(key, NodeForm::List);
+    let entry = override_value(0, 0, &format!("[{entry}]"));
+    list.children.extend(ScenarioNode::read(&list.vocabulary, "", &entry, list.kind).children);
+}
+
+/// Calls `run` with a progress callback that ends the run when `stopped` returns `true`. The inner error
+/// describes a panic or a run that could not finish.
+pub(super) fn guarded<T, E: ToString>(
+    stopped: &dyn Fn() -> bool,
+    run: impl FnOnce(&mut dyn FnMut(SimTime) -> bool) -> Result<T, E>,
+) -> Result<Result<T, String>, SearchError> {
+    let mut is_stopped = false;
+    let mut progress = |_| {
+        is_stopped |= stopped();
+        !is_stopped
+    };
+    let outcome = catch_panic(|| run(&mut progress));
+    match is_stopped {
+        true => Err(SearchError::Stopped),
+        false => Ok(outcome.and_then(|it| it.map_err(|error| error.to_string()))),
+    }
+}
+
+/// Returns the options of an ordinary run that calls `progress`.
+pub(super) fn polling(progress: &mut dyn FnMut(SimTime) -> bool) -> RunOptions<'_> {
+    RunOptions { progress: Some(progress), ..RunOptions::default() }
+}

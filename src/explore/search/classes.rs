@@ -1,0 +1,189 @@
+//! Puts similar points into classes, and chooses the points of each class that are tried.
+
+use super::point::{Part, Point, message_noun};
+use winstorm_base::{SortedMap, SortedSet, sort_by_key};
+use winstorm_scenario::metrics::search::PointKind;
+use winstorm_scenario::{HostRef, Plan};
+
+/// The number of evenly spaced points that a class keeps, unless the search is exhaustive.
+const SAMPLE_MAX: usize = 64;
+/// The number of points that a class keeps in an exhaustive search. A larger class is sampled.
+pub(super) const EXHAUSTIVE_MAX: usize = 1 << 16;
+/// The number of points with new circumstances that a class keeps, and the number that are tried
+/// by default.
+const NOVEL_MAX: usize = 64;
+const NOVEL_TRIED: usize = 5;
+
+/// What the points of a class have in common. The variants are in the order in which they are tried.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum ClassKey {
+    /// The permanent failure of a part.
+    SinglePoint(Part),
+    /// A power cut after a message that was sent while a disk write was in progress.
+    SendDuringWrite(Actor, Option<&'static str>),
+    /// A power cut that loses a write of this kind.
+    LostWrite(Actor, &'static str),
+    LongOutage(Part),
+    AfterSend(Actor, Option<&'static str>),
+    /// A power cut during a write of the first kind, with the second value of `writes`.
+    OtherWrite(Actor, &'static str, &'static str),
+    Lost(Actor, Option<&'static str>),
+    Down(Part),
+}
+
+/// A host, or several that are treated alike.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Actor {
+    Server(HostRef),
+    /// Any of many hosts that can hold a role among the hosts of their own subnet.
+    Peer,
+    Client,
+}
+
+/// Circumstances that distinguish the points of one class.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Circumstance {
+    /// The number of starts and ends of faults, and of steps, that have preceded the point.
+    Phase(u32),
+    /// The kind of the previous message that the host has sent, or of the message to be carried.
+    Message(Option<&'static str>),
+    Receiver(Option<Actor>),
+}
+
+/// The points of a run, by class.
+pub(super) struct Classes {
+    all: SortedMap<ClassKey, Class>,
+    is_exhaustive: bool,
+}
+
+struct Class {
+    /// The points, each with its position in the class.
+    spread: Sample<(u64, Point)>,
+    novel: Vec<(u64, Point)>,
+    last: (u64, Point),
+    seen: SortedSet<Circumstance>,
+}
+
+/// A class with the points to try, in order. Every prefix of the list is spread over the run.
+pub(super) struct ChosenClass {
+    pub key: ClassKey,
+    /// The number of points in the class.
+    pub count: u64,
+    pub points: Vec<Point>,
+}
+
+/// A bounded selection of evenly spaced items from a sequence of any length.
+pub(super) struct Sample<T> {
+    pub items: Vec<T>,
+    count: u64,
+    stride: u64,
+    limit: usize,
+}
+
+impl<T> Sample<T> {
+    pub(super) fn new(limit: usize) -> Sample<T> {
+        Sample { items: Vec::new(), count: 0, stride: 1, limit }
+    }
+
+    pub(super) fn push(&mut self, item: T) {
+        if self.count.is_multiple_of(self.stride) && self.items.len() == self.limit {
+            self.items = std::mem::take(&mut self.items).into_iter().step_by(2).collect();
+            self.stride *= 2;
+        }
+        self.items.extend(self.count.is_multiple_of(self.stride).then_some(item));
+        self.count += 1;
+    }
+}
+
+impl Classes {
+    pub(super) fn new(is_exhaustive: bool) -> Classes {
+        Classes { all: SortedMap::new(), is_exhaustive }
+    }
+
+    pub(super) fn add(&mut self, key: ClassKey, point: Point, circumstances: &[Circumstance]) {
+        let limit = if self.is_exhaustive { EXHAUSTIVE_MAX } else { SAMPLE_MAX };
+        let class = self.all.entry(key).or_insert_with(|| {
+            let (novel, seen) = Default::default();
+            Class { spread: Sample::new(limit), novel, last: (0, point), seen }
+        });
+        class.last = (class.spread.count, point);
+        class.spread.push(class.last);
+        if class.novel.len() < NOVEL_MAX && circumstances.iter().any(|it| !class.seen.contains(it))
+        {
+            class.seen.extend(circumstances.iter().copied());
+            class.novel.push(class.last);
+        }
+    }
+
+    /// Returns the classes in the order of their keys. By default, a class contributes its first,
+    /// middle and last point, and a few points with which new circumstances began.
+    pub(super) fn choose(self) -> Vec<ChosenClass> {
+        let choose = |(key, Class { spread, novel, last, .. }): (ClassKey, Class)| {
+            let (all, later) = (&spread.items, novel.get(1..).unwrap_or_default());
+            let novel = bisecting(later.len()).take(NOVEL_TRIED).map(|index| later[index]);
+            let few = [all[0], all[all.len() / 2]].into_iter().chain(novel).chain([last]);
+            let rest =
+                bisecting(if self.is_exhaustive { all.len() } else { 0 }).map(|index| all[index]);
+            let mut chosen = SortedSet::new();
+            let points = few.chain(rest).filter(|it| chosen.insert(it.0)).map(|it| it.1).collect();
+            ChosenClass { key, count: spread.count, points }
+        };
+        self.all.into_iter().map(choose).collect()
+    }
+}
+
+/// Returns the numbers `0..count` in an order in which each halves one of the largest gaps so far.
+pub(super) fn bisecting(count: usize) -> impl Iterator<Item = usize> {
+    let mut all = Vec::from_iter(0..count);
+    sort_by_key(&mut all, |index| index.reverse_bits());
+    all.into_iter()
+}
+
+impl ClassKey {
+    /// Returns the position of the class's variant in the order of trial.
+    pub(super) fn rank(self) -> u8 {
+        match self {
+            ClassKey::SinglePoint(_) => 0,
+            ClassKey::SendDuringWrite(..) => 1,
+            ClassKey::LostWrite(..) => 2,
+            ClassKey::LongOutage(_) => 3,
+            ClassKey::AfterSend(..) => 4,
+            ClassKey::OtherWrite(..) => 5,
+            ClassKey::Lost(..) | ClassKey::Down(_) => 6,
+        }
+    }
+
+    /// Returns the kind of the class's points, and what they have in common.
+    pub(super) fn describe(self, plan: &Plan) -> (PointKind, String) {
+        let who = |actor| match actor {
+            Actor::Server(host) => plan.name_of(host),
+            Actor::Peer => "a host that can serve its subnet",
+            Actor::Client => "a client",
+        };
+        let after_send =
+            |actor, kind| format!("{} loses power after a {}", who(actor), message_noun(kind));
+        let write = |actor, kind, writes| {
+            format!("{} loses power, and a write of the {kind} is {writes}", who(actor))
+        };
+        match self {
+            ClassKey::SinglePoint(part) => (PointKind::SinglePoint, part.failure(plan).1),
+            ClassKey::SendDuringWrite(actor, kind) => (
+                PointKind::AfterSend,
+                after_send(actor, kind) + " that it sent during a disk write",
+            ),
+            ClassKey::LostWrite(actor, kind) => {
+                (PointKind::DuringWrite, write(actor, kind, "lost"))
+            }
+            ClassKey::LongOutage(part) => (PointKind::LongOutage, part.failure(plan).1),
+            ClassKey::AfterSend(actor, kind) => (PointKind::AfterSend, after_send(actor, kind)),
+            ClassKey::OtherWrite(actor, kind, writes) => {
+                (PointKind::DuringWrite, write(actor, kind, writes))
+            }
+            ClassKey::Lost(actor, kind) => (
+                PointKind::LostMessage,
+                format!("a {} from {} is lost", message_noun(kind), who(actor)),
+            ),
+            ClassKey::Down(part) => (PointKind::NetworkDown, part.failure(plan).1),
+        }
+    }
+}

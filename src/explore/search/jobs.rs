@@ -1,0 +1,542 @@
+//! Derives the jobs of a search from its baselines, and runs them.
+
+use super::baseline::{Document, SearchError, guarded, polling};
+use super::classes::{ChosenClass, ClassKey, Classes, EXHAUSTIVE_MAX, bisecting};
+use super::outages::{add_long_outages, add_single_points, round_down};
+use super::point::{Part, Point, PointFault};
+use super::recorder::Recorder;
+use super::verdict::is_bug;
+use crate::diagnosis::{Diagnosis, DiagnosisError};
+use crate::firing::Firings;
+use crate::pool::catch_panic;
+use crate::run::run_watched;
+use crate::shrink::{comment, pretty_toml_of};
+use crate::sweep::cause_of;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use winstorm_base::{Digest, SimDuration, SimTime, SortedSet, escape_controls, sort_by_key};
+use winstorm_scenario::metrics::search::{
+    AddedFault, Baseline, PointClass, SearchOutline, SearchResults, Witness,
+};
+use winstorm_scenario::metrics::single_points::SinglePoint;
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::{EntryRef, FaultRef, Plan, SweepPlan};
+
+/// The number of second faults that are tried with each first fault, unless the search is exhaustive.
+const SECOND_FAULTS: usize = 8;
+
+type Stopped<'a> = &'a (dyn Fn() -> bool + Sync);
+
+/// The options that determine the jobs of a search.
+#[derive(Copy, Clone, Debug)]
+pub struct SearchOptions {
+    /// The seed, or `None` for the scenario's own.
+    pub seed: Option<u64>,
+    /// Whether pairs of faults are tried after the single faults.
+    pub tries_pairs: bool,
+    /// Whether every point is tried, instead of a few of each class.
+    pub is_exhaustive: bool,
+    /// Whether only the single points of failure are tried.
+    pub only_single_points: bool,
+    /// How long a short outage lasts. It is limited to a quarter of the run.
+    pub outage: SimDuration,
+}
+
+/// A search whose jobs are ready to run, on any thread and in any order.
+pub struct Search {
+    options: SearchOptions,
+    outline: SearchOutline,
+    /// The runs of [`SearchOutline::baselines`].
+    baselines: Vec<BaselineRun>,
+    /// The index of the baseline of the single points of failure, and its run with an impact analysis
+    /// that starts when they fail.
+    reference: Option<(usize, RunResult)>,
+    /// The point of each single-fault job, with its index in [`SearchOutline::classes`].
+    jobs: Vec<(usize, Point)>,
+    files: Vec<PathBuf>,
+}
+
+struct BaselineRun {
+    document: Document,
+    plan: Arc<Plan>,
+    result: RunResult,
+    /// The times at which a host sent or wrote anything, in order.
+    instants: Vec<SimTime>,
+}
+
+/// A run with added faults.
+struct Trial {
+    faults: Vec<AddedFault>,
+    /// The time at which all the added faults have ended.
+    healed: SimTime,
+    plan: Arc<Plan>,
+    /// The result, or the description of a panic or stall.
+    outcome: Result<RunResult, String>,
+}
+
+impl Search {
+    /// Runs the scenario and derives the jobs. `stopped` is polled to decide whether to give up.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the scenario fails without an added fault, or has nothing that can fail.
+    pub fn prepare(
+        loaded: &SweepPlan,
+        options: SearchOptions,
+        stopped: Stopped<'_>,
+    ) -> Result<Search, SearchError> {
+        let Plan { title, duration, files, .. } = &loaded.plan;
+        let (seed, mut notes) = (options.seed.unwrap_or(loaded.plan.seed), Vec::new());
+        let outage = options.outage.min(SimDuration(round_down(duration.0 / 4).max(1)));
+        if outage < options.outage && !options.only_single_points {
+            notes.push(format!(
+                "A short outage lasts {outage}, because the run is too short for {}.",
+                options.outage
+            ));
+        }
+        let (documents, preparation_runs) = Document::baselines(loaded, seed, &mut notes, stopped)?;
+        let (title, duration_ns) = (title.clone(), duration.0);
+        let mut search = Search {
+            options: SearchOptions { outage, ..options },
+            outline: SearchOutline {
+                title,
+                seed,
+                duration_ns,
+                preparation_runs,
+                notes,
+                ..Default::default()
+            },
+            baselines: Vec::new(),
+            reference: None,
+            jobs: Vec::new(),
+            files: files[1..].to_vec(),
+        };
+        let (mut classes, mut lookups) = (Vec::new(), Vec::new());
+        for document in
+            documents.into_iter().take(if options.only_single_points { 1 } else { usize::MAX })
+        {
+            let mut recorder = search.add_baseline(document, stopped)?;
+            let index = search.baselines.len() - 1;
+            search.ensure_passes(index, stopped)?;
+            lookups.extend(recorder.lookups.items.get(recorder.lookups.items.len() / 4).copied());
+            add_long_outages(&search.baselines[index].plan, outage, &mut recorder.classes);
+            if !options.only_single_points {
+                classes.extend(recorder.classes.choose().into_iter().map(|class| (index, class)));
+            }
+        }
+        classes.extend(search.single_points(lookups.first().copied(), stopped)?);
+        if classes.is_empty() {
+            let more =
+                if options.only_single_points { "" } else { ", and its hosts send no messages" };
+            return Err(SearchError::NoPoints(more));
+        }
+        search.plan_jobs(classes);
+        Ok(search)
+    }
+
+    /// Returns what the search is going to try.
+    pub fn outline(&self) -> &SearchOutline {
+        &self.outline
+    }
+
+    /// Returns the results of the baselines, which are not jobs.
+    pub fn baseline_results(&self) -> SearchResults {
+        SearchResults::default()
+    }
+
+    /// Runs one job. A run that panics or stalls is a finding.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `stopped` returns `true`, or if a file that the scenario names has changed.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the search has no such job.
+    pub fn run_job(&self, job: u64, stopped: Stopped<'_>) -> Result<SearchResults, SearchError> {
+        assert!(job < self.outline.single_jobs + self.outline.pair_jobs, "no job {job}");
+        let (class, first) = self.jobs[(job % self.outline.single_jobs) as usize];
+        let baseline = self.outline.classes[class].baseline;
+        let mut results = SearchResults { jobs: 1, ..SearchResults::default() };
+        if job >= self.outline.single_jobs {
+            self.try_pairs(job, baseline, first, &mut results, stopped)?;
+            return Ok(results);
+        }
+        let trial = self.run_trial(baseline, &[first], None, stopped)?;
+        if let (PointFault::Outage(part, None), Ok(failed), Some((_, reference))) =
+            (first.fault, &trial.outcome, &self.reference)
+        {
+            results.single_points.push(SinglePoint::between(
+                job,
+                part.named(&trial.plan),
+                reference,
+                failed,
+            ));
+        }
+        results.tried.insert(class, 1);
+        results.merge(self.judge(job, baseline, &trial, stopped)?);
+        Ok(results)
+    }
+
+    /// Returns the other files that the scenario reads.
+    pub fn files(&self) -> &[PathBuf] {
+        &self.files
+    }
+
+    /// Returns the text of a scenario file that reproduces `witness`. `rename` maps each of
+    /// [`Search::files`] to its path relative to the new file.
+    pub fn scenario_text(
+        &self,
+        witness: &Witness,
+        rename: &mut dyn FnMut(&Path) -> String,
+    ) -> String {
+        let BaselineRun { document, plan, .. } = &self.baselines[witness.baseline];
+        let name = plan.files[0].file_name().unwrap_or_default().display();
+        let mut lines = vec![
+            format!("Found by a search of {name} {}", document.description).trim().to_string()
+                + ".",
+        ];
+        lines.extend(witness.faults.iter().map(|it| format!("Added fault: {}.", it.description)));
+        lines.push(format!("Violates \"{}\": {}.", witness.violated, witness.detail));
+        lines.extend(witness.cause.iter().map(|cause| format!("Cause: {cause}")));
+        let left_out = witness.excused.iter().map(|&index| plan.expects[index].title());
+        lines.extend(left_out.map(|title| format!("Left out, because it fails too: \"{title}\".")));
+        let head =
+            String::from_iter(lines.iter().map(|line| comment(&escape_controls(line)) + "\n"));
+        head + &pretty_toml_of(&document.reproducing(witness, &self.files, rename))
+    }
+
+    /// Runs `document` as a further baseline, and returns the record of its points.
+    fn add_baseline(
+        &mut self,
+        document: Document,
+        stopped: Stopped<'_>,
+    ) -> Result<Recorder, SearchError> {
+        let plan = Arc::new(document.load(&[])?);
+        let mut recorder = Recorder::new(plan.clone(), self.options.is_exhaustive, None);
+        let result = guarded(stopped, |it| {
+            run_watched(&plan, polling(it), Firings::new(), Some(&mut recorder))
+        })?;
+        let (result, instants) =
+            (result.map_err(SearchError::Internal)?, std::mem::take(&mut recorder.instants));
+        self.outline.preparation_runs += 1;
+        self.outline
+            .baselines
+            .push(Baseline { description: document.description.into(), events: result.events });
+        self.baselines.push(BaselineRun { document, plan, result, instants });
+        Ok(recorder)
+    }
+
+    /// Fails if the baseline at `index` fails. A baseline that the search has derived from a swarm may
+    /// miss expectations that are not about safety or recovery; those are then not checked.
+    fn ensure_passes(&mut self, index: usize, stopped: Stopped<'_>) -> Result<(), SearchError> {
+        let BaselineRun { document, plan, result, .. } = &self.baselines[index];
+        let is_original = document.description.is_empty();
+        let failures = failures(result).filter(|&it| {
+            is_original
+                || is_bug(
+                    &result.expectations[it],
+                    plan.expects.get(it).map(|it| &**it),
+                    SimTime::ZERO,
+                    plan,
+                )
+        });
+        if let Some(failure) = first_of(failures, result) {
+            let trial = Trial {
+                faults: Vec::new(),
+                healed: SimTime::ZERO,
+                plan: plan.clone(),
+                outcome: Ok(result.clone()),
+            };
+            let (_, witness) = trial.finding(0, index, failure, stopped)?;
+            let folder = plan.files[0].parent().unwrap_or(Path::new(""));
+            let mut same =
+                |file: &Path| file.strip_prefix(folder).unwrap_or(file).display().to_string();
+            let (text, baseline) =
+                (self.scenario_text(&witness, &mut same), document.description.into());
+            return Err(SearchError::FailsAlready { witness: Box::new(witness), baseline, text });
+        }
+        let run = format!(
+            "the run {}",
+            if is_original { "without an added fault" } else { document.description }
+        );
+        let unchecked = result.expectations.iter().filter(|it| it.verdict != Verdict::Pass);
+        let notes =
+            unchecked.map(|it| format!("`{}` does not pass in {run}: {}.", it.title(), it.detail));
+        self.outline.notes.extend(notes);
+        Ok(())
+    }
+
+    /// Prepares the single points of failure, and returns their classes. `first_quarter` is the time
+    /// by which the scenario has performed a quarter of its lookups, if it has any.
+    fn single_points(
+        &mut self,
+        first_quarter: Option<SimTime>,
+        stopped: Stopped<'_>,
+    ) -> Result<Vec<(usize, ChosenClass)>, SearchError> {
+        let BaselineRun { document, plan, .. } = &self.baselines[0];
+        let at = SimTime(round_down(first_quarter.map_or(plan.duration.0 / 4, |it| it.0 - 1)));
+        let mut classes = Classes::new(self.options.is_exhaustive);
+        add_single_points(plan, at, &mut classes);
+        let classes = classes.choose();
+        if classes.iter().all(|it| !matches!(it.key, ClassKey::SinglePoint(Part::Server(_)))) {
+            self.outline
+                .notes
+                .push("The scenario has no servers, so only its network can fail.".into());
+        }
+        if classes.is_empty() {
+            return Ok(Vec::new());
+        }
+        let assumed = plan.plugins().setups().find_map(|it| it.assumed_lookups(plan));
+        let mut index = 0;
+        if let Some(workload) = assumed.filter(|_| first_quarter.is_none()) {
+            self.add_baseline(document.with_workload("with assumed lookups", &workload), stopped)?;
+            (index, self.outline.assumes_lookups) = (self.baselines.len() - 1, true);
+        }
+        let plan =
+            Arc::new(Plan { impact_since: Some(at), ..self.baselines[index].document.load(&[])? });
+        let reference =
+            guarded(stopped, |it| run_watched(&plan, polling(it), Firings::new(), None))?;
+        self.reference = Some((index, reference.map_err(SearchError::Internal)?));
+        self.outline.preparation_runs += 1;
+        self.outline.single_points_from_ns = at.0;
+        Ok(classes.into_iter().map(|class| (index, class)).collect())
+    }
+
+    /// Orders the jobs: one point of every class, then a second point of every class, and so on.
+    fn plan_jobs(&mut self, mut classes: Vec<(usize, ChosenClass)>) {
+        sort_by_key(&mut classes, |(baseline, class)| (class.key.rank(), *baseline));
+        let mut jobs = Vec::new();
+        for (index, (baseline, ChosenClass { key, count, points })) in
+            classes.into_iter().enumerate()
+        {
+            let (kind, description) = key.describe(&self.baselines[baseline].plan);
+            let planned = points.len() as u64;
+            self.outline.classes.push(PointClass {
+                baseline,
+                kind,
+                description,
+                points: count,
+                planned,
+            });
+            jobs.extend(points.into_iter().enumerate().map(|(round, point)| (round, index, point)));
+        }
+        sort_by_key(&mut jobs, |&(round, ..)| round);
+        self.jobs = jobs.into_iter().map(|(_, class, point)| (class, point)).collect();
+        let (outline, options) = (&mut self.outline, self.options);
+        outline.single_jobs = self.jobs.len() as u64;
+        if options.tries_pairs {
+            // A second fault follows the first, which on average comes halfway through the run.
+            let later =
+                if options.is_exhaustive { outline.single_jobs / 2 } else { SECOND_FAULTS as u64 };
+            (outline.pair_jobs, outline.runs_per_pair_job) = (outline.single_jobs, 1 + later);
+        }
+        if options.is_exhaustive && outline.classes.iter().any(|it| it.planned < it.points) {
+            outline.notes.push(format!(
+                "Classes with more than {EXHAUSTIVE_MAX} points are sampled evenly."
+            ));
+        }
+        let mut digest = Digest::default();
+        digest.fold_bytes(format!("{:?}", SearchOptions { seed: None, ..options }).as_bytes());
+        for BaselineRun { document, result, .. } in &self.baselines {
+            digest.fold_bytes(document.text(&[]).as_bytes());
+            digest.fold(result.digest);
+        }
+        outline.digest = digest.value();
+    }
+
+    /// Runs the baseline at `index` with the faults of `points`, which are in order of time.
+    /// `recorder` receives the record of the points that follow the last of them.
+    fn run_trial(
+        &self,
+        index: usize,
+        points: &[Point],
+        recorder: Option<&mut Option<Recorder>>,
+        stopped: Stopped<'_>,
+    ) -> Result<Trial, SearchError> {
+        let (BaselineRun { document, plan, .. }, outage) =
+            (&self.baselines[index], self.options.outage);
+        let faults = Vec::from_iter(points.iter().map(|it| it.added_fault(plan, outage)));
+        let entries = (plan.faults.len() as u32..).map(FaultRef).map(EntryRef::Fault);
+        let fired =
+            entries.zip(points).filter_map(|(entry, it)| Some((entry, it.firing()?))).collect();
+        let mut plan = document.load(&faults)?;
+        if let [Point { at, fault: PointFault::Outage(_, None) }] = *points {
+            plan.impact_since = Some(at);
+        }
+        let plan = Arc::new(plan);
+        let after = points.last().map(|it| it.begins() + SimDuration(1));
+        let watcher = recorder.map(|it| it.insert(Recorder::new(plan.clone(), false, after)) as _);
+        let outcome = guarded(stopped, |it| run_watched(&plan, polling(it), fired, watcher))?;
+        let end_of =
+            |it: &Point| it.lasts(outage).map_or(SimTime::MAX, |lasts| it.begins() + lasts);
+        let healed = points.iter().map(end_of).fold(SimTime::ZERO, SimTime::max);
+        Ok(Trial { faults, healed, plan, outcome })
+    }
+
+    /// Tries `first` with second faults that lie in the lineage of the outcomes after it.
+    fn try_pairs(
+        &self,
+        job: u64,
+        baseline: usize,
+        first: Point,
+        results: &mut SearchResults,
+        stopped: Stopped<'_>,
+    ) -> Result<(), SearchError> {
+        let mut recorder = None;
+        let alone = self.run_trial(baseline, &[first], Some(&mut recorder), stopped)?;
+        results.runs += 1;
+        // A fault that is a finding by itself needs no second one.
+        let Some(recorder) = recorder.filter(|_| self.survives(baseline, &alone)) else {
+            return Ok(());
+        };
+        let mut seconds = Vec::from_iter(recorder.in_lineage());
+        results.pairs = seconds.len() as u64;
+        if !self.options.is_exhaustive {
+            // The activity that the baseline lacks is the system's response to the first fault.
+            let (known, mut classes) = (&self.baselines[baseline].instants, SortedSet::new());
+            seconds.retain(|(key, point)| {
+                known.binary_search(&point.at).is_err() && classes.insert(*key)
+            });
+            // Different jobs start with different classes, so that together they cover all of them.
+            let count = seconds.len();
+            let chosen =
+                bisecting(count).take(SECOND_FAULTS).map(|it| (it + job as usize % count) % count);
+            seconds = chosen.map(|index| seconds[index]).collect();
+        }
+        for (_, second) in seconds {
+            let trial = self.run_trial(baseline, &[first, second], None, stopped)?;
+            results.pairs_tried += 1;
+            results.merge(self.judge(job, baseline, &trial, stopped)?);
+        }
+        Ok(())
+    }
+
+    /// Returns the indices of the failures of `result` that the baseline does not have, each with
+    /// whether it is a bug.
+    fn new_failures(
+        &self,
+        baseline: usize,
+        trial: &Trial,
+        result: &RunResult,
+    ) -> Vec<(usize, bool)> {
+        let reference = self.reference.as_ref().filter(|it| it.0 == baseline);
+        let before = match reference
+            .filter(|_| trial.plan.impact_since != self.baselines[baseline].plan.impact_since)
+        {
+            Some((_, result)) => result,
+            None => &self.baselines[baseline].result,
+        };
+        let known =
+            SortedSet::from_iter(failures(before).map(|it| before.expectations[it].title()));
+        let new = failures(result).filter(|&it| !known.contains(&result.expectations[it].title()));
+        let expect = |index: usize| trial.plan.expects.get(index).map(|it| &**it);
+        new.map(|it| (it, is_bug(&result.expectations[it], expect(it), trial.healed, &trial.plan)))
+            .collect()
+    }
+
+    fn survives(&self, baseline: usize, trial: &Trial) -> bool {
+        let has_bug = |result| self.new_failures(baseline, trial, result).iter().any(|it| it.1);
+        trial.outcome.as_ref().is_ok_and(|result| !has_bug(result))
+    }
+
+    /// Returns the results of the single run `trial`.
+    fn judge(
+        &self,
+        job: u64,
+        baseline: usize,
+        trial: &Trial,
+        stopped: Stopped<'_>,
+    ) -> Result<SearchResults, SearchError> {
+        let mut results = SearchResults { runs: 1, ..SearchResults::default() };
+        let result = match &trial.outcome {
+            Ok(result) => result,
+            Err(message) => {
+                let witness = Witness {
+                    is_internal: true,
+                    ..trial.witness(job, baseline, "internal error".into(), message)
+                };
+                results.failed_runs = 1;
+                results
+                    .findings
+                    .insert(message.replace(|it: char| it.is_ascii_digit(), ""), witness);
+                return Ok(results);
+            }
+        };
+        results.digest = result.digest;
+        let failures = self.new_failures(baseline, trial, result);
+        if let Some(bug) = first_of(failures.iter().filter(|it| it.1).map(|it| it.0), result) {
+            results.failed_runs = 1;
+            results.findings.extend([trial.finding(job, baseline, bug, stopped)?]);
+            return Ok(results);
+        }
+        results.impact_runs = u64::from(!failures.is_empty());
+        for (index, _) in failures {
+            let failure = &result.expectations[index];
+            let witness = trial.witness(job, baseline, failure.title(), &failure.detail);
+            results
+                .impact
+                .insert(failure.title(), Witness { excused: trial.others(index), ..witness });
+        }
+        Ok(results)
+    }
+}
+
+impl Trial {
+    fn witness(&self, job: u64, baseline: usize, violated: String, detail: &str) -> Witness {
+        let (faults, detail, excused) = (self.faults.clone(), detail.into(), Vec::new());
+        Witness {
+            job,
+            baseline,
+            faults,
+            violated,
+            detail,
+            cause: None,
+            is_internal: false,
+            excused,
+            runs: 1,
+        }
+    }
+
+    /// Returns the indices of the scenario's expectations that failed, except `index`.
+    fn others(&self, index: usize) -> Vec<usize> {
+        let all = self.outcome.iter().flat_map(failures);
+        all.filter(|&it| it != index && it < self.plan.expects.len()).collect()
+    }
+
+    /// Investigates the failure at `index`, and returns the signature of its cause with the witness.
+    fn finding(
+        &self,
+        job: u64,
+        baseline: usize,
+        index: usize,
+        stopped: Stopped<'_>,
+    ) -> Result<(String, Witness), SearchError> {
+        let result = self.outcome.as_ref().expect("only a finished run has failures");
+        let failure = &result.expectations[index];
+        let diagnosis = Diagnosis::new(&self.plan, result, failure, stopped)
+            .expect("a failure has a violation");
+        let cause = match catch_panic(|| cause_of(&diagnosis)) {
+            Ok(Err(DiagnosisError::Stopped)) => return Err(SearchError::Stopped),
+            // The failure is a finding even if its cause cannot be determined.
+            investigated => investigated.ok().and_then(Result::ok).flatten(),
+        };
+        let invariant = failure.violation.as_ref().and_then(|it| it.invariant.clone());
+        let violated = invariant.clone().unwrap_or_else(|| failure.title());
+        let (signature, cause) = cause.unzip();
+        let key = invariant.or(signature).unwrap_or_else(|| failure.title());
+        let witness = self.witness(job, baseline, violated, &failure.detail);
+        Ok((key, Witness { cause, excused: self.others(index), ..witness }))
+    }
+}
+
+/// Returns the indices of the expectations and invariants that failed in `result`.
+fn failures(result: &RunResult) -> impl Iterator<Item = usize> {
+    (0..result.expectations.len()).filter(|&it| result.expectations[it].verdict == Verdict::Fail)
+}
+
+/// Returns the earliest violated invariant among `failures`, or else the earliest failure.
+fn first_of(failures: impl Iterator<Item = usize>, result: &RunResult) -> Option<usize> {
+    let violation = |index: usize| result.expectations[index].violation.as_ref();
+    failures.min_by_key(|&index| violation(index).map(|it| (it.invariant.is_none(), it.at)))
+}

@@ -1,0 +1,102 @@
+//! The points that follow from the plan alone: the permanent and the long outages of its parts.
+
+use super::classes::{Actor, ClassKey, Classes};
+use super::point::{Part, Point, PointFault};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::net::{Carrier, LinkId, RouterId};
+
+/// The largest number of hosts with a role on their subnet that are treated as individual servers.
+const NAMED_PEERS_MAX: usize = 8;
+
+/// Returns how a search treats each host of `plan`.
+pub(super) fn actors(plan: &Plan) -> Vec<Actor> {
+    let actor = |host: HostRef| {
+        let (own, mut setups) = (&plan.hosts[host.index()], plan.plugins().setups());
+        if host.index() >= plan.host_count() {
+            // The host runs the services of a router, and fails only with it.
+            Actor::Client
+        } else if own.has_server
+            || own.needs_registry
+            || plan.plugins().setups().any(|it| it.resolves_for_others(plan, host))
+        {
+            Actor::Server(host)
+        } else if setups.any(|it| it.serves_its_subnet(plan, host)) {
+            Actor::Peer
+        } else {
+            Actor::Client
+        }
+    };
+    let mut all = Vec::from_iter(plan.host_refs().map(actor));
+    if all.iter().filter(|it| **it == Actor::Peer).count() <= NAMED_PEERS_MAX {
+        for (host, actor) in plan.host_refs().zip(&mut all).filter(|it| *it.1 == Actor::Peer) {
+            *actor = Actor::Server(host);
+        }
+    }
+    all
+}
+
+/// Returns `false` for a router that exists only as the end of a link, and has no name of its own.
+pub(super) fn can_fail(carrier: Carrier, plan: &Plan) -> bool {
+    !matches!(carrier, Carrier::Router(router) if plan.routers[router.index()].implied)
+}
+
+/// Returns the servers, routers and links of `plan`, each with the part that stands for its class.
+/// All the hosts that are an [`Actor::Peer`] share one class.
+fn parts(plan: &Plan) -> Vec<(Part, Part)> {
+    let (mut all, mut first_peer) = (Vec::new(), None);
+    for (host, actor) in plan.host_refs().zip(actors(plan)).filter(|it| it.1 != Actor::Client) {
+        let like = if actor == Actor::Peer { *first_peer.get_or_insert(host) } else { host };
+        all.push((Part::Server(host), Part::Server(like)));
+    }
+    let routers = (0..plan.routers.len() as u32).map(RouterId).map(Carrier::Router);
+    let links = (0..plan.links.len() as u32).map(LinkId).map(Carrier::Link);
+    let carriers = routers.chain(links).filter(|&it| can_fail(it, plan)).map(Part::Carrier);
+    all.extend(carriers.map(|part| (part, part)));
+    all
+}
+
+/// Adds the permanent failure of each part at the time `at`.
+pub(super) fn add_single_points(plan: &Plan, at: SimTime, classes: &mut Classes) {
+    for (part, like) in parts(plan) {
+        classes.add(
+            ClassKey::SinglePoint(like),
+            Point { at, fault: PointFault::Outage(part, None) },
+            &[],
+        );
+    }
+}
+
+/// Adds outages that last a third of the run, which is long enough for timers to expire and leaves
+/// time to recover. They begin after none, one and two sixths of the run. A server also loses its
+/// disk during a `short` outage, after one, two and three sixths.
+pub(super) fn add_long_outages(plan: &Plan, short: SimDuration, classes: &mut Classes) {
+    let sixth = round_down(plan.duration.0 / 6);
+    for (part, like) in parts(plan) {
+        let mut add = |part, like, sixths: [u64; 3], lasts| {
+            for at in sixths.map(|count| SimTime(count * sixth)) {
+                let point = Point { at, fault: PointFault::Outage(part, Some(lasts)) };
+                classes.add(ClassKey::LongOutage(like), point, &[]);
+            }
+        };
+        let long = SimDuration((2 * sixth).max(1));
+        add(part, like, [1, 0, 2], long);
+        if let (Part::Server(host), Part::Server(like)) = (part, like) {
+            add(Part::Cable(host), Part::Cable(like), [1, 0, 2], long);
+            if plan.hosts[host.index()].has_server || plan.has_registry(host) {
+                add(Part::Disk(host), Part::Disk(like), [2, 1, 3], short);
+            }
+        }
+    }
+}
+
+/// Rounds a time in nanoseconds down to a whole number of hours, minutes, seconds or milliseconds,
+/// whichever is the largest unit that changes it by less than a tenth.
+pub(super) fn round_down(nanos: u64) -> u64 {
+    let units = [3_600_000, 60_000, 1000, 1].map(|millis| SimDuration::from_millis(millis).0);
+    units
+        .into_iter()
+        .map(|unit| nanos % unit)
+        .find(|rest| *rest <= nanos / 10)
+        .map_or(nanos, |rest| nanos - rest)
+}

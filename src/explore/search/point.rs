@@ -1,0 +1,198 @@
+//! A point: one fault at one moment of a run, and its form as a scenario entry.
+
+use crate::firing::Firing;
+use crate::shrink::exactly;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::document::quoted;
+use winstorm_scenario::metrics::search::AddedFault;
+use winstorm_scenario::{HostRef, Plan, amounts, ordinal};
+use winstorm_sim::net::Carrier;
+
+/// A fault that could occur in a run.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct Point {
+    /// The time of the event that triggers the fault, or else of the fault itself.
+    pub at: SimTime,
+    pub fault: PointFault,
+}
+
+#[derive(Copy, Clone, Debug)]
+pub(super) enum PointFault {
+    /// The host loses power, and its unflushed writes, just after it has sent the message.
+    AfterSend(HostRef, Message),
+    /// The host loses power `delay` after it has submitted its `nth` write of this kind. `writes` is
+    /// the value of that key of `power_cut`.
+    DuringWrite {
+        host: HostRef,
+        kind: &'static str,
+        nth: u32,
+        delay: SimDuration,
+        writes: &'static str,
+    },
+    /// The message is lost.
+    Lost(Message),
+    /// The link or router goes down before it can carry the message.
+    Down(Carrier, Message),
+    /// The part fails, for the given time or else for good.
+    Outage(Part, Option<SimDuration>),
+}
+
+/// A message, identified as a trigger identifies it.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct Message {
+    /// The sender, or `None` if scenarios cannot name it.
+    pub from: Option<HostRef>,
+    /// The kind, or `None` if no plugin has declared it.
+    pub kind: Option<&'static str>,
+    /// The position among the messages with this sender and kind, counted from 1.
+    pub nth: u32,
+    /// The number of those messages that precede this one at the same instant.
+    pub preceding: u32,
+}
+
+/// A part of the network that can be taken out.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Part {
+    /// The power of a server.
+    Server(HostRef),
+    /// The network connection of a server.
+    Cable(HostRef),
+    /// The power and the disk of a server.
+    Disk(HostRef),
+    Carrier(Carrier),
+}
+
+impl Point {
+    /// Returns the time at which the fault begins, to within a nanosecond.
+    pub(super) fn begins(&self) -> SimTime {
+        match self.fault {
+            PointFault::DuringWrite { delay, .. } => self.at + delay,
+            _ => self.at,
+        }
+    }
+
+    /// Returns how long the fault lasts if a short outage lasts `outage`, or `None` if it never ends.
+    pub(super) fn lasts(&self, outage: SimDuration) -> Option<SimDuration> {
+        match self.fault {
+            PointFault::Lost(_) => Some(SimDuration::ZERO),
+            PointFault::Outage(_, lasts) => lasts,
+            _ => Some(outage),
+        }
+    }
+
+    /// Returns the outcome of the fault's trigger, if it has one, which saves a rehearsal.
+    pub(super) fn firing(&self) -> Option<Firing> {
+        let preceding = match self.fault {
+            PointFault::Outage(..) => return None,
+            PointFault::Lost(message) => message.preceding.into(),
+            _ => 0,
+        };
+        Some(Firing::At { time: self.at, preceding })
+    }
+
+    /// Returns the scenario entry and the description of the fault.
+    pub(super) fn added_fault(&self, plan: &Plan, outage: SimDuration) -> AddedFault {
+        let cut = |host, writes: &str| {
+            format!("power_cut = {{ hosts = {}, writes = {writes:?} }}", quoted(plan.name_of(host)))
+        };
+        let after = |it: Message| {
+            format!("when = {{ message = {{ {} }}, nth = {} }}", it.keys(plan), it.nth)
+        };
+        let time = amounts::clock(self.begins());
+        let (mut keys, mut description) = match self.fault {
+            PointFault::AfterSend(host, message) => {
+                let (name, what) = (plan.name_of(host), message.noun());
+                let text = format!("{name} loses power at {time}, just after sending its {what}");
+                (format!("{}, {}", after(message), cut(host, "lost")), text)
+            }
+            PointFault::DuringWrite { host, kind, nth, delay, writes } => {
+                let (name, position) = (plan.name_of(host), ordinal(nth.into()));
+                let write = format!("disk_write = {{ kind = {kind:?}, on = {} }}", quoted(name));
+                let when =
+                    format!("when = {{ {write}, nth = {nth}, delay = {:?} }}", exactly(delay.0));
+                let text = format!(
+                    "{name} loses power at {time}, and its {position} write of the {kind} is {writes}"
+                );
+                (format!("{when}, {}", cut(host, writes)), text)
+            }
+            PointFault::Lost(message) => {
+                let keys = [message.keys(plan), format!("nth = {}", message.nth)].join(", ");
+                let keys = format!("drop_message = {{ {} }}", keys.trim_start_matches(", "));
+                (keys, format!("{} is lost at {time}", message.describe(plan)))
+            }
+            PointFault::Down(carrier, message) => {
+                let (keys, text) = Part::Carrier(carrier).failure(plan);
+                let text = format!("{text} at {time}, ahead of {}", message.describe(plan));
+                (format!("{}, {keys}", after(message)), text)
+            }
+            PointFault::Outage(part, _) => {
+                let (keys, text) = part.failure(plan);
+                (format!("at = {:?}, {keys}", exactly(self.at.0)), format!("{text} at {time}"))
+            }
+        };
+        match self.lasts(outage) {
+            Some(SimDuration::ZERO) => {}
+            Some(lasts) => {
+                keys += &format!(", lasts = {:?}", exactly(lasts.0));
+                description += &format!(" (for {lasts})");
+            }
+            None => description += " (until the end of the run)",
+        }
+        AddedFault { description, at_ns: self.begins().0, entry: format!("{{ {keys} }}") }
+    }
+}
+
+impl Message {
+    /// Returns the keys that select the message's kind and sender.
+    fn keys(&self, plan: &Plan) -> String {
+        let kind = self.kind.map(|kind| format!("kind = {}", quoted(kind)));
+        let from = self.from.map(|host| format!("from = {}", quoted(plan.name_of(host))));
+        Vec::from_iter(kind.into_iter().chain(from)).join(", ")
+    }
+
+    fn noun(&self) -> String {
+        format!("{} {}", ordinal(self.nth.into()), message_noun(self.kind))
+    }
+
+    fn describe(&self, plan: &Plan) -> String {
+        let from = self.from.map(|host| format!(" from {}", plan.name_of(host)));
+        format!("the {}{}", self.noun(), from.unwrap_or_default())
+    }
+}
+
+/// Returns a noun phrase without an article for a message of `kind`.
+pub(super) fn message_noun(kind: Option<&str>) -> String {
+    kind.map_or("message".into(), |kind| format!("\"{kind}\" message"))
+}
+
+impl Part {
+    /// Returns the kind of the part, such as `router`, and its name.
+    pub(super) fn named(self, plan: &Plan) -> (&'static str, &str) {
+        match self {
+            Part::Server(host) | Part::Cable(host) | Part::Disk(host) => {
+                ("server", plan.name_of(host))
+            }
+            Part::Carrier(Carrier::Link(link)) => ("link", &plan.links[link.0 as usize].name),
+            Part::Carrier(Carrier::Router(router)) => {
+                ("router", &plan.routers[router.index()].name)
+            }
+        }
+    }
+
+    /// Returns the key of the fault that takes the part out, and a clause that describes it.
+    pub(super) fn failure(self, plan: &Plan) -> (String, String) {
+        let (kind, name) = self.named(plan);
+        let value = quoted(name);
+        match self {
+            Part::Server(_) => (format!("power_cut = {value}"), format!("{name} loses power")),
+            Part::Cable(_) => (
+                format!("loss = {{ on = {value}, odds = \"100%\" }}"),
+                format!("{name} is cut off from the network"),
+            ),
+            Part::Disk(_) => (format!("wipe = {value}"), format!("{name} loses its disk")),
+            Part::Carrier(_) => {
+                (format!("{kind}_down = {value}"), format!("{kind} {name} goes down"))
+            }
+        }
+    }
+}

@@ -1,0 +1,51 @@
+//! The `World` methods that concern all the disks of a host: its own, and the shared disks that it
+//! has mounted.
+
+use super::disk::{Disk, DiskPlace, DiskWrite, PendingWrites, WriteLog};
+use super::host::Host;
+use super::host_state::HostId;
+use super::world::World;
+
+impl World {
+    /// Starts recording the writes to all disks, for [`World::take_disk_writes`]. Recording does not
+    /// affect the run.
+    pub fn watch_disks(&mut self) {
+        let log = self.shared_mut::<WriteLog>().clone();
+        for (h, host) in self.hosts.iter().enumerate() {
+            local_disks(host).for_each(|disk| disk.watch(DiskPlace::Local(h), &log));
+        }
+        for (number, attached) in self.buses.iter().enumerate() {
+            for (index, (disk, _)) in attached.bus.platters().enumerate() {
+                disk.watch(DiskPlace::Shared(number, index), &log);
+            }
+        }
+    }
+
+    /// Removes and returns the writes that were submitted since the last call, each with its host.
+    pub fn take_disk_writes(&self) -> Vec<(HostId, DiskWrite)> {
+        let Some(log) = self.shared::<WriteLog>() else { return Vec::new() };
+        let writer = |place| match place {
+            DiskPlace::Local(h) => Some(HostId(h as u32)),
+            DiskPlace::Shared(number, index) => {
+                let attached = &self.buses[number];
+                let node = attached.bus.platters().nth(index)?.1?;
+                Some(attached.hosts[usize::from(node.0)])
+            }
+        };
+        log.entries().drain(..).filter_map(|(place, write)| Some((writer(place)?, write))).collect()
+    }
+
+    /// Sets what stopping the host `id` does to its writes that are not yet durable. With `None`,
+    /// the outcome of each write is random.
+    pub fn set_pending_writes(&self, id: HostId, outcome: Option<PendingWrites>) {
+        let host = self.host(id);
+        let bus = host.system().and_then(|system| system.bus);
+        let shared = bus.iter().flat_map(|&(number, _)| self.buses[number].bus.platters());
+        let disks = local_disks(host).chain(shared.map(|(disk, _)| disk));
+        disks.for_each(|disk| disk.set_pending_writes(outcome));
+    }
+}
+
+fn local_disks(host: &Host) -> impl Iterator<Item = &Disk> {
+    host.hardware().map(|it| it.disk()).into_iter().chain(host.system().map(|it| it.disk()))
+}

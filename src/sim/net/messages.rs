@@ -1,0 +1,75 @@
+//! Rules that act on individual messages, selected by sender, receiver, content and position.
+//!
+//! Such a rule sees each packet once, when its sender puts it on a subnet. It does not see packets
+//! that a host sends to itself, or that have no route or no receiver on the sender's own subnet.
+
+use super::packet::PacketHeader;
+use std::fmt;
+use std::ops::Range;
+use std::sync::Arc;
+use winstorm_base::{ActorId, SimDuration, SortedSet};
+
+/// A test of the header and payload of a packet.
+pub type ContentTest = Arc<dyn Fn(&PacketHeader, &[u8]) -> bool + Send + Sync>;
+
+/// The sender and receiver that a message must have.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct MessageEnds {
+    /// The senders to match; `None` matches all senders.
+    pub from: Option<SortedSet<ActorId>>,
+    /// The receivers to match. `None` matches all messages; a set matches no broadcast.
+    pub to: Option<SortedSet<ActorId>>,
+}
+
+/// A fault that affects selected messages.
+#[derive(Clone)]
+pub struct MessageRule {
+    /// The sender and receiver that a message must have.
+    pub ends: MessageEnds,
+    /// The test that a message must pass.
+    pub content: ContentTest,
+    /// The positions of the affected messages among those that match, counted from 0.
+    pub positions: Range<u64>,
+    /// What happens to an affected message.
+    pub effect: MessageEffect,
+}
+
+/// What a [`MessageRule`] does to a message.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum MessageEffect {
+    /// The message is lost.
+    Drop,
+    /// The message is delayed by a random duration between these bounds.
+    Delay(SimDuration, SimDuration),
+    /// The message is delivered twice.
+    Duplicate,
+    /// A random bit of the payload is inverted, and no checksum detects the change.
+    FlipBit,
+}
+
+impl MessageEnds {
+    /// Returns `true` if a message from `sender` matches. `receiver` is `None` for a broadcast or
+    /// an unassigned address.
+    pub fn matches(&self, sender: ActorId, receiver: Option<ActorId>) -> bool {
+        self.from.as_ref().is_none_or(|from| from.contains(&sender))
+            && self.to.as_ref().is_none_or(|to| receiver.is_some_and(|it| to.contains(&it)))
+    }
+}
+
+/// Two rules are equal only if they share their content test, because tests cannot be compared.
+impl PartialEq for MessageRule {
+    fn eq(&self, other: &MessageRule) -> bool {
+        Arc::ptr_eq(&self.content, &other.content)
+            && (&self.ends, &self.positions, self.effect)
+                == (&other.ends, &other.positions, other.effect)
+    }
+}
+
+impl Eq for MessageRule {}
+
+impl fmt::Debug for MessageRule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let MessageRule { ends, positions, effect, .. } = self;
+        f.debug_tuple("MessageRule").field(ends).field(positions).field(effect).finish()
+    }
+}
