@@ -10,8 +10,8 @@ use clap::Args;
 use std::iter::once;
 use std::path::{Path, PathBuf};
 use winstorm_report::{
-    Folder, SharedSweep, SummaryExtras, command_line, compare_sweeps, path_argument, read_sweep,
-    share_command, sweep_command,
+    Folder, SavedSearch, SharedSweep, SummaryExtras, command_line, compare_sweeps, path_argument,
+    read_sweep, share_command, sweep_command,
 };
 use winstorm_scenario::Plugins;
 use winstorm_scenario::metrics::merge::MergeError;
@@ -27,7 +27,8 @@ const COMMANDS_MAX: usize = 20;
                         exit code is 5 instead of 0: the missing runs might have failed.")]
 pub(super) struct ChartArguments {
     /// Output folders of `winstorm sweep` or `winstorm run`. Parts of one sweep are merged, and the
-    /// result is inconclusive if a part is missing. Different sweeps are compared.
+    /// result is inconclusive if a part is missing. Different sweeps are compared. For a single
+    /// folder of `winstorm search`, the result of the search is shown.
     #[arg(required = true, value_name = "DIR")]
     folders: Vec<PathBuf>,
     #[command(flatten)]
@@ -46,11 +47,21 @@ pub(super) struct ChartArguments {
 
 pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit, Exit> {
     let metrics = &arguments.metrics.resolve(plugins)?;
+    if let Some(dir) = arguments.folders.iter().find(|dir| SavedSearch::is_in(dir)) {
+        if arguments.folders.len() > 1 || arguments.out.is_some() || !metrics.is_empty() {
+            return Err(usage_error!(
+                "`{}` contains a search, which cannot be merged or compared; give this folder \
+                 alone, without --out and --metric, to show its result",
+                dir.display()
+            ));
+        }
+        return super::search::show_folder(dir, arguments.format, arguments.verbose);
+    }
     let find = |dir: &PathBuf| SharedSweep::find(plugins.catalogue(), dir).map_err(share_failure);
     let shares = arguments.folders.iter().map(find).collect::<Result<Vec<_>, _>>()?;
     let out = arguments.out.as_deref().unwrap_or(Path::new("comparison"));
     let guard = match (&shares[..], &arguments.out) {
-        ([Some(share)], None) => Some(share.lock_for_merge().map_err(|error| {
+        ([Some(share)], None) => Some(share.store.lock_for_merge().map_err(|error| {
             report_fatal(format_args!("{error}; use --out to write the results to another folder"))
         })?),
         _ => {
@@ -104,7 +115,7 @@ fn from_tables(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
 /// Reads a shared sweep from the files of its finished blocks of runs. The merged tables in the
 /// folder are not used, because they may be outdated or not yet written.
 fn from_blocks(share: &SharedSweep) -> Result<Sweep, Exit> {
-    let list = share.list().map_err(report_fatal)?;
+    let list = share.store.list().map_err(report_fatal)?;
     let (sweep, damaged) = share.gather(&list).map_err(share_failure)?;
     for path in damaged {
         noteln!("warning: `{}` is damaged and was skipped", path.display());

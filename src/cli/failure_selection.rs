@@ -8,6 +8,7 @@ use clap::Args;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_explore::{Diagnosis, DiagnosisError, RunOptions, run};
+use winstorm_report::{search_command, seed_sweep_command};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Verdict};
 use winstorm_scenario::{Plan, Plugins};
 
@@ -60,8 +61,8 @@ impl FailureSelection {
                 }
             } else {
                 noteln!("seed {} does not fail", result.seed);
-                let search = winstorm_report::search_command(&result);
-                noteln!("to search for a failing seed:  {search}");
+                noteln!("to look for a failing seed:  {}", seed_sweep_command(&result));
+                noteln!("to try single faults:        {}", search_command(&result));
             }
             result.warnings.iter().for_each(|warning| noteln!("warning: {warning}"));
             return Err(Exit::Failed);

@@ -84,6 +84,12 @@ pub(super) fn open_output(out: Option<&Path>, plan: &Plan) -> Result<Option<Fold
     Folder::open_finished(out).map(Some).map_err(output_failure)
 }
 
+/// Returns the path of `file` relative to `folder`, or `None` if it is not in that folder.
+pub(super) fn path_below(folder: &Path, file: &Path) -> Option<PathBuf> {
+    let (file, folder) = (file.canonicalize().ok()?, folder.canonicalize().ok()?);
+    file.strip_prefix(folder).ok().map(Path::to_path_buf)
+}
+
 /// Returns the identity of the file at `path`. Returns `None` for terminals, pipes and `/dev/null`,
 /// because a command may safely use these for more than one argument.
 fn file_identity(path: &Path) -> Option<FileIdentity> {

@@ -45,6 +45,7 @@ mod retire;
 mod run;
 mod run_selection;
 mod schema;
+mod search;
 #[cfg_attr(windows, path = "serve_unsupported.rs")]
 mod serve;
 #[cfg(unix)]
@@ -106,6 +107,8 @@ enum Command {
     Run(run::RunArguments),
     /// Run a scenario with many seeds and settings, and compare the results.
     Sweep(sweep::SweepArguments),
+    /// Add single faults to a scenario, one run at a time, to find bugs and single points of failure.
+    Search(search::SearchArguments),
     /// Merge the results of sweeps and runs into one table and one set of charts.
     Chart(chart::ChartArguments),
     /// List the metrics that runs report, with their meanings and units.
@@ -189,6 +192,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Command::New(arguments) => new::main(plugins, &arguments),
         Command::Run(arguments) => run::main(plugins, &arguments),
         Command::Sweep(arguments) => sweep::main(plugins, &arguments),
+        Command::Search(arguments) => search::main(plugins, &arguments),
         Command::Chart(arguments) => chart::main(plugins, &arguments),
         Command::Why(arguments) => why::main(plugins, &arguments),
         Command::Diff(arguments) => diff::main(plugins, &arguments),

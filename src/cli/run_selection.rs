@@ -29,16 +29,22 @@ pub(super) struct RunSelection {
 impl RunSelection {
     /// Loads the plan and prints any warnings and errors. Fails if a run would not fit in memory.
     pub(super) fn load(&self, plugins: &Plugins) -> Result<Arc<Plan>, Exit> {
-        if let (Some(seed), Some(set)) = (self.seed, seed_override(&self.set)) {
-            return Err(usage_error!(
-                "--seed {seed} --set {set}: both options set the seed; use only one"
-            ));
-        }
+        self.ensure_one_seed()?;
         let plan =
             load_file(plugins, &self.file, &self.overrides()).map_err(report_invalid_input)?;
         print_warnings(&plan.notes);
         ensure_fits(plan.memory())?;
         Ok(Arc::new(plan))
+    }
+
+    /// Fails if both `--seed` and `--set` choose the seed.
+    pub(super) fn ensure_one_seed(&self) -> Result<(), Exit> {
+        if let (Some(seed), Some(set)) = (self.seed, seed_override(&self.set)) {
+            return Err(usage_error!(
+                "--seed {seed} --set {set}: both options set the seed; use only one"
+            ));
+        }
+        Ok(())
     }
 
     /// Returns the scenario's path as given on the command line.

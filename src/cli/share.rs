@@ -1,5 +1,5 @@
 //! `winstorm sweep --share`: one of any number of processes that cooperate on a sweep through a
-//! shared folder.
+//! shared folder. `winstorm search` uses the same loop over blocks.
 
 use super::exit::{Exit, not_deterministic, output_failure, progress_bar, report_fatal};
 use super::run::SummaryFormat;
@@ -7,7 +7,7 @@ use super::signals::Signals;
 use super::sweep::{
     RUNS_MAX, abandon_runs, print_identical_settings, sweep_failure, write_and_show,
 };
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use winstorm_base::figures::pluralize;
@@ -19,10 +19,10 @@ use winstorm_report::{
 use winstorm_scenario::SweepPlan;
 use winstorm_scenario::metrics::sweep::Sweep;
 
-/// The maximum number of attempts to complete a shared sweep. An attempt is repeated if block files
+/// The maximum number of attempts to complete a sweep or search. An attempt is repeated if block files
 /// turn out to be damaged. After this many attempts, the process treats the disk as faulty and
 /// exits.
-const ROUNDS_MAX: usize = 3;
+pub(super) const ROUNDS_MAX: usize = 3;
 
 /// The parameters with which this process takes part in a shared sweep.
 pub(super) struct SharedSweepWorker<'a> {
@@ -41,7 +41,7 @@ impl SharedSweepWorker<'_> {
     /// Runs blocks until none is left, then ensures that the results are written.
     pub(super) fn main(&self) -> Result<Exit, Exit> {
         let share = SharedSweep::join(self.dir, self.empty_sweep).map_err(share_failure)?;
-        let all = share.list().map_err(report_fatal)?.seeds_with(&self.options.seeds);
+        let all = share.store.list().map_err(report_fatal)?.seeds_with(&self.options.seeds);
         let seeds = (all.end() - all.start()).saturating_add(1);
         if seeds.saturating_mul(self.empty_sweep.combinations.len() as u64) > RUNS_MAX {
             let (dir, from, until) = (self.dir.display(), all.start(), all.end());
@@ -50,43 +50,31 @@ impl SharedSweepWorker<'_> {
                  which exceeds the limit of {RUNS_MAX} runs"
             ));
         }
-        share.request_seeds(&self.options.seeds).map_err(report_fatal)?;
+        share.store.request_seeds(&self.options.seeds).map_err(report_fatal)?;
         for _ in 0..ROUNDS_MAX {
             self.work(&share)?;
             if self.merge(&share)? {
                 return Ok(Exit::Success);
             }
         }
-        let dir = self.dir.display();
-        Err(report_fatal(format_args!(
-            "result files in `{dir}` were damaged repeatedly after being written; check the disk"
-        )))
+        Err(faulty_disk(self.dir))
     }
 
     /// Claims and runs blocks, one per thread at a time.
     fn work(&self, share: &SharedSweep) -> Result<(), Exit> {
-        let (made, failed, planned) =
-            (AtomicU64::new(0), OnceLock::new(), self.empty_sweep.planned());
+        let (made, planned) = (AtomicU64::new(0), self.empty_sweep.planned());
         let bar = progress_bar(planned, "{wide_bar} {pos} of {len} runs, {eta} remaining");
-        let stopped = || self.signals.received().is_some() || failed.get().is_some();
-        let blocks = || {
-            while !stopped() {
-                let claim = share.claim(&self.options.seeds).map_err(report_fatal)?;
-                let Some((claim, left)) = claim else { break };
-                bar.set_position(planned - left);
-                made.fetch_add(self.run(claim, &stopped)?, Ordering::Relaxed);
-            }
-            Ok(())
+        let next = |stopped: &(dyn Fn() -> bool + Sync)| {
+            let claim = share.store.claim(&self.options.seeds).map_err(report_fatal)?;
+            let Some((claim, left)) = claim else { return Ok(false) };
+            bar.set_position(planned - left);
+            made.fetch_add(self.run(claim, stopped)?, Ordering::Relaxed);
+            Ok(true)
         };
-        let worker = || {
-            if let Err(exit) = blocks() {
-                failed.get_or_init(|| exit);
-            }
-        };
-        self.signals.interruptible_with(|| on_threads(self.options.threads, worker), abandon_runs);
+        let failed = run_blocks(self.options.threads, self.signals, &next).err();
         bar.finish_and_clear();
         noteln!("this process completed {} of {}", made.into_inner(), pluralize(planned, "run"));
-        let Some(exit) = failed.into_inner().or(self.signals.received()) else { return Ok(()) };
+        let Some(exit) = failed.or(self.signals.received()) else { return Ok(()) };
         noteln!("completed runs are saved; run the same command again to resume");
         Err(exit)
     }
@@ -114,15 +102,16 @@ impl SharedSweepWorker<'_> {
     /// Merges the finished blocks and writes the sweep's result files, unless these are already up
     /// to date. Returns `false` if some runs are missing or damaged and must be executed first.
     fn merge(&self, share: &SharedSweep) -> Result<bool, Exit> {
-        let guard = self.signals.interruptible_with(|| share.lock_for_merge(), abandon_runs);
+        let guard = self.signals.interruptible_with(|| share.store.lock_for_merge(), abandon_runs);
         let guard = guard.map_err(report_fatal)?;
-        let list = share.list().map_err(report_fatal)?;
+        let list = share.store.list().map_err(report_fatal)?;
         if !list.open(self.empty_sweep.combinations.len(), &self.options.seeds).is_empty() {
             return Ok(false);
         }
         // Avoid having many processes that finish together each read every row, unless they must
         // print it all.
-        if self.format == SummaryFormat::Text && guard.is_merged(&list, self.metrics) {
+        let stamp = share.stamp(&list, self.metrics);
+        if self.format == SummaryFormat::Text && share.store.is_merged(&stamp) {
             let chart = command_line("chart", &[path_argument(self.dir)]);
             noteln!(
                 "all runs are complete and the results are written; to view them, run `{chart}`"
@@ -131,10 +120,7 @@ impl SharedSweepWorker<'_> {
         }
         let gathered = self.signals.interruptible_with(|| share.gather(&list), abandon_runs);
         let (sweep, damaged) = gathered.map_err(share_failure)?;
-        for path in &damaged {
-            noteln!("warning: deleting `{}`, which is damaged", path.display());
-            remove(path).map_err(report_fatal)?;
-        }
+        remove_damaged(&damaged)?;
         if !damaged.is_empty() {
             return Ok(false);
         }
@@ -147,9 +133,48 @@ impl SharedSweepWorker<'_> {
         self.signals
             .finishing(|| write_and_show(&sweep, self.metrics, &folder, self.format, extras))?;
         drop(folder);
-        guard.mark_merged(&list, self.metrics).map_err(report_fatal)?;
+        guard.mark_merged(&stamp).map_err(report_fatal)?;
         Ok(true)
     }
+}
+
+/// Calls `next` repeatedly on each of `threads` threads, until it returns `false`, a call fails or a
+/// signal arrives. `next` claims and runs one block, and receives a function that tells it to stop.
+pub(super) fn run_blocks(
+    threads: usize,
+    signals: &Signals,
+    next: &(dyn Fn(&(dyn Fn() -> bool + Sync)) -> Result<bool, Exit> + Sync),
+) -> Result<(), Exit> {
+    let failed = OnceLock::new();
+    let stopped = || signals.received().is_some() || failed.get().is_some();
+    let worker = || {
+        while !stopped() {
+            match next(&stopped) {
+                Ok(true) => {}
+                Ok(false) => break,
+                Err(exit) => _ = failed.get_or_init(|| exit),
+            }
+        }
+    };
+    signals.interruptible_with(|| on_threads(threads, worker), abandon_runs);
+    failed.into_inner().map_or(Ok(()), Err)
+}
+
+/// Deletes the files of damaged blocks, so that these blocks are run again.
+pub(super) fn remove_damaged(damaged: &[PathBuf]) -> Result<(), Exit> {
+    for path in damaged {
+        noteln!("warning: deleting `{}`, which is damaged", path.display());
+        remove(path).map_err(report_fatal)?;
+    }
+    Ok(())
+}
+
+/// Reports that the blocks in `dir` were damaged in each of [`ROUNDS_MAX`] attempts.
+pub(super) fn faulty_disk(dir: &Path) -> Exit {
+    let dir = dir.display();
+    report_fatal(format_args!(
+        "result files in `{dir}` were damaged repeatedly after being written; check the disk"
+    ))
 }
 
 /// Prints why a shared folder cannot be used and returns the exit code.

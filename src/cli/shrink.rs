@@ -2,7 +2,7 @@
 
 use super::exit::{Exit, cannot_write, print_data, progress_bar, report_fatal};
 use super::failure_selection::{CODES, FailureSelection};
-use super::files::{PathArgument, ensure_distinct};
+use super::files::{PathArgument, ensure_distinct, path_below};
 use super::memory::jobs;
 use clap::{Args, value_parser};
 use std::fs::File;
@@ -164,12 +164,6 @@ fn relocate_scenario(
         }
     }
     Ok(text)
-}
-
-/// Returns the path of `file` relative to `folder`, or `None` if it is not in that folder.
-fn path_below(folder: &Path, file: &Path) -> Option<PathBuf> {
-    let (file, folder) = (file.canonicalize().ok()?, folder.canonicalize().ok()?);
-    file.strip_prefix(folder).ok().map(Path::to_path_buf)
 }
 
 /// Returns a name in `folder` that is free or already holds a copy of `file`, preferring `name`.

@@ -7,7 +7,7 @@ use winstorm_scenario::metrics::impact::ImpactKind::{
 };
 use winstorm_scenario::metrics::impact::{
     AdverseEffect, Evidence, Health, Impact, ImpactKind, LookupPeriod, NOTICED_NS, NameNeed,
-    PairOutcome, ProgramOutcome,
+    PairEffect, PairOutcome, ProgramOutcome,
 };
 use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, LookupResult};
 use winstorm_scenario::{
@@ -60,6 +60,8 @@ struct TrackedNeed {
     /// The time of the most recent recovery, at which a host resolved the name again after failing
     /// to.
     healed: SimTime,
+    /// Whether an uncached lookup has succeeded since the most recent failure of any host.
+    is_resolving: bool,
 }
 
 /// The hosts that have looked up a name.
@@ -76,6 +78,20 @@ struct TrackedHost {
     baseline: HostBaseline,
     harm: Option<HostHarm>,
     outcome: ProgramOutcome,
+    /// `None` until a lookup after the change fails or is slow.
+    times: Option<Box<HarmTimes>>,
+}
+
+/// The time that one host has lost in its lookups of one name since the change.
+#[derive(Default)]
+struct HarmTimes {
+    /// The number of failed lookups.
+    failures: u32,
+    /// The end of the latest lookup, if that lookup failed.
+    failing_until: Option<SimTime>,
+    /// The total length of the series of failed lookups, each from its first start to its last end.
+    failed_ns: u64,
+    slowest_ns: u64,
 }
 
 /// The lookup history of one host before the change. Hosts of the same entry may differ.
@@ -218,15 +234,22 @@ impl ImpactCollector {
                 let is_uninformative = need.harm() == Some(NotAsked) && !tracked.is_evaluated
                     || tracked.harm() == Some(FailedBefore) && tracked.before.always_failed();
                 impact.lookups += if is_uninformative { 0 } else { tracked.after.asked };
-                outcomes.extend(tracked.hosts.all);
+                let is_resolving = tracked.is_resolving;
+                outcomes.extend(
+                    tracked
+                        .hosts
+                        .all
+                        .into_iter()
+                        .map(|own| (own.effect(impact.needs.len(), is_resolving, end), own)),
+                );
             }
-            sort_by_key(&mut outcomes, |own| {
+            sort_by_key(&mut outcomes, |(_, own)| {
                 (own.host, own.harm.map_or(Unaffected, |it| it.harm), own.outcome.after.is_none())
             });
             let mut outcomes = outcomes.into_iter().peekable();
-            while let Some(&TrackedHost { host, .. }) = outcomes.peek() {
+            while let Some(&(effect, TrackedHost { host, .. })) = outcomes.peek() {
                 let (mut programs, mut has_asked, mut is_failing) = (Vec::new(), false, false);
-                while let Some(own) = outcomes.next_if(|it| it.host == host) {
+                while let Some((_, own)) = outcomes.next_if(|it| it.1.host == host) {
                     has_asked |= own.baseline.asked > 0;
                     is_failing |= own.baseline.is_failing;
                     programs
@@ -238,7 +261,8 @@ impl ImpactCollector {
                 touched.extend(harm.filter(|it| *it <= Slower).map(|_| host));
                 cut_off.extend(harm.filter(|it| *it <= Elsewhere).map(|_| host));
                 let uncertain = Vec::new();
-                let outcome = PairOutcome { before, after, harm, uncertain, is_judged, programs };
+                let outcome =
+                    PairOutcome { before, after, harm, uncertain, is_judged, programs, effect };
                 impact.pairs.insert((plan.name_of(host).into(), name), outcome);
             }
             impact.needs.extend(need.harm().map(|_| need));
@@ -332,6 +356,12 @@ impl TrackedNeed {
         } else {
             (missed, missed.or(slower))
         };
+        let has_failed = harm.is_some_and(|it| it <= Elsewhere);
+        self.is_resolving =
+            !has_failed && (self.is_resolving || missed.is_none() && took.is_some());
+        if has_failed || slower.is_some() || host.times.is_some() {
+            host.times.get_or_insert_default().record(ended, has_failed);
+        }
         match (&mut host.harm, harm) {
             (Some(own), _) if lost.is_none() && own.harm <= Elsewhere => {
                 (own.harm, self.healed) = (Interrupted, at)
@@ -388,11 +418,40 @@ impl TrackedHosts {
                     baseline: HostBaseline::default(),
                     harm: None,
                     outcome,
+                    times: None,
                 });
                 index.insert(hash, place);
                 place
             });
         &mut all[place as usize]
+    }
+}
+
+impl TrackedHost {
+    /// Returns the effect on this host in a run that ends at `end`; see [`PairEffect`].
+    fn effect(&self, need: usize, is_resolving: bool, end: SimTime) -> Option<PairEffect> {
+        let (harm, times) = (self.harm?.harm, self.times.as_ref()?);
+        let (harm, duration_ns) = match (harm, times.failing_until) {
+            (NotFound | Elsewhere, Some(last)) if times.failures > 1 || !is_resolving => {
+                (harm, times.failed_ns + end.0.saturating_sub(last.0))
+            }
+            (NotFound | Elsewhere | Interrupted, _) => (Interrupted, times.failed_ns),
+            (Slower, _) => (Slower, times.slowest_ns),
+            _ => return None,
+        };
+        Some(PairEffect { need, harm, duration_ns })
+    }
+}
+
+impl HarmTimes {
+    fn record(&mut self, ended: &CompletedLookup<'_>, has_failed: bool) {
+        let (started, ended) = (ended.lookup.started, ended.lookup.ended);
+        self.slowest_ns = self.slowest_ns.max(ended.since(started).nanos());
+        if has_failed {
+            self.failures = self.failures.saturating_add(1);
+            self.failed_ns += ended.0.saturating_sub(self.failing_until.unwrap_or(started).0);
+        }
+        self.failing_until = has_failed.then_some(ended);
     }
 }
 

@@ -46,10 +46,16 @@ pub fn failure_command(verb: &str, result: &RunResult, failure: &ExpectationResu
     command(verb, &result.scenario, seed, &result.overrides, title.as_deref())
 }
 
-/// Returns the command that searches for a seed with which the same scenario fails.
-pub fn search_command(result: &RunResult) -> String {
+/// Returns the sweep that looks for a seed with which the same scenario fails.
+pub fn seed_sweep_command(result: &RunResult) -> String {
     command("sweep", &result.scenario, ["--seeds", "1..1000"], &result.overrides, None)
         + " --until-failure --out out/search"
+}
+
+/// Returns the command that adds single faults to the scenario and seed of a run.
+pub fn search_command(result: &RunResult) -> String {
+    let seed = ["--seed", &result.seed.to_string()];
+    command("search", &result.scenario, seed, &result.overrides, None)
 }
 
 /// Returns the command `verb` for a scenario. `failure` is the title of the failure to select.

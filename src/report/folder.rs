@@ -27,12 +27,14 @@ pub(super) const MANIFEST: &str = "files.txt";
 const MANIFEST_MARK: &str = "Written by winstorm";
 /// The prefix and suffix of the numbered files that hold the rows of an unfinished sweep.
 const ROWS: (&str, &str) = ("unfinished-", ".jsonl");
-/// The subfolder that holds the rows of a shared sweep.
+/// The subfolder that holds the rows of a shared sweep or of a search.
 pub(super) const BLOCKS: &str = "blocks";
 /// The prefix of the temporary name that the `blocks` subfolder has while it is being created.
 pub(super) const BLOCKS_TEMP_PREFIX: &str = ".blocks-";
 /// The name of the file that describes a shared sweep. The file is in the `blocks` subfolder.
-pub(super) const BLOCKS_HEAD: &str = "sweep.json";
+pub(super) const SWEEP_HEAD: &str = "sweep.json";
+/// The name of the file that describes a search. The file is in the `blocks` subfolder.
+pub(super) const SEARCH_HEAD: &str = "search.jsonl";
 /// The maximum number of processes that can write into one folder.
 const WRITERS_MAX: u32 = 1000;
 
@@ -61,22 +63,20 @@ impl Folder {
     ///
     /// # Errors
     ///
-    /// Returns an error if the folder is not writable, or if it contains a shared sweep, files
+    /// Returns an error if the folder is not writable, or if it contains saved blocks, files
     /// that winstorm did not write, or results that another program has open
     /// ([`OutputError::is_refusal`]).
     pub fn open(dir: &Path) -> Result<Folder, OutputError> {
         let folder = Folder::open_beside_blocks(dir)?;
-        if is_shared(dir) {
-            let why = "it contains a sweep that was started with `--share`; choose another folder, or \
-                 delete this folder";
-            return Err(folder.refused(why));
+        if let Some(head) = blocks_head(dir) {
+            return Err(foreign_blocks(dir, head));
         }
         ensure_not_in_use(&RealDisk, dir, &folder.found.old)?;
         Ok(folder)
     }
 
-    /// Opens `dir` for writing the results of a shared sweep. Unlike [`Folder::open_finished`],
-    /// this accepts a folder that already contains a shared sweep.
+    /// Opens `dir` for writing the results of its blocks. Unlike [`Folder::open_finished`],
+    /// this accepts a folder that already contains blocks.
     pub(super) fn open_shared(dir: &Path) -> Result<Folder, OutputError> {
         Folder::open_beside_blocks(dir)?.without_rows()
     }
@@ -213,7 +213,9 @@ impl FolderContents {
         for (name, is_dir) in winstorm_base::sorted_by_key(names, Clone::clone) {
             let relative = format!("{inside}{name}");
             let path = dir.join(&relative);
-            if relative.starts_with(BLOCKS_TEMP_PREFIX) || relative == BLOCKS && is_shared(dir) {
+            if relative.starts_with(BLOCKS_TEMP_PREFIX)
+                || relative == BLOCKS && blocks_head(dir).is_some()
+            {
                 continue;
             }
             if is_dir && known.iter().any(|known| known.starts_with(&format!("{relative}/"))) {
@@ -233,12 +235,13 @@ impl FolderContents {
                 let _ = self.scan(dir, &format!("{relative}/"), known);
             } else {
                 // Emptying a shared folder would lose its runs.
-                let advice = match is_shared(dir) {
-                    true => {
+                let advice = match blocks_head(dir) {
+                    Some(SEARCH_HEAD) => "move the file elsewhere",
+                    Some(_) => {
                         "move the file elsewhere, or run `winstorm chart` with `--out` to write \
                          to another folder"
                     }
-                    false => "choose another folder, or empty this folder",
+                    None => "choose another folder, or empty this folder",
                 };
                 let name = relative.replace('/', std::path::MAIN_SEPARATOR_STR);
                 let why = format!("it contains `{name}`, which winstorm did not write; {advice}");
@@ -274,9 +277,18 @@ pub(super) fn is_complete(dir: &Path) -> bool {
     !names.is_empty() && names.iter().all(|name| dir.join(name).exists())
 }
 
-/// Returns whether `dir` contains a shared sweep.
-pub(super) fn is_shared(dir: &Path) -> bool {
-    dir.join(BLOCKS).join(BLOCKS_HEAD).exists()
+/// Returns the name of the header of the blocks in `dir`, or `None` if `dir` has no blocks.
+pub(super) fn blocks_head(dir: &Path) -> Option<&'static str> {
+    [SWEEP_HEAD, SEARCH_HEAD].into_iter().find(|head| dir.join(BLOCKS).join(head).exists())
+}
+
+/// Returns the error that refuses `dir` because of its blocks, whose header has the name `head`.
+pub(super) fn foreign_blocks(dir: &Path, head: &str) -> OutputError {
+    let work = match head {
+        SWEEP_HEAD => "a sweep that was started with `--share`",
+        _ => "the saved progress of a search",
+    };
+    refused(dir, &format!("it contains {work}; choose another folder, or delete this folder"))
 }
 
 /// Returns the text of a manifest that lists `names`.

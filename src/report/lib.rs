@@ -31,6 +31,7 @@ mod parquet;
 pub mod pcapng;
 mod perfetto;
 mod rows;
+mod search;
 mod share;
 mod shell;
 mod state;
@@ -43,8 +44,8 @@ mod timeline;
 
 pub use chart::Chart;
 pub use command::{
-    command_line, failure_command, path_argument, search_command, set_program_name, share_command,
-    shell_line, sweep_command,
+    command_line, failure_command, path_argument, search_command, seed_sweep_command,
+    set_program_name, share_command, shell_line, sweep_command,
 };
 pub use diagnosis::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
 pub use folder::{Folder, is_desktop_file, is_results_folder};
@@ -53,7 +54,12 @@ pub use output::{OutputError, PendingFile, remove, render_all, write_all};
 pub use overview::charts;
 pub use page::page;
 pub use perfetto::PerfettoWriter;
-pub use share::{BlockClaim, BlockList, MergeGuard, SeedBlock, ShareError, SharedSweep};
+pub use search::{
+    EarlyFailure, SearchExtras, SearchReport, WitnessFile, search_files, search_json, search_text,
+};
+pub use share::{
+    Block, BlockClaim, BlockList, BlockStore, MergeGuard, SavedSearch, ShareError, SharedSweep,
+};
 pub use shell::unescape_arguments;
 pub use state::{history_json, history_text, state_json, state_text};
 pub use summary::{Style, SummaryExtras, impact_text, text};

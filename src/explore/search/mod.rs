@@ -28,7 +28,9 @@ pub enum SearchError {
     #[error("the scenario already fails without an added fault")]
     FailsAlready { witness: Box<Witness>, baseline: String },
     /// Nothing in the scenario can fail.
-    #[error("there is nothing to search: the scenario has no servers, links or routers, and its hosts send no messages")]
+    #[error(
+        "there is nothing to search: the scenario has no servers, links or routers, and its hosts send no messages"
+    )]
     NoPoints,
     /// The user interrupted the program.
     #[error("interrupted")]
@@ -45,7 +47,11 @@ pub struct Search {
 
 impl Search {
     /// Runs the scenario and derives the jobs.
-    pub fn prepare(plan: &SweepPlan, options: SearchOptions, stopped: &(dyn Fn() -> bool + Sync)) -> Result<Search, SearchError> {
+    pub fn prepare(
+        plan: &SweepPlan,
+        options: SearchOptions,
+        stopped: &(dyn Fn() -> bool + Sync),
+    ) -> Result<Search, SearchError> {
         Err(SearchError::NoPoints)
     }
     pub fn outline(&self) -> &SearchOutline {
@@ -56,7 +62,11 @@ impl Search {
         SearchResults::default()
     }
     /// Runs one job. Panics are caught and become findings.
-    pub fn run_job(&self, job: u64, stopped: &(dyn Fn() -> bool + Sync)) -> Result<SearchResults, SearchError> {
+    pub fn run_job(
+        &self,
+        job: u64,
+        stopped: &(dyn Fn() -> bool + Sync),
+    ) -> Result<SearchResults, SearchError> {
         Err(SearchError::Stopped)
     }
     /// Returns the other files that the scenario reads.
@@ -65,7 +75,11 @@ impl Search {
     }
     /// Returns the text of a scenario file that reproduces `witness`. `rename` maps each of
     /// [`Search::files`] to its path relative to the new file.
-    pub fn scenario_text(&self, witness: &Witness, rename: &mut dyn FnMut(&Path) -> String) -> String {
+    pub fn scenario_text(
+        &self,
+        witness: &Witness,
+        rename: &mut dyn FnMut(&Path) -> String,
+    ) -> String {
         String::new()
     }
 }

@@ -5,18 +5,18 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use winstorm_base::{hash_bytes, sorted_by_key};
 
-/// A range of consecutive seeds of one combination.
+/// A range of consecutive seeds of one combination of a sweep, or of consecutive jobs of a search.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct SeedBlock {
-    /// The index of the combination.
+pub struct Block {
+    /// The index of the combination. A search has only the combination 0.
     pub combination: usize,
-    /// The first seed.
+    /// The first seed or job.
     pub from: u64,
-    /// The last seed, inclusive.
+    /// The last seed or job, inclusive.
     pub until: u64,
 }
 
-impl SeedBlock {
+impl Block {
     /// Returns the number of runs in the block.
     pub fn runs(self) -> u64 {
         (self.until - self.from).saturating_add(1)
@@ -34,21 +34,21 @@ impl SeedBlock {
         format!("{self}.{:016x}.jsonl", hash_bytes(rows))
     }
 
-    fn parse(name: &str) -> Option<SeedBlock> {
+    fn parse(name: &str) -> Option<Block> {
         let (combination, seeds) = name.split_once('_')?;
         let (from, until) = range(seeds)?.into_inner();
         let combination = combination.parse::<usize>().ok()?.checked_sub(1)?;
-        Some(SeedBlock { combination, from, until })
+        Some(Block { combination, from, until })
     }
 
-    fn overlaps(self, other: SeedBlock) -> bool {
+    pub(super) fn overlaps(self, other: Block) -> bool {
         self.combination == other.combination
             && self.from <= other.until
             && other.from <= self.until
     }
 }
 
-impl fmt::Display for SeedBlock {
+impl fmt::Display for Block {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}_{}-{}", self.combination + 1, self.from, self.until)
     }
@@ -69,10 +69,10 @@ fn range(text: &str) -> Option<RangeInclusive<u64>> {
 pub struct BlockList {
     wanted: Vec<RangeInclusive<u64>>,
     /// The finished blocks with their file names, sorted.
-    pub(super) done: Vec<(SeedBlock, String)>,
+    pub(super) done: Vec<(Block, String)>,
     /// The claim files and temporary row files, each as its block and file name. The process that
     /// created such a file may no longer be running.
-    begun: Vec<(SeedBlock, String)>,
+    begun: Vec<(Block, String)>,
 }
 
 impl BlockList {
@@ -80,7 +80,7 @@ impl BlockList {
         let mut list = BlockList::default();
         for name in names {
             let Some((first, rest)) = name.split_once('.') else { continue };
-            match (SeedBlock::parse(first), rest.rsplit('.').next()) {
+            match (Block::parse(first), rest.rsplit('.').next()) {
                 (Some(block), Some("jsonl")) => list.done.push((block, name)),
                 (Some(block), Some("claim" | "part")) => list.begun.push((block, name)),
                 (None, Some("wanted")) => list.wanted.extend(range(first)),
@@ -117,13 +117,13 @@ impl BlockList {
     ///
     /// Block boundaries are at multiples of a power of two, so that the blocks of different seed
     /// ranges align.
-    pub fn open(&self, combinations: usize, seeds: &RangeInclusive<u64>) -> Vec<SeedBlock> {
+    pub fn open(&self, combinations: usize, seeds: &RangeInclusive<u64>) -> Vec<Block> {
         let (from, until) = (*seeds.start(), *seeds.end());
         let runs = (until - from).saturating_add(1).saturating_mul(combinations as u64);
         let size = 1 << (runs.isqrt() / 4).max(1).ilog2();
-        let all = (0..combinations).map(|combination| SeedBlock { combination, from, until });
-        let cut = |gap: SeedBlock| {
-            (gap.from / size..=gap.until / size).map(move |nth| SeedBlock {
+        let all = (0..combinations).map(|combination| Block { combination, from, until });
+        let cut = |gap: Block| {
+            (gap.from / size..=gap.until / size).map(move |nth| Block {
                 from: gap.from.max(nth * size),
                 until: gap.until.min(nth * size + (size - 1)),
                 ..gap
@@ -133,7 +133,7 @@ impl BlockList {
     }
 
     /// Returns the unfinished parts of a block.
-    fn gaps(&self, mut rest: SeedBlock) -> Vec<SeedBlock> {
+    fn gaps(&self, mut rest: Block) -> Vec<Block> {
         let mut gaps = Vec::new();
         let first = self.done.partition_point(|(done, _)| done.combination < rest.combination);
         let end = self.done.partition_point(|(done, _)| done.combination <= rest.combination);
@@ -142,7 +142,7 @@ impl BlockList {
                 continue;
             }
             if done.from > rest.from {
-                gaps.push(SeedBlock { until: done.from - 1, ..rest });
+                gaps.push(Block { until: done.from - 1, ..rest });
             }
             if done.until >= rest.until {
                 return gaps;
@@ -154,7 +154,7 @@ impl BlockList {
     }
 
     /// Returns the number of claim files and temporary files whose range of seeds overlaps `block`.
-    pub(super) fn claims(&self, block: SeedBlock) -> usize {
+    pub(super) fn claims(&self, block: Block) -> usize {
         self.begun.iter().filter(|(begun, _)| begun.overlaps(block)).count()
     }
 
@@ -162,7 +162,7 @@ impl BlockList {
     ///
     /// Processes that saw the same list of files get the same name, so only one of them succeeds in
     /// creating the file.
-    pub(super) fn free_claim(&self, block: SeedBlock) -> String {
+    pub(super) fn free_claim(&self, block: Block) -> String {
         let names = (self.claims(block) + 1..).map(|nth| block.claim_name(nth));
         let mut free = names.filter(|name| self.begun.iter().all(|(_, taken)| taken != name));
         free.next().expect("there are more numbers than files")
@@ -210,8 +210,8 @@ mod tests {
     fn a_claim_counts_until_all_of_its_runs_are_done() {
         let some = list(&["1_0-3.2.claim", "1_4-7.1.claim", "1_0-1.f.part", "1_0-2.a.jsonl"]);
         assert_eq!(Vec::from_iter(some.superseded()), ["1_0-1.f.part"]);
-        assert_eq!(some.claims(SeedBlock { combination: 0, from: 3, until: 3 }), 1);
-        let first = SeedBlock { combination: 0, from: 0, until: 3 };
+        assert_eq!(some.claims(Block { combination: 0, from: 3, until: 3 }), 1);
+        let first = Block { combination: 0, from: 0, until: 3 };
         assert_eq!(list(&["1_0-3.2.claim"]).free_claim(first), "1_0-3.3.claim");
     }
 }

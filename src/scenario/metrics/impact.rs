@@ -133,6 +133,21 @@ pub struct PairOutcome {
     pub is_judged: bool,
     /// The results of each kind of program, starting with the one that is affected most.
     pub programs: Vec<ProgramOutcome>,
+    /// The length of the effect, if the name was lost, interrupted or slower.
+    pub effect: Option<PairEffect>,
+}
+
+/// How long a change affected one host's lookups of one name.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct PairEffect {
+    /// The index in [`Impact::needs`] of the host's entry and the name.
+    pub need: usize,
+    /// The effect. Unlike in [`PairOutcome::harm`], a single failed lookup counts as an interruption
+    /// if the host did not try again and another host of its entry has since resolved the name.
+    pub harm: ImpactKind,
+    /// The time, in nanoseconds, during which consecutive lookups failed. For a lost name it extends
+    /// to the end of the run. For [`ImpactKind::Slower`], it is the duration of the slowest lookup.
+    pub duration_ns: u64,
 }
 
 /// The part of a [`PairOutcome`] that concerns one kind of program.

@@ -185,7 +185,8 @@ impl SearchResults {
         for (title, count) in other.reached {
             *self.reached.entry(title).or_default() += count;
         }
-        for (own, other) in [(&mut self.findings, other.findings), (&mut self.impact, other.impact)] {
+        for (own, other) in [(&mut self.findings, other.findings), (&mut self.impact, other.impact)]
+        {
             for (key, witness) in other {
                 let merged = match own.remove(&key) {
                     Some(known) => known.merged_with(witness),

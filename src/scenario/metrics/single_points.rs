@@ -1,10 +1,20 @@
 //! The effect of the permanent failure of one server, router or link.
+//!
+//! The effect is the difference between two runs of one seed, so the damage that the scenario's own
+//! faults and steps cause in both runs does not count.
 
+use super::attribution::Interruptions;
+use super::impact::{Impact, ImpactKind, NOTICED_NS, PairEffect};
 use super::result::RunResult;
 use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
+use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
+
+/// The maximum number of items that a [`Listed`] keeps.
+const LISTED_MAX: usize = 8;
 
 /// What the clients lose if one part of the network fails for good.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
 pub struct SinglePoint {
     /// The number of the search's job.
     pub job: u64,
@@ -12,6 +22,77 @@ pub struct SinglePoint {
     pub kind: String,
     /// The name of the part in the scenario.
     pub name: String,
+    /// The effect on lookups, or `None` if no lookup after the failure could be evaluated.
+    pub lookups: Option<LookupLosses>,
+    /// The other services that the failure interrupts, the worst first.
+    pub services: Listed<ServiceLoss>,
+    /// Limitations of the measurement; see [`Impact::caveats`].
+    pub caveats: Vec<String>,
+}
+
+/// The first few items of a list, and the length of the whole list.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Listed<T> {
+    /// The length of the whole list.
+    pub count: u64,
+    /// At most eight items from the start of the list.
+    pub first: Vec<T>,
+}
+
+/// The effect of a failure on lookups. A host counts only under the worst effect that it suffers.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct LookupLosses {
+    /// Whether the lookups come from a workload that is marked as `estimated`.
+    pub is_estimated: bool,
+    /// The number of hosts that lose a name until the end of the run.
+    pub hosts_cut_off: u64,
+    /// The number of hosts that lose a name for a while.
+    pub hosts_interrupted: u64,
+    /// The number of hosts whose lookups only take longer.
+    pub hosts_slowed: u64,
+    /// The number of names that at least one host loses until the end of the run.
+    pub names_lost: u64,
+    /// Who loses which names, the worst first.
+    pub losses: Listed<NameLoss>,
+}
+
+/// The host entries that suffer the same effect for the same names.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct NameLoss {
+    /// The effect on the names.
+    pub effect: NameEffect,
+    /// The number of affected hosts.
+    pub hosts: u64,
+    /// The entries of the affected hosts, such as `client-{1..40}`.
+    pub entries: Listed<String>,
+    /// The names for which at least one of the hosts suffers the effect.
+    pub names: Listed<String>,
+    /// The longest time for which a host lacked a name, in nanoseconds. This is a lower bound, because
+    /// only lookups reveal it. For [`NameEffect::Slower`], it is the duration of the slowest lookup.
+    pub duration_ns: u64,
+}
+
+/// The effects of a failure on the lookups of a name, the worst first.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum NameEffect {
+    /// The name is not found, or leads to another address, until the end of the run.
+    Lost,
+    /// The name is lost for a while.
+    Interrupted,
+    /// Lookups succeed, but take at least a second longer.
+    Slower,
+}
+
+/// An interruption of a service other than name resolution.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ServiceLoss {
+    /// The state of the service; see [`Interruptions::title`].
+    pub title: String,
+    /// The downtime that the failure adds, in nanoseconds, but no more than the longest interruption.
+    pub duration_ns: u64,
+    /// Whether the service is still down at the end of the run.
+    pub is_lower_bound: bool,
 }
 
 impl SinglePoint {
@@ -20,9 +101,141 @@ impl SinglePoint {
     pub fn between(
         job: u64,
         (kind, name): (&str, &str),
-        _baseline: &RunResult,
-        _failed: &RunResult,
+        baseline: &RunResult,
+        failed: &RunResult,
     ) -> SinglePoint {
-        SinglePoint { job, kind: kind.into(), name: name.into() }
+        let impacts = baseline.impact.as_ref().zip(failed.impact.as_ref());
+        let measured = impacts.filter(|(_, failed)| failed.lookups > 0);
+        let services =
+            failed.interruptions.iter().filter_map(|it| service_loss(it, baseline, failed));
+        let services = sorted_by_key(services, |it| Reverse((it.is_lower_bound, it.duration_ns)));
+        SinglePoint {
+            job,
+            kind: kind.into(),
+            name: name.into(),
+            lookups: measured.map(|(baseline, failed)| LookupLosses::between(baseline, failed)),
+            services: services.into_iter().collect(),
+            caveats: measured.map(|(_, failed)| failed.caveats.clone()).unwrap_or_default(),
+        }
     }
+
+    /// Returns a key by which a worse failure is greater. Lost names count most, then services that
+    /// stay down, then interruptions, and then slow lookups. All elements are 0 if no effect was seen.
+    pub fn severity(&self) -> [u64; 7] {
+        let count = |of: fn(&LookupLosses) -> u64| self.lookups.as_ref().map_or(0, of);
+        let longest = |effect| {
+            let losses = self.lookups.iter().flat_map(|it| &it.losses.first);
+            losses.filter(|it| it.effect == effect).map(|it| it.duration_ns).max().unwrap_or(0)
+        };
+        let downtime = self.services.first.first().map_or(0, |it| it.duration_ns);
+        [
+            count(|it| it.hosts_cut_off),
+            count(|it| it.names_lost),
+            self.services.first.iter().filter(|it| it.is_lower_bound).count() as u64,
+            count(|it| it.hosts_interrupted),
+            longest(NameEffect::Lost).max(longest(NameEffect::Interrupted)).max(downtime),
+            count(|it| it.hosts_slowed),
+            longest(NameEffect::Slower),
+        ]
+    }
+
+    /// Returns whether the failure had an effect on a lookup or another service.
+    pub fn is_harmful(&self) -> bool {
+        self.severity() != [0; 7]
+    }
+}
+
+impl<T> Default for Listed<T> {
+    fn default() -> Self {
+        Listed { count: 0, first: Vec::new() }
+    }
+}
+
+impl<T> FromIterator<T> for Listed<T> {
+    fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
+        let mut items = items.into_iter();
+        let first = Vec::from_iter(items.by_ref().take(LISTED_MAX));
+        Listed { count: (first.len() + items.count()) as u64, first }
+    }
+}
+
+impl LookupLosses {
+    fn between(baseline: &Impact, failed: &Impact) -> LookupLosses {
+        let (mut worst, mut lost) = (SortedMap::new(), SortedSet::new());
+        let mut by_entry: SortedMap<_, (SortedSet<&str>, SortedSet<&str>, u64)> = SortedMap::new();
+        for (pair, outcome) in &failed.pairs {
+            let Some(own) = outcome.effect else { continue };
+            let usual = baseline.pairs.get(pair).and_then(|it| it.effect);
+            let Some((effect, duration_ns)) = added_effect(usual, own) else { continue };
+            let (host, need) = (pair.0.as_str(), &failed.needs[own.need]);
+            let known = worst.entry(host).or_insert(effect);
+            *known = effect.min(*known);
+            lost.extend((effect == NameEffect::Lost).then_some(&need.name));
+            let (hosts, names, longest) = by_entry.entry((effect, &need.who)).or_default();
+            hosts.insert(host);
+            names.insert(&need.name);
+            *longest = duration_ns.max(*longest);
+        }
+        let mut by_names: SortedMap<_, (Vec<&String>, u64, u64)> = SortedMap::new();
+        for ((effect, entry), (hosts, names, duration_ns)) in by_entry {
+            let key = (effect, Vec::from_iter(names));
+            let (entries, count, longest) = by_names.entry(key).or_default();
+            entries.push(entry);
+            (*count, *longest) = (*count + hosts.len() as u64, duration_ns.max(*longest));
+        }
+        let losses =
+            by_names.into_iter().map(|((effect, names), (entries, hosts, duration_ns))| {
+                let entries = entries.into_iter().cloned().collect();
+                let names = names.into_iter().map(String::from).collect();
+                NameLoss { effect, hosts, entries, names, duration_ns }
+            });
+        let losses = sorted_by_key(losses, |it| (it.effect, Reverse((it.hosts, it.names.count))));
+        let hosts_with = |effect| worst.values().filter(|it| **it == effect).count() as u64;
+        LookupLosses {
+            is_estimated: failed.is_estimated,
+            hosts_cut_off: hosts_with(NameEffect::Lost),
+            hosts_interrupted: hosts_with(NameEffect::Interrupted),
+            hosts_slowed: hosts_with(NameEffect::Slower),
+            names_lost: lost.len() as u64,
+            losses: losses.into_iter().collect(),
+        }
+    }
+}
+
+/// Returns the effect and duration by which `own` is worse than `usual`, the effect in the baseline.
+fn added_effect(usual: Option<PairEffect>, own: PairEffect) -> Option<(NameEffect, u64)> {
+    let kind = |it: PairEffect| match it.harm {
+        ImpactKind::Slower => NameEffect::Slower,
+        ImpactKind::Interrupted => NameEffect::Interrupted,
+        _ => NameEffect::Lost,
+    };
+    let Some(usual) = usual.filter(|usual| kind(*usual) <= kind(own)) else {
+        return Some((kind(own), own.duration_ns));
+    };
+    let added = own.duration_ns.saturating_sub(usual.duration_ns);
+    let duration_ns = if kind(own) == NameEffect::Slower { own.duration_ns } else { added };
+    (kind(usual) == kind(own) && added >= NOTICED_NS).then_some((kind(own), duration_ns))
+}
+
+/// Returns the downtime that `service`, of the run `failed`, has in addition to that in `baseline`.
+fn service_loss(
+    service: &Interruptions,
+    baseline: &RunResult,
+    failed: &RunResult,
+) -> Option<ServiceLoss> {
+    let since_ns = failed.impact.as_ref().map_or(0, |it| it.since_ns);
+    // The total and the longest downtime since the failure, and the number of unfinished periods.
+    let measure = |service: &Interruptions, run: &RunResult| {
+        service.periods.iter().fold((0_u64, 0, 0), |(total, longest, open), ((from, until), _)| {
+            let end = until.map_or(run.sim_time.nanos(), |it| it.0);
+            let length = end.saturating_sub(from.0.max(since_ns));
+            (total.saturating_add(length), length.max(longest), open + u64::from(until.is_none()))
+        })
+    };
+    let (total, longest, open) = measure(service, failed);
+    let usual = baseline.interruptions.iter().find(|it| it.title == service.title);
+    let (usual_total, _, usual_open) = usual.map(|it| measure(it, baseline)).unwrap_or_default();
+    let duration_ns = total.saturating_sub(usual_total).min(longest);
+    let (title, is_lower_bound) = (service.title.clone(), open > usual_open);
+    (duration_ns >= NOTICED_NS).then_some(ServiceLoss { title, duration_ns, is_lower_bound })
 }

@@ -1,0 +1,224 @@
+//! The JSON summary of a search, and the tables, the chart and the page in its output folder.
+
+use super::result::{PointCounts, SearchReport, WitnessFile};
+use super::single_points::{self, COLUMNS};
+use super::text::IMPACT;
+use crate::chart::{Chart, Placement, RenderedChart, chart_files};
+use crate::format::{capitalize, escape, grouped};
+use crate::html::{Html, Markup, td};
+use crate::json::{OrderedObject, compact, indented};
+use serde::Serialize;
+use std::path::Path;
+use winstorm_base::csv_row;
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::search::{AddedFault, PointKind};
+use winstorm_scenario::metrics::single_points::SinglePoint;
+
+/// The name of the file from which `winstorm chart` reads a [`SearchReport`].
+pub(crate) const SAVED_REPORT: &str = "search-state.json";
+/// The maximum number of single points of failure on the page.
+const PAGE_POINTS_MAX: usize = 200;
+
+/// The JSON summary. The digest is sixteen hex digits, as in the summary of a run.
+#[derive(Serialize)]
+struct SearchSummary<'a> {
+    scenario: &'a str,
+    options: &'a [String],
+    title: &'a str,
+    seed: u64,
+    digest: String,
+    verdict: Verdict,
+    statements: Vec<String>,
+    /// Whether every job is finished and every single fault has been tried.
+    is_exhaustive: bool,
+    jobs: u64,
+    missing_jobs: u64,
+    runs: u64,
+    preparation_runs: u64,
+    wall_s: Option<f64>,
+    single_faults: PointCounts,
+    kinds: Vec<KindJson>,
+    derived_pairs: u64,
+    tried_pairs: u64,
+    findings: Vec<WitnessJson<'a>>,
+    impact: Vec<WitnessJson<'a>>,
+    unreached: Vec<&'a String>,
+    single_points_from_ns: u64,
+    assumes_lookups: bool,
+    /// The worst first.
+    single_points: Vec<&'a SinglePoint>,
+    notes: &'a [String],
+}
+
+#[derive(Serialize)]
+struct KindJson {
+    kind: PointKind,
+    #[serde(flatten)]
+    counts: PointCounts,
+}
+
+#[derive(Serialize)]
+struct WitnessJson<'a> {
+    violated: &'a str,
+    detail: &'a str,
+    cause: Option<&'a str>,
+    is_internal: bool,
+    runs: u64,
+    first_run: u64,
+    baseline: Option<&'a str>,
+    faults: &'a [AddedFault],
+    /// The path of the scenario file, or `None` if it has not been written.
+    file: Option<String>,
+    commands: OrderedObject<String>,
+}
+
+/// Returns the summary of a search as one line of JSON, without a trailing newline. `folder` is the
+/// output folder, if the findings have been written to it. `wall_s` is the wall time in seconds.
+pub fn search_json(report: &SearchReport, folder: Option<&Path>, wall_s: Option<f64>) -> String {
+    compact(&summary(report, folder, wall_s))
+}
+
+/// Renders the files of a search, other than its scenario files, as (relative name, contents). Paths
+/// in the files are relative to the output folder, so the contents depend only on `report`.
+pub fn search_files(report: &SearchReport) -> Vec<(String, Vec<u8>)> {
+    let chart = single_points::chart(report);
+    let charts = Vec::from_iter(chart.iter().map(Chart::render));
+    let texts = [
+        ("report.html", page(report, &charts)),
+        ("search.json", indented(&summary(report, Some(Path::new("")), None))),
+        ("classes.csv", classes_csv(report)),
+        ("single-points.csv", single_points_csv(report)),
+        (SAVED_REPORT, compact(report) + "\n"),
+    ];
+    let texts = texts.map(|(name, text)| (name.to_string(), text.into_bytes()));
+    texts.into_iter().chain(chart_files(charts)).collect()
+}
+
+fn summary<'a>(
+    report: &'a SearchReport,
+    folder: Option<&Path>,
+    wall_s: Option<f64>,
+) -> SearchSummary<'a> {
+    let SearchReport { scenario, options, outline, results, .. } = report;
+    let witness = |file: &WitnessFile<'a>| {
+        let commands = folder.into_iter().flat_map(|folder| file.commands(folder));
+        WitnessJson {
+            violated: &file.witness.violated,
+            detail: &file.witness.detail,
+            cause: file.witness.cause.as_deref(),
+            is_internal: file.witness.is_internal,
+            runs: file.witness.runs,
+            first_run: file.run,
+            baseline: outline.baselines.get(file.witness.baseline).map(|it| &*it.description),
+            faults: &file.witness.faults,
+            file: folder.map(|folder| file.path(folder)),
+            commands: OrderedObject(commands.map(|(label, line)| (label.into(), line)).collect()),
+        }
+    };
+    let files = report.witnesses();
+    let kinds = report.counts_by_kind().into_iter();
+    SearchSummary {
+        scenario,
+        options,
+        title: &outline.title,
+        seed: outline.seed,
+        digest: format!("{:016x}", results.digest),
+        verdict: report.verdict(),
+        statements: report.statements(),
+        is_exhaustive: report.is_exhaustive(),
+        jobs: report.jobs(),
+        missing_jobs: report.missing_jobs(),
+        runs: results.runs,
+        preparation_runs: outline.preparation_runs,
+        wall_s,
+        single_faults: report.counts(None),
+        kinds: kinds.map(|(kind, counts)| KindJson { kind, counts }).collect(),
+        derived_pairs: results.pairs,
+        tried_pairs: results.pairs_tried,
+        findings: files.iter().filter(|it| !it.is_impact).map(witness).collect(),
+        impact: files.iter().filter(|it| it.is_impact).map(witness).collect(),
+        unreached: report.unreached(),
+        single_points_from_ns: outline.single_points_from_ns,
+        assumes_lookups: outline.assumes_lookups,
+        single_points: report.single_points(),
+        notes: &outline.notes,
+    }
+}
+
+fn classes_csv(report: &SearchReport) -> String {
+    let mut out = String::new();
+    csv_row(&mut out, ["kind", "class", "baseline", "points", "planned", "tried"]);
+    for (index, class) in report.outline.classes.iter().enumerate() {
+        let baseline =
+            report.outline.baselines.get(class.baseline).map_or("", |it| &it.description);
+        let counts = [class.points, class.planned, report.tried(index)].map(|n| n.to_string());
+        let texts = [class.kind.title(), &class.description, baseline];
+        csv_row(&mut out, texts.into_iter().chain(counts.iter().map(String::as_str)));
+    }
+    out
+}
+
+/// Returns the table of the single points of failure. A value that was not measured is empty.
+fn single_points_csv(report: &SearchReport) -> String {
+    let mut out = String::new();
+    let head = "rank,kind,name,hosts_cut_off,hosts_interrupted,hosts_slowed,names_lost,\
+                lookups_are_guessed,services_interrupted,effects";
+    csv_row(&mut out, head.split(','));
+    for (rank, point) in (1_u64..).zip(report.single_points()) {
+        let mut cells = vec![rank.to_string(), point.kind.clone(), point.name.clone()];
+        if let Some(it) = &point.lookups {
+            let counts = [it.hosts_cut_off, it.hosts_interrupted, it.hosts_slowed, it.names_lost];
+            cells.extend(counts.map(|n| n.to_string()));
+            cells.push((it.is_estimated || report.outline.assumes_lookups).to_string());
+        }
+        cells.resize(8, String::new());
+        cells.push(point.services.count.to_string());
+        cells.push(single_points::effects(point, usize::MAX, usize::MAX).join("; "));
+        csv_row(&mut out, cells);
+    }
+    out
+}
+
+fn page(report: &SearchReport, charts: &[RenderedChart<'_>]) -> String {
+    let mut page =
+        Html::begin(Some(report.verdict()), report.title(), &report.facts(), report.missing());
+    report.statements().iter().for_each(|it| page.paragraph("", &format!("{}.", capitalize(it))));
+    let files = report.witnesses();
+    for group in files.chunk_by(|a, b| a.is_impact == b.is_impact) {
+        page.heading(if group[0].is_impact { "Impact" } else { "Findings" });
+        if group[0].is_impact {
+            page.paragraph("soft", &format!("{}.", capitalize(IMPACT)));
+        }
+        for file in group {
+            let link = format!("<a href=\"{0}\">{0}</a>", escape(&file.name));
+            page.markup(&format!("<h3>{}</h3>\n<p>{link}</p>", escape(&file.headline())));
+            let details = report.details(file.witness).into_iter();
+            page.table(&[], details.map(|(label, text)| td("t", label) + td("", text)));
+        }
+    }
+    let points = report.single_points();
+    if !points.is_empty() {
+        page.charts("Single points of failure", charts, Placement::Lead);
+        let rows = points.iter().take(PAGE_POINTS_MAX).map(|point| {
+            let cells = single_points::cells(point);
+            let effects = single_points::effects(point, usize::MAX, 4);
+            let effects = Vec::from_iter(effects.iter().map(|it| escape(it))).join("<br>");
+            let counts = cells[1..].iter().map(|it| td("n", it)).collect();
+            td("", &cells[0]) + counts + Markup(format!("<td>{effects}</td>"))
+        });
+        let [cut_off, interrupted, slower] = [1, 2, 3].map(|n| format!("#{}", COLUMNS[n]));
+        page.table(&[COLUMNS[0], &cut_off, &interrupted, &slower, "effects"], rows);
+        page.more(points.len(), PAGE_POINTS_MAX, "are in single-points.csv");
+        single_points::caveats(report)
+            .iter()
+            .for_each(|it| page.paragraph("soft", &capitalize(it)));
+    }
+    page.heading("What was tried");
+    let rows = report.counts_by_kind().into_iter().map(|(kind, it)| {
+        let counts = [it.classes, it.points, it.tried].map(|n| td("n", grouped(n)));
+        td("", kind.title()) + counts.into_iter().collect()
+    });
+    page.table(&["kind of fault", "#classes", "#points", "#tried"], rows);
+    report.outline.notes.iter().for_each(|it| page.paragraph("soft", it));
+    page.end()
+}

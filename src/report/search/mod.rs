@@ -1,0 +1,14 @@
+//! Reports on a search: the terminal summary, JSON, tables, a chart and a page.
+//!
+//! A search chooses its runs deliberately, so they are no random sample. No report therefore gives a
+//! failure rate, and none says "all" unless every point was tried.
+
+mod files;
+mod result;
+mod single_points;
+mod text;
+
+pub(crate) use files::SAVED_REPORT;
+pub use files::{search_files, search_json};
+pub use result::{SearchReport, WitnessFile};
+pub use text::{EarlyFailure, SearchExtras, search_text};

@@ -1,0 +1,274 @@
+//! The results of a search so far, their verdict, and the statements that all reports share.
+
+use crate::command::{command_line, path_argument};
+use crate::format::{clock, grouped, pluralize, sorted_by_key};
+use crate::rows::seconds;
+use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::path::Path;
+use winstorm_base::SortedSet;
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::definition::slug;
+use winstorm_scenario::metrics::search::{PointKind, SearchOutline, SearchResults, Witness};
+use winstorm_scenario::metrics::single_points::SinglePoint;
+
+/// The maximum number of characters that the name of a witness's file takes from its title.
+const NAME_MAX: usize = 40;
+
+/// A search and the results of its finished jobs.
+#[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
+pub struct SearchReport {
+    /// The scenario file as it was named on the command line.
+    pub scenario: String,
+    /// The options of `winstorm search` that determine the jobs.
+    pub options: Vec<String>,
+    /// What the search is going to try.
+    pub outline: SearchOutline,
+    /// The results of the baselines and the finished jobs.
+    pub results: SearchResults,
+    /// The number of runs by the end of each job that first had some finding or impact.
+    runs_by_job: BTreeMap<u64, u64>,
+}
+
+/// A finding or an impact, and the name of the scenario file that reproduces it.
+#[derive(Clone, Debug)]
+pub struct WitnessFile<'a> {
+    /// The first run with this outcome.
+    pub witness: &'a Witness,
+    /// Whether the outcome is impact rather than a finding.
+    pub is_impact: bool,
+    /// The path of the file in the output folder, such as `findings/1-one-owner.toml`.
+    pub name: String,
+    /// The number of the run, counting from 1 and without the preparation. For a pair of faults, this
+    /// is the last run of its job.
+    pub run: u64,
+}
+
+/// The numbers of points of one kind, or of all kinds.
+#[derive(Copy, Clone, Default, Serialize)]
+pub(super) struct PointCounts {
+    pub classes: u64,
+    pub points: u64,
+    pub planned: u64,
+    pub tried: u64,
+}
+
+impl SearchReport {
+    /// Creates the report of a search that has run only its baselines, which gave `results`.
+    pub fn new(
+        scenario: String,
+        options: Vec<String>,
+        outline: SearchOutline,
+        results: SearchResults,
+    ) -> SearchReport {
+        SearchReport { scenario, options, outline, results, runs_by_job: BTreeMap::new() }
+    }
+
+    /// Adds the results of the job `job`. Jobs must be added in ascending order.
+    pub fn add(&mut self, job: u64, results: SearchResults) {
+        let known = self.results.findings.len() + self.results.impact.len();
+        self.results.merge(results);
+        if self.results.findings.len() + self.results.impact.len() > known {
+            self.runs_by_job.insert(job, self.results.runs);
+        }
+    }
+
+    /// Returns the number of planned jobs.
+    pub fn jobs(&self) -> u64 {
+        self.outline.single_jobs + self.outline.pair_jobs
+    }
+
+    /// Returns the number of planned jobs that are not finished.
+    pub fn missing_jobs(&self) -> u64 {
+        self.jobs().saturating_sub(self.results.jobs)
+    }
+
+    /// Returns whether a run panicked or stalled.
+    pub fn has_internal_error(&self) -> bool {
+        self.results.findings.values().any(|it| it.is_internal)
+    }
+
+    /// Returns the verdict. A search fails if it has a finding, or if it is complete and has not
+    /// reached an expectation. Otherwise it is inconclusive if jobs are missing.
+    pub fn verdict(&self) -> Verdict {
+        match (self.results.findings.is_empty(), self.missing_jobs()) {
+            (true, 0) if self.unreached().is_empty() => Verdict::Pass,
+            (true, 1..) => Verdict::Inconclusive,
+            _ => Verdict::Fail,
+        }
+    }
+
+    /// Returns the findings and then the impact, each in the order of discovery.
+    pub fn witnesses(&self) -> Vec<WitnessFile<'_>> {
+        let mut files = Vec::new();
+        for (is_impact, all) in [(false, &self.results.findings), (true, &self.results.impact)] {
+            let folder = if is_impact { "impact" } else { "findings" };
+            for (number, witness) in (1..).zip(sorted_by_key(all.values(), |it| it.job)) {
+                let title = String::from_iter(slug(&witness.violated).chars().take(NAME_MAX));
+                let name = format!("{folder}/{number}-{}.toml", title.trim_end_matches('-'));
+                let run = self.runs_by_job.get(&witness.job).copied().unwrap_or_default();
+                files.push(WitnessFile { witness, is_impact, name, run });
+            }
+        }
+        files
+    }
+
+    /// Returns the command that continues the search. `more` holds further options, such as `--out`.
+    pub fn command(&self, more: &[String]) -> String {
+        let file = [path_argument(Path::new(&self.scenario))];
+        command_line("search", &[&file[..], &self.options, more].concat())
+    }
+
+    pub(super) fn title(&self) -> &str {
+        if self.outline.title.is_empty() { &self.scenario } else { &self.outline.title }
+    }
+
+    /// Returns the titles of the expectations that had to be reached in some run, and were not.
+    pub(super) fn unreached(&self) -> Vec<&String> {
+        let is_open = |title: &&String| self.results.reached.get(*title).is_none_or(|n| *n == 0);
+        self.outline.unreached.iter().filter(is_open).collect()
+    }
+
+    /// Returns the single points of failure, the worst first.
+    pub(super) fn single_points(&self) -> Vec<&SinglePoint> {
+        sorted_by_key(&self.results.single_points, |it| (Reverse(it.severity()), it.job))
+    }
+
+    pub(super) fn tried(&self, class: usize) -> u64 {
+        self.results.tried.get(&class).copied().unwrap_or_default()
+    }
+
+    /// Returns the numbers of points of each kind that the scenario has.
+    pub(super) fn counts_by_kind(&self) -> Vec<(PointKind, PointCounts)> {
+        let kinds = SortedSet::from_iter(self.outline.classes.iter().map(|it| it.kind));
+        kinds.into_iter().map(|kind| (kind, self.counts(Some(kind)))).collect()
+    }
+
+    /// Returns the numbers of points of `kind`, or of all kinds.
+    pub(super) fn counts(&self, kind: Option<PointKind>) -> PointCounts {
+        let mut sum = PointCounts::default();
+        for (index, class) in self.outline.classes.iter().enumerate() {
+            if kind.is_none_or(|kind| kind == class.kind) {
+                sum.classes += 1;
+                sum.points += class.points;
+                sum.planned += class.planned;
+                sum.tried += self.tried(index);
+            }
+        }
+        sum
+    }
+
+    /// Returns whether every job is finished and every point of every class has been tried.
+    pub(super) fn is_exhaustive(&self) -> bool {
+        let mut classes = self.outline.classes.iter().enumerate();
+        self.missing_jobs() == 0 && classes.all(|(index, it)| self.tried(index) == it.points)
+    }
+
+    /// Returns the statements that summarize the search, starting with the most important one.
+    pub(super) fn statements(&self) -> Vec<String> {
+        let (results, counts) = (&self.results, self.counts(None));
+        let is_permanent = self.outline.classes.iter().all(|it| it.kind == PointKind::SinglePoint);
+        let all = pluralize(
+            counts.points,
+            if is_permanent { "permanent failure" } else { "single fault" },
+        );
+        let mut first = match results.findings.len() as u64 {
+            0 if self.is_exhaustive() && counts.points > 1 && !is_permanent => {
+                format!("all {all} are survived")
+            }
+            0 => format!("no bugs in {} of {all}", grouped(counts.tried)),
+            count => {
+                format!(
+                    "{} after trying {} of {all}",
+                    pluralize(count, "finding"),
+                    grouped(counts.tried)
+                )
+            }
+        };
+        if self.missing_jobs() == 0 && counts.tried < counts.points {
+            let classes = pluralize(counts.classes, "class");
+            first += &format!(" (a few of each of {classes})");
+            if !self.options.iter().any(|it| it == "--exhaustive") {
+                first += "; --exhaustive tries the rest";
+            }
+        }
+        let mut statements = vec![first];
+        if self.outline.pair_jobs > 0 {
+            let (tried, pairs) = (grouped(results.pairs_tried), pluralize(results.pairs, "pair"));
+            statements.push(format!(
+                "tried {tried} of {pairs} of faults that were derived from what the runs depended \
+                 on; other pairs were not considered"
+            ));
+        }
+        if !results.impact.is_empty() {
+            let expectations = pluralize(results.impact.len() as u64, "expectation");
+            statements.push(format!("added faults have an impact on {expectations}"));
+        }
+        let points = results.single_points.iter().filter(|it| it.is_harmful()).count() as u64;
+        if points > 0 {
+            let tried = pluralize(results.single_points.len() as u64, "part");
+            statements.push(format!("clients notice the permanent failure of {points} of {tried}"));
+        }
+        if self.missing_jobs() == 0 {
+            statements.extend(self.unreached().iter().map(|it| format!("no run reached \"{it}\"")));
+        }
+        statements
+    }
+
+    /// Returns the seed and the number of runs.
+    pub(super) fn facts(&self) -> String {
+        format!("seed {} · {}", self.outline.seed, pluralize(self.results.runs, "run"))
+    }
+
+    /// Returns a statement of the missing jobs, or `None` if the search is complete.
+    pub(super) fn missing(&self) -> Option<String> {
+        let (done, jobs) = (grouped(self.results.jobs), pluralize(self.jobs(), "planned job"));
+        (self.missing_jobs() > 0).then(|| format!("only {done} of {jobs} are finished"))
+    }
+
+    /// Returns the labeled lines that describe a witness: its faults, its failure and its cause.
+    pub(super) fn details(&self, witness: &Witness) -> Vec<(&'static str, String)> {
+        let baseline =
+            self.outline.baselines.get(witness.baseline).map(|it| it.description.clone());
+        let faults = witness.faults.iter();
+        let faults =
+            faults.map(|it| ("fault", format!("{}  {}", clock(seconds(it.at_ns)), it.description)));
+        let rest = [
+            ("run", baseline),
+            ("seen", Some(witness.detail.clone())),
+            ("cause", witness.cause.clone()),
+        ];
+        let rest = rest.into_iter().filter_map(|(label, text)| Some((label, text?)));
+        faults.chain(rest.filter(|it| !it.1.is_empty())).collect()
+    }
+}
+
+impl WitnessFile<'_> {
+    /// Returns the path of the file, given that of the output folder.
+    pub(super) fn path(&self, folder: &Path) -> String {
+        path_argument(&folder.join(&self.name).components().collect::<std::path::PathBuf>())
+    }
+
+    /// Returns the commands that repeat the run and investigate it, each with a label.
+    pub(super) fn commands(&self, folder: &Path) -> Vec<(&'static str, String)> {
+        let file = [self.path(folder), format!("--failure={}", self.witness.violated)];
+        let rerun = ("rerun", command_line("run", &file[..1]));
+        match (self.is_impact, self.witness.is_internal) {
+            (true, _) => vec![rerun, ("why", command_line("why", &file))],
+            (false, true) => vec![rerun],
+            (false, false) => {
+                let [why, shrink] =
+                    ["why", "shrink"].map(|verb| (verb, command_line(verb, &file[..1])));
+                vec![rerun, why, shrink]
+            }
+        }
+    }
+
+    /// Returns what failed, how often, and in which run it first failed.
+    pub(super) fn headline(&self) -> String {
+        let first = if self.witness.faults.len() > 1 { "by" } else { "in" };
+        let (runs, run) = (pluralize(self.witness.runs, "run"), grouped(self.run));
+        format!("{} ({runs}, first {first} run {run})", self.witness.violated)
+    }
+}
