@@ -125,10 +125,10 @@ pub(super) fn main(plugins: &Plugins, arguments: &SearchArguments) -> Result<Exi
     bar.finish_and_clear();
     let search = match prepared {
         Ok(search) => search,
-        Err(SearchError::FailsAlready { witness, baseline, .. }) => {
-            return fails_already(arguments, &witness, &baseline, None, &plan.plan.files);
+        Err(SearchError::FailsAlready { witness, baseline, text }) => {
+            return fails_already(arguments, &witness, &baseline, Some(text), &plan.plan.files);
         }
-        Err(error @ SearchError::NoPoints) => return Err(usage_error!("{error}")),
+        Err(error @ SearchError::NoPoints(_)) => return Err(usage_error!("{error}")),
         Err(error) => return Err(signals.received().unwrap_or_else(|| report_fatal(error))),
     };
     let (preparation, outline) = (started.elapsed(), search.outline().clone());
