@@ -96,6 +96,7 @@ mod takeover;
 mod tidy;
 mod timer_phases;
 mod traces;
+mod triggers;
 mod unfinished_intervals;
 mod untrusted_files;
 mod verdicts;
