@@ -235,9 +235,9 @@ impl Evaluator {
     ///
     /// A goal follows the step if its `after` key gives the step's label or time. For example, if
     /// the step removes something, the goal cannot be reached until the removal is complete.
-    pub(super) fn before_step(&mut self, index: usize, world: &World) {
+    pub(super) fn before_step(&mut self, index: usize, now: SimTime, world: &World) {
         let step = &self.plan.steps[index];
-        let same = [Moment::Step(StepRef(index as u32)), Moment::At(step.time_in(world))];
+        let same = [Moment::Step(StepRef(index as u32)), Moment::At(now)];
         let Some(gone) = step.action.completion_check(world) else { return };
         for (index, expectation) in self.expectations.iter_mut().enumerate() {
             if let ExpectKind::Goal { after, .. } = expectation.plan.kind

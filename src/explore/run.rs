@@ -20,7 +20,7 @@ use winstorm_scenario::metrics::cost::charge_interruptions;
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
 use winstorm_scenario::metrics::{EventOrigin, Readings, RunResult, faults};
 use winstorm_scenario::{
-    DrawnActions, EntryRef, HostRef, Occurrence, Plan, StepRef, TriggeredSteps,
+    DrawnActions, EntryRef, HostRef, Occurrence, Plan, StepRef,
 };
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
@@ -90,7 +90,7 @@ impl kernel::Actors for RunState {
             }
             if is_step {
                 let step = (event.payload & kind::INDEX) as usize;
-                self.observers.evaluator.before_step(step, &self.world);
+                self.observers.evaluator.before_step(step, now, &self.world);
             }
             self.driver.on_event(event, &mut self.world, kernel, &mut self.observers.timeline);
             self.observers.lanes.refresh(now, event.target, &self.world);
@@ -259,8 +259,8 @@ fn waiting_entries(
     let _fork_guard = streams.activate_fork(SimTime::ZERO);
     let (_, mut waiting) = occurrences(plan, streams, fork, fired);
     let steps = (0..).map(StepRef).map(EntryRef::Step).zip(&plan.steps);
-    let steps = steps.filter(|(entry, step)| step.trigger.is_some() && !fired.contains_key(entry));
-    waiting.extend(steps.map(|(entry, step)| (entry, step.at)));
+    let steps = steps.filter_map(|(entry, step)| Some((entry, step.trigger.as_ref()?.1)));
+    waiting.extend(steps.filter(|(entry, _)| !fired.contains_key(entry)));
     Some(waiting).filter(|it| !it.is_empty())
 }
 
@@ -281,9 +281,6 @@ fn execute<O: Observer>(
     let BuiltWorld { mut kernel, mut world, actors, actor_names } = build(plan, streams)?;
     let (occurrences, _) = occurrences(plan, streams, fork, fired);
     let step_times = firing::step_times(plan, fired, streams);
-    for (step, at) in plan.steps.iter().zip(&step_times).filter(|it| it.0.trigger.is_some()) {
-        world.shared_mut::<TriggeredSteps>().0.extend(at.map(|at| (step.label.clone(), at)));
-    }
     world.net.set_capture(options.capture.take());
     let evaluator = Evaluator::new(plan.clone(), &Moments::new(plan, &occurrences, &step_times));
     let mut observers = RunObservers::new(plan.clone(), &occurrences, evaluator);
@@ -373,6 +370,7 @@ fn execute<O: Observer>(
         digest: kernel.digest(),
         events: kernel.events_dispatched(),
         events_by_time,
+        step_times,
         missing: end.since(at),
         ends_early: at < planned,
         host_digests: actor_names.into_iter().zip(digests).collect(),

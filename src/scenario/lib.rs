@@ -164,7 +164,7 @@ pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
 pub(crate) use target::CONDITION_NODES_HELP;
 pub use target::{DynamicTarget, HostTarget, NODES_HELP, Selection};
 pub use trigger::{
-    AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, TriggeredSteps, WriteKind, ordinal,
+    AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, WriteKind, ordinal,
 };
 pub use types::{
     BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, HostRef, ImpactGuess, KbPlan,

@@ -1,5 +1,6 @@
 //! Loads a scenario file into a plan, or reports all its errors.
 
+use winstorm_base::{SimDuration, SimTime};
 use super::cascading_errors::plan_of;
 use super::check::check_scenario;
 use super::diagnose::{Basis, Diagnostic, Diagnostics};
@@ -105,6 +106,21 @@ impl Plan {
     /// Returns the errors that the overrides cause.
     pub fn with_overrides(&self, overrides: &[String]) -> Result<Plan, Diagnostics> {
         self.reload(|old| !is_replaced(old, overrides), overrides)
+    }
+
+    /// Returns a plan with the same runs, in which each step has the time that it had in one run, so
+    /// that investigators can find the steps that wait for an event. `times` is that run's
+    /// [`step_times`](crate::metrics::RunResult::step_times).
+    pub fn with_step_times(self: &Arc<Plan>, times: &[Option<SimTime>]) -> Arc<Plan> {
+        let waits = self.steps.iter().any(|step| step.trigger.is_some());
+        // A plan without a source cannot be loaded again, and is investigated as it is.
+        let Some(mut plan) = waits.then(|| self.with_overrides(&[]).ok()).flatten() else {
+            return self.clone();
+        };
+        for (step, time) in plan.steps.iter_mut().zip(times).filter(|it| it.0.trigger.is_some()) {
+            step.at = time.unwrap_or(SimTime::ZERO + self.duration + SimDuration(1));
+        }
+        Arc::new(plan)
     }
 
     /// Builds the plan in which some guesses are replaced by alternatives. Each item of `chosen`

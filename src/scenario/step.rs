@@ -4,7 +4,7 @@
 
 use super::action_context::ActionContext;
 use super::facts::Facts;
-use super::trigger::{Trigger, TriggeredSteps};
+use super::trigger::Trigger;
 use super::types::{BundleRef, HostRef, StepRef};
 use std::any::Any;
 use std::sync::Arc;
@@ -18,11 +18,11 @@ pub struct StepPlan {
     pub label: String,
     /// Whether the label was given in the file.
     pub is_named: bool,
-    /// The time at which the step is executed or, if it has a trigger, begins to wait. See
-    /// [`StepPlan::time_in`].
+    /// The time at which the step is executed. For a step with a trigger, this is the earliest possible
+    /// time, except in a plan from [`Plan::with_step_times`](crate::Plan::with_step_times).
     pub at: SimTime,
-    /// The event that the step waits for, if any.
-    pub trigger: Option<Trigger>,
+    /// The event that the step waits for, if any, and the time from which it waits.
+    pub trigger: Option<(Trigger, SimTime)>,
     /// The action to execute.
     pub action: Step,
     /// The scenario's explanation of why no expectation depends on this step. `None` unless the
@@ -34,13 +34,6 @@ pub struct StepPlan {
 }
 
 impl StepPlan {
-    /// Returns the time at which the step is executed in the run of `world`, or [`SimTime::MAX`] if
-    /// its trigger never fires.
-    pub fn time_in(&self, world: &World) -> SimTime {
-        let fired = || world.shared::<TriggeredSteps>()?.0.get(&self.label).copied();
-        if self.trigger.is_none() { self.at } else { fired().unwrap_or(SimTime::MAX) }
-    }
-
     /// Executes this step. `step` is the step's own index in the plan. Returns the step's
     /// description, followed by its immediate outcome.
     pub fn execute(&self, step: StepRef, context: &mut ActionContext<'_>) -> String {

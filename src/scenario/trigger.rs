@@ -6,7 +6,6 @@
 use super::expectation::ExpectPlan;
 use super::types::{DurationRange, HostRef};
 use std::sync::Arc;
-use winstorm_base::{SimTime, SortedMap};
 use winstorm_sim::net::MessageEnds;
 
 /// The event that a fault or step waits for, from its start time on.
@@ -59,11 +58,6 @@ pub struct WriteKind {
 
 /// The kind of a write to a file that no plugin claims.
 pub const OTHER_WRITES: &str = "other file";
-
-/// The times of the steps that have a trigger, by label. A run stores this value in its world. A step
-/// whose trigger never fires has no entry.
-#[derive(Default)]
-pub struct TriggeredSteps(pub SortedMap<String, SimTime>);
 
 impl Trigger {
     /// The maximum number of triggers in a scenario. Each costs a partial repetition of the run.

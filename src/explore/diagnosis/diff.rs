@@ -49,7 +49,8 @@ impl Diagnosis<'_> {
         let begun =
             self.result.faults.partition_point(|span| span.from <= self.violation.at.as_secs_f64());
         let faults = (0..begun).rev().take(runs).map(ComparisonRun::WithoutFault);
-        let mut steps = Vec::from_iter((0..).map(StepRef).zip(&self.plan.steps));
+        let plan = self.timed_plan();
+        let mut steps = Vec::from_iter((0..).map(StepRef).zip(&plan.steps));
         steps.retain(|(_, step)| step.at <= self.violation.at);
         sort_by_key(&mut steps, |(_, step)| step.at);
         let without_steps = steps.iter().rev().take(runs).map(|(index, step)| {

@@ -101,7 +101,15 @@ impl<'a> Diagnosis<'a> {
 
     /// Replays the run with the same seed and end time, unless `options` overrides them.
     pub(super) fn rerun(&self, options: RunOptions<'_>) -> Result<RunResult, DiagnosisError> {
-        self.run_plan(self.plan, options)
+        match options.investigation {
+            Some(_) => self.run_plan(&self.timed_plan(), options),
+            None => self.run_plan(self.plan, options),
+        }
+    }
+
+    /// Returns the plan with the times that its steps have in the failed run.
+    pub(super) fn timed_plan(&self) -> Arc<Plan> {
+        self.plan.with_step_times(&self.result.step_times)
     }
 
     /// Like [`Diagnosis::rerun`], but for a variation of the plan.
@@ -181,7 +189,7 @@ impl<'a> Diagnosis<'a> {
         let skipped = earlier.last().map_or(0, |&(_, events)| events.saturating_sub(traced));
         let from = earlier.iter().find(|&&(_, events)| skipped > 0 && events >= skipped);
         let from = from.map_or(0, |(end, _)| end.0.min(until.0.saturating_sub(TRACED_TIME_MIN.0)));
-        let mut trace = CausalTrace::new(self.plan.clone(), SimTime(from));
+        let mut trace = CausalTrace::new(self.timed_plan(), SimTime(from));
         (trace.until, trace.size_max) = (until, traced as usize * 3);
         let RunOptions { seed, without, skipped, investigation, .. } = options;
         let (until, tracers) = (options.until.or(Some(until)), vec![&mut trace as _]);

@@ -71,7 +71,7 @@ pub fn explain(plan: &Plan) -> String {
     sort_by_key(&mut steps, |step| step.at);
     let rows = steps.iter().map(|step| {
         let (mut when, mut text) = (clock(step.at), step.action.description.clone());
-        if let Some(trigger) = &step.trigger {
+        if let Some((trigger, _)) = &step.trigger {
             (when, text) = (format!("from {when}"), format!("{text}, {}", trigger.describe()));
         }
         action_row(&when, &text, &step.background)

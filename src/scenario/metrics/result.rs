@@ -61,6 +61,8 @@ pub struct RunResult {
     pub histograms: Vec<Histogram>,
     /// The faults as they actually occurred, used to shade the charts.
     pub faults: Vec<FaultSpan>,
+    /// The time of each step of the scenario, or `None` for a step whose trigger never fires.
+    pub step_times: Vec<Option<SimTime>>,
     /// The periods in which services other than name resolution were unavailable.
     pub interruptions: Vec<Interruptions>,
     /// The events shown in the timeline, in chronological order. Every step is included.
