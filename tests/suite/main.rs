@@ -80,6 +80,8 @@ mod scenario_captures;
 mod scenario_errors;
 mod scenario_files;
 mod scenarios;
+#[cfg(unix)]
+mod search_command;
 mod share;
 mod show;
 mod shrink;

@@ -1,0 +1,434 @@
+//! Tests `winstorm search` above its engine: exit codes, reports, the files of findings, single points
+//! of failure, and saved progress.
+
+use crate::support::assert_contains;
+use crate::support::files::{assert_same_files, contents, read_file, temp_dir};
+use crate::support::program::{CommandExt, Finished, PROGRAM, send_signal, wait_for, winstorm};
+use serde_json::{Value, json};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command};
+use winstorm_base::hash_bytes;
+
+/// Two sites with one WINS server. The client at the far site depends on the routers and the link.
+const SITES: &str = r#"title = "two sites"
+duration = "20min"
+subnet = { north = "10.1.0.0/24", south = "10.2.0.0/24" }
+router = { north-gate = { on = "north" }, south-gate = { on = "south" } }
+link.line = { joins = ["north-gate", "south-gate"], delay = "10ms" }
+host.wins-a = { on = "north", wins = {} }
+host.files = { on = "north", boot = "30s", nbt = { servers = ["wins-a"] } }
+host.near = { on = "north", boot = "40s", nbt = { servers = ["wins-a"] } }
+host."far-{1..2}" = { on = "south", boot = "50s", nbt = { servers = ["wins-a"] } }
+[workload.work.lookups]
+hosts = ["near", "far-*"]
+names = ["files"]
+every = "1min"
+distribution = "fixed"
+from = "90s"
+cache = false
+[[expect]]
+always = "lookups succeed"
+lookup_success = { at_least = "100%" }
+"#;
+
+/// A DHCP server and two clients, one of which reads an LMHOSTS file.
+const OFFICE: &str = r#"title = "an office"
+duration = "20min"
+subnet.office = "10.1.0.0/24"
+[host.dhcp-1]
+on = "office"
+dhcp_server = { lease = "1h", scopes = [{ subnet = "office", range = "10.1.0.100..10.1.0.120" }] }
+[host.pc-1]
+on = "office"
+boot = "1min"
+dhcp = {}
+nbt = { lmhosts = "hosts/pc.lmhosts" }
+[host.pc-2]
+on = "office"
+boot = "3min"
+dhcp = {}
+[[expect]]
+always = "the invariants hold"
+invariants_hold = true
+"#;
+
+/// A bug that shows only if the power fails just after the server has sent an acknowledgment.
+const BUG: &str = "--set host.dhcp-1.dhcp_server.injected_bugs=[\"acks-before-write\"]";
+
+/// A working directory that contains the scenarios, and whose name needs quotes in a shell.
+struct Workspace {
+    _root: tempfile::TempDir,
+    dir: PathBuf,
+}
+
+impl Workspace {
+    fn new() -> Workspace {
+        let root = temp_dir();
+        let dir = root.path().join("it's here");
+        fs::create_dir_all(dir.join("hosts")).expect("a folder");
+        let workspace = Workspace { _root: root, dir };
+        workspace.write("sites.toml", SITES);
+        workspace.write("office.toml", OFFICE);
+        workspace.write("hosts/pc.lmhosts", "10.1.0.9 PRINTER #PRE\n");
+        workspace
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        fs::write(self.dir.join(name), text).expect("a writable folder");
+    }
+
+    /// Starts the program with the space-separated `arguments`.
+    fn start(&self, arguments: &str) -> Child {
+        winstorm(&Vec::from_iter(arguments.split(' '))).current_dir(&self.dir).start()
+    }
+
+    #[track_caller]
+    fn run(&self, code: i32, arguments: &str) -> Finished {
+        Finished::wait(self.start(arguments)).expect_code(code)
+    }
+
+    #[track_caller]
+    fn json(&self, code: i32, arguments: &str) -> Value {
+        self.run(code, &format!("{arguments} --format json")).json()
+    }
+
+    /// Runs a printed command in a shell.
+    #[track_caller]
+    fn paste(&self, code: i32, line: &str) -> Finished {
+        let line = line.strip_prefix("winstorm ").expect("a command");
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &format!("\"$0\" {line}"), PROGRAM]).current_dir(&self.dir);
+        shell.finish().expect_code(code)
+    }
+
+    /// Returns the paths of the finished blocks in `folder`, in order of name.
+    fn blocks(&self, folder: &str) -> Vec<PathBuf> {
+        let entries = fs::read_dir(self.dir.join(folder).join("blocks")).into_iter().flatten();
+        let names = entries.flatten().map(|entry| entry.path());
+        let is_block = |path: &PathBuf| {
+            let name = path.file_name().expect("a name").to_string_lossy();
+            name.starts_with("1_") && name.ends_with(".jsonl")
+        };
+        winstorm_base::sorted_by_key(names.filter(is_block), PathBuf::clone)
+    }
+
+    #[track_caller]
+    fn assert_same_results(&self, a: &str, b: &str) {
+        let [mut a, mut b] = [a, b].map(|folder| contents(&self.dir.join(folder)));
+        a.retain(|name, _| !name.starts_with("blocks/"));
+        b.retain(|name, _| !name.starts_with("blocks/"));
+        assert!(a.contains_key("search.json"));
+        assert_same_files(&a, &b);
+    }
+}
+
+/// Returns the first printed command of `output` that starts with `winstorm VERB`.
+#[track_caller]
+fn printed<'a>(output: &'a Finished, verb: &str) -> &'a str {
+    let start = output.stdout.find(&format!("winstorm {verb} "));
+    let start = start.unwrap_or_else(|| panic!("no `{verb}` in:\n{}", output.stdout));
+    output.stdout[start..].lines().next().expect("a line")
+}
+
+/// Saves `text` as a finished block of the jobs `jobs`, beside the block `neighbor`.
+fn save_block(neighbor: &Path, jobs: &str, text: &str) -> PathBuf {
+    let path =
+        neighbor.with_file_name(format!("1_{jobs}.{:016x}.jsonl", hash_bytes(text.as_bytes())));
+    fs::write(&path, text).expect("a writable folder");
+    path
+}
+
+fn says_all(text: &str) -> bool {
+    text.split(|c: char| !c.is_alphanumeric()).any(|word| word == "all")
+}
+
+/// Returns the single point of failure with the given name.
+#[track_caller]
+fn point<'a>(summary: &'a Value, name: &str) -> &'a Value {
+    let mut points = summary["single_points"].as_array().expect("a list").iter();
+    points.find(|it| it["name"] == name).unwrap_or_else(|| panic!("no {name} in {summary:#}"))
+}
+
+#[test]
+fn only_an_exhaustive_search_says_all() {
+    let here = Workspace::new();
+    let sampled = here.run(0, "search sites.toml");
+    assert_contains(&sampled.stderr, &["single faults in", "planned: about"]);
+    assert_contains(&sampled.stdout, &["PASS", "no bugs in", "--exhaustive tries the rest"]);
+    assert!(!says_all(&sampled.stdout), "{}", sampled.stdout);
+    assert!(
+        !here.dir.join("out/sites-search/blocks").exists(),
+        "a complete search keeps no progress"
+    );
+    let summary: Value =
+        read_file(here.dir.join("out/sites-search/search.json")).parse().expect("JSON");
+    let counts = &summary["single_faults"];
+    assert!(counts["tried"].as_u64() < counts["points"].as_u64(), "{counts}");
+
+    let whole = here.run(0, "search office.toml --exhaustive");
+    let summary = here.json(0, "chart out/office-search");
+    let points = &summary["single_faults"]["points"];
+    assert_eq!(
+        (&summary["single_faults"]["tried"], &summary["is_exhaustive"]),
+        (points, &json!(true))
+    );
+    assert_contains(&whole.stdout, &[&format!("all {points} single faults are survived")]);
+}
+
+#[test]
+fn a_spent_budget_is_inconclusive_and_the_printed_command_continues() {
+    let here = Workspace::new();
+    let partial = here.run(5, "search office.toml --exhaustive --budget 1us --out part");
+    assert_contains(&partial.stdout, &["INCONCLUSIVE", "the time budget ran out"]);
+    assert!(!says_all(&partial.stdout), "{}", partial.stdout);
+    here.paste(5, printed(&partial, "search"));
+    here.run(0, "search office.toml --exhaustive --budget 1us --out part --exit-zero");
+    here.run(2, "run office.toml --out part");
+    here.paste(0, printed(&here.run(5, "chart part"), "search"));
+    here.run(0, "search office.toml --exhaustive --out whole");
+    here.assert_same_results("part", "whole");
+    // The results of a search that its budget ended were written, so another search replaces them.
+    here.run(5, "search office.toml --budget 1us --out part");
+    here.run(0, "search sites.toml --single-points --out part");
+}
+
+#[test]
+fn a_finding_is_a_scenario_that_run_why_and_shrink_accept() {
+    let here = Workspace::new();
+    let found = here.run(1, &format!("search office.toml {BUG} --out=-it's"));
+    assert_contains(&found.stdout, &["FAIL", "finding", "first in run", "dhcp-1"]);
+    let page = read_file(here.dir.join("-it's/report.html"));
+    assert!(!found.stdout.contains('%') && !says_all(&found.stdout), "{}", found.stdout);
+    assert_contains(&page, &["Findings", "href=\"findings/1-"]);
+    assert_contains(&read_file(here.dir.join("-it's/files.txt")), &["findings/hosts/pc.lmhosts"]);
+    fs::remove_dir_all(here.dir.join("hosts")).expect("removed");
+    assert_contains(&here.paste(1, printed(&found, "run")).stdout, &["lease"]);
+    here.paste(0, printed(&found, "why"));
+    here.paste(0, &format!("{} --budget 2s", printed(&found, "shrink")));
+    assert_eq!(here.json(1, "chart ./-it's")["verdict"], "fail");
+}
+
+#[test]
+fn impact_is_no_failure_and_its_file_shows_it() {
+    let here = Workspace::new();
+    let summary = here.json(0, "search sites.toml");
+    assert_eq!((&summary["verdict"], &summary["findings"]), (&json!("pass"), &json!([])));
+    let impact = &summary["impact"][0];
+    assert_eq!(impact["violated"], "lookups succeed");
+    let command = |label: &str| impact["commands"][label].as_str().expect("a command");
+    assert_contains(&here.paste(1, command("rerun")).stdout, &["FAIL  lookups succeed"]);
+    here.paste(0, command("why"));
+}
+
+#[test]
+fn the_first_finding_does_not_depend_on_threads_and_the_search_resumes_after_it() {
+    let here = Workspace::new();
+    let search = format!("search office.toml --exhaustive {BUG}");
+    let first = here.json(1, &format!("{search} --until-failure --jobs 1 --out one"));
+    assert_eq!(first["findings"][0]["first_run"], first["runs"]);
+    assert!(first["missing_jobs"].as_u64() > Some(0), "{first:#}");
+    here.run(1, &format!("{search} --until-failure --jobs 8 --out many"));
+    here.assert_same_results("one", "many");
+
+    assert_contains(
+        &here.run(1, &format!("{search} --jobs 1 --out one")).stderr,
+        &["resuming after"],
+    );
+    let whole = here.json(1, &format!("{search} --jobs 2 --out two"));
+    here.assert_same_results("one", "two");
+    assert_eq!(whole["findings"][0]["first_run"], first["runs"]);
+
+    // Saved jobs that follow the first finding are ignored too.
+    here.run(0, &format!("{search} --share shared"));
+    here.run(5, &format!("{search} --budget 1us --out later"));
+    for block in here.blocks("shared") {
+        let name = block.file_name().expect("a name").to_string_lossy().into_owned();
+        let text = read_file(&block).replacen("\"is_shared\":true", "\"is_shared\":false", 1);
+        let jobs = name[2..].split('.').next().expect("a range");
+        save_block(&here.dir.join("later/blocks/x"), jobs, &text);
+    }
+    here.run(1, &format!("{search} --until-failure --out later"));
+    here.assert_same_results("later", "many");
+}
+
+#[test]
+fn an_interrupted_search_resumes_and_keeps_other_searches_out() {
+    let here = Workspace::new();
+    let search = "search sites.toml --exhaustive --jobs 1 --out";
+    for (signal, code) in [("KILL", None), ("INT", Some(130))] {
+        let (saved, child) = (here.blocks("cut").len(), here.start(&format!("{search} cut")));
+        wait_for("a block", || here.blocks("cut").len() > saved);
+        send_signal(&child, "STOP");
+        assert_contains(&here.run(2, "search office.toml --out cut").stderr, &["another process"]);
+        send_signal(&child, signal);
+        send_signal(&child, "CONT");
+        assert_eq!(Finished::wait(child).code, code);
+        assert_contains(
+            &here.run(2, "search office.toml --out cut").stderr,
+            &["interrupted search"],
+        );
+    }
+    assert_contains(&here.run(0, &format!("{search} cut")).stderr, &["resuming after"]);
+    here.run(0, &format!("{search} whole"));
+    here.assert_same_results("cut", "whole");
+}
+
+#[test]
+fn two_workers_give_the_bytes_of_one_process_and_count_each_job_once() {
+    let here = Workspace::new();
+    let search = format!("search office.toml {BUG} --exhaustive --jobs 1");
+    let share = format!("{search} --share shared");
+    for worker in [here.start(&share), here.start(&share)] {
+        Finished::wait(worker).expect_code(0);
+    }
+    here.run(1, &format!("{search} --out alone"));
+    here.assert_same_results("shared", "alone");
+    here.run(1, "chart shared");
+    assert_contains(
+        &here.run(2, "search sites.toml --share shared").stderr,
+        &["different scenario"],
+    );
+    assert_contains(&here.run(2, &format!("{search} --out shared")).stderr, &["with `--share`"]);
+    here.run(2, "sweep sites.toml --seeds 1 --share shared");
+
+    // Add a block that overlaps the first two jobs, and damage another block.
+    let blocks = here.blocks("shared");
+    let (first, second) = (read_file(&blocks[0]), read_file(&blocks[1]));
+    let mut lines = Vec::from_iter(first.split_inclusive('\n'));
+    lines.extend(second.split_inclusive('\n').skip(1));
+    save_block(&blocks[0], "0-0", &lines[..2].concat());
+    save_block(&blocks[0], "0-1", &lines[..3].concat());
+    fs::write(blocks.last().expect("a block"), "damaged").expect("written");
+    assert_contains(&here.run(0, &share).stderr, &["which is damaged"]);
+    here.assert_same_results("shared", "alone");
+
+    save_block(&blocks[0], "0-0", &lines[..2].concat().replace("\"jobs\":1", "\"jobs\":2"));
+    for command in [&share, "chart shared"] {
+        assert_contains(&here.run(3, command).stderr, &["NOT DETERMINISTIC: job 0"]);
+    }
+}
+
+#[test]
+fn a_scenario_that_already_fails_is_not_searched() {
+    let here = Workspace::new();
+    here.write("down.toml", &format!("{SITES}[[fault]]\nat = \"5min\"\ncrash = \"wins-a\"\n"));
+    let failed = here.run(1, "search down.toml");
+    assert_contains(&failed.stdout, &["already fails without an added fault", "lookups succeed"]);
+    here.paste(0, printed(&failed, "why"));
+    assert_eq!(here.json(1, "search down.toml")["fails_already"]["violated"], "lookups succeed");
+}
+
+#[test]
+fn an_expectation_that_no_run_reaches_fails_only_a_complete_search() {
+    let here = Workspace::new();
+    let reach = "[[expect]]\nreach = \"a slow lookup\"\nin_some_run = true\nlookup_time = { at_least = \"1h\" }\n";
+    here.write("reach.toml", &format!("{SITES}{reach}"));
+    here.run(5, "search reach.toml --budget 1us");
+    assert_contains(
+        &here.run(1, "search reach.toml").stdout,
+        &["no run reached \"a slow lookup\""],
+    );
+}
+
+#[test]
+fn bad_input_is_a_usage_error() {
+    let here = Workspace::new();
+    here.write("empty.toml", "duration = \"1min\"\nsubnet.office = \"10.1.0.0/24\"\nhost.pc = { on = \"office\", boot = \"59.9999s\" }\n");
+    assert_contains(&here.run(2, "search empty.toml").stderr, &["nothing to search"]);
+    for options in [
+        "--depth 3",
+        "--single-points --depth 2",
+        "--share a --out b",
+        "--share a --budget 1s",
+        "--share a --until-failure",
+        "--seed 1 --set seed=2",
+        "--out .",
+    ] {
+        here.run(2, &format!("search sites.toml {options}"));
+    }
+    assert!(!here.dir.join("out").exists());
+    assert_contains(
+        &here.run(1, "why sites.toml").stderr,
+        &["winstorm search sites.toml --seed 1"],
+    );
+}
+
+#[test]
+fn single_points_are_ranked_by_who_loses_which_names() {
+    let here = Workspace::new();
+    here.write("spare.toml", &format!("{SITES}[host.spare]\non = \"north\"\nwins = {{}}\n"));
+    let text = here.run(0, "search spare.toml --single-points --out points").stdout;
+    assert_contains(
+        &text,
+        &["2 hosts of far-{1..2} lose FILES<20> until the end (≥", "near waits"],
+    );
+    assert_contains(&text, &["no effect: ", "server spare"]);
+    let summary = here.json(0, "chart points");
+    // Without the server, the near client still finds the name by broadcast.
+    assert_eq!(summary["single_points"][0]["name"], "wins-a");
+    let hosts = |name| {
+        let lookups = &point(&summary, name)["lookups"];
+        json!([lookups["hosts_cut_off"], lookups["hosts_interrupted"], lookups["hosts_slowed"]])
+    };
+    assert_eq!(
+        ["wins-a", "line", "spare"].map(hosts),
+        [json!([2, 0, 1]), json!([2, 0, 0]), json!([0, 0, 0])]
+    );
+    let lost_ns = point(&summary, "line")["lookups"]["losses"]["first"][0]["duration_ns"].as_u64();
+    let rest_ns = 1_200_000_000_000 - summary["single_points_from_ns"].as_u64().expect("a time");
+    assert!(
+        (rest_ns - 60_000_000_000..=rest_ns).contains(&lost_ns.expect("a time")),
+        "{lost_ns:?}"
+    );
+    assert_contains(
+        &read_file(here.dir.join("points/single-points.csv")),
+        &["1,server,wins-a,2,0,1,1,false,0,"],
+    );
+    assert_contains(&read_file(here.dir.join("points/charts/single-points.svg")), &["link line"]);
+}
+
+#[test]
+fn damage_that_the_scenario_causes_itself_is_not_charged_to_a_single_point() {
+    let here = Workspace::new();
+    let (scenario, _) = SITES.split_once("[[expect]]").expect("an expectation");
+    let cut =
+        "[[fault]]\nat = \"15min\"\ncrash = \"wins-a\"\n[host.spare]\non = \"north\"\nwins = {}\n";
+    here.write("cut.toml", &format!("{scenario}{cut}"));
+    let summary = here.json(0, "search cut.toml --single-points");
+    assert_eq!(point(&summary, "spare")["lookups"]["losses"]["count"], 0, "{summary:#}");
+}
+
+#[test]
+fn guessed_lookups_are_labeled_and_missing_lookups_are_not_zero() {
+    let here = Workspace::new();
+    let guess = "the lookups are a guess";
+    let search = "search sites.toml --single-points";
+    assert!(!here.run(0, search).stdout.contains(guess));
+    assert_contains(
+        &here.run(0, &format!("{search} --set workload.work.estimated=true")).stdout,
+        &[guess],
+    );
+    here.write("idle.toml", SITES.split_once("[workload").expect("a workload").0);
+    assert_contains(&here.run(0, "search idle.toml --single-points").stdout, &[guess]);
+
+    // Lookups of a name whose owner is down cannot be evaluated.
+    let own =
+        here.run(0, &format!("{search} --set workload.work.lookups.names=[\"wins-a\"] --out own"));
+    assert_contains(&own.stdout, &["not measured: server wins-a"]);
+    assert_contains(&read_file(here.dir.join("own/single-points.csv")), &["server,wins-a,,,,,,0,"]);
+}
+
+#[test]
+fn the_failover_of_a_cluster_group_is_an_effect() {
+    let here = Workspace::new();
+    let scenario = read_file("scenarios/cluster/failover.toml");
+    here.write("cluster.toml", scenario.split_once("[[fault]]").expect("a fault").0);
+    let summary = here.json(0, "search cluster.toml --single-points --set duration=20min");
+    let services = point(&summary, "node-1")["services"]["first"].as_array().expect("a list");
+    let group =
+        services.iter().find(|it| it["title"] == "Group \"files\" offline").expect("a failover");
+    assert_eq!(group["is_lower_bound"], false);
+    assert!((1..120).contains(&(group["duration_ns"].as_u64().expect("a time") / 1_000_000_000)));
+    assert_eq!(point(&summary, "node-2")["services"]["count"], 0);
+}
