@@ -126,7 +126,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &SearchArguments) -> Result<Exi
     let search = match prepared {
         Ok(search) => search,
         Err(SearchError::FailsAlready { witness, baseline, text }) => {
-            return fails_already(arguments, &witness, &baseline, Some(text), &plan.plan.files);
+            return fails_already(arguments, &witness, &baseline, text, &plan.plan.files);
         }
         Err(error @ SearchError::NoPoints(_)) => return Err(usage_error!("{error}")),
         Err(error) => return Err(signals.received().unwrap_or_else(|| report_fatal(error))),
@@ -338,14 +338,8 @@ impl SearchWorker<'_> {
         let written = self.signals.finishing(|| {
             let home = folder_of(&arguments.run.file);
             let scenarios = report.witnesses().into_iter().map(|file| {
-                // The file of an impact must keep the expectation that it is about.
-                let excused =
-                    if file.is_impact { Vec::new() } else { file.witness.excused.clone() };
-                let witness = Witness { excused, ..file.witness.clone() };
-                (
-                    file.name,
-                    self.search.scenario_text(&witness, &mut |path| name_beside(home, path)),
-                )
+                let rename = &mut |path: &Path| name_beside(home, path);
+                (file.name, self.search.scenario_text(file.witness, rename))
             });
             let mut files = search_files(report);
             files.extend(with_inputs(scenarios.collect(), home, self.search.files())?);
@@ -393,24 +387,28 @@ fn exit_code(report: &SearchReport) -> Exit {
     if report.has_internal_error() { Exit::Fault } else { report.verdict().into() }
 }
 
-/// Reports a failure without an added fault. `text` is the failing scenario, if it differs from the
-/// scenario file, and `files` are the scenario file and the files that it reads.
+/// Reports a failure without an added fault. `text` is the failing scenario, which may check more
+/// invariants than the original, and `files` are the original and the files that it reads.
 fn fails_already(
     arguments: &SearchArguments,
     witness: &Witness,
     baseline: &str,
-    text: Option<String>,
+    text: String,
     files: &[PathBuf],
 ) -> Result<Exit, Exit> {
-    let (mut file, mut options) = (arguments.run.file.clone(), arguments.run_words());
-    if let Some(text) = text {
-        let (dir, home) = (arguments.folder(), folder_of(&arguments.run.file));
-        SavedSearch::discard(&dir).map_err(share_failure)?;
-        with_inputs(vec![(BASELINE_FILE.into(), text)], home, &files[1..])
-            .and_then(|files| Folder::open_finished(&dir)?.replace(&files, Vec::new()))
-            .map_err(output_failure)?;
-        (file, options) = (dir.join(BASELINE_FILE).components().collect(), Vec::new());
-    }
+    let (dir, home) = (arguments.folder(), folder_of(&arguments.run.file));
+    let written = SavedSearch::discard(&dir).and_then(|()| {
+        let files = with_inputs(vec![(BASELINE_FILE.into(), text)], home, &files[1..])?;
+        Ok(Folder::open_finished(&dir)?.replace(&files, Vec::new())?)
+    });
+    // The failure matters more than a folder that cannot be used.
+    let (file, options) = match written {
+        Ok(_) => (dir.join(BASELINE_FILE).components().collect(), Vec::new()),
+        Err(error) => {
+            noteln!("warning: the failing scenario was not saved: {error}");
+            (arguments.run.file.clone(), arguments.run_words())
+        }
+    };
     let failure = EarlyFailure::new(witness, baseline, &file, &options);
     match arguments.format {
         SummaryFormat::Json => print_json(&failure.json())?,

@@ -9,6 +9,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use winstorm_base::hash_bytes;
+use winstorm_report::{SearchReport, search_json};
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::search::{SearchOutline, SearchResults};
 
 /// Two sites with one WINS server. The client at the far site depends on the routers and the link.
 const SITES: &str = r#"title = "two sites"
@@ -315,20 +318,27 @@ fn a_scenario_that_already_fails_is_not_searched() {
     here.write("down.toml", &format!("{SITES}[[fault]]\nat = \"5min\"\ncrash = \"wins-a\"\n"));
     let failed = here.run(1, "search down.toml");
     assert_contains(&failed.stdout, &["already fails without an added fault", "lookups succeed"]);
+    assert_contains(printed(&failed, "why"), &["out/down-search/findings/"]);
     here.paste(0, printed(&failed, "why"));
+    here.paste(0, printed(&here.run(1, "search down.toml --out hosts"), "why"));
     assert_eq!(here.json(1, "search down.toml")["fails_already"]["violated"], "lookups succeed");
 }
 
 #[test]
 fn an_expectation_that_no_run_reaches_fails_only_a_complete_search() {
-    let here = Workspace::new();
-    let reach = "[[expect]]\nreach = \"a slow lookup\"\nin_some_run = true\nlookup_time = { at_least = \"1h\" }\n";
-    here.write("reach.toml", &format!("{SITES}{reach}"));
-    here.run(5, "search reach.toml --budget 1us");
-    assert_contains(
-        &here.run(1, "search reach.toml").stdout,
-        &["no run reached \"a slow lookup\""],
-    );
+    let outline = SearchOutline {
+        single_jobs: 2,
+        unreached: vec!["a takeover".into()],
+        ..Default::default()
+    };
+    let job = SearchResults { jobs: 1, ..Default::default() };
+    let mut report = SearchReport::new(String::new(), Vec::new(), outline, job.clone());
+    assert_eq!(report.verdict(), Verdict::Inconclusive);
+    let mut reached = report.clone();
+    report.add(1, job.clone());
+    reached.add(1, SearchResults { reached: [("a takeover".into(), 1)].into(), ..job });
+    assert_eq!([report.verdict(), reached.verdict()], [Verdict::Fail, Verdict::Pass]);
+    assert_contains(&search_json(&report, None, None), &["no run reached"]);
 }
 
 #[test]
