@@ -182,17 +182,17 @@ fn only_an_exhaustive_search_says_all() {
 #[test]
 fn a_spent_budget_is_inconclusive_and_the_printed_command_continues() {
     let here = Workspace::new();
-    let partial = here.run(5, "search office.toml --exhaustive --budget 1us --out part");
+    let partial = here.run(5, "search office.toml --exhaustive --budget 1ms --out part");
     assert_contains(&partial.stdout, &["INCONCLUSIVE", "the time budget ran out"]);
     assert!(!says_all(&partial.stdout), "{}", partial.stdout);
     here.paste(5, printed(&partial, "search"));
-    here.run(0, "search office.toml --exhaustive --budget 1us --out part --exit-zero");
+    here.run(0, "search office.toml --exhaustive --budget 1ms --out part --exit-zero");
     here.run(2, "run office.toml --out part");
     here.paste(0, printed(&here.run(5, "chart part"), "search"));
     here.run(0, "search office.toml --exhaustive --out whole");
     here.assert_same_results("part", "whole");
     // The results of a search that its budget ended were written, so another search replaces them.
-    here.run(5, "search office.toml --budget 1us --out part");
+    here.run(5, "search office.toml --budget 1ms --out part");
     here.run(0, "search sites.toml --single-points --out part");
 }
 
@@ -244,7 +244,7 @@ fn the_first_finding_does_not_depend_on_threads_and_the_search_resumes_after_it(
 
     // Saved jobs that follow the first finding are ignored too.
     here.run(0, &format!("{search} --share shared"));
-    here.run(5, &format!("{search} --budget 1us --out later"));
+    here.run(5, &format!("{search} --budget 1ms --out later"));
     for block in here.blocks("shared") {
         let name = block.file_name().expect("a name").to_string_lossy().into_owned();
         let text = read_file(&block).replacen("\"is_shared\":true", "\"is_shared\":false", 1);
@@ -258,7 +258,9 @@ fn the_first_finding_does_not_depend_on_threads_and_the_search_resumes_after_it(
 #[test]
 fn an_interrupted_search_resumes_and_keeps_other_searches_out() {
     let here = Workspace::new();
-    let search = "search sites.toml --exhaustive --jobs 1 --out";
+    // The search must last long enough to be interrupted twice.
+    let size = if cfg!(debug_assertions) { "" } else { " --exhaustive --set duration=2h" };
+    let search = format!("search sites.toml{size} --jobs 1 --out");
     for (signal, code) in [("KILL", None), ("INT", Some(130))] {
         let (saved, child) = (here.blocks("cut").len(), here.start(&format!("{search} cut")));
         wait_for("a block", || here.blocks("cut").len() > saved);
@@ -344,7 +346,7 @@ fn an_expectation_that_no_run_reaches_fails_only_a_complete_search() {
 #[test]
 fn bad_input_is_a_usage_error() {
     let here = Workspace::new();
-    here.write("empty.toml", "duration = \"1min\"\nsubnet.office = \"10.1.0.0/24\"\nhost.pc = { on = \"office\", boot = \"59.9999s\" }\n");
+    here.write("empty.toml", "title = \"idle\"\nduration = \"1min\"\nsubnet.office = \"10.1.0.0/24\"\nhost.pc = { on = \"office\", boot = \"59.9999s\" }\n");
     assert_contains(&here.run(2, "search empty.toml").stderr, &["nothing to search"]);
     for options in [
         "--depth 3",

@@ -1,13 +1,13 @@
 //! The results of a search so far, their verdict, and the statements that all reports share.
 
 use crate::command::{command_line, path_argument};
-use crate::format::{clock, grouped, pluralize, sorted_by_key};
-use crate::rows::seconds;
+use crate::format::{grouped, pluralize, sorted_by_key};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::Path;
 use winstorm_base::SortedSet;
+use winstorm_base::text::wrap;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::search::{PointKind, SearchOutline, SearchResults, Witness};
@@ -105,7 +105,9 @@ impl SearchReport {
         for (is_impact, all) in [(false, &self.results.findings), (true, &self.results.impact)] {
             let folder = if is_impact { "impact" } else { "findings" };
             for (number, witness) in (1..).zip(sorted_by_key(all.values(), |it| it.job)) {
-                let title = String::from_iter(slug(&witness.violated).chars().take(NAME_MAX));
+                let title = slug(&witness.violated);
+                let words = wrap(title.split('-'), "-", NAME_MAX).into_iter().next();
+                let title = String::from_iter(words.unwrap_or_default().chars().take(NAME_MAX));
                 let name = format!("{folder}/{number}-{}.toml", title.trim_end_matches('-'));
                 let run = self.runs_by_job.get(&witness.job).copied().unwrap_or_default();
                 files.push(WitnessFile { witness, is_impact, name, run });
@@ -194,7 +196,7 @@ impl SearchReport {
             }
         }
         let mut statements = vec![first];
-        if self.outline.pair_jobs > 0 {
+        if self.outline.pair_jobs > 0 && (results.pairs > 0 || self.missing_jobs() == 0) {
             let (tried, pairs) = (grouped(results.pairs_tried), pluralize(results.pairs, "pair"));
             statements.push(format!(
                 "tried {tried} of {pairs} of faults that were derived from what the runs depended \
@@ -208,7 +210,7 @@ impl SearchReport {
         let points = results.single_points.iter().filter(|it| it.is_harmful()).count() as u64;
         if points > 0 {
             let tried = pluralize(results.single_points.len() as u64, "part");
-            statements.push(format!("clients notice the permanent failure of {points} of {tried}"));
+            statements.push(format!("the permanent failure of {points} of {tried} has an effect"));
         }
         if self.missing_jobs() == 0 {
             statements.extend(self.unreached().iter().map(|it| format!("no run reached \"{it}\"")));
@@ -231,9 +233,7 @@ impl SearchReport {
     pub(super) fn details(&self, witness: &Witness) -> Vec<(&'static str, String)> {
         let baseline =
             self.outline.baselines.get(witness.baseline).map(|it| it.description.clone());
-        let faults = witness.faults.iter();
-        let faults =
-            faults.map(|it| ("fault", format!("{}  {}", clock(seconds(it.at_ns)), it.description)));
+        let faults = witness.faults.iter().map(|it| ("fault", it.description.clone()));
         let rest = [
             ("run", baseline),
             ("seen", Some(witness.detail.clone())),
