@@ -85,8 +85,6 @@ struct TrackedHost {
 /// The time that one host has lost in its lookups of one name since the change.
 #[derive(Default)]
 struct HarmTimes {
-    /// The number of failed lookups.
-    failures: u32,
     /// The end of the latest lookup, if that lookup failed.
     failing_until: Option<SimTime>,
     /// The total length of the series of failed lookups, each from its first start to its last end.
@@ -431,9 +429,10 @@ impl TrackedHost {
     /// Returns the effect on this host in a run that ends at `end`; see [`PairEffect`].
     fn effect(&self, need: usize, is_resolving: bool, end: SimTime) -> Option<PairEffect> {
         let (harm, times) = (self.harm?.harm, self.times.as_ref()?);
-        let (harm, duration_ns) = match (harm, times.failing_until) {
-            (NotFound | Elsewhere, Some(last)) if times.failures > 1 || !is_resolving => {
-                (harm, times.failed_ns + end.0.saturating_sub(last.0))
+        let silent_ns = times.failing_until.map(|last| end.0.saturating_sub(last.0));
+        let (harm, duration_ns) = match (harm, silent_ns) {
+            (NotFound | Elsewhere, Some(silent)) if !is_resolving || silent <= times.failed_ns => {
+                (harm, times.failed_ns + silent)
             }
             (NotFound | Elsewhere | Interrupted, _) => (Interrupted, times.failed_ns),
             (Slower, _) => (Slower, times.slowest_ns),
@@ -448,7 +447,6 @@ impl HarmTimes {
         let (started, ended) = (ended.lookup.started, ended.lookup.ended);
         self.slowest_ns = self.slowest_ns.max(ended.since(started).nanos());
         if has_failed {
-            self.failures = self.failures.saturating_add(1);
             self.failed_ns += ended.0.saturating_sub(self.failing_until.unwrap_or(started).0);
         }
         self.failing_until = has_failed.then_some(ended);

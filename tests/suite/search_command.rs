@@ -412,6 +412,27 @@ fn damage_that_the_scenario_causes_itself_is_not_charged_to_a_single_point() {
 }
 
 #[test]
+fn a_host_that_does_not_try_again_recovers_with_the_others_of_its_entry() {
+    let here = Workspace::new();
+    let (network, _) = SITES.split_once("[workload").expect("a workload");
+    let network = network.replace("[\"wins-a\"]", "[\"wins-a\", \"wins-b\"]");
+    let network = network.replace("wins = {}", "wins = { partners = [\"wins-b\"] }");
+    // Without wins-a, nobody answers from 10 to 13 minutes. The last lookup of far-1 is in that time.
+    let rest = r#"host.wins-b = { on = "north", wins = { partners = ["wins-a"], pull_interval = "1min" } }
+fault = [{ at = "10min", lasts = "3min", pause = "wins-b" }]
+workload.early.lookups = { hosts = "far-1", names = ["files"], every = "1min", distribution = "fixed", from = "4min", until = "12min", cache = false }
+workload.all.lookups = { hosts = "far-2", names = ["files"], every = "1min", distribution = "fixed", from = "4min", cache = false }
+"#;
+    here.write("pair.toml", &format!("{network}{rest}"));
+    let summary = here.json(0, "search pair.toml --single-points");
+    let lookups = &point(&summary, "wins-a")["lookups"];
+    assert_eq!([&lookups["hosts_cut_off"], &lookups["hosts_interrupted"]], [0, 2], "{lookups:#}");
+    let seconds =
+        lookups["losses"]["first"][0]["duration_ns"].as_u64().expect("a time") / 1_000_000_000;
+    assert!((60..=190).contains(&seconds), "{seconds}");
+}
+
+#[test]
 fn guessed_lookups_are_labeled_and_missing_lookups_are_not_zero() {
     let here = Workspace::new();
     let guess = "the lookups are a guess";
