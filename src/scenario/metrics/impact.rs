@@ -142,8 +142,9 @@ pub struct PairOutcome {
 pub struct PairEffect {
     /// The index in [`Impact::needs`] of the host's entry and the name.
     pub need: usize,
-    /// The effect. Unlike in [`PairOutcome::harm`], a single failed lookup counts as an interruption
-    /// if the host did not try again and another host of its entry has since resolved the name.
+    /// The effect. Unlike in [`PairOutcome::harm`], a failed last lookup counts as an interruption if
+    /// the host then did not ask for longer than it had been failing, and the name has been resolved
+    /// since the last failure of any host of its entry.
     pub harm: ImpactKind,
     /// The time, in nanoseconds, during which consecutive lookups failed. For a lost name it extends
     /// to the end of the run. For [`ImpactKind::Slower`], it is the duration of the slowest lookup.
