@@ -1,7 +1,9 @@
 //! The interface of a protocol state machine: it takes inputs and the current time, produces
 //! outputs as data, and reports its deadlines.
 
+use super::coverage::{CellCounts, CoverageRecorder};
 use super::time::{SimTime, WallTime};
+use std::mem::take;
 
 /// The current time, as passed to a state machine.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -46,15 +48,30 @@ pub struct Outbox<T> {
     /// The outputs, in the order in which they were pushed.
     pub items: Vec<T>,
     bytes: Vec<u8>,
+    recorder: CoverageRecorder,
 }
 
 impl<T> Default for Outbox<T> {
     fn default() -> Self {
-        Outbox { items: Vec::new(), bytes: Vec::new() }
+        Outbox::new(CoverageRecorder::default())
     }
 }
 
 impl<T> Outbox<T> {
+    /// Creates an empty outbox that passes the cells of [`Outbox::cover`] to `recorder`.
+    pub fn new(recorder: CoverageRecorder) -> Outbox<T> {
+        Outbox { items: Vec::new(), bytes: Vec::new(), recorder }
+    }
+
+    /// Calls `record` if the run records state coverage, and otherwise costs one branch.
+    ///
+    /// Call this before an input is handled. `record` must not change the behavior of the state
+    /// machine, and must not call this method.
+    #[inline(always)]
+    pub fn cover(&self, record: impl FnOnce(&mut CellCounts)) {
+        self.recorder.with(record);
+    }
+
     /// Appends an output.
     #[inline]
     pub fn push(&mut self, item: T) {
@@ -83,9 +100,10 @@ impl<T> Outbox<T> {
     /// Their bytes are appended to this outbox's arena, so they can be passed on without a copy.
     #[inline]
     pub fn nested<U>(&mut self, act: impl FnOnce(&mut Outbox<U>)) -> Vec<U> {
-        let mut inner = Outbox { items: Vec::new(), bytes: std::mem::take(&mut self.bytes) };
+        let (bytes, recorder) = (take(&mut self.bytes), take(&mut self.recorder));
+        let mut inner = Outbox { items: Vec::new(), bytes, recorder };
         act(&mut inner);
-        self.bytes = inner.bytes;
+        (self.bytes, self.recorder) = (inner.bytes, inner.recorder);
         inner.items
     }
 
@@ -115,6 +133,12 @@ impl<T> SpareOutbox<T> {
     #[inline]
     pub fn take(&mut self) -> Box<Outbox<T>> {
         self.0.take().unwrap_or_default()
+    }
+
+    /// Takes the stored outbox, if there is one.
+    #[inline]
+    pub fn try_take(&mut self) -> Option<Box<Outbox<T>>> {
+        self.0.take()
     }
 
     /// Clears `out` and stores it for reuse.

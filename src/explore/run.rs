@@ -12,10 +12,12 @@ use super::stall::StallDetector;
 use super::tracer::{TraceLine, Tracer};
 use super::world_builder::{BuiltWorld, RunError, build};
 use std::sync::Arc;
-use winstorm_base::{ActorId, Event, Fork, RngFactory, Scheduler, SimDuration, SimTime};
+use winstorm_base::{
+    ActorId, CoverageRecorder, Event, Fork, RngFactory, Scheduler, SimDuration, SimTime,
+};
 use winstorm_scenario::metrics::cost::charge_interruptions;
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
-use winstorm_scenario::metrics::{EventOrigin, Readings, RunResult};
+use winstorm_scenario::metrics::{Coverage, EventOrigin, Readings, RunResult};
 use winstorm_scenario::{DrawnActions, EntryRef, HostRef, Occurrence, Plan};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
@@ -41,6 +43,8 @@ pub struct RunOptions<'a> {
     pub fork: Fork,
     /// Whether to record [`RunResult::lanes`] and [`RunResult::activity`].
     pub lanes: bool,
+    /// Whether to record [`RunResult::coverage`].
+    pub coverage: bool,
     /// A packet capture that receives every frame.
     pub capture: Option<Box<dyn Capture>>,
     /// Tracers that receive a description of the dispatched events.
@@ -189,6 +193,9 @@ fn run_observed<O: Observer>(
     let BuiltWorld { mut kernel, mut world, actors, actor_names } = build(plan, streams)?;
     let occurrences = occurrences(plan, streams, fork);
     world.net.set_capture(options.capture.take());
+    if options.coverage {
+        *world.shared_mut() = CoverageRecorder::enabled();
+    }
     let mut observers = RunObservers::new(plan.clone(), &occurrences);
     if options.lanes {
         observers.lanes = LaneRecorder::new(plan, &occurrences);
@@ -267,6 +274,7 @@ fn run_observed<O: Observer>(
         events_by_time,
         missing: end.since(at),
         ends_early: at < planned,
+        coverage: world.shared().map(Coverage::take_from).unwrap_or_default(),
         host_digests: actor_names.into_iter().zip(digests).collect(),
         ..evaluated
     };

@@ -12,6 +12,7 @@ mod causes;
 mod certainty;
 mod chart;
 mod command;
+mod coverage;
 mod diagnosis;
 mod draw;
 mod folder;
@@ -45,6 +46,9 @@ pub use chart::Chart;
 pub use command::{
     command_line, failure_command, path_argument, search_command, set_program_name, share_command,
     shell_line, sweep_command,
+};
+pub use coverage::{
+    coverage_files, coverage_json, coverage_summary, coverage_text, coverage_violations,
 };
 pub use diagnosis::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
 pub use folder::{Folder, is_desktop_file, is_results_folder};

@@ -25,6 +25,7 @@ use crate::metrics::{
     Caption, Collector, Heading, LaneMarker, PacketDescription, Rank, StateTables, Topology,
 };
 use std::sync::Arc;
+use winstorm_base::StateMachine;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{HostEventKind, LogEntry};
 
@@ -125,6 +126,8 @@ pub struct Instrumentation {
     pub builtin_invariants: Option<BuiltinInvariants>,
     /// The invariants that are checked only if the scenario requests them.
     pub invariant_sets: &'static [InvariantSet],
+    /// The state machines whose coverage the plugin records.
+    pub state_machines: &'static [&'static StateMachine],
 }
 
 impl Instrumentation {
@@ -135,6 +138,7 @@ impl Instrumentation {
         metrics: &[],
         builtin_invariants: None,
         invariant_sets: &[],
+        state_machines: &[],
     };
 }
 

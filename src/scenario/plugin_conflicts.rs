@@ -50,13 +50,15 @@ impl Plugins {
     pub fn new(list: &[&'static Plugin]) -> Result<Plugins, PluginError> {
         let vocabulary = vocabulary_of(list);
         check_plugins(list, &vocabulary)?;
-        let catalogue = Catalogue::new(
+        let mut catalogue = Catalogue::new(
             list.iter().flat_map(|it| it.instrumentation.metrics),
             list.iter().flat_map(|it| it.reporting.ranks),
             list.iter().flat_map(|it| it.reporting.charts),
             list.iter().flat_map(|it| (it.reporting.events)()),
             list.iter().filter_map(|it| Some(it.instrumentation.builtin_invariants?.group)),
         );
+        catalogue.state_machines =
+            list.iter().flat_map(|it| it.instrumentation.state_machines).copied().collect();
         let vocabulary = Arc::new(vocabulary);
         Ok(Plugins { list: list.into(), standard: list.len(), vocabulary, catalogue })
     }

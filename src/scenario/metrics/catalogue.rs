@@ -3,7 +3,7 @@
 use super::definition::{MetricDefinition, Prominence};
 use super::{Caption, Heading, Rank};
 use std::sync::{Arc, LazyLock};
-use winstorm_base::sort_by_key;
+use winstorm_base::{StateMachine, sort_by_key};
 use winstorm_sim::{LOST_DELAYED_WRITE, LogEntry};
 
 /// The metrics, chart captions and event log entries that a program knows. Cloning is cheap.
@@ -16,6 +16,7 @@ pub struct Catalogue {
     captions: Arc<[Caption]>,
     events: Arc<[LogEntry]>,
     invariants: Arc<[InvariantGroup]>,
+    pub(crate) state_machines: Arc<[&'static StateMachine]>,
 }
 
 /// Invariants that are checked in every run and reported together in sweeps.
@@ -54,6 +55,7 @@ impl Catalogue {
             captions: FIRST_CHARTS.iter().chain(others).chain(captions).copied().collect(),
             events: sorted_events(events).into(),
             invariants: invariants.into_iter().collect(),
+            state_machines: Arc::default(),
         }
     }
 
@@ -72,6 +74,11 @@ impl Catalogue {
     /// Returns the invariants that are checked without being requested by the scenario.
     pub fn invariants(&self) -> &[InvariantGroup] {
         &self.invariants
+    }
+
+    /// Returns the state machines whose coverage a run can record.
+    pub fn state_machines(&self) -> &[&'static StateMachine] {
+        &self.state_machines
     }
 
     /// Returns the captions of all known charts.

@@ -7,6 +7,7 @@ mod cause;
 mod collector;
 pub mod convergence;
 pub mod cost;
+mod coverage;
 pub mod definition;
 mod diagnosis;
 pub mod distribution;
@@ -32,11 +33,12 @@ pub mod values;
 pub use catalogue::Catalogue;
 pub use cause::{BlamedSetting, Cause, CauseKind, FailureCause, Findings, Hop, Origin};
 pub use collector::{Caption, Collector, Heading, Rank, Readings};
+pub use coverage::{Coverage, CoverageCell, CoverageMatrix};
 pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
 pub use incident::{Incident, IncidentKind, PacketDescription, mentions};
 pub use outcomes::{
-    EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
+    EventOrigin, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
     PacketsHit, Reason, SwarmResult, Verdict, Violation,
 };
 pub use picture::{

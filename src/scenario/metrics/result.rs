@@ -3,9 +3,11 @@
 use super::attribution::Interruptions;
 use super::catalogue::Catalogue;
 use super::cause::FailureCause;
+use super::coverage::Coverage;
 use super::impact::Impact;
 use super::outcomes::{
-    ExpectationResult, Explanation, FaultSpan, NotableEvent, Note, SwarmResult, Verdict,
+    ExpectationResult, Explanation, FaultSpan, NotableEvent, Note, SwarmResult,
+    Verdict,
 };
 use super::picture::{Activity, Excerpt, TimeLane};
 use super::values::{Histogram, Metric, Series};
@@ -73,6 +75,8 @@ pub struct RunResult {
     pub notes: Vec<Note>,
     /// Warnings about the run that no metric conveys by itself, such as overloaded servers.
     pub warnings: Vec<String>,
+    /// The state coverage, if requested.
+    pub coverage: Coverage,
     /// The timeline lanes of hosts and resources, if requested.
     pub lanes: Vec<TimeLane>,
     /// The data for the overview chart, which is recorded together with the lanes.
