@@ -1,7 +1,7 @@
 //! The plugin: a host key, a fault, a metric and an invariant.
 
 use crate::investigator::TimeInvestigator;
-use crate::machine::{Config, PORT, describe};
+use crate::machine::{CLIENT, Config, PORT, describe};
 use crate::service::{Synchronized, TimeService};
 use std::sync::Arc;
 use winstorm::language::{Keyword, Kind, Spec, key, keyword, spec, table_keyword, values};
@@ -27,6 +27,7 @@ pub static NTP: Plugin = Plugin {
             apply_to: is_used,
             new_checker: || Box::new(AccuracyChecker),
         }],
+        state_machines: &[&CLIENT],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

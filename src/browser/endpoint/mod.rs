@@ -4,6 +4,7 @@
 mod announce;
 mod client;
 mod context;
+pub(crate) mod coverage;
 mod election;
 mod exchange;
 mod master;
@@ -65,6 +66,7 @@ impl BrowserContext<'_> {
             if self.own.timers[timer as usize].take_if(|at| *at <= self.clock).is_none() {
                 continue;
             }
+            self.out.cover(|cells| self.own.cover_timer(timer, cells));
             match timer {
                 Timer::Start => self.start(),
                 Timer::Election if self.profile.nmbd => self.nmbd_resume_election(),
@@ -112,6 +114,7 @@ impl BrowserContext<'_> {
         {
             return;
         }
+        self.out.cover(|cells| self.own.cover_frame(frame.kind(), cells));
         let is_master = |server_type: ServerType| server_type.contains(ServerType::MASTER_BROWSER);
         match *frame {
             HostAnnouncement(body) | LocalMasterAnnouncement(body) if self.is_master() => {

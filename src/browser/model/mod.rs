@@ -68,6 +68,7 @@ pub static BROWSERS: Plugin = Plugin {
             },
             apply_to: |plan| plan.browsers().next().is_some(),
         }),
+        state_machines: &[&crate::endpoint::coverage::BROWSER],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

@@ -188,7 +188,7 @@ impl BrowserService {
     ) {
         // The host is off, has no address yet, or has NetBIOS switched off.
         let Some(machine) = &mut self.machine else { return };
-        let mut out = cx.shared::<SpareOutbox<_>>().take();
+        let mut out = cx.take_outbox();
         act(machine, cx.now(), &mut out);
         let mut items = std::mem::take(&mut out.items);
         items.drain(..).for_each(|output| self.apply(output, &out, cx));

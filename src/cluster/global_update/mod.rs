@@ -16,6 +16,7 @@
 //! The protocol relies on three guarantees of the transport: messages arrive in order, none is lost
 //! between members, and none is delivered from a node that has left.
 
+pub(crate) mod coverage;
 mod repair;
 
 use super::context::{Context, Notice, Proposer};
@@ -291,6 +292,7 @@ impl GlobalUpdates {
         logged: Result<(), ClusterError>,
         cx: &mut Context<'_>,
     ) {
+        cx.out.cover(|cells| self.cover_logged(cells));
         if self.stale_logs > 0 {
             self.stale_logs -= 1;
             return;
@@ -418,6 +420,7 @@ impl GlobalUpdates {
     pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], cx: &mut Context<'_>) {
         // Only a damaged or foreign node sends undecodable messages.
         let Ok(message) = UpdateMessage::decode(body) else { return };
+        cx.out.cover(|cells| self.cover_message(&message, cells));
         match message {
             UpdateMessage::Ask { origin, update } => {
                 if self.is_sending(origin) {

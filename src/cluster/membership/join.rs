@@ -35,7 +35,7 @@ const PERMANENT_ERRORS: [ClusterError; 5] = [
 /// The joiner's state during a join.
 #[derive(Debug)]
 pub(super) struct Joining {
-    phase: JoinPhase,
+    pub phase: JoinPhase,
     /// The time at which the current phase times out.
     until: SimTime,
     /// The time at which the next probe or join request is sent.
@@ -50,7 +50,7 @@ pub(super) struct Joining {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum JoinPhase {
+pub(super) enum JoinPhase {
     Seeking,
     Asked(NodeId),
     Loading {

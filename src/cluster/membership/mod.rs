@@ -14,6 +14,7 @@
 
 mod channel;
 mod clique;
+pub(crate) mod coverage;
 mod heartbeat;
 mod join;
 mod regroup;
@@ -224,6 +225,7 @@ impl Membership {
         bytes: &[u8],
         cx: &mut Context<'_>,
     ) {
+        cx.out.cover(|cells| self.cover_datagram(bytes, cells));
         if self.mode == Mode::Down {
             return;
         }
@@ -287,6 +289,7 @@ impl Membership {
     /// Runs the heartbeat, regroup, retransmission and join timers that are due.
     pub(crate) fn on_deadline(&mut self, cx: &mut Context<'_>) {
         let now = cx.now.time;
+        cx.out.cover(|cells| self.cover_timers(now, cells));
         if self.heartbeat_due.is_some_and(|due| due <= now) {
             self.heartbeat_tick(cx);
         }

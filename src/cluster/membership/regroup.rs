@@ -32,7 +32,7 @@ use winstorm_base::{SimDuration, SimTime};
 #[derive(Debug)]
 pub(super) struct RegroupState {
     pub epoch: u64,
-    stage: RegroupStage,
+    pub stage: RegroupStage,
     /// The time at which the current stage was entered.
     since: SimTime,
     pub next_tick: SimTime,

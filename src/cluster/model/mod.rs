@@ -81,6 +81,10 @@ pub static CLUSTER: Plugin = Plugin {
             },
             apply_to: |plan| !plan.clusters().is_empty(),
         }),
+        state_machines: &[
+            &crate::membership::coverage::MEMBERSHIP,
+            &crate::global_update::coverage::GLOBAL_UPDATE,
+        ],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

@@ -98,7 +98,7 @@ struct ClientService {
 impl ClientService {
     fn handle_input(&mut self, input: ClientInput<'_>, cx: &mut HostContext<'_>) {
         let now = cx.now();
-        let mut out = cx.shared::<SpareOutbox<_>>().take();
+        let mut out = cx.take_outbox();
         self.client.handle(input, now, &mut out);
         self.outputs(out, cx);
     }
@@ -204,7 +204,7 @@ impl Service for ClientService {
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
         let now = cx.now();
-        let mut out = cx.shared::<SpareOutbox<_>>().take();
+        let mut out = cx.take_outbox();
         self.client.on_deadline(now, &mut out);
         self.outputs(out, cx);
     }

@@ -34,6 +34,7 @@ pub static DHCP: Plugin = Plugin {
         collector: metrics::collector,
         metrics: &[(Heading::NAMES, metrics::METRICS)],
         invariant_sets: invariants::INVARIANT_SETS,
+        state_machines: &[&crate::client::coverage::CLIENT, &crate::server::coverage::SERVER],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

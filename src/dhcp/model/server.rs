@@ -187,7 +187,7 @@ impl ServerService {
     fn handle_input(&mut self, input: ServerInput<'_>, cx: &mut HostContext<'_>) {
         let now = cx.now();
         let Some(server) = &mut self.server else { return };
-        let mut out = cx.shared::<SpareOutbox<_>>().take();
+        let mut out = cx.take_outbox();
         server.handle(input, now, &mut out);
         self.outputs(out, cx);
     }
@@ -322,7 +322,7 @@ impl Service for ServerService {
         }
         let now = cx.now();
         let Some(server) = &mut self.server else { return };
-        let mut out = cx.shared::<SpareOutbox<_>>().take();
+        let mut out = cx.take_outbox();
         server.on_deadline(now, &mut out);
         self.outputs(out, cx);
     }

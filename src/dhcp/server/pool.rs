@@ -80,7 +80,12 @@ impl Pool {
 
     /// Returns the address that is reserved for, leased to or offered to `client`.
     pub(super) fn address_of(&self, client: &ClientId) -> Option<Ipv4Addr> {
-        self.reservation(client).or_else(|| self.by_client.get(client).copied())
+        self.reservation(client).or_else(|| self.bound_address(client))
+    }
+
+    /// Returns the address that is leased to or offered to `client`.
+    pub(super) fn bound_address(&self, client: &ClientId) -> Option<Ipv4Addr> {
+        self.by_client.get(client).copied()
     }
 
     /// Returns the address reserved for `client`. Returns `None` if the client has no reservation,

@@ -1,5 +1,6 @@
 //! The name resolver of a host.
 
+pub(crate) mod coverage;
 mod io;
 mod profile;
 mod search;
@@ -66,6 +67,16 @@ impl Resolver {
         state.cache.prefetch();
     }
 
+    /// Sends the updates and queries that are due, and finishes the lookups that have a result.
+    fn advance(&mut self, now: SimTime, out: &mut ResolverOutbox) {
+        self.update.advance(None, &mut self.state, now, out);
+        for VirtualName { name, addresses, update } in &mut self.virtual_names {
+            update.advance(Some((name, addresses)), &mut self.state, now, out);
+        }
+        let cx = &mut SearchContext { state: &mut self.state, now, out };
+        self.searches.retain_mut(|search| search.advance(cx));
+    }
+
     fn on_datagram(
         &mut self,
         from: SocketAddrV4,
@@ -105,6 +116,7 @@ impl Machine for Resolver {
     type Output = ResolverOutput;
 
     fn handle(&mut self, input: ResolverInput<'_>, now: Now, out: &mut ResolverOutbox) {
+        out.cover(|cells| self.cover_input(&input, cells));
         let state = &mut self.state;
         match input {
             ResolverInput::Addresses(addresses) => {
@@ -159,16 +171,12 @@ impl Machine for Resolver {
             }
             ResolverInput::Flush => state.cache = AnswerCache::default(),
         }
-        self.on_deadline(now, out);
+        self.advance(now.time, out);
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut ResolverOutbox) {
-        self.update.advance(None, &mut self.state, now.time, out);
-        for VirtualName { name, addresses, update } in &mut self.virtual_names {
-            update.advance(Some((name, addresses)), &mut self.state, now.time, out);
-        }
-        let cx = &mut SearchContext { state: &mut self.state, now: now.time, out };
-        self.searches.retain_mut(|search| search.advance(cx));
+        out.cover(|cells| self.cover_timers(now.time, cells));
+        self.advance(now.time, out);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {

@@ -22,12 +22,12 @@ pub(super) struct SearchContext<'a> {
 
 /// An unanswered DNS, LLMNR or mDNS query.
 #[derive(Debug)]
-struct OpenQuery {
-    port: u16,
-    id: u16,
+pub(super) struct OpenQuery {
+    pub port: u16,
+    pub id: u16,
     name: DnsName,
-    sent: usize,
-    due: SimTime,
+    pub sent: usize,
+    pub due: SimTime,
     /// Servers that have answered with an error.
     failed: SortedSet<Ipv4Addr>,
 }
@@ -43,12 +43,12 @@ pub(super) struct NameSearch {
     /// The sources that remain to be tried, each after the number of its stage.
     sources: VecDeque<(usize, NameSource)>,
     /// The time at which the next stage starts even if the DNS stage has not finished.
-    next_stage_at: SimTime,
+    pub next_stage_at: SimTime,
     /// The fully qualified names that remain to be queried in DNS.
     candidates: VecDeque<DnsName>,
-    open: Vec<OpenQuery>,
+    pub open: Vec<OpenQuery>,
     /// The number of outstanding NetBT lookups.
-    pending_netbios: usize,
+    pub pending_netbios: usize,
     found: Vec<Ipv4Addr>,
     way: LookupOutcome,
 }

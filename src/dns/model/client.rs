@@ -82,7 +82,7 @@ impl ResolverService {
         cx: &mut HostContext<'_>,
         input: impl FnOnce(&mut Resolver, Now, &mut Outbox<ResolverOutput>),
     ) {
-        let mut out = cx.shared::<SpareOutbox<_>>().take();
+        let mut out = cx.take_outbox();
         input(&mut self.machine, cx.now(), &mut out);
         for output in &out.items {
             match *output {

@@ -35,6 +35,7 @@ pub static DNS: Plugin = Plugin {
     instrumentation: Instrumentation {
         collector: metrics::collector,
         metrics: &[(Heading::SERVERS, metrics::METRICS)],
+        state_machines: &[&crate::client::coverage::RESOLVER, &crate::server::coverage::SERVER],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

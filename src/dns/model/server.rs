@@ -75,7 +75,7 @@ impl Service for DnsService {
         received: &Received<'_>,
         cx: &mut HostContext<'_>,
     ) -> Option<CpuWork> {
-        let mut out = cx.shared::<SpareOutbox<_>>().take();
+        let mut out = cx.take_outbox();
         self.machine.handle((received.from, received.bytes), cx.now(), &mut out);
         apply_outputs(out, Some(received), cx);
         None
@@ -86,7 +86,7 @@ impl Service for DnsService {
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
-        let mut out = cx.shared::<SpareOutbox<_>>().take();
+        let mut out = cx.take_outbox();
         self.machine.on_deadline(cx.now(), &mut out);
         apply_outputs(out, None, cx);
     }

@@ -32,7 +32,8 @@ use own_names::{Addressee, refusal};
 use std::net::{Ipv4Addr, SocketAddrV4};
 pub use wins_keys::SetupCache;
 use winstorm_base::{
-    CpuWork, Digest, Machine, Now, Outbox, SimDuration, SimTime, SpareOutbox, earliest,
+    CoverageRecorder, CpuWork, Digest, Machine, Now, Outbox, SimDuration, SimTime, SpareOutbox,
+    earliest,
 };
 use winstorm_wire::Suffix;
 use winstorm_wire::name_service::{NamePacket, PORT};
@@ -61,6 +62,10 @@ pub trait Effects {
         if let NbtOutput::Send { to, bytes } = *output {
             self.send(to, out.bytes(bytes));
         }
+    }
+    /// Returns the recorder of state coverage for new output buffers. By default, nothing is recorded.
+    fn coverage_recorder(&self) -> CoverageRecorder {
+        CoverageRecorder::default()
     }
     /// Opens a stream to `to`.
     fn connect(&mut self, _stream: StreamId, _to: SocketAddrV4) {}
@@ -372,14 +377,14 @@ impl NameHost {
         if let Some(netbt) = &mut self.netbt
             && due(netbt.next_deadline())
         {
-            let mut out = fx.scratch().netbt.take();
+            let mut out = fx.scratch().netbt.try_take().unwrap_or_else(|| new_outbox(fx));
             netbt.on_deadline(now, &mut out);
             self.netbt_outputs(out, fx);
         }
         if let Some(server) = &mut self.server
             && due(server.wins.next_deadline())
         {
-            let mut out = fx.scratch().wins.take();
+            let mut out = fx.scratch().wins.try_take().unwrap_or_else(|| new_outbox(fx));
             server.wins.on_deadline(now, &mut out);
             self.wins_outputs(out, fx);
         }
@@ -442,7 +447,7 @@ impl NameHost {
     #[inline]
     fn step_netbt(&mut self, input: NbtInput<'_>, now: Now, fx: &mut impl Effects) {
         let Some(netbt) = &mut self.netbt else { return };
-        let mut out = fx.scratch().netbt.take();
+        let mut out = fx.scratch().netbt.try_take().unwrap_or_else(|| new_outbox(fx));
         netbt.handle(input, now, &mut out);
         self.netbt_outputs(out, fx);
     }
@@ -450,7 +455,7 @@ impl NameHost {
     #[inline]
     fn step_wins(&mut self, input: WinsInput<'_>, now: Now, fx: &mut impl Effects) {
         let Some(server) = &mut self.server else { return };
-        let mut out = fx.scratch().wins.take();
+        let mut out = fx.scratch().wins.try_take().unwrap_or_else(|| new_outbox(fx));
         server.wins.handle(input, now, &mut out);
         self.wins_outputs(out, fx);
     }
@@ -584,6 +589,11 @@ impl HostedWins {
         };
         self.fold(kind, owner.into(), NO_ADDRESS, bytes);
     }
+}
+
+#[cold]
+fn new_outbox<T>(fx: &impl Effects) -> Box<Outbox<T>> {
+    Box::new(Outbox::new(fx.coverage_recorder()))
 }
 
 /// Returns whether a name service packet is a request rather than a response. Only the response bit

@@ -606,6 +606,11 @@ impl NbtClient {
                 self.next_due = at;
                 break;
             }
+            out.cover(|cells| match due {
+                NbtTimer::Name(index) => self.cover_name_timer(index, cells),
+                NbtTimer::Query(index) => self.cover_lookup_timer(index, cells),
+                NbtTimer::Status(_) | NbtTimer::TagRequest(_) | NbtTimer::Probe => {}
+            });
             match due {
                 NbtTimer::Name(index) => self.name_due(index, now, out),
                 NbtTimer::Query(index) => self.query_due(index, now, out),

@@ -28,6 +28,7 @@ mod cache;
 mod calls;
 mod carried;
 mod client;
+mod coverage;
 mod defend;
 mod identity;
 mod injected_bugs;

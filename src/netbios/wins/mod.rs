@@ -21,6 +21,7 @@ mod burst;
 mod challenge;
 mod core;
 mod counters;
+mod coverage;
 mod events;
 mod exchanges;
 mod guard;

@@ -46,6 +46,7 @@ pub static NBT: Plugin = Plugin {
         collector: metrics::collector,
         metrics: &[(Heading::CLIENTS, metrics::METRICS)],
         invariant_sets: invariants::INVARIANT_SETS,
+        state_machines: &[&super::coverage::NAME, &super::coverage::LOOKUP],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

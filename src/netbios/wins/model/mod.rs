@@ -45,6 +45,7 @@ pub static WINS: Plugin = Plugin {
         collector: metrics::collector,
         metrics: &[(Heading::SERVERS, metrics::METRICS)],
         invariant_sets: invariants::INVARIANT_SETS,
+        state_machines: &[&super::coverage::SERVER, &super::replication::coverage::ASSOCIATION],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {
