@@ -153,7 +153,9 @@ fn is_echo_of(plan: &Plan, step: StepRef, expect: &ExpectPlan) -> bool {
             let after = time_of_moment(plan, after);
             if after == SimTime::MAX { after } else { after + within + stays }
         }
-        ExpectKind::Reach(period) => time_of_moment(plan, period.from),
+        ExpectKind::Reach(period) | ExpectKind::ReachInSomeRun(period) => {
+            time_of_moment(plan, period.from)
+        }
         ExpectKind::Always(period) | ExpectKind::Never(period) => {
             time_of_moment(plan, period.until)
         }

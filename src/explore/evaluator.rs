@@ -308,9 +308,13 @@ impl Evaluator {
                     (false, _) => (Verdict::Fail, few),
                 };
             }
-            let (verdict, mut detail) = evaluated;
+            let (mut verdict, mut detail) = evaluated;
             if let (Some(look), Verdict::Fail) = (&condition.final_state, verdict) {
                 detail += &format!("; {}", look(view));
+            }
+            if verdict == Verdict::Fail && one.plan.is_for_some_run() {
+                verdict = Verdict::Inconclusive;
+                detail += "; another seed may reach it, so only `winstorm sweep` can decide";
             }
             let (name, kind) = (one.plan.name.clone(), one.plan.kind.keyword());
             let violation = (verdict == Verdict::Fail).then(|| one.violation(end, view, &detail));
@@ -382,7 +386,9 @@ fn track(expect: &Arc<ExpectPlan>, moments: &Moments<'_>) -> Expectation {
     let (mode, intervals) = match &expect.kind {
         ExpectKind::Never(period) => (Mode::Never, moments.intervals_of(period)),
         ExpectKind::Always(period) => (Mode::Always, moments.intervals_of(period)),
-        ExpectKind::Reach(period) => (Mode::Reach, moments.intervals_of(period)),
+        ExpectKind::Reach(period) | ExpectKind::ReachInSomeRun(period) => {
+            (Mode::Reach, moments.intervals_of(period))
+        }
         ExpectKind::Goal { after, within, stays } => {
             let stays = stays.unwrap_or(SimDuration::ZERO);
             let starts = moments.times_of(*after);

@@ -48,6 +48,8 @@ pub struct SweepOptions<'a> {
     /// If it is set, all combinations are run with one seed before the next seed begins. The sweep
     /// then ends with the same seeds completed for every combination.
     pub enough: Option<&'a (dyn Fn(&Sweep) -> bool + Sync)>,
+    /// Whether every run records its state coverage.
+    pub coverage: bool,
     /// The number of worker threads.
     pub threads: usize,
     /// Returns whether to stop. Runs in progress are then discarded, and completed runs are kept.
@@ -135,6 +137,8 @@ pub fn sweep(
     if options.enough.is_some() {
         let (first, last) = (*options.seeds.start(), sweep.rows.iter().map(|row| row.seed).max());
         sweep.seeds = first..=last.unwrap_or(first);
+        sweep.ended_early =
+            sweep.seeds != options.seeds && sweep.rows.iter().any(|it| !it.for_some_run.is_empty());
     }
     sweep.finish();
     Ok(sweep)
@@ -221,6 +225,7 @@ pub fn begin(
         values.iter().flat_map(|value| [format!("--{name}"), value.clone()]).collect::<Vec<_>>()
     };
     sweep.options = [given("set", options.overrides), given("vary", options.varied)].concat();
+    sweep.options.extend(options.coverage.then(|| "--coverage".to_string()));
     Ok(sweep)
 }
 
@@ -294,6 +299,7 @@ fn run_one(
     let mut investigation = is_explained.then(|| Investigation::of_impact(&plan)).flatten();
     let run_options = RunOptions {
         seed: Some(seed),
+        coverage: options.coverage,
         progress: Some(&mut progress),
         investigation: investigation.as_mut(),
         ..RunOptions::default()

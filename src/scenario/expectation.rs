@@ -32,6 +32,12 @@ impl ExpectPlan {
         }
     }
 
+    /// Returns `true` if only some run of a sweep has to reach the condition. A run that misses the
+    /// condition is inconclusive for this expectation.
+    pub fn is_for_some_run(&self) -> bool {
+        matches!(self.kind, ExpectKind::ReachInSomeRun(_))
+    }
+
     /// Returns the expectation's name as shown in reports.
     pub fn title(&self) -> String {
         self.kind.keyword().title(&self.name)
@@ -46,6 +52,7 @@ impl ExpectKind {
             ExpectKind::Always(_) => ExpectationKind::Always,
             ExpectKind::Goal { .. } => ExpectationKind::Goal,
             ExpectKind::Reach(_) => ExpectationKind::Reach,
+            ExpectKind::ReachInSomeRun(_) => ExpectationKind::ReachInSomeRun,
         }
     }
 }
@@ -69,6 +76,8 @@ pub enum ExpectKind {
     },
     /// The condition must hold at least once in the period.
     Reach(Period),
+    /// The condition must hold at least once in the period, in at least one run of a sweep.
+    ReachInSomeRun(Period),
 }
 
 /// An interval of the run.

@@ -56,7 +56,7 @@ impl Diagnosis<'_> {
             ComparisonRun::WithoutStep(*index, format!("{} at {}", step.describe(), step.at))
         });
         for other in faults.chain(without_steps) {
-            if self.rerun(options_of(&other))?.verdict() == Verdict::Pass {
+            if self.rerun(options_of(&other))?.verdict_in_sweep() == Verdict::Pass {
                 return Ok(Ok(other));
             }
         }
@@ -67,8 +67,9 @@ impl Diagnosis<'_> {
         let mut passing = Vec::new();
         for seed in (1..=runs as u64).map(|n| self.result.seed.wrapping_add(n)) {
             let other = self.rerun(options_of(&ComparisonRun::Seed(seed)))?;
-            passing
-                .extend((other.verdict() == Verdict::Pass).then(|| (self.distance(&other), seed)));
+            passing.extend(
+                (other.verdict_in_sweep() == Verdict::Pass).then(|| (self.distance(&other), seed)),
+            );
             if passing.len() == SEEDS_COMPARED {
                 break;
             }
@@ -111,7 +112,7 @@ impl Diagnosis<'_> {
         };
         let theirs = self.with_plan(&plan);
         let until = Some(SimTime::ZERO + plan.duration);
-        let verdict = theirs.rerun(RunOptions { until, ..options_of(&other) })?.verdict();
+        let verdict = theirs.rerun(RunOptions { until, ..options_of(&other) })?.verdict_in_sweep();
         let their_trace = theirs.causal_trace(at, options_of(&other))?;
         // A focus refers to hosts by number, which a setting can change.
         let has_same_hosts =

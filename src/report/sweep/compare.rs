@@ -64,6 +64,7 @@ fn folders(sweep: &Sweep) -> usize {
 
 fn append_sweep(whole: &mut Sweep, name: &str, sweep: Sweep) {
     let first = whole.combinations.len() as u32;
+    whole.ended_early |= sweep.ended_early;
     for c in &sweep.combinations {
         let mut values = vec![String::new(); whole.axes.len()];
         let own = c.values.iter().take(folders(&sweep)).map(String::as_str);
@@ -86,6 +87,7 @@ fn append_sweep(whole: &mut Sweep, name: &str, sweep: Sweep) {
         row.causes.iter_mut().for_each(|it| it.expectation = place(it.expectation));
         row.caveats.iter_mut().for_each(|(id, _)| *id = place(*id));
         row.inconclusive.iter_mut().for_each(|(id, _)| *id = place(*id));
+        row.for_some_run.iter_mut().for_each(|id| *id = place(*id));
     }
     whole.append(sweep.metrics, rows, first);
 }

@@ -8,10 +8,12 @@ use super::intervals::{Bounds, Interval, NoInterval, Rate};
 use super::key_metrics::key_metrics;
 use super::notes::notes;
 use super::reach::{CoverageItem, reached};
+use super::some_run::{SomeRunLine, some_run_lines};
 use super::stats::{
     ComparedMetric, Difference, Spread, Statistic, compared_metrics, failure_rate,
     failure_rate_difference, has_identical_runs, rate, tally,
 };
+use crate::coverage::coverage_json;
 use crate::impact::{self, ImpactLine, ImpactSummary};
 use crate::json::{OrderedObject, compact, indented};
 use serde::{Deserialize, Serialize};
@@ -35,6 +37,12 @@ struct SweepSummary<'a> {
     /// The expectations that were inconclusive in every run of a setting.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     always_inconclusive: Vec<InconclusiveJson<'a>>,
+    /// The results of the expectations with `in = "some-run"`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    some_run: Vec<SomeRunLine<'a>>,
+    /// The matrices of `--coverage`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    state_coverage: Option<serde_json::Value>,
     /// The coverage of the sweep. Each item gives the number of runs in which a counter was nonzero
     /// or an expectation held.
     coverage: Vec<CoverageItem>,
@@ -67,6 +75,9 @@ pub(crate) struct SweepHeader {
     /// See [`Sweep::compared`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     compared: Option<u64>,
+    /// See [`Sweep::ended_early`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    ended_early: bool,
 }
 
 /// A serialized combination of varied values.
@@ -294,6 +305,7 @@ fn summary<'a>(
         why,
     });
     let impacts = sweep.impacts();
+    let coverage = Some(sweep.coverage()).filter(|it| !it.is_empty());
     SweepSummary {
         header: SweepHeader::of(sweep),
         verdict: sweep.outcome(),
@@ -304,6 +316,8 @@ fn summary<'a>(
         results: (0..sweep.combinations.len()).map(outcome).collect(),
         failures: failures.collect(),
         always_inconclusive: open.collect(),
+        some_run: some_run_lines(sweep),
+        state_coverage: coverage.map(|it| coverage_json(&it, &sweep.catalogue)),
         coverage: reached(sweep),
         metrics: OrderedObject(metrics.iter().map(|metric| figures(sweep, metric)).collect()),
         impact_summary: impact::summaries(&impacts),
@@ -326,6 +340,7 @@ impl SweepHeader {
             expected_metrics: sweep.expected_metrics.clone(),
             units: sweep.metrics.clone(),
             compared: sweep.compared,
+            ended_early: sweep.ended_early,
         }
     }
 
@@ -343,6 +358,7 @@ impl SweepHeader {
             Sweep::new(catalogue, self.title, seeds, self.vary, combinations, self.expectations);
         (sweep.shard, sweep.options, sweep.compared) = (self.shard, self.options, self.compared);
         sweep.expected_metrics = self.expected_metrics;
+        sweep.ended_early = self.ended_early;
         sweep
     }
 }

@@ -18,6 +18,8 @@ mod notes;
 mod page;
 mod reach;
 mod rows;
+mod some_run;
+mod state_coverage;
 mod stats;
 mod tables;
 mod text;
@@ -31,6 +33,7 @@ pub use rows::{ReadError, RowWriter, read_sweep, resume_rows};
 pub use text::sweep_text;
 
 use super::chart::{Chart, chart_files};
+use super::coverage::coverage_files;
 use winstorm_base::SimDuration;
 use winstorm_scenario::metrics::sweep::{
     Combination, CommonFaults, FinishedRun, Sweep, VERSION, distinct,
@@ -57,6 +60,8 @@ pub fn sweep_files(
         ("failures.csv".to_string(), tables::failures_csv(sweep).into_bytes()),
     ];
     files.extend(tables_of(sweep));
+    let facts = format!("{} · {}", page::facts(sweep), state_coverage::title(sweep));
+    files.extend(coverage_files(&sweep.coverage(), &sweep.catalogue, &facts));
     files.extend(chart_files(charts));
     files
 }

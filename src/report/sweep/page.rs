@@ -9,11 +9,14 @@ use super::key_metrics::key_metrics;
 use super::losses;
 use super::notes::notes;
 use super::reach::reached;
+use super::some_run::some_run_lines;
+use super::state_coverage;
 use super::stats::{ComparedMetric, failure_rate, failure_rate_difference, rate, tally};
 use super::tables::describe_failures;
 use crate::chart::{Placement, RenderedChart};
 use crate::format::{escape, grouped, pluralize, unique_in_order, value};
 use crate::html::{Html, Markup, td};
+use crate::summary::verdict_key;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::Better;
@@ -43,6 +46,12 @@ pub(super) fn page(
     if !sweep.is_impact_only() {
         failures(&mut page, sweep);
     }
+    for (n, line) in some_run_lines(sweep).iter().enumerate() {
+        if n == 0 {
+            page.heading("Expected in some run");
+        }
+        page.paragraph(verdict_key(line.verdict), &format!("{}: {}", line.title, line.detail));
+    }
     loss_table(&mut page, sweep, metrics);
     heat_maps(&mut page, sweep, metrics);
     outliers_section(&mut page, sweep, metrics);
@@ -50,6 +59,7 @@ pub(super) fn page(
     comparison(&mut page, sweep, metrics);
     expectations(&mut page, sweep);
     reach(&mut page, sweep);
+    state_coverage::section(&mut page, sweep);
     failed_runs(&mut page, sweep);
     page.markup(
         "<h2>Files</h2>\n<p><code>runs.csv</code> has one row per run. <code>failures.csv</code> \

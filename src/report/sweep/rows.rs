@@ -17,7 +17,9 @@ use winstorm_scenario::metrics::distribution::BIN_MAX;
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::metrics::sampled::{CELLS, SampledSeries};
 use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep, VERSION};
-use winstorm_scenario::metrics::{Catalogue, Dispersion, FailureCause, FaultSpan, Verdict};
+use winstorm_scenario::metrics::{
+    Catalogue, Coverage, Dispersion, FailureCause, FaultSpan, Verdict,
+};
 
 /// Name of the file that holds all rows of a finished sweep or run.
 pub(super) const ROWS: &str = "rows.jsonl";
@@ -76,6 +78,10 @@ struct RowJson {
     series: Vec<(String, String, String, f64, f64, String)>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     impact: Option<Impact>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    for_some_run: Vec<u32>,
+    #[serde(default, skip_serializing_if = "Coverage::is_empty")]
+    coverage: Coverage,
 }
 
 /// Serializes the rows of one sweep incrementally.
@@ -221,6 +227,8 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         inconclusive: row.inconclusive.clone(),
         caveats: row.caveats.clone(),
         impact: row.impact.clone(),
+        for_some_run: row.for_some_run.clone(),
+        coverage: row.coverage.clone(),
         numbers,
         distributions,
         lower_bounds: row.figures.iter().filter(|it| it.1.is_lower_bound).map(|it| it.0).collect(),
@@ -249,6 +257,7 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     let line: RowJson = serde_json::from_str(line).ok()?;
     let expected = |id: u32| (id as usize) < sweep.expectations.len();
     let open = line.inconclusive.iter().chain(&line.caveats).map(|(id, _)| *id);
+    let open = open.chain(line.for_some_run.iter().copied());
     let all =
         line.verdicts.iter().map(|(id, _)| *id).chain(line.failures.iter().filter_map(|f| f.0));
     let known = (line.combination as usize) < sweep.combinations.len();
@@ -305,6 +314,8 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         inconclusive: line.inconclusive,
         caveats: line.caveats,
         impact: line.impact,
+        for_some_run: line.for_some_run,
+        coverage: line.coverage,
         figures,
         lines: series.collect::<Option<_>>()?,
     };

@@ -10,6 +10,8 @@ use super::metric_tables::{
 use super::notes::{are_settings_alike, notes};
 use super::page::facts;
 use super::reach;
+use super::some_run::some_run_lines;
+use super::state_coverage;
 use super::stats::{
     ComparedMetric, compared_metrics, failure_rate, failure_rate_difference, tally,
 };
@@ -110,6 +112,7 @@ fn render(
     }
     failures(&mut out, sweep, &ranks, limits, style);
     always_inconclusive(&mut out, sweep, limits, style);
+    some_run(&mut out, sweep, limits, style);
     if limits.verbose {
         // An impact analysis shows its metrics on the report page only.
         if impacts.is_empty() {
@@ -128,6 +131,7 @@ fn render(
         }
     }
     crate::impact::text(&mut out, &impacts, limits, style);
+    state_coverage::text(&mut out, sweep, limits.verbose, style);
     if !extras.files.is_empty() || !limits.verbose {
         out.push('\n');
     }
@@ -344,6 +348,21 @@ fn always_inconclusive(out: &mut String, sweep: &Sweep, limits: Limits, style: S
         finding(out, (Paint::Open, "inconclusive"), [&what, why], style);
     }
     more(out, open.len(), most, "");
+}
+
+/// Lists the expectations that only some run has to reach.
+fn some_run(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
+    let lines = some_run_lines(sweep);
+    if lines.is_empty() {
+        return;
+    }
+    let most = limits.failures.min(FAILURES_MAX);
+    heading(out, "expected in some run", style);
+    for line in lines.iter().take(most) {
+        let mark = (verdict_paint(line.verdict), verdict_word(line.verdict));
+        finding(out, mark, [&one_line(&line.title), &line.detail], style);
+    }
+    more(out, lines.len(), most, "");
 }
 
 fn coverage(out: &mut String, sweep: &Sweep, style: Style) {

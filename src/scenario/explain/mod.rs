@@ -241,6 +241,9 @@ fn expectation(plan: &Plan, expect: &ExpectPlan) -> Cells {
         ExpectKind::Never(period) => ("never", between(plan, period)),
         ExpectKind::Always(period) => ("always", between(plan, period)),
         ExpectKind::Reach(period) => ("reach", between(plan, period)),
+        ExpectKind::ReachInSomeRun(period) => {
+            ("reach", format!("{}, in some run of a sweep", between(plan, period)))
+        }
         ExpectKind::Goal { after, within, stays } => {
             let mut text = format!("within {} after {}", time(*within), moment(plan, *after));
             if let Some(stays) = stays {

@@ -42,6 +42,13 @@ pub static EXPECT: Spec = Spec {
                  to become true.",
             ),
             key(
+                "in",
+                Keyword(&["every-run", "some-run"]),
+                "For `reach`, the runs of a sweep in which the condition must be true. With \
+                 `some-run`, a sweep fails only if none of its runs reaches the condition, and a \
+                 single run that misses it is inconclusive. Default: `every-run`.",
+            ),
+            key(
                 "lookups_min",
                 Number(1, u32::MAX as u64),
                 "For a condition about lookups, the minimum number of lookups; with fewer, the \

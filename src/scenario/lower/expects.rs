@@ -34,6 +34,9 @@ impl PlanBuilder<'_> {
     }
 
     fn expect_kind(&mut self, node: &Item, table: &Table) -> Option<(String, ExpectKind)> {
+        if ["never", "always", "goal"].iter().any(|key| table.get(key).is_some()) {
+            self.misplaced(table, &["in"], "this key applies only to a `reach` expectation");
+        }
         if let Some(name) = table.text("goal") {
             self.misplaced(table, &["from", "until"], "a goal uses `after`, `within` and `stays`");
             return Some((name.to_string(), self.goal(node, table)?));
@@ -46,8 +49,11 @@ impl PlanBuilder<'_> {
             self.misplaced(table, &["from", "until"], "a metric covers the whole run");
         }
         let period = self.period(table);
-        let kinds =
-            [ExpectKind::Never(period), ExpectKind::Always(period), ExpectKind::Reach(period)];
+        let reach = match table.text("in") {
+            Some("some-run") => ExpectKind::ReachInSomeRun(period),
+            _ => ExpectKind::Reach(period),
+        };
+        let kinds = [ExpectKind::Never(period), ExpectKind::Always(period), reach];
         let mut all = ["never", "always", "reach"].into_iter().zip(kinds);
         all.find_map(|(key, kind)| Some((table.text(key)?.to_string(), kind)))
     }

@@ -26,6 +26,7 @@ pub mod requirements;
 mod result;
 pub mod sampled;
 mod setting_labels;
+mod some_run;
 mod state;
 pub mod sweep;
 pub mod values;
@@ -38,7 +39,7 @@ pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
 pub use incident::{Incident, IncidentKind, PacketDescription, mentions};
 pub use outcomes::{
-    EventOrigin, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
+    EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
     PacketsHit, Reason, SwarmResult, Verdict, Violation,
 };
 pub use picture::{
@@ -46,6 +47,7 @@ pub use picture::{
 };
 pub use result::RunResult;
 pub use setting_labels::axis_label;
+pub use some_run::SomeRunResult;
 pub use state::{
     NameChange, NameChangeKind, NameEntries, NameEntry, StateTable, StateTableHeader, StateTables,
 };

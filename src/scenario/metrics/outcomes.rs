@@ -62,6 +62,9 @@ pub enum ExpectationKind {
     Goal,
     /// The condition must hold at least once.
     Reach,
+    /// The condition must hold at least once in some run of a sweep (`reach` with `in = "some-run"`).
+    /// In a single run, the verdict is a pass or inconclusive, and never a failure.
+    ReachInSomeRun,
 }
 
 impl ExpectationKind {

@@ -6,7 +6,7 @@ use super::cause::FailureCause;
 use super::coverage::Coverage;
 use super::impact::Impact;
 use super::outcomes::{
-    ExpectationResult, Explanation, FaultSpan, NotableEvent, Note, SwarmResult,
+    ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note, SwarmResult,
     Verdict,
 };
 use super::picture::{Activity, Excerpt, TimeLane};
@@ -135,5 +135,12 @@ impl RunResult {
     /// was inconclusive, otherwise pass.
     pub fn verdict(&self) -> Verdict {
         self.expectations.iter().map(|e| e.verdict).max().unwrap_or(Verdict::Pass)
+    }
+
+    /// Like [`RunResult::verdict`], but ignores the expectations that only some run of a sweep has
+    /// to reach.
+    pub fn verdict_in_sweep(&self) -> Verdict {
+        let own = self.expectations.iter().filter(|e| e.kind != ExpectationKind::ReachInSomeRun);
+        own.map(|e| e.verdict).max().unwrap_or(Verdict::Pass)
     }
 }

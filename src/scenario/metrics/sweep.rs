@@ -6,12 +6,14 @@
 
 use super::catalogue::Catalogue;
 use super::cause::FailureCause;
+use super::coverage::Coverage;
 use super::definition::MetricDefinition;
 use super::impact::Impact;
-use super::outcomes::{FaultSpan, Verdict};
+use super::outcomes::{ExpectationKind, FaultSpan, Verdict};
 use super::result::RunResult;
 use super::sampled::SampledSeries;
 use super::values::{Dispersion, Metric};
+use std::mem::take;
 use std::ops::RangeInclusive;
 use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key};
 
@@ -34,7 +36,8 @@ pub struct Sweep {
     pub seeds: RangeInclusive<u64>,
     /// The shard as `(number, count)`, numbered from 1, or `None` for a whole sweep.
     pub shard: Option<(u32, u32)>,
-    /// The `--set` and `--vary` options of the command that produced the sweep, with their values.
+    /// The `--set`, `--vary` and `--coverage` options of the command that produced the sweep, with
+    /// their values.
     pub options: Vec<String>,
     /// The names of the settings that vary.
     pub axes: Vec<String>,
@@ -54,6 +57,9 @@ pub struct Sweep {
     /// The total is stored because such sweeps need not share a seed range. In a comparison, the
     /// first axis identifies the sweep that each combination came from.
     pub compared: Option<u64>,
+    /// Whether a time budget, a failure or an interruption shortened [`Sweep::seeds`]. Set only if an
+    /// expectation has `in = "some-run"`, because no other verdict depends on the seeds left out.
+    pub ended_early: bool,
     ids: SortedMap<String, u32>,
 }
 
@@ -122,6 +128,11 @@ pub struct Row {
     pub lines: Vec<SampledSeries>,
     /// The impact of a change, if the scenario requests it.
     pub impact: Option<Impact>,
+    /// The indices of the expectations that only some run has to reach. They do not count towards
+    /// [`Row::verdict`].
+    pub for_some_run: Vec<u32>,
+    /// The state coverage, if the sweep records it.
+    pub coverage: Coverage,
 }
 
 impl Row {
@@ -210,6 +221,7 @@ impl Sweep {
             metrics: Vec::new(),
             rows: Vec::new(),
             compared: None,
+            ended_early: false,
             ids: SortedMap::new(),
         }
     }
@@ -243,11 +255,13 @@ impl Sweep {
             figures: Vec::new(),
             lines: Vec::new(),
             impact: None,
+            for_some_run: Vec::new(),
+            coverage: Coverage::default(),
         };
         match finished {
             FinishedRun::Aborted(message) => row.failures.push((None, message)),
-            FinishedRun::Result(result, lines) => {
-                (row.verdict, row.impact) = (result.verdict(), result.impact.clone());
+            FinishedRun::Result(mut result, lines) => {
+                (row.impact, row.coverage) = (result.impact.take(), take(&mut result.coverage));
                 (row.digest, row.events, row.lines) = (result.digest, result.events, lines);
                 self.combinations[combination].faults.add(&result.faults);
                 self.record_verdicts(&result, &mut row);
@@ -282,6 +296,9 @@ impl Sweep {
     /// Copies the verdicts of `result` into `row`. The built-in invariants of a protocol share one
     /// verdict, under the title of their group.
     fn record_verdicts(&self, result: &RunResult, row: &mut Row) {
+        // The tables of `winstorm run` are a sweep of one run, which must keep that run's verdict.
+        let is_sweep = self.combinations[row.combination as usize].plan.is_some();
+        row.verdict = if is_sweep { result.verdict_in_sweep() } else { result.verdict() };
         let ids = (0..self.expectations.len() as u32).rev();
         let ids = SortedMap::from_iter(ids.map(|id| (&*self.expectations[id as usize], id)));
         let id_of = |name: &str| ids.get(name).copied();
@@ -313,6 +330,9 @@ impl Sweep {
             row.causes.extend(causes.map(|it| FailureCause { expectation: id, ..it.clone() }));
             row.caveats.extend(e.caveats().map(|it| (id, it.to_string())));
             match e.verdict {
+                _ if is_sweep && e.kind == ExpectationKind::ReachInSomeRun => {
+                    row.for_some_run.push(id)
+                }
                 Verdict::Fail => row.failures.push((Some(id), detail)),
                 Verdict::Inconclusive => row.inconclusive.push((id, detail)),
                 Verdict::Pass => {}
@@ -433,14 +453,16 @@ impl Sweep {
     /// The verdict is a failure if any run failed. Otherwise, it is inconclusive if there are no
     /// runs or if some expectation was inconclusive in every run of one setting. In all other cases,
     /// the sweep passes. The result table reports the number of inconclusive runs separately.
+    /// The verdict is never better than any of [`Sweep::some_run_results`].
     pub fn verdict(&self) -> Verdict {
         if self.rows.iter().any(|row| row.verdict == Verdict::Fail) {
             return Verdict::Fail;
         }
-        match self.rows.is_empty() || !self.always_inconclusive().is_empty() {
+        let of_runs = match self.rows.is_empty() || !self.always_inconclusive().is_empty() {
             true => Verdict::Inconclusive,
             false => Verdict::Pass,
-        }
+        };
+        self.some_run_results().iter().map(|it| it.verdict).fold(of_runs, Verdict::max)
     }
 
     /// Returns the expectations that were inconclusive in every run of a setting, as
@@ -454,7 +476,8 @@ impl Sweep {
         let mut reasons: SortedMap<u32, SortedMap<u32, Option<&str>>> = SortedMap::new();
         for row in &self.rows {
             let whys = SortedMap::from_iter(row.inconclusive.iter().rev().map(|it| (it.0, &*it.1)));
-            for &(id, verdict) in &row.verdicts {
+            for &(id, verdict) in row.verdicts.iter().filter(|it| !row.for_some_run.contains(&it.0))
+            {
                 let why = whys.get(&id).copied().unwrap_or_default();
                 let first = reasons.entry(id).or_default().entry(row.combination);
                 let first = first.or_insert(Some(why));
@@ -472,6 +495,13 @@ impl Sweep {
             }
         }
         all
+    }
+
+    /// Returns the sum of the state coverage of all runs.
+    pub fn coverage(&self) -> Coverage {
+        let mut sum = Coverage::default();
+        self.rows.iter().for_each(|row| sum.merge(&row.coverage));
+        sum
     }
 
     /// Returns `true` if winstorm panicked in any run.
@@ -530,7 +560,7 @@ pub fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use crate::metrics::{ExpectationKind, ExpectationResult, Heading};
+    use crate::metrics::{ExpectationResult, Heading};
 
     fn combination(value: &str) -> Combination {
         Combination {
