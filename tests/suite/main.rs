@@ -20,6 +20,7 @@ mod client_commands;
 mod closed_form;
 mod cluster_losses;
 mod cluster_reports;
+mod coverage;
 mod determinism;
 mod diagnosis;
 mod diagrams;
