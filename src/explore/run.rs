@@ -15,10 +15,12 @@ use super::stall::StallDetector;
 use super::tracer::{TraceLine, Tracer};
 use super::world_builder::{BuiltWorld, RunError, build};
 use std::sync::Arc;
-use winstorm_base::{ActorId, Event, Fork, RngFactory, Scheduler, SimDuration, SimTime};
+use winstorm_base::{
+    ActorId, CoverageRecorder, Event, Fork, RngFactory, Scheduler, SimDuration, SimTime,
+};
 use winstorm_scenario::metrics::cost::charge_interruptions;
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
-use winstorm_scenario::metrics::{EventOrigin, Readings, RunResult, faults};
+use winstorm_scenario::metrics::{Coverage, EventOrigin, Readings, RunResult, faults};
 use winstorm_scenario::{
     DrawnActions, EntryRef, HostRef, Occurrence, Plan, StepRef,
 };
@@ -46,6 +48,8 @@ pub struct RunOptions<'a> {
     pub fork: Fork,
     /// Whether to record [`RunResult::lanes`] and [`RunResult::activity`].
     pub lanes: bool,
+    /// Whether to record [`RunResult::coverage`].
+    pub coverage: bool,
     /// A packet capture that receives every frame.
     pub capture: Option<Box<dyn Capture>>,
     /// Tracers that receive a description of the dispatched events.
@@ -282,6 +286,9 @@ fn execute<O: Observer>(
     let (occurrences, _) = occurrences(plan, streams, fork, fired);
     let step_times = firing::step_times(plan, fired, streams);
     world.net.set_capture(options.capture.take());
+    if options.coverage {
+        *world.shared_mut() = CoverageRecorder::enabled();
+    }
     let evaluator = Evaluator::new(plan.clone(), &Moments::new(plan, &occurrences, &step_times));
     let mut observers = RunObservers::new(plan.clone(), &occurrences, evaluator);
     if options.lanes {
@@ -373,6 +380,7 @@ fn execute<O: Observer>(
         step_times,
         missing: end.since(at),
         ends_early: at < planned,
+        coverage: world.shared().map(Coverage::take_from).unwrap_or_default(),
         host_digests: actor_names.into_iter().zip(digests).collect(),
         ..evaluated
     };

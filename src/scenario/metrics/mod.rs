@@ -7,6 +7,7 @@ mod cause;
 mod collector;
 pub mod convergence;
 pub mod cost;
+mod coverage;
 pub mod definition;
 mod diagnosis;
 pub mod distribution;
@@ -27,6 +28,7 @@ pub mod sampled;
 pub mod search;
 mod setting_labels;
 pub mod single_points;
+mod some_run;
 mod state;
 pub mod sweep;
 pub mod values;
@@ -34,6 +36,7 @@ pub mod values;
 pub use catalogue::Catalogue;
 pub use cause::{BlamedSetting, Cause, CauseKind, FailureCause, Findings, Hop, Origin};
 pub use collector::{Caption, Collector, Heading, Rank, Readings};
+pub use coverage::{Coverage, CoverageCell, CoverageMatrix};
 pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
 pub use incident::{Incident, IncidentKind, PacketDescription, mentions};
@@ -46,6 +49,7 @@ pub use picture::{
 };
 pub use result::RunResult;
 pub use setting_labels::axis_label;
+pub use some_run::SomeRunResult;
 pub use state::{
     NameChange, NameChangeKind, NameEntries, NameEntry, StateTable, StateTableHeader, StateTables,
 };

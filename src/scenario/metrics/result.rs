@@ -3,9 +3,11 @@
 use super::attribution::Interruptions;
 use super::catalogue::Catalogue;
 use super::cause::FailureCause;
+use super::coverage::Coverage;
 use super::impact::Impact;
 use super::outcomes::{
-    ExpectationResult, Explanation, FaultSpan, NotableEvent, Note, SwarmResult, Verdict,
+    ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note, SwarmResult,
+    Verdict,
 };
 use super::picture::{Activity, Excerpt, TimeLane};
 use super::values::{Histogram, Metric, Series};
@@ -75,6 +77,8 @@ pub struct RunResult {
     pub notes: Vec<Note>,
     /// Warnings about the run that no metric conveys by itself, such as overloaded servers.
     pub warnings: Vec<String>,
+    /// The state coverage, if requested.
+    pub coverage: Coverage,
     /// The timeline lanes of hosts and resources, if requested.
     pub lanes: Vec<TimeLane>,
     /// The data for the overview chart, which is recorded together with the lanes.
@@ -133,5 +137,12 @@ impl RunResult {
     /// was inconclusive, otherwise pass.
     pub fn verdict(&self) -> Verdict {
         self.expectations.iter().map(|e| e.verdict).max().unwrap_or(Verdict::Pass)
+    }
+
+    /// Like [`RunResult::verdict`], but ignores the expectations that only some run of a sweep has
+    /// to reach.
+    pub fn verdict_in_sweep(&self) -> Verdict {
+        let own = self.expectations.iter().filter(|e| e.kind != ExpectationKind::ReachInSomeRun);
+        own.map(|e| e.verdict).max().unwrap_or(Verdict::Pass)
     }
 }
