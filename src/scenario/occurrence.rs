@@ -276,16 +276,16 @@ fn is_mild(effect: &RuleEffect) -> bool {
     match *impairment {
         Impairment::Delay(_, most) | Impairment::Reorder(_, most) => most < HARMFUL_DELAY_MIN,
         Impairment::Duplicate(_) => true,
-        Impairment::Loss(_) | Impairment::Corrupt(_) => false,
+        Impairment::Loss(_) | Impairment::Bursts(_) | Impairment::Corrupt(_) => false,
     }
 }
 
 fn describe_effect(effect: &RuleEffect) -> &'static str {
-    use Impairment::{Corrupt, Delay, Duplicate, Loss, Reorder};
+    use Impairment::{Bursts, Corrupt, Delay, Duplicate, Loss, Reorder};
     match effect {
         RuleEffect::Partition { .. } | RuleEffect::Block(_) => "dropped",
         RuleEffect::Impair { impairment, .. } => match impairment {
-            Loss(_) | Corrupt(_) => "dropped",
+            Loss(_) | Bursts(_) | Corrupt(_) => "dropped",
             Delay(..) | Reorder(..) => "delayed",
             Duplicate(_) => "duplicated",
         },

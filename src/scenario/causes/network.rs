@@ -258,6 +258,8 @@ pub(super) fn degraded(
             Impairment::Loss(it) | Impairment::Corrupt(it) if is_heavy(it) => {
                 ("network.loss-fault", "are lost")
             }
+            // Even rare bursts defeat retransmissions.
+            Impairment::Bursts(_) => ("network.loss-fault", "are lost in a burst"),
             Impairment::Delay(_, high) if high >= DELAY_MIN => ("network.delay-fault", "are late"),
             _ => return None,
         };

@@ -4,17 +4,41 @@
 use super::*;
 use crate::diagnose::{Diagnostic, nearest};
 use winstorm_base::{ActorId, Odds};
-use winstorm_sim::net::{Impairment, RuleScope};
+use winstorm_sim::net::{BurstLoss, Impairment, RuleScope};
 
 pub(super) const LOSS: Keyword<Fault> = table_keyword(
-    key("loss", Table(&ODDS_WINDOW), "Drops packets with a given probability."),
+    key(
+        "loss",
+        Table(&LOSS_WINDOW),
+        "Drops packets with a given probability, singly or in bursts.",
+    ),
     "A bad cable, a congested link or a weak wireless signal loses some packets, so senders must \
      retransmit.",
-    |builder, table| by_odds(builder, table, Impairment::Loss, "are lost"),
+    |builder, table| match table.get("burst") {
+        None => by_odds(builder, table, Impairment::Loss, "are lost"),
+        Some(_) => {
+            let effect = bursts(builder, table);
+            impaired(builder, table, effect)
+        }
+    },
+);
+
+static LOSS_WINDOW: Spec = spec(
+    "a packet loss fault",
+    &[
+        required_key("on", Hosts, "The links, subnets or hosts whose packets are affected."),
+        required_key("odds", Odds, "The probability that a packet is lost."),
+        key(
+            "burst",
+            Number(2, 1_000_000),
+            "The mean number of consecutive packets that are lost together; `odds` remains the \
+             overall share of lost packets. Default: each packet is lost independently.",
+        ),
+    ],
 );
 
 static ODDS_WINDOW: Spec = spec(
-    "a packet loss or duplication fault",
+    "a packet duplication fault",
     &[
         required_key("on", Hosts, "The links, subnets or hosts whose packets are affected."),
         required_key("odds", Odds, "The probability that a packet is affected."),
@@ -84,6 +108,27 @@ fn by_odds(
     let subject = |odds| format!("{} of packets", amounts::odds(odds));
     let effect = |odds| Effect { impairment: how(odds), subject: subject(odds), fate: fate.into() };
     impaired(builder, table, table.parse("odds", values::odds).map(effect))
+}
+
+/// Reads the effect of a `loss` fault that has the key `burst`.
+fn bursts(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Effect> {
+    let odds = table.parse("odds", values::odds)?;
+    let length = u32::try_from(table.count("burst")?).ok().filter(|&length| length >= 2)?;
+    let share = amounts::odds(odds);
+    let Some(model) = BurstLoss::new(odds, length) else {
+        let message = format!("bursts of {length} packets cannot lose {share} of all packets");
+        let hint = format!(
+            "at least one packet passes between two bursts, so `odds` can be at most {length}/{}",
+            u64::from(length) + 1
+        );
+        builder.out.refuse(table.span("burst"), message, hint);
+        return None;
+    };
+    Some(Effect {
+        impairment: Impairment::Bursts(model),
+        subject: format!("{share} of packets"),
+        fate: format!("are lost, in bursts of {length} on average"),
+    })
 }
 
 /// Reads the places where a fault impairs packets. `node` must list only links, only subnets or

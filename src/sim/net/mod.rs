@@ -36,8 +36,8 @@ pub use outage::Carrier;
 pub use packet::{PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, TTL_DEFAULT, Transport};
 pub use packet_event::PacketEvent;
 pub use rules::{
-    Endpoint, Impairment, PacketFilter, Rule, RuleCounters, RuleEffect, RuleId, RuleScope,
-    SideMembers,
+    BurstLoss, Endpoint, Impairment, PacketFilter, Rule, RuleCounters, RuleEffect, RuleId,
+    RuleScope, SideMembers,
 };
 pub use stream::{
     StreamError, StreamEvent, StreamOutput, TcpConfig, TcpSegment, TcpStack, TcpStreamId,

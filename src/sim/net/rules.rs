@@ -4,7 +4,10 @@
 //! active, the cost is one comparison per packet. Each rule counts its effects and has its own
 //! random stream, `fault/NAME`, so adding a rule leaves all other random draws unchanged.
 
+mod bursts;
 mod index;
+
+pub use bursts::BurstLoss;
 
 use super::capture::FrameLocation;
 use super::counters::DropCause;
@@ -100,6 +103,8 @@ pub enum RuleScope {
 pub enum Impairment {
     /// Drops a packet with this probability.
     Loss(Odds),
+    /// Drops runs of consecutive packets.
+    Bursts(BurstLoss),
     /// Delays each packet by a random duration between these bounds.
     Delay(SimDuration, SimDuration),
     /// Duplicates a packet with this probability.
@@ -143,6 +148,8 @@ struct RuleEntry {
     rule: Rule,
     counters: RuleCounters,
     rng: RngStream,
+    /// The state of an [`Impairment::Bursts`].
+    was_lost: Option<bool>,
 }
 
 /// All packet rules of a run.
@@ -185,7 +192,8 @@ impl RuleEntry {
     /// Applies the rule to a matching packet, unless the packet is already dropped. Returns `true`
     /// if the packet was affected.
     fn act(&mut self, now: SimTime, fate: &mut PacketFate) -> bool {
-        let has_acted = fate.dropped.is_none() && self.rule.effect.act(&mut self.rng, fate);
+        let has_acted =
+            fate.dropped.is_none() && self.rule.effect.act(&mut self.rng, &mut self.was_lost, fate);
         if has_acted {
             self.counters.count(now);
         }
@@ -222,7 +230,12 @@ impl Rules {
     pub(super) fn add(&mut self, rule: Rule, streams: &RngFactory) -> RuleId {
         let stream = streams.stream(&format!("fault/{}", rule.name));
         self.unfinished.insert(self.entries.len() as u32, &rule.effect);
-        self.entries.push(RuleEntry { rule, counters: RuleCounters::default(), rng: stream });
+        self.entries.push(RuleEntry {
+            rule,
+            counters: RuleCounters::default(),
+            rng: stream,
+            was_lost: None,
+        });
         self.next_change = SimTime::ZERO;
         RuleId(self.entries.len() as u32 - 1)
     }
@@ -464,7 +477,12 @@ impl RuleEffect {
     }
 
     /// Applies the effect to a matching packet. Returns `true` if the packet was affected.
-    fn act(&self, stream: &mut RngStream, fate: &mut PacketFate) -> bool {
+    fn act(
+        &self,
+        stream: &mut RngStream,
+        was_lost: &mut Option<bool>,
+        fate: &mut PacketFate,
+    ) -> bool {
         use Impairment::*;
         let RuleEffect::Impair { impairment: how, .. } = *self else {
             fate.dropped = Some(self.drop_cause());
@@ -472,11 +490,12 @@ impl RuleEffect {
         };
         match how {
             Loss(odds) if stream.bernoulli(odds) => fate.dropped = Some(DropCause::RuleLoss),
+            Bursts(it) if it.loses(was_lost, stream) => fate.dropped = Some(DropCause::RuleLoss),
             Corrupt(odds) if stream.bernoulli(odds) => fate.dropped = Some(DropCause::Corrupted),
             Duplicate(odds) if stream.bernoulli(odds) => fate.duplicate = true,
             Reorder(odds, extra) if stream.bernoulli(odds) => fate.extra_delay += extra,
             Delay(low, high) => fate.extra_delay += stream.duration(low, high),
-            Loss(_) | Corrupt(_) | Duplicate(_) | Reorder(..) => return false,
+            Loss(_) | Bursts(_) | Corrupt(_) | Duplicate(_) | Reorder(..) => return false,
         }
         true
     }
