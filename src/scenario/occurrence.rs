@@ -56,6 +56,8 @@ pub struct Occurrence {
     pub prevents_boot: bool,
     /// Whether the occurrence powers its hosts off or pauses them.
     pub stops_hosts: bool,
+    /// Whether the occurrence slows down the processors of its hosts.
+    pub(super) slows_hosts: bool,
     /// For an occurrence without an end, the time at which a step had powered all its hosts on.
     pub repaired_at: Option<SimTime>,
     /// The time at which the occurrence took effect, if that was after its start.
@@ -105,6 +107,7 @@ impl Occurrence {
             no_effect_reason: None,
             prevents_boot: false,
             stops_hosts: false,
+            slows_hosts: false,
             repaired_at: None,
             effective_from: None,
             sent: None,

@@ -35,6 +35,8 @@ pub struct Cpu<T> {
     queues: [VecDeque<(SimDuration, T)>; 3],
     next_queue: usize,
     busy: Option<T>,
+    /// The factor by which service times are multiplied.
+    slowdown: u32,
     /// The peak length of each queue, indexed by [`NAME_CHANGES`], [`QUERIES`] and [`REPLICATION`].
     pub peak_lengths: [usize; 3],
 }
@@ -69,7 +71,13 @@ impl CpuConfig {
 impl<T> Cpu<T> {
     /// Creates an idle processor with empty queues.
     pub fn new(config: CpuConfig) -> Cpu<T> {
-        Cpu { config, queues: Default::default(), next_queue: 0, busy: None, peak_lengths: [0; 3] }
+        let (queues, peak_lengths) = Default::default();
+        Cpu { config, queues, next_queue: 0, busy: None, slowdown: 1, peak_lengths }
+    }
+
+    /// Makes the items that start from now on take `factor` times as long; 1 is normal speed.
+    pub fn set_slowdown(&mut self, factor: u32) {
+        self.slowdown = factor;
     }
 
     /// Queues `item` for processing. `work` selects the queue and the service time. `bytes` is the
@@ -106,7 +114,7 @@ impl<T> Cpu<T> {
             if let Some((cost, item)) = self.queues[queue].pop_front() {
                 self.next_queue = (queue + 1) % self.queues.len();
                 self.busy = Some(item);
-                return Some(cost);
+                return Some(cost * u64::from(self.slowdown));
             }
         }
         None

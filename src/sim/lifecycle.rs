@@ -287,6 +287,14 @@ impl World {
         }
     }
 
+    /// Makes a server's processor take `factor` times as long for the work that it starts from now
+    /// on; 1 is normal speed. Does nothing if the host has no processor.
+    pub fn set_cpu_slowdown(&mut self, id: HostId, factor: u32) {
+        if let Some(hardware) = &mut self.hosts[id.0 as usize].hardware {
+            hardware.cpu.set_slowdown(factor);
+        }
+    }
+
     /// Moves a host's clock by `nanos` nanoseconds, backward if negative.
     pub fn clock_jump(&mut self, id: HostId, nanos: i64, sched: &mut Kernel) {
         self.hosts[id.0 as usize].clock.jump(sched.now(), nanos);

@@ -104,7 +104,8 @@ impl History {
             || receiver.is_some_and(|host| self.was_down(host, (until, until), inquiry))
             || network::blocked(question, receiver, inquiry)
             || receiver.is_some_and(|host| self.was_down(host, (since, until), inquiry))
-            || network::degraded(question, receiver, inquiry);
+            || network::degraded(question, receiver, inquiry)
+            || receiver.is_some_and(|host| is_slowed(host, (since, until), inquiry));
         let Some(host) = receiver.filter(|_| !is_stopped) else { return };
         let name = inquiry.name(host);
         if let Some(&at) = self.overloaded.get(&host).filter(|&&at| at >= since) {
@@ -194,6 +195,22 @@ fn explain_outage(host: HostRef, outage: &Outage, inquiry: &mut Inquiry<'_>) {
         format!("{} {verb} at {}{by}, and {end}.", inquiry.name(host), clock(outage.from));
     inquiry.stopped(host, CauseKind::Event, code, summary).fault =
         fault.map(|it| it.label.to_string());
+}
+
+/// Reports the cause and returns `true` if a fault slowed `host` down in the period, and the host is
+/// still behind with its work.
+fn is_slowed(host: HostRef, (since, until): (SimTime, SimTime), inquiry: &mut Inquiry<'_>) -> bool {
+    let slows = |it: &&Occurrence| {
+        let overlaps = it.from <= until && it.until.is_none_or(|end| since < end);
+        it.slows_hosts && overlaps && it.hosts.contains(&host)
+    };
+    let is_busy =
+        inquiry.view.world.host(host.id()).hardware().is_some_and(|it| it.cpu().is_busy());
+    let Some(fault) = inquiry.faults().rfind(slows).filter(|_| is_busy) else { return false };
+    let (name, fault_text) = (inquiry.name(host), inquiry.describe_fault(fault));
+    let summary = format!("{name} responds too late because of {fault_text}.");
+    inquiry.stopped(host, CauseKind::Event, "host.slow", summary).fault = Some(fault.label.clone());
+    true
 }
 
 /// Explains why a host had not yet come up for the first time.

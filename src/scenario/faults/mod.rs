@@ -15,6 +15,7 @@ mod pause;
 mod router_down;
 mod service_crash;
 mod slow_disk;
+mod slow_host;
 
 use crate::document::{Entry, Item, Table};
 use crate::grammar::Kind::*;
@@ -41,6 +42,7 @@ pub(crate) static FAULTS: &[Keyword<Fault>] = &[
     clock_jump::CLOCK_JUMP,
     clock_drift::CLOCK_DRIFT,
     slow_disk::SLOW_DISK,
+    slow_host::SLOW_HOST,
     full_disk::FULL_DISK,
     service_crash::SERVICE_CRASH,
     block::BLOCK,

@@ -104,6 +104,7 @@ const ALIASES: Synonyms = &[
     (&["split", "isolate", "netsplit", "disconnect", "network_partition"], &["partition"]),
     (&["unplug", "cut_link", "linkdown", "link_failure"], &["link_down"]),
     (&["slow_io", "io_delay"], &["slow_disk"]),
+    (&["slow_cpu", "cpu_hog", "throttle"], &["slow_host"]),
     (&["enospc", "fill_disk", "no_space"], &["full_disk"]),
     (&["set", "edit", "change"], &["set_registry"]),
     (&["import"], &["import_reg"]),
