@@ -112,6 +112,15 @@ impl Driver {
         }
     }
 
+    /// Schedules the images that the plan's faults restore.
+    pub(super) fn schedule_images(&mut self, world: &mut World, sched: &mut Kernel) {
+        let (plan, state) = (&self.plan, &mut self.action_state);
+        for (index, fault) in plan.faults.iter().enumerate() {
+            sched.set_lane(state.actors.fault_actors[index]);
+            fault.schedule_images(&mut ActionContext { plan, world, sched, state });
+        }
+    }
+
     /// Prefetches the part of the plan that an upcoming action of a workload will read.
     #[inline]
     pub(super) fn prefetch(&self, upcoming: &Event) {

@@ -200,6 +200,7 @@ fn run_observed<O: Observer>(
     driver.without = options.without;
     driver.skipped = options.skipped;
     driver.action_state.drawn = options.drawn.is_some().then(DrawnActions::default);
+    driver.schedule_images(&mut world, &mut kernel);
     driver.schedule(&mut kernel);
     observers.with_evaluator(&world, |evaluator, view| evaluator.begin(view));
     let mut state = RunState { world, driver, observers };

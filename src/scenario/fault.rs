@@ -39,6 +39,14 @@ impl FaultPlan {
         target.map_or(Vec::new(), |target| target.resolve(&hit.hosts, context.world))
     }
 
+    /// Schedules the images that the fault restores, if any. Call this before the run starts.
+    pub fn schedule_images(&self, context: &mut ActionContext<'_>) {
+        let Some((at, target)) = self.what.image_at.zip(self.what.hosts.as_ref()) else { return };
+        for &host in &target.hosts {
+            context.defer(at, host, move |it| it.world.take_image(host.id(), it.sched));
+        }
+    }
+
     /// Begins an occurrence of the fault, and records in `hit` how to undo it.
     pub fn begin(&self, hit: &mut Occurrence, context: &mut ActionContext<'_>) {
         hit.label.clone_from(&self.label);
@@ -90,6 +98,8 @@ pub struct Fault {
     pub is_instantaneous: bool,
     /// The name of the service that the fault crashes, if any.
     pub crashed_service: Option<String>,
+    /// The time of the image from which the fault restores its hosts, if it does.
+    pub image_at: Option<SimTime>,
     /// The duration used if the scenario gives none. `None` means the rest of the run.
     pub default_duration: Option<SimDuration>,
     /// Begins an occurrence and returns the action that undoes it.
@@ -115,6 +125,7 @@ impl Fault {
             hosts: None,
             is_instantaneous: false,
             crashed_service: None,
+            image_at: None,
             default_duration: None,
             begin: Box::new(begin),
             no_effect_check: Box::new(|_, _| None),

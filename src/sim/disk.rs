@@ -28,10 +28,12 @@ use winstorm_base::{RngStream, SimDuration, SimTime, SortedMap};
 
 mod image;
 mod lease;
+mod snapshot;
 
 use image::FileImage;
 pub use image::LazyContent;
 pub use lease::{DiskLease, Drive};
+pub(crate) use snapshot::DiskSnapshot;
 
 /// The size in bytes of a sector, the smallest unit that a disk writes atomically. A power cut can
 /// interrupt a write only at a sector boundary.

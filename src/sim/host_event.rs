@@ -94,7 +94,25 @@ pub struct DiskWiped;
 
 impl ProtocolEvent for DiskWiped {}
 
+/// The event emitted when a host's local disks are restored from an image. The host is off.
+#[derive(Clone, Debug)]
+pub struct DiskRestored {
+    /// The time at which the image was taken.
+    pub taken: SimTime,
+}
+
+impl ProtocolEvent for DiskRestored {}
+
 impl<'a> HostEventKind<'a> {
+    /// Returns the time since which all writes to the host's local disks are lost, if this event is
+    /// [`DiskRestored`] or [`DiskWiped`]. An invariant must not expect the host to remember what it
+    /// has done since that time.
+    #[inline]
+    pub fn disk_lost_since(&self) -> Option<SimTime> {
+        let wiped = self.protocol_event::<DiskWiped>().map(|_| SimTime::ZERO);
+        wiped.or_else(|| self.protocol_event::<DiskRestored>().map(|it| it.taken))
+    }
+
     /// Wraps a protocol-specific event.
     pub fn from_protocol_event<T: ProtocolEvent>(event: &'a T) -> HostEventKind<'a> {
         HostEventKind::Protocol(TypeId::of::<T>(), event)

@@ -44,6 +44,7 @@ mod hardware;
 mod host;
 mod host_context;
 mod host_event;
+mod host_image;
 mod lifecycle;
 mod lookahead;
 mod pending_steps;
@@ -61,7 +62,9 @@ mod world;
 pub use hardware::{Hardware, HardwareSpec};
 pub use host::{Host, PARKED_MAX};
 pub use host_context::{Adapter, HostContext};
-pub use host_event::{DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ProtocolEvent};
+pub use host_event::{
+    DiskRestored, DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ProtocolEvent,
+};
 pub use host_state::{HostId, HostState, StopKind};
 pub use ports::{Addressees, Subscription, Topic, TopicReader};
 pub use service::{HostNotice, Received, Service, ServicePlacement, ServiceProcess};

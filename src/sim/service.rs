@@ -127,6 +127,18 @@ pub trait Service: Any + Debug {
     /// users and programs have made to it.
     fn on_host_down(&mut self, how: StopKind, cx: &mut HostContext<'_>);
 
+    /// Returns a copy of the data that the service keeps across reboots, for an image of the host.
+    ///
+    /// Files on the host's disks and the registry are part of every image. Implement this method
+    /// and [`Service::restore_image`] only for persistent data that the service holds itself.
+    fn save_image(&self) -> Option<Box<dyn Any>> {
+        None
+    }
+
+    /// Returns the service's persistent data to `image`, an earlier result of
+    /// [`Service::save_image`]. The host is off.
+    fn restore_image(&mut self, _image: &dyn Any) {}
+
     /// Called when the host resumes after a pause.
     fn resumed(&mut self, _cx: &mut HostContext<'_>) {}
 

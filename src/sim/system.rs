@@ -155,7 +155,7 @@ pub(super) struct StoredRegistry {
     pub(super) registry: Registry,
     pub(super) disk: Disk,
     /// Names of the hives that have files.
-    names: Vec<String>,
+    pub(super) names: Vec<String>,
     /// The names of the hives that a service has taken over. The service stores these hives itself,
     /// so they have no file on the system disk.
     kept_elsewhere: Vec<String>,

@@ -6,6 +6,7 @@ use crate::{
     CLIENT_PORT, ClientInput, ClientOutput, ClientProfile, DhcpClient, DhcpClientInjectedBug,
     Lease, LeaseOrigin, LossReason, SERVER_PORT, SharedOptions,
 };
+use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use winstorm_base::{Machine, Outbox, SimTime, SpareOutbox, SuspendedRngStream};
@@ -227,6 +228,15 @@ impl Service for ClientService {
         if how == StopKind::Wipe {
             self.remembered = None;
         }
+    }
+
+    fn save_image(&self) -> Option<Box<dyn Any>> {
+        Some(Box::new(self.remembered.clone()))
+    }
+
+    fn restore_image(&mut self, image: &dyn Any) {
+        self.remembered
+            .clone_from(image.downcast_ref().expect("the image is that of this service"));
     }
 
     fn moved(&mut self, from: SubnetId, cx: &mut HostContext<'_>) {

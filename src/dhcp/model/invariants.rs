@@ -11,7 +11,7 @@ use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, WallTime};
 use winstorm_scenario::{
     HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, Setup,
 };
-use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId};
+use winstorm_sim::{HostEvent, HostEventKind, HostId};
 
 /// A DHCP server must still know every lease that it has granted after it restarts (RFC 2131
 /// section 3.1).
@@ -77,8 +77,8 @@ impl InvariantChecker for LeaseChecker {
         let Some(service) = run.world.host(host).service::<ServerService>() else { return };
         let cluster = run.plan.failover_set_of(HostRef(host.0)).filter(|_| service.is_clustered);
         let ledger = self.0.entry(cluster.map_or(HostRef(host.0), |of| of.hosts[0])).or_default();
-        if what.protocol_event::<DiskWiped>().is_some() && cluster.is_none() {
-            *ledger = LeaseLedger::default();
+        if let Some(since) = what.disk_lost_since().filter(|_| cluster.is_none()) {
+            ledger.leased.retain(|_, (_, granted)| *granted < since);
         }
         let Some(server) = server_of(run.world.host(host)) else { return };
         let (name, wall) = (run.name_of(host), run.world.host(host).wall(at));

@@ -1,6 +1,7 @@
 //! The DNS server of a simulated host. Its zones survive everything except the loss of the disk.
 
 use crate::{DnsName, DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, PORT};
+use std::any::Any;
 use std::net::SocketAddrV4;
 use winstorm_base::{Machine, Outbox, SimTime, SpareOutbox};
 use winstorm_sim::cpu::CpuWork;
@@ -94,6 +95,15 @@ impl Service for DnsService {
     fn boot(&mut self, cx: &mut HostContext<'_>) {
         self.runs = true;
         self.on_deadline(cx);
+    }
+
+    fn save_image(&self) -> Option<Box<dyn Any>> {
+        Some(Box::new(self.machine.config.clone()))
+    }
+
+    fn restore_image(&mut self, image: &dyn Any) {
+        let config = image.downcast_ref::<DnsServerConfig>();
+        self.machine = DnsServer::new(config.expect("the image is that of this service").clone());
     }
 
     fn on_host_down(&mut self, how: StopKind, _: &mut HostContext<'_>) {

@@ -181,6 +181,12 @@ fn explain_outage(host: HostRef, outage: &Outage, inquiry: &mut Inquiry<'_>) {
     let step = steps.filter(|it| it.action.completion_check(inquiry.view.world).is_some());
     let step = step.max_by_key(|it| it.at);
     let fault = fault.filter(|fault| step.is_none_or(|step| step.at < fault.from));
+    let restores =
+        |it: &Occurrence| inquiry.view.plan.faults[it.fault.index()].what.image_at.is_some();
+    let (code, verb) = match fault.is_some_and(restores) {
+        true => ("host.restored", "was restored from an image"),
+        false => (code, verb),
+    };
     let by = match (fault, step) {
         (Some(fault), _) => format!(" because of the fault `{}`", fault.label),
         (_, Some(step)) => format!(" by the step `{}`", step.label),

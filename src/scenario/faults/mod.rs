@@ -12,6 +12,7 @@ mod outage;
 mod packets;
 mod partition;
 mod pause;
+mod restore;
 mod router_down;
 mod service_crash;
 mod slow_disk;
@@ -46,6 +47,7 @@ pub(crate) static FAULTS: &[Keyword<Fault>] = &[
     full_disk::FULL_DISK,
     service_crash::SERVICE_CRASH,
     block::BLOCK,
+    restore::RESTORE,
 ];
 
 /// Returns the message and hint of a warning that a disk fault has no effect, because none of

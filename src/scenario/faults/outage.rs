@@ -2,6 +2,7 @@
 //! fault ends.
 
 use super::*;
+use crate::{ActionContext, Occurrence};
 use winstorm_base::SimDuration;
 use winstorm_sim::StopKind;
 
@@ -56,20 +57,27 @@ fn outage(
 ) -> Option<Fault> {
     let hosts = builder.target(&entry.node)?;
     let description = builder.describer().clause(&hosts, predicate);
-    let fault = Fault::new(description, move |hit, context| {
-        hit.silences_hosts(context.world);
-        (hit.prevents_boot, hit.stops_hosts) = (true, true);
-        for &host in &hit.hosts {
-            match hit.until {
-                Some(_) => context.keep_down(host),
-                None => context.keep_down_indefinitely(host),
-            }
-            context.stop_by_fault(host, how);
-        }
-        Undo::by(|hit, context| hit.hosts.iter().for_each(|&host| context.release_down(host)))
-    });
+    let fault = Fault::new(description, move |hit, context| stop_hosts(hit, how, context));
     let default_duration = (how == StopKind::ShutDown).then_some(REBOOT_TAKES);
     let fault = Fault { hosts: Some(hosts), default_duration, ..fault };
     // A host can lose its disk even while it is off.
     Some(if how == StopKind::Wipe { fault } else { fault.needs_power() })
+}
+
+/// Stops the hosts of the occurrence `hit`, and keeps them off until the occurrence ends.
+pub(super) fn stop_hosts(
+    hit: &mut Occurrence,
+    how: StopKind,
+    context: &mut ActionContext<'_>,
+) -> Undo {
+    hit.silences_hosts(context.world);
+    (hit.prevents_boot, hit.stops_hosts) = (true, true);
+    for &host in &hit.hosts {
+        match hit.until {
+            Some(_) => context.keep_down(host),
+            None => context.keep_down_indefinitely(host),
+        }
+        context.stop_by_fault(host, how);
+    }
+    Undo::by(|hit, context| hit.hosts.iter().for_each(|&host| context.release_down(host)))
 }

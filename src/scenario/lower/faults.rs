@@ -51,6 +51,7 @@ impl PlanBuilder<'_> {
                 self.fault_labels.entry(label).or_default();
                 continue;
             };
+            self.check_image_time(what.image_at, &schedule, table);
             let label = self.unique_label(label, table);
             self.plain_labels.insert(slug(&label), label.clone());
             self.fault_labels.insert(label.clone(), Some(FaultRef(self.plan.faults.len() as u32)));
@@ -67,6 +68,22 @@ impl PlanBuilder<'_> {
                 bundle,
             };
             self.plan.faults.push(fault);
+        }
+    }
+
+    /// Reports an error if the fault in `table` can begin before its `image` has been taken.
+    fn check_image_time(
+        &mut self,
+        image: Option<SimTime>,
+        schedule: &FaultSchedule,
+        table: &Table,
+    ) {
+        use FaultSchedule::{At, Between, Every};
+        let (At(first) | Between(first, _) | Every { first, .. }) = *schedule;
+        if image.is_some_and(|image| image >= first) {
+            let message = "the image must be taken before the fault begins";
+            let hint = format!("the fault can begin at {first}");
+            self.out.refuse(table.inner("restore").span("image"), message, hint);
         }
     }
 

@@ -89,6 +89,11 @@ impl CheckpointChecker {
         self.writing.retain(|(of, ..)| *of != node);
     }
 
+    /// Forgets what the checkpoint files contain, because a fault has replaced them with old ones.
+    pub(super) fn forget_files(&mut self) {
+        self.files.clear();
+    }
+
     /// Processes an entry in a node's event log.
     pub(super) fn logged(&mut self, at: SimTime, node: NodeId, id: u16, profile: &ClusterProfile) {
         // Event 1080: a quorum file could not be written.

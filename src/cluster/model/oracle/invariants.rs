@@ -16,8 +16,8 @@ use crate::model::metrics::rule;
 use crate::model::plan::ClusterPlan;
 use crate::{ClusterObservation, ClusterProfile, GroupId, HaltReason, NodeId, NodeSet, ResourceId};
 use winstorm_base::{SimTime, SortedMap};
-use winstorm_sim::HostEventKind;
 use winstorm_sim::shared::BusViolation;
+use winstorm_sim::{DiskRestored, HostEventKind};
 
 /// The maximum number of violations kept. Further ones add no information.
 const VIOLATIONS_MAX: usize = 1000;
@@ -92,6 +92,8 @@ pub(super) struct Invariants {
     reused: Vec<SequenceReuse>,
     /// The nodes that have formed or joined since their service started.
     in_cluster: NodeSet,
+    /// The nodes that were restored from an image, and have not formed or joined since.
+    restored: NodeSet,
     /// Whether any node has challenged for or defended the quorum since all nodes last agreed on
     /// the membership. A violation is attributed to unsafe arbitration only while this is `true`.
     disputed: bool,
@@ -143,6 +145,14 @@ impl Invariants {
             (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
                 self.observed(cx, observation);
                 self.checkpoints.observed(cx, observation);
+            }
+            _ if event.protocol_event::<DiskRestored>().is_some() => {
+                self.restored.insert(node);
+                // Without a quorum disk, the log and the checkpoints are on the nodes' own disks.
+                if plan.config.quorum_disk().is_none() {
+                    self.committed.clear();
+                    self.checkpoints.forget_files();
+                }
             }
             _ => {}
         }
@@ -304,9 +314,11 @@ impl Invariants {
             ClusterObservation::Formed => {
                 self.in_cluster.insert(node);
                 self.formed(cx);
+                self.restored.remove(node);
                 self.settle(plan);
             }
             ClusterObservation::Joined => {
+                self.restored.remove(node);
                 self.in_cluster.insert(node);
                 self.settle(plan);
             }
@@ -393,7 +405,9 @@ impl Invariants {
         // A node that was paused in the meantime may stop at this same instant.
         let Some(has) = cluster.sequence(node) else { return };
         let newest = self.committed.last_key_value().map_or(0, |(newest, _)| *newest);
-        if newest > has {
+        // A restored node that finds no quorum log to replay cannot know what it has lost.
+        let is_excused = self.restored.contains(node) && !self.replayed.contains_key(&node);
+        if newest > has && !is_excused {
             let action = format!(
                 "forms the cluster with its database as of update {has}, but update {newest} was \
                  committed"

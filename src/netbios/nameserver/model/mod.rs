@@ -29,6 +29,7 @@ use effects::SimulatedEffects;
 use std::any::Any;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use table_store::TableStore;
 use wins::{WinsFailure, WinsPart};
 use winstorm_base::{SimTime, earliest};
 use winstorm_registry::services::wins::SERVICE as WINS;
@@ -497,6 +498,18 @@ impl Service for NetbiosNameService {
             listen(&extra.host, cx.adapter_of(extra.interface).1, false, cx);
         }
         self.own = NameHost::default();
+    }
+
+    fn save_image(&self) -> Option<Box<dyn Any>> {
+        // The other kind of store keeps everything in its file.
+        let SimulatedStore::Table(store) = &self.wins.as_ref()?.store else { return None };
+        Some(Box::new(store.closed_copy(self.wins().map(|wins| &wins.core().names))))
+    }
+
+    fn restore_image(&mut self, image: &dyn Any) {
+        let store: &TableStore = image.downcast_ref().expect("the image is that of this service");
+        let part = self.wins.as_mut().expect("only a server saves an image");
+        part.store = SimulatedStore::Table(Box::new(store.clone()));
     }
 
     fn resumed(&mut self, cx: &mut HostContext<'_>) {

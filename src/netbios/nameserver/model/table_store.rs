@@ -30,7 +30,7 @@ const UNDO_KEPT: usize = 4096;
 
 /// A lightweight model of a WINS database, which stores the name table in memory instead of in a
 /// real file. The contents persist while the service is stopped.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct TableStore {
     /// The name table while the server is not running.
     closed_table: NameTable,
@@ -200,6 +200,14 @@ impl TableStore {
             self.spare = spare;
         }
         self.in_flight.clear();
+    }
+
+    /// Returns a closed copy of the database, which matches the present contents of its file.
+    /// `table` is the server's name table if the server is running.
+    pub(super) fn closed_copy(&self, table: Option<&NameTable>) -> TableStore {
+        let mut copy = TableStore { file: None, ..self.clone() };
+        table.into_iter().for_each(|table| copy.closed_table.clone_from(table));
+        copy
     }
 
     /// Closes the database after the server has stopped. `table` is the server's final name table,

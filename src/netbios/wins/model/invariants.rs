@@ -14,7 +14,7 @@ use winstorm_base::{NameInterner, SimTime, SortedMap};
 use winstorm_scenario::{
     HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, Plan,
 };
-use winstorm_sim::{DiskWiped, HostEvent, HostId};
+use winstorm_sim::{HostEvent, HostId};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The invariant that a server assigns ever-increasing version IDs. Replication depends on this,
@@ -70,13 +70,13 @@ fn has_strict_server(plan: &Plan) -> bool {
     all.any(|wins| wins.profile.commit == CommitMode::Strict)
 }
 
-/// Returns the server whose database is erased by this event, if any. The invariant checkers then
-/// discard what they have recorded about that server.
+/// If this event wipes or restores the database of a server, returns the server and the time since
+/// which its writes are lost. The invariant checkers discard what they have recorded since then.
 #[inline]
-fn wiped(host_event: &HostEvent<'_>, plan: &Plan) -> Option<Owner> {
-    host_event.kind.protocol_event::<DiskWiped>()?;
+fn lost_writes(host_event: &HostEvent<'_>, plan: &Plan) -> Option<(Owner, SimTime)> {
+    let since = host_event.kind.disk_lost_since()?;
     let server = plan.server_on(HostRef(host_event.host.0))?;
-    plan.wins_cluster(server).is_none().then(|| Owner(plan.server_address(server)))
+    plan.wins_cluster(server).is_none().then(|| (Owner(plan.server_address(server)), since))
 }
 
 /// Returns `true` if `record` is active, dynamic, and unique or multihomed.
@@ -95,8 +95,8 @@ struct VersionChecker(SortedMap<Owner, (VersionId, SimTime)>);
 
 impl InvariantChecker for VersionChecker {
     fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
-        if let Some(owner) = wiped(host_event, run.plan) {
-            self.0.remove(&owner);
+        if let Some((owner, since)) = lost_writes(host_event, run.plan) {
+            self.0.retain(|server, (_, assigned)| *server != owner || *assigned < since);
         }
         if let Some(WinsProtocolEvent::Observed(seen)) = host_event.kind.protocol_event()
             && let Observation::VersionAssigned { name, owner, version } = *seen
@@ -132,8 +132,8 @@ struct Grant {
 impl InvariantChecker for GrantChecker {
     fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
         let &HostEvent { at, host, kind: what } = host_event;
-        if let Some(owner) = wiped(host_event, run.plan) {
-            self.grants.remove(&owner);
+        if let Some((owner, since)) = lost_writes(host_event, run.plan) {
+            self.grants.entry(owner).or_default().retain(|_, grant| grant.at < since);
         }
         if let Some(&NbtProtocolEvent::Name(name, NameState::Registered { by })) =
             what.protocol_event()
