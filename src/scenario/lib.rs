@@ -43,6 +43,7 @@ mod expectation;
 mod explain;
 mod facts;
 mod failover;
+mod failure_domain;
 mod fault;
 mod faults;
 pub mod grammar;
@@ -110,6 +111,7 @@ pub use facts::{
     Boots, Edits, Facts, Moves, NamesWanted, NeedsFixedAddress, PerformsLookups, PropagationDelay,
 };
 pub use failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerState};
+pub use failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};
 pub use fault::{Fault, FaultPlan, FaultSchedule, off_already};
 pub use host_view::{HostView, NameReader};
 pub use installed::{InstalledPlan, InstalledService};

@@ -4,6 +4,7 @@
 //! Settings shared by the hosts of one file entry are stored once, in a [`GroupPlan`]. A
 //! [`HostPlan`] holds only per-host data, so that a hundred thousand hosts remain affordable.
 
+use super::failure_domain::FailureDomains;
 use super::later_windows::LaterWindows;
 use super::registry_file::RegistryFile;
 use super::types::{DurationRange, GroupRef, HostRef, WorkloadRef};
@@ -33,6 +34,8 @@ pub struct WorldPlan {
     pub groups: Vec<GroupPlan>,
     /// All hosts, indexed by `HostRef`.
     pub hosts: Vec<HostPlan>,
+    /// The switches and power supplies that hosts share.
+    pub failure_domains: FailureDomains,
     /// Protocol-specific data. Each protocol reads only its own types, and defines its own
     /// accessors.
     pub parts: Parts,

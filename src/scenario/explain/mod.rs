@@ -57,6 +57,10 @@ pub fn explain(plan: &Plan) -> String {
     section(&mut out, "links", plan.links.iter().map(|one| link(plan, one)));
     text.before_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
     section(&mut out, "hosts", hosts::groups(plan, text.host_lines));
+    let domains = plan.failure_domains.iter();
+    let rows = domains
+        .map(|it| vec![format!("{} {}", it.kind.noun(), it.name), describer.hosts(it.hosts)]);
+    section(&mut out, "failure domains", rows);
     section(&mut out, "services", programs::services(&describer));
     text.after_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
     let rows =

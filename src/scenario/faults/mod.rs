@@ -17,6 +17,7 @@ mod router_down;
 mod service_crash;
 mod slow_disk;
 mod slow_host;
+mod switch_down;
 
 use crate::document::{Entry, Item, Table};
 use crate::grammar::Kind::*;
@@ -48,6 +49,7 @@ pub(crate) static FAULTS: &[Keyword<Fault>] = &[
     service_crash::SERVICE_CRASH,
     block::BLOCK,
     restore::RESTORE,
+    switch_down::SWITCH_DOWN,
 ];
 
 /// Returns the message and hint of a warning that a disk fault has no effect, because none of

@@ -133,6 +133,18 @@ pub static HOST: Spec = spec(
             "The speed and capacity of the host's disk. Default: see \
              the keys of the table.",
         ),
+        key(
+            "switch",
+            Text,
+            "The name of the switch to which all adapters of the host are connected, for the \
+             fault `switch_down` and the selector `switch NAME`. Default: none.",
+        ),
+        key(
+            "power",
+            Text,
+            "The name of the host's power supply. The selector `power NAME` stands for all hosts \
+             that share it, as in `power_cut = \"power rack-1\"`. Default: none.",
+        ),
     ],
 )
 .with_services(KeywordKind::HostService);

@@ -186,6 +186,7 @@ impl PlanBuilder<'_> {
         self.hosts_by_name.or_insert(&made.name, host);
         let plan = HostPlan::new(made.name, group, subnet, Ipv4Addr::UNSPECIFIED);
         self.plan.hosts.push(HostPlan { computer, boot, ..plan });
+        self.join_failure_domains(host, table);
         self.plugins.setups().for_each(|setup| setup.read_host(self, host, table, &made.number));
     }
 

@@ -9,6 +9,7 @@ mod bundles;
 mod dead_ends;
 mod effects;
 mod expects;
+mod failure_domains;
 mod faults;
 mod hosts;
 mod ineffective_keys;

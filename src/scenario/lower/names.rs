@@ -1,5 +1,6 @@
 //! Resolves references to hosts (by name, pattern or selector) and to addresses.
 
+use super::failure_domains::split_selector;
 use super::{AddressOwner, PlanBuilder};
 use crate::diagnose::{Basis, Diagnostic, listed, nearest};
 use crate::document::{Item, Span, Table, text_node};
@@ -114,6 +115,8 @@ impl PlanBuilder<'_> {
         let mut found: Vec<HostRef> = if let Some(name) = text.strip_prefix("subnet ") {
             let subnet = self.subnet(&text_node(name.trim(), span))?;
             self.hosts_by_subnet.get(subnet.index()).cloned().unwrap_or_default()
+        } else if let Some((kind, name)) = split_selector(text) {
+            self.hosts_of_domain(kind, name, span)?
         } else if let Some(set) =
             self.plugins.setups().find_map(|setup| setup.select(self, text, span))
         {

@@ -1,0 +1,80 @@
+//! Failure domains: named sets of hosts that fail together, because they share a switch or a power
+//! supply.
+
+use crate::document::quoted;
+use crate::types::HostRef;
+use winstorm_base::SortedMap;
+
+/// The equipment that the hosts of a failure domain share.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum FailureDomainKind {
+    /// A network switch.
+    Switch,
+    /// A power supply.
+    Power,
+}
+
+impl FailureDomainKind {
+    pub(crate) const ALL: [FailureDomainKind; 2] = [Self::Switch, Self::Power];
+
+    /// Returns the host key that names a domain of this kind. The key is also the first word of the
+    /// selector for the domain's hosts.
+    pub const fn key(self) -> &'static str {
+        match self {
+            Self::Switch => "switch",
+            Self::Power => "power",
+        }
+    }
+
+    /// Returns the name of the equipment in messages, such as `power supply`.
+    pub const fn noun(self) -> &'static str {
+        match self {
+            Self::Switch => "switch",
+            Self::Power => "power supply",
+        }
+    }
+}
+
+/// The hosts that share one switch or power supply.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct FailureDomain<'a> {
+    /// The kind of equipment.
+    pub kind: FailureDomainKind,
+    /// The name of the equipment in the scenario.
+    pub name: &'a str,
+    /// The hosts in ascending order. There is at least one.
+    pub hosts: &'a [HostRef],
+}
+
+impl FailureDomain<'_> {
+    /// Returns the key and value of the fault that takes the domain out, in scenario syntax:
+    /// `switch_down = "sw-1"` or `power_cut = "power rack-1"`.
+    pub fn fault_text(&self) -> String {
+        match self.kind {
+            FailureDomainKind::Switch => format!("switch_down = {}", quoted(self.name)),
+            FailureDomainKind::Power => {
+                format!("power_cut = {}", quoted(&format!("{} {}", self.kind.key(), self.name)))
+            }
+        }
+    }
+}
+
+/// The failure domains of a plan.
+#[derive(Default, Debug)]
+pub struct FailureDomains(SortedMap<(FailureDomainKind, String), Vec<HostRef>>);
+
+impl FailureDomains {
+    /// Returns the switches and then the power supplies, each in the order of their names.
+    pub fn iter(&self) -> impl Iterator<Item = FailureDomain<'_>> {
+        self.0.iter().map(|((kind, name), hosts)| FailureDomain { kind: *kind, name, hosts })
+    }
+
+    pub(crate) fn hosts(&self, kind: FailureDomainKind, name: &str) -> Option<&Vec<HostRef>> {
+        self.0.get(&(kind, name.to_string()))
+    }
+
+    /// Adds a host, which must come after all hosts added before.
+    pub(crate) fn add(&mut self, kind: FailureDomainKind, name: &str, host: HostRef) {
+        self.0.entry((kind, name.to_string())).or_default().push(host);
+    }
+}

@@ -1,0 +1,37 @@
+//! The `switch_down` fault: the hosts on a switch can reach no other host, including each other.
+
+use super::*;
+use crate::FailureDomainKind;
+use winstorm_base::{ActorId, SortedSet};
+use winstorm_sim::net::{SideMembers, SubnetId};
+
+pub(super) const SWITCH_DOWN: Keyword<Fault> = keyword(
+    key(
+        "switch_down",
+        Refs("switch"),
+        "Disconnects the hosts whose key `switch` names this switch from all other hosts, \
+         including each other.",
+    ),
+    "A switch fails, or restarts after a firmware update. The computers that are plugged into it \
+     keep running.",
+    |builder, entry| {
+        let (mut hosts, mut names) = (SortedSet::new(), Vec::new());
+        for item in entry.node.items() {
+            let name = item.text()?;
+            let found = builder.hosts_of_domain(FailureDomainKind::Switch, name, item.span);
+            hosts.extend(found.into_iter().flatten().map(|host| ActorId(host.0)));
+            names.push(name);
+        }
+        if names.is_empty() {
+            builder.report_error(entry.node.span, "expected at least one switch");
+        }
+        let subnets = (0..builder.plan.subnets.len() as u32).map(SubnetId).collect();
+        let from = SideMembers { hosts, ..SideMembers::default() };
+        let to = SideMembers { subnets, ..SideMembers::default() };
+        let effect = RuleEffect::Partition { from, to, both_ways: true };
+        Some(Fault::new(format!("switch {} is down", names.join(", ")), move |hit, context| {
+            hit.add_rule("", effect.clone(), context);
+            Undo::NOTHING
+        }))
+    },
+);

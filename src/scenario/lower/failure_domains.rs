@@ -1,0 +1,51 @@
+//! Lowers the host keys `switch` and `power`, and resolves references to the failure domains that
+//! they define.
+
+use super::PlanBuilder;
+use crate::diagnose::Diagnostic;
+use crate::document::{Span, Table};
+use crate::failure_domain::FailureDomainKind;
+use crate::types::HostRef;
+
+impl PlanBuilder<'_> {
+    /// Adds `host` to the failure domains that its entry `table` names.
+    pub(super) fn join_failure_domains(&mut self, host: HostRef, table: &Table) {
+        for kind in FailureDomainKind::ALL {
+            match table.text(kind.key()).map(str::trim) {
+                Some("") => {
+                    let message = format!("the name of a {} cannot be empty", kind.noun());
+                    self.out.refuse_literal(table.span(kind.key()), message, "write a name");
+                }
+                Some(name) => self.plan.failure_domains.add(kind, name, host),
+                None => {}
+            }
+        }
+    }
+
+    /// Returns the hosts of the failure domain `name`, or reports an error at `span`.
+    pub(crate) fn hosts_of_domain(
+        &mut self,
+        kind: FailureDomainKind,
+        name: &str,
+        span: Span,
+    ) -> Option<Vec<HostRef>> {
+        let (domains, name) = (&self.plan.failure_domains, name.trim());
+        if let Some(hosts) = domains.hosts(kind, name) {
+            return Some(hosts.clone());
+        }
+        let known = Vec::from_iter(domains.iter().filter(|it| it.kind == kind).map(|it| it.name));
+        let (noun, key) = (kind.noun(), kind.key());
+        let error = Diagnostic::new(span, format!("unknown {noun} `{name}`"));
+        self.out.add(match known.is_empty() {
+            true => error.hint(format!("name the {noun} in the key `{key}` of its hosts")),
+            false => error.suggest_among(name, "defined", &known),
+        });
+        None
+    }
+}
+
+/// Splits a selector such as `power rack-1` into the kind and the name of a failure domain.
+pub(super) fn split_selector(text: &str) -> Option<(FailureDomainKind, &str)> {
+    let (key, name) = text.split_once(' ')?;
+    Some((FailureDomainKind::ALL.into_iter().find(|kind| kind.key() == key)?, name))
+}
