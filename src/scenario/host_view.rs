@@ -46,13 +46,18 @@ impl<'a> HostView<'a> {
         }
     }
 
-    /// Formats a simulation time relative to the host's own clock. `SimTime::MAX` is shown as
-    /// `never`.
+    /// Returns the reading of the host's monotonic clock, in which its services keep their deadlines.
+    pub fn monotonic_time(&self) -> SimTime {
+        self.host().clock().monotonic(self.at)
+    }
+
+    /// Formats a reading of the host's monotonic clock relative to the present one. `SimTime::MAX`
+    /// is shown as `never`.
     pub fn describe_time(&self, at: SimTime) -> String {
         if at == SimTime::MAX {
             "never".into()
         } else {
-            self.describe_wall_time(self.host().wall(at))
+            self.describe_wall_time(self.host().wall(self.host().clock().sim_time(at)))
         }
     }
 }

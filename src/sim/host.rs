@@ -23,8 +23,8 @@ pub const PARKED_MAX: usize = 512;
 pub(super) struct ServiceSlot {
     /// The service, or `None` while one of its callbacks is running.
     pub(super) service: Option<Box<dyn Service>>,
-    /// The deadline that the service reported after its last callback. Cached because polling every
-    /// service for each packet would cost more than handling the packet.
+    /// The deadline that the service reported after its last callback, in simulation time. Cached
+    /// because polling every service for each packet would cost more than handling the packet.
     pub(super) next: SimTime,
 }
 
@@ -95,10 +95,17 @@ impl Host {
         self.state
     }
 
-    /// Returns the reading of the host's clock at simulation time `at`.
+    /// Returns the reading of the host's wall clock at simulation time `at`.
     #[inline]
     pub fn wall(&self, at: SimTime) -> WallTime {
         self.clock.wall(at)
+    }
+
+    /// Returns the host's clock, which converts between simulation time and the monotonic time in
+    /// which the host's services keep their deadlines.
+    #[inline]
+    pub fn clock(&self) -> &Clock {
+        &self.clock
     }
 
     /// Returns the current address of the host's primary adapter.

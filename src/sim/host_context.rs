@@ -30,17 +30,31 @@ pub struct HostContext<'a> {
 
 /// Access to the host.
 impl HostContext<'_> {
-    /// Returns the simulation time together with the reading of the host's clock.
+    /// Returns the readings of the host's monotonic clock and wall clock.
     #[inline]
     pub fn now(&self) -> Now {
-        let time = self.time();
-        Now { time, wall: self.world.hosts[self.h].wall(time) }
+        Now { time: self.time(), wall: self.world.hosts[self.h].wall(self.sim_time()) }
     }
 
-    /// Returns the simulation time, which is unaffected by the host's clock drift.
+    /// Returns the reading of the host's monotonic clock, in which a service keeps its deadlines.
+    /// The reading equals the simulation time unless the clock has drifted.
     #[inline]
     pub fn time(&self) -> SimTime {
+        self.world.hosts[self.h].clock.monotonic(self.sim_time())
+    }
+
+    /// Returns the simulation time, which is unaffected by the host's clock drift. Disks, shared
+    /// buses and the network work in this time.
+    #[inline]
+    pub fn sim_time(&self) -> SimTime {
         self.sched.now()
+    }
+
+    /// Converts a simulation time, such as the completion time of a disk write, to a deadline on
+    /// the host's monotonic clock.
+    #[inline]
+    pub fn deadline_at(&self, sim_time: SimTime) -> SimTime {
+        self.world.hosts[self.h].clock.deadline_at(sim_time)
     }
 
     /// Returns the ID of the host that the service runs on.

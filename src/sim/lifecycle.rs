@@ -6,6 +6,7 @@
 //! | shutdown | services in reverse order, each after the previous one has stopped, then programs |
 //! | abrupt stop | disk, services, shared bus and programs, all at the same instant |
 
+use super::host::Host;
 use super::host_event::{DiskWiped, HostEventKind};
 use super::host_state::{HostId, HostState, StopKind};
 use super::kernel::Kernel;
@@ -295,17 +296,23 @@ impl World {
         }
     }
 
-    /// Moves a host's clock by `nanos` nanoseconds, backward if negative.
+    /// Moves a host's wall clock by `nanos` nanoseconds, backward if negative.
     pub fn clock_jump(&mut self, id: HostId, nanos: i64, sched: &mut Kernel) {
-        self.hosts[id.0 as usize].clock.jump(sched.now(), nanos);
+        self.hosts[id.0 as usize].clock.jump(nanos);
         self.rearm(id.0 as usize, sched);
     }
 
-    /// Increases the drift of a host's clock by `more` nanoseconds per second.
+    /// Increases the drift of a host's clock by `more` nanoseconds per second. The pending
+    /// deadlines of the host's services move accordingly.
     pub fn clock_drift(&mut self, id: HostId, more: i64, sched: &mut Kernel) {
-        let clock = &mut self.hosts[id.0 as usize].clock;
+        let Host { clock, services, .. } = &mut self.hosts[id.0 as usize];
         let drift = i64::from(clock.drift()).saturating_add(more);
         clock.set_drift(sched.now(), drift.clamp(i64::from(i32::MIN), i64::from(i32::MAX)) as i32);
+        for slot in services {
+            let deadline = slot.service.as_ref().and_then(|service| service.next_deadline());
+            slot.next = deadline.map_or(SimTime::MAX, |deadline| clock.sim_time(deadline));
+        }
+        self.rearm(id.0 as usize, sched);
     }
 
     /// Sends a raw UDP datagram from a host, using `port` as both source and destination port. Does

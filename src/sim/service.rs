@@ -90,7 +90,8 @@ pub trait Service: Any + Debug {
     /// hosts can pass the state that it keeps behind pointers to [`winstorm_base::prefetch_all`].
     fn prefetch(&self) {}
 
-    /// Returns the time at which [`Service::on_deadline`] should next be called, if any.
+    /// Returns the time at which [`Service::on_deadline`] should next be called, if any. The time
+    /// is a reading of the host's monotonic clock; see [`HostContext::time`].
     fn next_deadline(&self) -> Option<SimTime>;
 
     /// Called when the time returned by [`Service::next_deadline`] has been reached.

@@ -238,7 +238,7 @@ impl HostContext<'_> {
         there: HostId,
         ways: impl IntoIterator<Item = (InterfaceId, InterfaceId)>,
     ) -> Option<&Disk> {
-        let (now, place) = (self.time(), there.0 as usize);
+        let (now, place) = (self.sim_time(), there.0 as usize);
         if place != self.h {
             let net = &mut self.world.net;
             let works = |(own, other)| {
@@ -280,7 +280,7 @@ impl HostContext<'_> {
         address: Ipv4Addr,
         before: Option<InterfaceId>,
     ) -> Option<InterfaceId> {
-        let now = self.time();
+        let now = self.sim_time();
         if let Some(holder) = self.world.net.interface_at(address) {
             if self.world.answers_arp(holder, adapter, now) {
                 return None;

@@ -286,7 +286,8 @@ impl World {
         }
         let done = act(&mut *service, &mut HostContext { world: self, sched, h, slot });
         let next = service.next_deadline().unwrap_or(SimTime::MAX);
-        let place = &mut self.hosts[h].services[slot];
+        let host = &mut self.hosts[h];
+        let (next, place) = (host.clock.sim_time(next), &mut host.services[slot]);
         // The slot is empty. An assignment would still call the code that drops a service.
         place.service.get_or_insert(service);
         place.next = next;

@@ -355,7 +355,7 @@ impl ClusterHost {
         self.hung = hung;
         cx.emit_event(Hung(hung));
         if !hung {
-            self.resumed_at = Some(cx.time());
+            self.resumed_at = Some(cx.sim_time());
             if cx.host_state() == HostState::On {
                 self.drain(cx);
                 self.on_deadline(cx);
@@ -518,7 +518,7 @@ impl Service for ClusterHost {
     }
 
     fn resumed(&mut self, cx: &mut HostContext<'_>) {
-        self.resumed_at = Some(cx.time());
+        self.resumed_at = Some(cx.sim_time());
     }
 
     fn registry_changed(&mut self, key: Option<&KeyPath>, cx: &mut HostContext<'_>) {

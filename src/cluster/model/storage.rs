@@ -49,7 +49,10 @@ impl ClusterHost {
         let done = cx.on_bus(|bus, me, now| command_disk(bus, (me, signature), command, now));
         if let Some((at, result)) = done {
             let answer = |result| ScheduledWork::Answer(ClusterInput::Scsi { ticket, result });
-            self.later(at, result.map_or(ScheduledWork::Mounted(ticket, disk), answer));
+            self.later(
+                cx.deadline_at(at),
+                result.map_or(ScheduledWork::Mounted(ticket, disk), answer),
+            );
         }
     }
 
@@ -106,7 +109,7 @@ impl ClusterHost {
         operation: FileOperation,
         cx: &mut HostContext<'_>,
     ) {
-        let now = cx.time();
+        let now = cx.sim_time();
         let (result, at) = match place {
             FileLocation::Own => {
                 let system = cx.system().expect("a cluster node has a system");
@@ -130,7 +133,10 @@ impl ClusterHost {
                 (result, done.at)
             }
         };
-        self.later(at, ScheduledWork::Answer(ClusterInput::File { ticket, result }));
+        self.later(
+            cx.deadline_at(at),
+            ScheduledWork::Answer(ClusterInput::File { ticket, result }),
+        );
     }
 
     /// Performs a file operation on the copy of the quorum that the node `owner` stores. In a
@@ -142,7 +148,7 @@ impl ClusterHost {
         operation: FileOperation,
         cx: &mut HostContext<'_>,
     ) -> (FileResult, SimTime) {
-        let (me, now) = (self.node, cx.time());
+        let (me, now) = (self.node, cx.sim_time());
         let pairs = self.cards_of(me).iter().zip(self.cards_of(owner));
         let ways = pairs.filter_map(|(own, other)| Some(((*own)?.0, (*other)?.0)));
         let there = self.site(cx).host(owner);

@@ -141,8 +141,8 @@ impl ServerService {
     }
 
     fn submit(&self, cx: &HostContext<'_>) -> SimTime {
-        let now = cx.time();
-        self.drive(cx).ok().and_then(|drive| drive.submit(now)).unwrap_or(now)
+        let done = self.drive(cx).ok().and_then(|drive| drive.submit(cx.sim_time()));
+        done.map_or(cx.time(), |done| cx.deadline_at(done))
     }
 
     fn read(&self, cx: &HostContext<'_>) -> io::Result<Vec<u8>> {

@@ -46,7 +46,7 @@ fn cache_rows(
     cache: &AnswerCache,
     out: &mut StateTables,
 ) {
-    for (name, (until, answer)) in cache.iter(view.at) {
+    for (name, (until, answer)) in cache.iter(view.monotonic_time()) {
         out.row(head, &[name, &describe_answer(answer), &view.describe_time(*until)]);
     }
 }

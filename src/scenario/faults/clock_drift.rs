@@ -3,7 +3,7 @@
 use super::*;
 
 pub(super) const CLOCK_DRIFT: Keyword<Fault> = table_keyword(
-    key("clock_drift", Table(&DRIFT), "Makes the clocks of hosts run fast or slow."),
+    key("clock_drift", Table(&DRIFT), "Makes the clocks and timers of hosts run fast or slow."),
     "A computer has an inaccurate oscillator, or a virtual machine misses clock ticks. The clock \
      is correct today but minutes off in a month.",
     |builder, table| {

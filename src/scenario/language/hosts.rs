@@ -244,7 +244,8 @@ static CLOCK: Spec = spec(
         key(
             "drift",
             Drift,
-            "The rate at which the clock gains time, such as `+50ppm`. Default: `0ppm`.",
+            "The rate at which the clock and the timers of the host's services gain time, such as \
+             `+50ppm`. Default: `0ppm`.",
         ),
     ],
 );

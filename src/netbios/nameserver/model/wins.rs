@@ -202,7 +202,7 @@ impl WinsPart {
     /// Submits pending writes to the device. Returns their completion time, or `None` if there were
     /// none.
     fn submit(&self, cx: &HostContext<'_>) -> Option<SimTime> {
-        self.drive(cx)?.submit(cx.time())
+        self.drive(cx)?.submit(cx.sim_time()).map(|done| cx.deadline_at(done))
     }
 
     /// Returns the service's current configuration: the installed one with any later registry
@@ -285,7 +285,7 @@ impl NetbiosNameService {
             part.store.durable();
             if let Some(drive) = part.drive(cx) {
                 // Drop the history of writes that a fault can no longer affect.
-                drive.settle(cx.time());
+                drive.settle(cx.sim_time());
             }
             cx.emit_event(WinsProtocolEvent::Committed);
             self.act(self.wins_slot(), cx, |host, now, fx| host.made_durable(false, now, fx));

@@ -26,7 +26,7 @@ pub enum NbtProtocolEvent {
     Resolved {
         /// The request number.
         request: u32,
-        /// When the lookup started.
+        /// When the lookup started, by the host's monotonic clock.
         started: SimTime,
         /// The start and end index of the addresses found, within
         /// [`winstorm_sim::HostEvents::addresses`]. The range is empty if the name was not found.

@@ -227,6 +227,7 @@ impl NbtOracle {
                 let found = &world.events.addresses[first as usize..end as usize];
                 let answer = self.truth.classify(host, &asked, found, at, world);
                 let (site, target) = (world.host(host.id()).subnet().0, self.truth.number(&asked));
+                let started = world.host(host.id()).clock().sim_time(started);
                 let lookup = Lookup { client: host.0, site, target, started, ended: at, answer };
                 let (name, method) = (asked.name, way);
                 out.lookup_completed(&CompletedLookup { lookup, name, found, method, program });

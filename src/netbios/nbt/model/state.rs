@@ -39,7 +39,7 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
         };
         out.row(SERVERS, &[&server]);
     }
-    for (name, address, expires) in nbt.cached().filter(|cached| cached.2 > view.at) {
+    for (name, address, expires) in nbt.cached().filter(|cached| cached.2 > view.monotonic_time()) {
         out.row(CACHE, &[&name, &address, &view.describe_time(expires)]);
     }
 }
@@ -87,7 +87,8 @@ pub(super) fn name_reader(plan: &Plan, text: &str) -> Option<NameReader> {
                 out.add("NetBT name table", own.name, text, None);
             }
             for (name, address, expires) in nbt.cached().filter(|cached| is_wanted(cached.0)) {
-                let expires = Some(expires).filter(|&at| at != SimTime::MAX);
+                let expires =
+                    Some(view.host().clock().sim_time(expires)).filter(|&at| at != SimTime::MAX);
                 out.add("NetBT cache", name, address.to_string(), expires);
             }
         }
