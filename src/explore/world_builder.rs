@@ -46,6 +46,9 @@ pub(super) struct BuiltWorld {
 pub(super) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, RunError> {
     let is_small = plan.hosts.len() <= SPARSE_HOSTS_MAX;
     let mut kernel = if is_small { Kernel::with_queue(Merged::sparse()) } else { Kernel::new() };
+    if plan.shuffles_events {
+        kernel.shuffle_simultaneous_events(streams.stream("shuffle").next_u64());
+    }
     let mut actor_names = Vec::new();
     let mut actor = |kernel: &mut Kernel, name: String| {
         actor_names.push(name);

@@ -36,6 +36,8 @@ pub struct Plan {
     pub duration: SimDuration,
     /// The seed used if the command line gives none.
     pub seed: u64,
+    /// Whether the seed also determines the order of simultaneous events.
+    pub shuffles_events: bool,
     /// The calendar time of 00:00 of the first day, in seconds since 1970. Hosts' clocks,
     /// captures and the timeline count from it.
     pub epoch_unix_s: u64,

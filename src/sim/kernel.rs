@@ -4,6 +4,7 @@
 //! the event, and the sequence is that lane's own counter. Both are part of the [`EventId`], so the
 //! order depends on no global counter. Every dispatched event is folded into the digests of the run
 //! and of the target actor, as is any value passed to [`Scheduler::fold`].
+//! [`Engine::shuffle_simultaneous_events`] replaces the order of the lanes with a seeded one.
 //!
 //! An event scheduled in the past is dispatched at the current time. An actor is only an index; its
 //! state is stored in the world. A lane has 2^40 sequence numbers (35 years at a thousand events
@@ -12,10 +13,11 @@
 //! does not affect it.
 
 use super::queue::{Merged, Queue, QueueMemory};
+use super::shuffle::Shuffle;
 use super::trace::{Dispatched, Observer};
 use winstorm_base::{
     ActorId, ChannelId, Digest, Event, EventId, Scheduler, SimDuration, SimTime, TimerId, prefetch,
-    reserve_in_large_pages,
+    reserve_in_large_pages, sort_by_key,
 };
 
 /// The event loop of a run.
@@ -49,6 +51,7 @@ pub struct Engine<Q, const DIGEST: bool = true> {
     events: u64,
     digest: Digest,
     lanes: Vec<Lane>,
+    shuffle: Option<Shuffle>,
 }
 
 /// The memory usage of an [`Engine`].
@@ -78,7 +81,32 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
     /// Creates an event loop at time zero with no actors, which uses the empty `queue`.
     pub fn with_queue(queue: Q) -> Self {
         let (now, lane, outside, events, digest, lanes) = Default::default();
-        Engine { queue, now, lane, outside, events, digest, lanes }
+        Engine { queue, now, lane, outside, events, digest, lanes, shuffle: None }
+    }
+
+    /// Dispatches simultaneous events in an order that depends on `seed` and on their time. Events
+    /// that one actor causes keep their order, and no event precedes its cause.
+    ///
+    /// # Panics
+    ///
+    /// Panics if an event is pending.
+    pub fn shuffle_simultaneous_events(&mut self, seed: u64) {
+        assert_eq!(self.pending(), 0, "the order must be chosen before events are scheduled");
+        self.shuffle = Some(Shuffle(seed));
+    }
+
+    /// Shuffles the actors that the current event reaches, if simultaneous events are shuffled.
+    #[inline]
+    pub(crate) fn order_recipients(&self, actors: &mut [u32]) {
+        if let Some(shuffle) = self.shuffle {
+            sort_by_key(actors, |&actor| shuffle.rank(actor, self.now));
+        }
+    }
+
+    /// Returns the ID under which the event `id`, which is due at `time`, is queued.
+    #[inline(always)]
+    fn queued_id(&self, id: EventId, time: SimTime) -> EventId {
+        self.shuffle.map_or(id, |shuffle| shuffle.encode(id, time))
     }
 
     /// Adds an actor and returns its ID. Actors are numbered from zero.
@@ -147,7 +175,10 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
                     shown.prefetch(upcoming);
                 },
             );
-            let Some(event) = popped else { break };
+            let Some(mut event) = popped else { break };
+            if let Some(shuffle) = self.shuffle {
+                event.id = shuffle.decode(event.id, event.time);
+            }
             self.dispatch(event, world, observer);
             left -= 1;
         }
@@ -279,7 +310,8 @@ impl<Q: Queue, const DIGEST: bool> Scheduler for Engine<Q, DIGEST> {
     fn schedule(&mut self, at: SimTime, target: ActorId, payload: u32) -> EventId {
         debug_assert!((target.0 as usize) < self.lanes.len(), "no such actor: {}", target.0);
         let id = self.next_id();
-        self.queue.push(Event { time: at.max(self.now), id, target, payload });
+        let time = at.max(self.now);
+        self.queue.push(Event { time, id: self.queued_id(id, time), target, payload });
         id
     }
 
@@ -288,7 +320,7 @@ impl<Q: Queue, const DIGEST: bool> Scheduler for Engine<Q, DIGEST> {
         debug_assert!((target.0 as usize) < self.lanes.len(), "no such actor: {}", target.0);
         let id = self.next_id();
         let time = self.now + self.queue.delay(channel);
-        self.queue.push_on(channel, Event { time, id, target, payload });
+        self.queue.push_on(channel, Event { time, id: self.queued_id(id, time), target, payload });
         id
     }
 
@@ -304,7 +336,8 @@ impl<Q: Queue, const DIGEST: bool> Scheduler for Engine<Q, DIGEST> {
     #[inline(always)]
     fn arm(&mut self, timer: TimerId, at: SimTime) {
         let id = self.next_id();
-        self.queue.arm(timer, at.max(self.now), id);
+        let time = at.max(self.now);
+        self.queue.arm(timer, time, self.queued_id(id, time));
     }
 
     #[inline(always)]

@@ -53,6 +53,7 @@ mod programs;
 mod service;
 mod service_control;
 mod sharing;
+mod shuffle;
 mod sockets;
 mod system;
 mod system_world;

@@ -451,6 +451,7 @@ impl World {
         if view.header.transport == Transport::Udp {
             self.ports.collect_recipients(subnet, port, view.payload, &mut woken);
         }
+        sched.order_recipients(&mut woken);
         let is_impaired = only.is_some() || self.net.impairs_receivers(sched.now());
         let skipped = match is_impaired {
             true => self.skipped_recipients(subnet, packet, only, &woken, sched),

@@ -116,6 +116,12 @@ pub static SCENARIO: Spec = spec(
             "The documented failure that the scenario reproduces. Default: none.",
         ),
         key(
+            "shuffle_events",
+            Switch,
+            "Whether each seed puts simultaneous events in a different order. Events that one \
+             host causes keep their order. Default: `false`.",
+        ),
+        key(
             "plugins",
             List(&Text),
             "The names of the third-party plugins that the scenario needs. Default: none.",

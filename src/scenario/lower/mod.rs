@@ -62,6 +62,7 @@ pub(crate) fn lower(
         // reported as too late.
         duration: root.parse("duration", values::interval).unwrap_or(SimDuration::MAX),
         seed: root.count("seed").unwrap_or(1),
+        shuffles_events: root.is_on("shuffle_events"),
         epoch_unix_s: root.parse("epoch", values::calendar).unwrap_or(crate::EPOCH_UNIX_S),
         has_small: root.get("small").is_some(),
         ..Plan::default()
