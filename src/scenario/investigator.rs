@@ -90,6 +90,21 @@ impl<'a> Inquiry<'a> {
         format!("the fault `{}` {time} ({what})", fault.label)
     }
 
+    /// Returns the latest fault occurrence that restored `host` from an image, and thereby undid
+    /// what the host wrote to its disks at some time from `since` to `until`.
+    pub fn restore_that_undid(
+        &self,
+        host: HostRef,
+        (since, until): (SimTime, SimTime),
+    ) -> Option<&'a Occurrence> {
+        self.faults().rfind(|it| {
+            let image = self.view.plan.faults[it.fault.index()].what.image_at;
+            image.is_some_and(|image| image <= until)
+                && since <= it.from
+                && it.hosts.contains(&host)
+        })
+    }
+
     /// Puts `question` to the investigators until one finds a cause. Returns the first cause found,
     /// so that the caller can add its own context to the summary, or `None` if there is none.
     pub fn ask(&mut self, question: &dyn Any) -> Option<&mut Cause> {

@@ -112,6 +112,9 @@ impl RegistryInvestigator {
         let Some(source) = source.or_else(|| good().find(|it| it.writer == Writer::Setup)) else {
             // Only the plugin that wrote a value could say why it is gone.
             let Some(had) = good().next_back() else { return never_written(host, test, inquiry) };
+            if blames_restore(&changes, wanted, &what, inquiry) {
+                return;
+            }
             let (on, at) = (inquiry.name(had.host), had.at);
             return inquiry.passed(
                 had.host,
@@ -143,6 +146,9 @@ impl RegistryInvestigator {
             inquiry.stopped(edit.host, Event, "registry.overwritten", summary);
             return;
         }
+        if blames_restore(&changes, wanted, &what, inquiry) {
+            return;
+        }
         if last.writer == Writer::Boot
             && source.host == host
             && let Some(&(stopped, how)) = self.stops.get(&host)
@@ -159,6 +165,23 @@ impl RegistryInvestigator {
         let written_at = is_edit(source).then_some(at);
         inquiry.ask(&UnreplicatedValue { host, key, description: what, written_on, written_at });
     }
+}
+
+/// Reports the cause and returns `true` if a restore from an image has taken the `wanted` state of
+/// the value `what` from a host, which has come up without it and has not regained it. `changes`
+/// includes those of cluster peers, because such a host passes its outdated registry on to them.
+fn blames_restore(changes: &[&Change], wanted: bool, what: &str, inquiry: &mut Inquiry) -> bool {
+    let undone = changes.iter().rev().filter(|it| it.holds == wanted).find_map(|had| {
+        let fault = inquiry.restore_that_undid(had.host, (had.at, had.at))?;
+        let mut later = changes.iter().filter(|it| it.host == had.host && it.at > fault.from);
+        (later.next()?.holds != wanted && later.next().is_none()).then_some((had, fault))
+    });
+    let Some((had, fault)) = undone else { return false };
+    let (on, by) = (inquiry.name(had.host), inquiry.describe_fault(fault));
+    let summary = format!("{on} lost the change made to {what} at {} because of {by}.", had.at);
+    inquiry.stopped(had.host, Event, "registry.restored", summary).fault =
+        Some(fault.label.clone());
+    true
 }
 
 /// Explains why neither `host` nor a host that could pass the value on ever had the expected data.

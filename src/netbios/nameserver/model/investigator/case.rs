@@ -163,6 +163,11 @@ impl<'a, 'i> Case<'a, 'i> {
         HostRef(current_host(server, self.plan, self.world).0)
     }
 
+    /// Converts a reading of the monotonic clock of `host` to simulation time.
+    pub(super) fn sim_time(&self, host: HostRef, reading: SimTime) -> SimTime {
+        self.world.host(host.id()).clock().sim_time(reading)
+    }
+
     pub(super) fn wins(&self, server: HostRef) -> Option<&'a WinsServer> {
         wins_at(server, self.plan, self.world)
     }

@@ -70,7 +70,9 @@ impl<'a> Case<'a, '_> {
         } else if has(&["loss.lost_registrations"]) {
             self.lost_registration()
                 || servers.any(|it| {
-                    self.wiped(it, SimTime::ZERO, "Names stay lost until their hosts refresh them.")
+                    let consequence = "Names stay lost until their hosts refresh them.";
+                    self.wiped(it, SimTime::ZERO, consequence)
+                        || self.restored(it, (SimTime::ZERO, self.at), consequence)
                 })
         } else if has(&["client.names_in_conflict"]) {
             let history = self.history;

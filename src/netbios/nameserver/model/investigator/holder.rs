@@ -228,7 +228,7 @@ impl Case<'_, '_> {
         let until = fallback.unwrap_or(self.at);
         let since = SimTime(until.0.saturating_sub(REGISTRATION_TIME.0));
         let mut question = Unreachable { until, ..self.unreachable(host, servers[0], since) };
-        let next = nbt.timers_of(&name).1;
+        let next = self.sim_time(host, nbt.timers_of(&name).1);
         let is_waiting = next > self.at + REGISTRATION_TIME && next != SimTime::MAX;
         if fallback.is_none() && !is_waiting {
             return self.ask(&question, &consequence) || self.still_registering(holder);

@@ -100,7 +100,10 @@ impl<'a> Case<'a, '_> {
         let is_right = |&address: &Ipv4Addr| {
             address.is_broadcast() || holders.iter().any(|it| it.nbt.has_address(address))
         };
-        let cached = attempt.nbt.cached().find(|entry| entry.0 == name && entry.2 > self.at);
+        let cached = attempt
+            .nbt
+            .cached()
+            .find(|entry| entry.0 == name && self.sim_time(attempt.client, entry.2) > self.at);
         if let Some((_, address, _)) =
             cached.filter(|entry| !holders.is_empty() && !is_right(&entry.1))
         {

@@ -60,9 +60,10 @@ impl Case<'_, '_> {
         let replication = self.wins(to).map(|it| it.replication());
         let mut statuses = replication.into_iter().flat_map(|it| it.partner_statuses());
         let status = statuses.find(|it| it.partner.address == address && until.is_none());
-        let next = until.or(status.and_then(|it| it.next_pull));
+        let sim_time = |reading| self.sim_time(self.node(to), reading);
+        let next = until.or(status.and_then(|it| it.next_pull).map(sim_time));
         let every = self.pull_interval(from, to);
-        let succeeded = status.and_then(|it| it.last_success);
+        let succeeded = status.and_then(|it| it.last_success).map(sim_time);
         let failure = failure.filter(|it| succeeded.is_none_or(|at| at < it.at));
         if let Some(PullFailure { at, retries, suspended_until }) = failure {
             let question = self.pull_question(wait, at);

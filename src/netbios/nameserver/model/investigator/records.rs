@@ -184,16 +184,39 @@ impl Case<'_, '_> {
         self.report(reason(server, Event, "wins.database-lost", summary))
     }
 
+    /// Reports that a restore from an image has undone what `server` stored in `period`, if one has.
+    /// `consequence` is a sentence.
+    pub(super) fn restored(
+        &mut self,
+        server: HostRef,
+        period: (SimTime, SimTime),
+        consequence: &str,
+    ) -> bool {
+        // The database of a clustered server is on a shared disk, which a restore spares.
+        let is_local = self.plan.wins_cluster(server).is_none();
+        let fault = self.inquiry.restore_that_undid(server, period).filter(|_| is_local);
+        let Some(fault) = fault else { return false };
+        let (own, by) = (self.plan.server_name(server), self.inquiry.describe_fault(fault));
+        let summary = format!("{own} has an outdated database because of {by}. {consequence}");
+        self.inquiry.stopped(server, Event, "wins.database-restored", summary).fault =
+            Some(self.plan.faults[fault.fault.index()].label.clone());
+        true
+    }
+
     /// Reports why `server` has no active record of a name that it granted to `holder`.
     fn lost_record(&mut self, Holder { host, nbt, name, .. }: Holder<'_>, server: HostRef) -> bool {
         let (Some(past), Some(wins)) = (self.past(server), self.wins(server)) else { return false };
         let (who, own) = (self.name(host), self.plan.server_name(server));
-        let (granted, next) = nbt.timers_of(&name);
+        let [granted, next] =
+            <[_; 2]>::from(nbt.timers_of(&name)).map(|it| self.sim_time(host, it));
         let refresh = match next {
             SimTime::MAX => format!("{who} will not refresh the name."),
             _ => format!("{who} does not refresh the name until {}.", clock(next)),
         };
-        if self.removed_by_step(server, name) || self.wiped(server, granted, &refresh) {
+        if self.removed_by_step(server, name)
+            || self.wiped(server, granted, &refresh)
+            || self.restored(server, (granted, granted), &refresh)
+        {
             return true;
         }
         let profile = &wins.core().profile;
@@ -430,7 +453,8 @@ impl Case<'_, '_> {
                 let summary =
                     format!("{subject} stays a tombstone until {own} has been running for {wait}.");
                 let setting = self.wins_setting(server, "replica_tombstones_wait", Some(&wait));
-                let is_young = self.at.since(wins.core().started) < wait;
+                let is_young =
+                    self.at.since(self.sim_time(self.node(server), wins.core().started)) < wait;
                 return record.state == RecordState::Tombstone
                     && is_young
                     && self.report(reason(server, Timer, code, summary).fix(setting, ["0s"]));

@@ -353,18 +353,21 @@ impl<'a> Case<'a, '_> {
         let (own, owner) = (self.plan.server_name(to), self.server_label(record.owner.0));
         let source = self.plan.server_name(from);
         let assigned = self.server_at(record.owner.0).and_then(|it| self.had_since(it, record));
-        let is_reused = self
-            .had_since(to, record)
-            .zip(assigned)
-            .is_some_and(|(seen, assigned)| seen < assigned);
+        let reuse =
+            self.had_since(to, record).zip(assigned).filter(|(seen, assigned)| seen < assigned);
         let stored = self.record(to, name, &record.scope);
         let (kind, code, summary) = match stored {
             _ if self.removed_by_step(to, name) => return true,
-            _ if is_reused => {
+            _ if reuse.is_some() => {
                 let summary = format!(
                     "The version counter of {owner} restarted: {name} has version {version}, but \
                      {own} already knows versions up to {known} and pulls only higher ones."
                 );
+                if let Some((server, period)) = self.server_at(record.owner.0).zip(reuse)
+                    && self.restored(server, period, &summary)
+                {
+                    return true;
+                }
                 let start =
                     self.server_at(record.owner.0).map(|it| self.wins_path(it, "version_start"));
                 let cause = reason(from, Event, "wins.version-reused", summary);
