@@ -44,10 +44,10 @@ pub(crate) static FAULTS: &[Keyword<Fault>] = &[
     clock_jump::CLOCK_JUMP,
     clock_drift::CLOCK_DRIFT,
     slow_disk::SLOW_DISK,
-    slow_host::SLOW_HOST,
     full_disk::FULL_DISK,
     service_crash::SERVICE_CRASH,
     block::BLOCK,
+    slow_host::SLOW_HOST,
     restore::RESTORE,
     switch_down::SWITCH_DOWN,
 ];

@@ -11,13 +11,8 @@ impl PlanBuilder<'_> {
     /// Adds `host` to the failure domains that its entry `table` names.
     pub(super) fn join_failure_domains(&mut self, host: HostRef, table: &Table) {
         for kind in FailureDomainKind::ALL {
-            match table.text(kind.key()).map(str::trim) {
-                Some("") => {
-                    let message = format!("the name of a {} cannot be empty", kind.noun());
-                    self.out.refuse_literal(table.span(kind.key()), message, "write a name");
-                }
-                Some(name) => self.plan.failure_domains.add(kind, name, host),
-                None => {}
+            if let Some(name) = table.text(kind.key()) {
+                self.plan.failure_domains.add(kind, name.trim(), host);
             }
         }
     }
