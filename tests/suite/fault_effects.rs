@@ -3,7 +3,9 @@
 
 use crate::cluster_reports::{BASE as CLUSTER, last_reported};
 use crate::lab::{ONE_SERVER, SITES, count, figure, holds, run, run_seed, running_scenarios};
+use crate::support::assert_contains;
 use crate::support::files::read_file;
+use crate::support::runs::{errors_of, warnings_of};
 use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_test_support::sized;
@@ -249,6 +251,75 @@ lookup_success = { at_least = "100%", hosts = "client-n1" }
     assert!(holds(&calm, "client-n1 finds it too"));
     assert!(!holds(&hit, "client-n1 finds it too"));
     assert!(holds(&hit, "the others find the file server"));
+}
+
+#[test]
+fn loss_in_bursts_defeats_retransmissions() {
+    let base = format!(
+        "{ONE_SERVER}host.user = {{ on = 'office', boot = '1min', \
+         nbt = {{ servers = ['wins'], node_type = 'P' }} }}\n\
+         workload.day.lookups = {{ hosts = 'user', names = 'ghost', every = '10s', \
+         from = '10min', cache = false }}"
+    );
+    let with =
+        |keys: &str| format!("{base}\n[[fault]]\nat = '5min'\nloss = {{ on = 'user', {keys} }}");
+    let failed = |keys| figure(&run(&with(keys)), "lookup.failed");
+    let (single, bursts) = (failed("odds = '5%'"), failed("odds = '5%', burst = 10"));
+    assert!(bursts > 3.0 * single, "{single} and {bursts} of 1,000 lookups");
+    assert_contains(&errors_of(&with("odds = '80%', burst = 3")), &["can be at most 3/4"]);
+}
+
+#[test]
+fn slow_host_multiplies_processing_times_while_it_lasts() {
+    let faults = "at = '1h'\nlasts = '10min'\nslow_host = { hosts = 'wins-a', factor = 500 }\n\
+                  [[fault]]\nat = '55min'\nlasts = '7min'\nslow_host = { hosts = 'wins-a', factor = 2 }";
+    let expects = "[[expect]]\nalways = 'fast'\nlookup_time = { at_most = '100ms' }\n";
+    let is_fast = |period: &str| {
+        let (calm, hit) = without_and_with(&format!("{SITES}{expects}{period}"), faults);
+        assert!(holds(&calm, "fast"));
+        holds(&hit, "fast")
+    };
+    assert!(!is_fast("from = '1h 3min'\nuntil = '1h 9min'"), "a query takes 150 ms");
+    assert!(is_fast("from = '1h 11min'"));
+    let fault = "[[fault]]\nat = '1h'\nslow_host = { hosts = ['wins-a', 'files'], factor = 2 }";
+    assert_contains(&warnings_of(&format!("{SITES}{fault}")), &["no effect on `files`"]);
+}
+
+#[test]
+fn switch_down_separates_its_hosts_from_all_others_and_from_each_other() {
+    let expects = r#"
+[host."client-s{1..2}"]
+switch = "sw-1"
+[host.client-s3]
+switch = "sw-2"
+[host.printer]
+on = "south"
+switch = "sw-1"
+[workload.print.lookups]
+hosts = "client-s1"
+names = "printer"
+every = "10min"
+from = "10min"
+cache = false
+[[expect]]
+always = "the others find the file server"
+lookup_success = { at_least = "100%", hosts = ["client-n*", "client-s3"] }
+[[expect]]
+always = "client-s1 finds something"
+lookup_success = { at_least = "1%", hosts = "client-s1" }
+from = "1h 1min"
+until = "2h"
+[[expect]]
+always = "all is well afterward"
+lookup_success = { at_least = "100%" }
+from = "2h 5min"
+"#;
+    let base = expecting(SITES, expects);
+    let (calm, hit) = without_and_with(&base, "at = '1h'\nlasts = '1h'\nswitch_down = 'sw-1'");
+    assert!(holds(&calm, "client-s1 finds something"));
+    assert!(!holds(&hit, "client-s1 finds something"));
+    assert!(holds(&hit, "the others find the file server"));
+    assert!(holds(&hit, "all is well afterward"));
 }
 
 #[test]
