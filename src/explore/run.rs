@@ -301,6 +301,7 @@ fn execute<O: Observer>(
     driver.without = options.without;
     driver.skipped = options.skipped;
     driver.action_state.drawn = options.drawn.is_some().then(DrawnActions::default);
+    driver.schedule_images(&mut world, &mut kernel);
     driver.schedule(&step_times, &mut kernel);
     watcher.iter_mut().for_each(|it| it.begin(&mut world, &mut observers));
     observers.with_evaluator(&world, |evaluator, view| evaluator.begin(view));

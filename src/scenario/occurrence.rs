@@ -58,6 +58,8 @@ pub struct Occurrence {
     pub prevents_boot: bool,
     /// Whether the occurrence powers its hosts off or pauses them.
     pub stops_hosts: bool,
+    /// Whether the occurrence slows down the processors of its hosts.
+    pub(super) slows_hosts: bool,
     /// For an occurrence without an end, the time at which a step had powered all its hosts on.
     pub repaired_at: Option<SimTime>,
     /// The time at which the occurrence took effect, if that was after its start.
@@ -110,6 +112,7 @@ impl Occurrence {
             no_effect_reason: None,
             prevents_boot: false,
             stops_hosts: false,
+            slows_hosts: false,
             repaired_at: None,
             effective_from: None,
             message_positions: 0..u64::MAX,
@@ -285,12 +288,12 @@ fn is_mild(effect: &RuleEffect) -> bool {
     match *impairment {
         Impairment::Delay(_, most) | Impairment::Reorder(_, most) => most < HARMFUL_DELAY_MIN,
         Impairment::Duplicate(_) => true,
-        Impairment::Loss(_) | Impairment::Corrupt(_) => false,
+        Impairment::Loss(_) | Impairment::Bursts(_) | Impairment::Corrupt(_) => false,
     }
 }
 
 fn describe_effect(effect: &RuleEffect) -> &'static str {
-    use Impairment::{Corrupt, Delay, Duplicate, Loss, Reorder};
+    use Impairment::{Bursts, Corrupt, Delay, Duplicate, Loss, Reorder};
     match effect {
         RuleEffect::Partition { .. } | RuleEffect::Block(_) => "dropped",
         RuleEffect::Messages(rule) => match rule.effect {
@@ -300,7 +303,7 @@ fn describe_effect(effect: &RuleEffect) -> &'static str {
             MessageEffect::FlipBit => "corrupted",
         },
         RuleEffect::Impair { impairment, .. } => match impairment {
-            Loss(_) | Corrupt(_) => "dropped",
+            Loss(_) | Bursts(_) | Corrupt(_) => "dropped",
             Delay(..) | Reorder(..) => "delayed",
             Duplicate(_) => "duplicated",
         },

@@ -28,11 +28,13 @@ use winstorm_base::{RngStream, SimDuration, SimTime, SortedMap};
 
 mod image;
 mod lease;
+mod snapshot;
 mod watch;
 
 use image::FileImage;
 pub use image::LazyContent;
 pub use lease::{DiskLease, Drive};
+pub(crate) use snapshot::DiskSnapshot;
 pub(crate) use watch::{DiskPlace, WriteLog};
 pub use watch::{DiskWrite, PendingWrites};
 

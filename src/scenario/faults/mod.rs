@@ -13,9 +13,12 @@ mod outage;
 mod packets;
 mod partition;
 mod pause;
+mod restore;
 mod router_down;
 mod service_crash;
 mod slow_disk;
+mod slow_host;
+mod switch_down;
 
 use crate::document::{Entry, Item, Table};
 use crate::grammar::Kind::*;
@@ -45,6 +48,9 @@ pub(crate) static FAULTS: &[Keyword<Fault>] = &[
     full_disk::FULL_DISK,
     service_crash::SERVICE_CRASH,
     block::BLOCK,
+    slow_host::SLOW_HOST,
+    restore::RESTORE,
+    switch_down::SWITCH_DOWN,
     messages::DROP_MESSAGE,
     messages::DELAY_MESSAGE,
     messages::DUPLICATE_MESSAGE,

@@ -6,6 +6,7 @@ use crate::grammar::{
     Kind::{self, Either, Table},
     Spec, required_key, spec,
 };
+use crate::{ActionContext, Occurrence};
 use winstorm_base::SimDuration;
 use winstorm_sim::StopKind;
 use winstorm_sim::disk::PendingWrites;
@@ -89,21 +90,31 @@ fn outage(
         _ => PendingWrites::Torn,
     });
     let fault = Fault::new(description, move |hit, context| {
-        hit.silences_hosts(context.world);
-        (hit.prevents_boot, hit.stops_hosts) = (true, true);
-        for &host in &hit.hosts {
-            match hit.until {
-                Some(_) => context.keep_down(host),
-                None => context.keep_down_indefinitely(host),
-            }
-            context.world.set_pending_writes(host.id(), writes);
-            context.stop_by_fault(host, how);
-            context.world.set_pending_writes(host.id(), None);
-        }
-        Undo::by(|hit, context| hit.hosts.iter().for_each(|&host| context.release_down(host)))
+        hit.hosts.iter().for_each(|host| context.world.set_pending_writes(host.id(), writes));
+        let undo = stop_hosts(hit, how, context);
+        hit.hosts.iter().for_each(|host| context.world.set_pending_writes(host.id(), None));
+        undo
     });
     let default_duration = (how == StopKind::ShutDown).then_some(REBOOT_TAKES);
     let fault = Fault { hosts: Some(hosts), default_duration, ..fault };
     // A host can lose its disk even while it is off.
     Some(if how == StopKind::Wipe { fault } else { fault.needs_power() })
+}
+
+/// Stops the hosts of the occurrence `hit`, and keeps them off until the occurrence ends.
+pub(super) fn stop_hosts(
+    hit: &mut Occurrence,
+    how: StopKind,
+    context: &mut ActionContext<'_>,
+) -> Undo {
+    hit.silences_hosts(context.world);
+    (hit.prevents_boot, hit.stops_hosts) = (true, true);
+    for &host in &hit.hosts {
+        match hit.until {
+            Some(_) => context.keep_down(host),
+            None => context.keep_down_indefinitely(host),
+        }
+        context.stop_by_fault(host, how);
+    }
+    Undo::by(|hit, context| hit.hosts.iter().for_each(|&host| context.release_down(host)))
 }

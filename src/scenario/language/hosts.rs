@@ -133,6 +133,18 @@ pub static HOST: Spec = spec(
             "The speed and capacity of the host's disk. Default: see \
              the keys of the table.",
         ),
+        key(
+            "switch",
+            Text,
+            "The name of the switch to which all adapters of the host are connected, for the \
+             fault `switch_down` and the selector `switch NAME`. Default: none.",
+        ),
+        key(
+            "power",
+            Text,
+            "The name of the host's power supply. The selector `power NAME` stands for all hosts \
+             that share it, as in `power_cut = \"power rack-1\"`. Default: none.",
+        ),
     ],
 )
 .with_services(KeywordKind::HostService);
@@ -232,7 +244,8 @@ static CLOCK: Spec = spec(
         key(
             "drift",
             Drift,
-            "The rate at which the clock gains time, such as `+50ppm`. Default: `0ppm`.",
+            "The rate at which the clock and the timers of the host's services gain time, such as \
+             `+50ppm`. Default: `0ppm`.",
         ),
     ],
 );

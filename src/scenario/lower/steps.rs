@@ -41,6 +41,7 @@ impl PlanBuilder<'_> {
                 self.step_labels.entry(label).or_default();
                 continue;
             };
+            let trigger = trigger.map(|it| (it, at));
             self.warn_if_never_on(what.performed_by.clone());
             let is_free = |this: &Self, label: &str| !this.step_labels.contains_key(label);
             let unique = match is_free(self, &label) {

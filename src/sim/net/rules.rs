@@ -4,7 +4,10 @@
 //! active, the cost is one comparison per packet. Each rule counts its effects and has its own
 //! random stream, `fault/NAME`, so adding a rule leaves all other random draws unchanged.
 
+mod bursts;
 mod index;
+
+pub use bursts::BurstLoss;
 
 use super::capture::FrameLocation;
 use super::counters::DropCause;
@@ -104,6 +107,8 @@ pub enum RuleScope {
 pub enum Impairment {
     /// Drops a packet with this probability.
     Loss(Odds),
+    /// Drops runs of consecutive packets.
+    Bursts(BurstLoss),
     /// Delays each packet by a random duration between these bounds.
     Delay(SimDuration, SimDuration),
     /// Duplicates a packet with this probability.
@@ -149,6 +154,8 @@ struct RuleEntry {
     /// The number of messages that have matched a [`MessageRule`].
     matched: u64,
     rng: RngStream,
+    /// The state of an [`Impairment::Bursts`].
+    was_lost: Option<bool>,
 }
 
 /// All packet rules of a run.
@@ -191,7 +198,8 @@ impl RuleEntry {
     /// Applies the rule to a matching packet, unless the packet is already dropped. Returns `true`
     /// if the packet was affected.
     fn act(&mut self, now: SimTime, fate: &mut PacketFate) -> bool {
-        let has_acted = fate.dropped.is_none() && self.rule.effect.act(&mut self.rng, fate);
+        let has_acted =
+            fate.dropped.is_none() && self.rule.effect.act(&mut self.rng, &mut self.was_lost, fate);
         if has_acted {
             self.counters.count(now);
         }
@@ -233,6 +241,7 @@ impl Rules {
             counters: RuleCounters::default(),
             matched: 0,
             rng: stream,
+            was_lost: None,
         });
         self.next_change = SimTime::ZERO;
         RuleId(self.entries.len() as u32 - 1)
@@ -527,7 +536,12 @@ impl RuleEffect {
     }
 
     /// Applies the effect to a matching packet. Returns `true` if the packet was affected.
-    fn act(&self, stream: &mut RngStream, fate: &mut PacketFate) -> bool {
+    fn act(
+        &self,
+        stream: &mut RngStream,
+        was_lost: &mut Option<bool>,
+        fate: &mut PacketFate,
+    ) -> bool {
         use Impairment::*;
         let RuleEffect::Impair { impairment: how, .. } = *self else {
             fate.dropped = Some(self.drop_cause());
@@ -535,11 +549,12 @@ impl RuleEffect {
         };
         match how {
             Loss(odds) if stream.bernoulli(odds) => fate.dropped = Some(DropCause::RuleLoss),
+            Bursts(it) if it.loses(was_lost, stream) => fate.dropped = Some(DropCause::RuleLoss),
             Corrupt(odds) if stream.bernoulli(odds) => fate.dropped = Some(DropCause::Corrupted),
             Duplicate(odds) if stream.bernoulli(odds) => fate.duplicate = true,
             Reorder(odds, extra) if stream.bernoulli(odds) => fate.extra_delay += extra,
             Delay(low, high) => fate.extra_delay += stream.duration(low, high),
-            Loss(_) | Corrupt(_) | Duplicate(_) | Reorder(..) => return false,
+            Loss(_) | Bursts(_) | Corrupt(_) | Duplicate(_) | Reorder(..) => return false,
         }
         true
     }
