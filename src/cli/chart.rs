@@ -55,7 +55,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit
                 dir.display()
             ));
         }
-        return super::search::show_folder(dir, arguments.format, arguments.verbose);
+        return super::search::show_folder(plugins, dir, arguments.format, arguments.verbose);
     }
     let find = |dir: &PathBuf| SharedSweep::find(plugins.catalogue(), dir).map_err(share_failure);
     let shares = arguments.folders.iter().map(find).collect::<Result<Vec<_>, _>>()?;

@@ -91,6 +91,7 @@ pub(super) struct SearchArguments {
 /// This process's part in a prepared search.
 struct SearchWorker<'a> {
     arguments: &'a SearchArguments,
+    plugins: &'a Plugins,
     search: &'a Search,
     saved: &'a SavedSearch,
     signals: &'a Signals,
@@ -139,6 +140,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &SearchArguments) -> Result<Exi
     noteln!("{}", estimate(&empty.outline, preparation, threads));
     let worker = SearchWorker {
         arguments,
+        plugins,
         search: &search,
         saved: &saved,
         signals: &signals,
@@ -150,7 +152,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &SearchArguments) -> Result<Exi
 }
 
 /// Prints the result of the search in `dir`, and returns the exit code of its verdict.
-pub(super) fn show_folder(dir: &Path, format: SummaryFormat, verbose: bool) -> Result<Exit, Exit> {
+pub(super) fn show_folder(plugins: &Plugins, dir: &Path, format: SummaryFormat, verbose: bool) -> Result<Exit, Exit> {
     let (saved, mut gathered) = (SavedSearch::find(dir).map_err(share_failure)?, None);
     if let Some(saved) = &saved {
         let list = saved.store.list().map_err(report_fatal)?;
@@ -163,8 +165,9 @@ pub(super) fn show_folder(dir: &Path, format: SummaryFormat, verbose: bool) -> R
         }
     }
     let folder = gathered.is_none().then_some(dir);
-    let report =
+    let mut report =
         gathered.map_or_else(|| SavedSearch::written_report(dir), Ok).map_err(share_failure)?;
+    report.catalogue = plugins.catalogue().clone();
     let option = if saved.is_some_and(|it| it.is_shared()) { "--share" } else { "--out" };
     let again = report.command(&[option.into(), path_argument(dir)]);
     if folder.is_none() && (report.missing_jobs() == 0 || !report.results.findings.is_empty()) {
@@ -326,9 +329,10 @@ impl SearchWorker<'_> {
     fn gather(&self) -> Result<(SearchReport, String, bool), Exit> {
         let list = self.saved.store.list().map_err(report_fatal)?;
         let gather = || self.saved.gather(&list, self.arguments.until_failure);
-        let (report, damaged) =
+        let (mut report, damaged) =
             self.signals.interruptible_with(gather, abandon_runs).map_err(share_failure)?;
         remove_damaged(&damaged)?;
+        report.catalogue = self.plugins.catalogue().clone();
         Ok((report, SavedSearch::stamp(&list), damaged.is_empty()))
     }
 

@@ -70,8 +70,10 @@ pub(super) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, Run
     for LinkPlan { name, ends: [a, b], medium } in &plan.links {
         net.add_link(name, *a, *b, *medium).map_err(failed(name))?;
     }
-    let fault_actors =
-        plan.faults.iter().map(|f| actor(&mut kernel, format!("fault {}", f.label))).collect();
+    // A shuffled order depends on the numbers of the actors, which a further fault must not change.
+    let fault_names = || plan.faults.iter().map(|fault| format!("fault {}", fault.label));
+    let early = fault_names().filter(|_| !plan.shuffles_events);
+    let mut fault_actors = Vec::from_iter(early.map(|name| actor(&mut kernel, name)));
     let workload_actors =
         plan.workloads.iter().map(|w| actor(&mut kernel, format!("workload {}", w.name))).collect();
     let operator = actor(&mut kernel, "operator".into());
@@ -91,6 +93,10 @@ pub(super) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, Run
         builder.world.install(host.id(), system, name, builder.sched).map_err(failed(name))?;
     }
     plan.plugins().setups().for_each(|setup| setup.join(builder));
+    for name in fault_names().filter(|_| plan.shuffles_events) {
+        actor_names.push(name);
+        fault_actors.push(kernel.add_actor());
+    }
     let actors = PlanActors { fault_actors, workload_actors, operator };
     Ok(BuiltWorld { kernel, world, actors, actor_names })
 }

@@ -391,6 +391,12 @@ impl Disk {
         self.state().operations_left = Some(operations);
     }
 
+    /// Makes all submitted operations durable at once, as for the files that setup has written before a
+    /// host's first boot.
+    pub fn make_durable(&self) {
+        self.state().journal.retain(|op| op.times.is_none());
+    }
+
     /// Frees the undo information for all writes that are durable at `now`. This affects only
     /// memory use.
     pub fn settle(&self, now: SimTime) {

@@ -288,8 +288,9 @@ impl StoredRegistry {
         hives
     }
 
-    /// Records the hive files now on disk as the state that a reinstallation restores.
+    /// Makes the hive files durable, and records them as the state that a reinstallation restores.
     fn remember_installed(&mut self) {
+        self.disk.make_durable();
         let file = |name: &String| {
             let file: Arc<dyn Any + Send + Sync> =
                 self.disk.read_content(&hive_file(name)).ok()??;
@@ -309,6 +310,7 @@ impl StoredRegistry {
             }
         }
         self.disk.submit(now);
+        self.disk.make_durable();
     }
 
     /// Mounts a hive for each new key directly below `HKEY_LOCAL_MACHINE`, so that keys created at

@@ -46,6 +46,7 @@ pub(super) fn set_up(
         let written = system.disk().replace_content(&own_path(CLUSDB), clusdb.clone());
         debug_assert!(written.is_ok(), "a new disk is neither full nor failed");
         system.disk().submit(SimTime::ZERO);
+        system.disk().make_durable();
     }
     world.shared_mut::<Clusters>().0.push(ClusterSite {
         bus,

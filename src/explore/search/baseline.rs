@@ -48,7 +48,7 @@ pub enum SearchError {
 #[derive(Clone)]
 pub(super) struct Document {
     /// How the scenario differs from the original, as a phrase. Empty if it does not.
-    pub description: &'static str,
+    pub description: String,
     scenario: ScenarioNode,
     plugins: Plugins,
     /// The path of the original, to which the names of other files are relative.
@@ -58,25 +58,16 @@ pub(super) struct Document {
 }
 
 impl Document {
-    /// Returns the baselines of the scenario `loaded`, and adds to `notes` what they leave out.
-    pub(super) fn baselines(
-        loaded: &SweepPlan,
-        seed: u64,
-        notes: &mut Vec<String>,
-        stopped: &dyn Fn() -> bool,
-    ) -> Result<(Vec<Document>, u64), SearchError> {
+    /// Returns the scenario `loaded` with `seed`, and with all invariants enabled.
+    pub(super) fn of(loaded: &SweepPlan, seed: u64) -> Document {
         let (plugins, file) = (loaded.plan.plugins().clone(), loaded.plan.files[0].clone());
         let mut scenario = ScenarioNode::from_document(plugins.vocabulary(), &loaded.document());
         scenario.unset(&["small", "kb"]);
         scenario.get_mut("impact").into_iter().for_each(|impact| impact.unset(&["guess"]));
         scenario.set("seed", NodeForm::Bare(seed.to_string()));
-        if let Some(swarm) = scenario.get_mut(SWARM) {
-            swarm.unset(&["beyond"]);
-            swarm.set("odds", NodeForm::Text("100%".into()));
-        }
         let original =
-            Document { description: "", scenario, plugins, file, parts: Default::default() };
-        let mut original = original.changed("", |_| ());
+            Document { description: String::new(), scenario, plugins, file, parts: Default::default() };
+        let original = original.changed("", |_| ());
         let checked = original.changed("", |it| _ = append(it, EXPECT, ALL_INVARIANTS));
         let checks_all = |it: &ScenarioNode| {
             it.children.len() == 2
@@ -84,15 +75,32 @@ impl Document {
                 && it.get("invariants_hold").map(inline) == Some("true".into())
         };
         // The expectation is an error in a scenario to which no invariant applies.
-        if !original.scenario.children_of(EXPECT).iter().any(checks_all)
-            && checked.load(&[]).is_ok()
-        {
-            original = checked;
-        }
+        let is_checked = original.scenario.children_of(EXPECT).iter().any(checks_all);
+        if is_checked || checked.load(&[]).is_err() { original } else { checked }
+    }
+
+    /// Returns this scenario with another seed.
+    pub(super) fn with_seed(&self, seed: u64) -> Document {
+        self.changed(&format!("with seed {seed}"), |it| _ = it.set("seed", NodeForm::Bare(seed.to_string())))
+    }
+
+    /// Returns the baselines of this scenario and the number of runs that finding them took. Adds to
+    /// `notes` what the baselines leave out.
+    pub(super) fn baselines(
+        &self,
+        notes: &mut Vec<String>,
+        stopped: &dyn Fn() -> bool,
+    ) -> Result<(Vec<Document>, u64), SearchError> {
+        let original = self.changed("", |scenario| {
+            if let Some(swarm) = scenario.get_mut(SWARM) {
+                swarm.unset(&["beyond"]);
+                swarm.set("odds", NodeForm::Text("100%".into()));
+            }
+        });
         let is_heal = |it: &ScenarioNode| {
             matches!(it.kind, Kind::Moment) && it.text().map(str::trim) == Some("heal")
         };
-        if loaded.plan.swarm.is_none() && original.scenario.paths(is_heal).is_empty() {
+        if original.scenario.get(SWARM).is_none() && original.scenario.paths(is_heal).is_empty() {
             return Ok((vec![original], 0));
         }
         let (plan, mut drawn) = (Arc::new(original.load(&[])?), DrawnActions::default());
@@ -126,7 +134,7 @@ impl Document {
     }
 
     /// Returns this scenario with a further workload, given as an inline table.
-    pub(super) fn with_workload(&self, description: &'static str, workload: &str) -> Document {
+    pub(super) fn with_workload(&self, description: &str, workload: &str) -> Document {
         self.changed(description, |scenario| {
             let all = scenario.set("workload", NodeForm::Table);
             let entry = override_value(0, 0, &format!("{{ assumed-lookups = {workload} }}"));
@@ -165,7 +173,7 @@ impl Document {
 
     fn changed(
         &self,
-        description: &'static str,
+        description: &str,
         change: impl FnOnce(&mut ScenarioNode),
     ) -> Document {
         let mut scenario = self.scenario.clone();
@@ -174,7 +182,7 @@ impl Document {
             (scenario.children_of(FAULT).iter().map(inline).collect(), scenario.clone());
         rest.unset(&[FAULT]);
         let (plugins, file) = (self.plugins.clone(), self.file.clone());
-        Document { description, scenario, plugins, file, parts: (faults, toml_of(&rest)) }
+        Document { description: description.into(), scenario, plugins, file, parts: (faults, toml_of(&rest)) }
     }
 
     /// Removes the expectations that refer to a fault which the scenario no longer has.
@@ -183,7 +191,7 @@ impl Document {
             return self;
         }
         let with = |expects: Vec<ScenarioNode>| {
-            self.changed(self.description, |it| it.set(EXPECT, NodeForm::List).children = expects)
+            self.changed(&self.description, |it| it.set(EXPECT, NodeForm::List).children = expects)
         };
         let all = self.scenario.children_of(EXPECT).iter().cloned();
         let (valid, invalid): (Vec<_>, Vec<_>) =
@@ -243,7 +251,7 @@ pub(super) fn guarded<T, E: ToString>(
     }
 }
 
-/// Returns the options of an ordinary run that calls `progress`.
+/// Returns the options of a run that calls `progress` and records its coverage.
 pub(super) fn polling(progress: &mut dyn FnMut(SimTime) -> bool) -> RunOptions<'_> {
-    RunOptions { progress: Some(progress), ..RunOptions::default() }
+    RunOptions { progress: Some(progress), coverage: true, ..RunOptions::default() }
 }

@@ -19,11 +19,14 @@ use winstorm_scenario::metrics::search::{
     AddedFault, Baseline, PointClass, SearchOutline, SearchResults, Witness,
 };
 use winstorm_scenario::metrics::single_points::SinglePoint;
-use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::metrics::{Coverage, RunResult, Verdict};
 use winstorm_scenario::{EntryRef, FaultRef, Plan, SweepPlan};
 
 /// The number of second faults that are tried with each first fault, unless the search is exhaustive.
 const SECOND_FAULTS: usize = 8;
+
+/// The number of seeds with which a swarm must pass before it is searched.
+const SWARM_SEEDS: u64 = 8;
 
 type Stopped<'a> = &'a (dyn Fn() -> bool + Sync);
 
@@ -54,6 +57,8 @@ pub struct Search {
     /// The point of each single-fault job, with its index in [`SearchOutline::classes`].
     jobs: Vec<(usize, Point)>,
     files: Vec<PathBuf>,
+    /// The coverage of the runs without an added fault.
+    coverage: Coverage,
 }
 
 struct BaselineRun {
@@ -85,7 +90,7 @@ impl Search {
         options: SearchOptions,
         stopped: Stopped<'_>,
     ) -> Result<Search, SearchError> {
-        let Plan { title, duration, files, .. } = &loaded.plan;
+        let Plan { title, duration, files, expects, .. } = &loaded.plan;
         let (seed, mut notes) = (options.seed.unwrap_or(loaded.plan.seed), Vec::new());
         let outage = options.outage.min(SimDuration(round_down(duration.0 / 4).max(1)));
         if outage < options.outage && !options.only_single_points {
@@ -94,7 +99,9 @@ impl Search {
                 options.outage
             ));
         }
-        let (documents, preparation_runs) = Document::baselines(loaded, seed, &mut notes, stopped)?;
+        let original = Document::of(loaded, seed);
+        let (documents, preparation_runs) = original.baselines(&mut notes, stopped)?;
+        let unreached = expects.iter().filter(|it| it.is_for_some_run()).map(|it| it.title()).collect();
         let (title, duration_ns) = (title.clone(), duration.0);
         let mut search = Search {
             options: SearchOptions { outage, ..options },
@@ -102,29 +109,32 @@ impl Search {
                 title,
                 seed,
                 duration_ns,
-                preparation_runs,
-                notes,
-                ..Default::default()
+                preparation_runs, unreached, notes, ..Default::default()
             },
             baselines: Vec::new(),
             reference: None,
             jobs: Vec::new(),
             files: files[1..].to_vec(),
+            coverage: Coverage::default(),
         };
-        let (mut classes, mut lookups) = (Vec::new(), Vec::new());
-        for document in
-            documents.into_iter().take(if options.only_single_points { 1 } else { usize::MAX })
-        {
-            let mut recorder = search.add_baseline(document, stopped)?;
+        let (mut classes, mut first) = (Vec::new(), None);
+        for document in documents.into_iter().take(if options.only_single_points { 1 } else { usize::MAX }) {
+            let Recorder { classes: mut own, lookups, last_boot, .. } = search.add_baseline(document, stopped)?;
             let index = search.baselines.len() - 1;
             search.ensure_passes(index, stopped)?;
-            lookups.extend(recorder.lookups.items.get(recorder.lookups.items.len() / 4).copied());
-            add_long_outages(&search.baselines[index].plan, outage, &mut recorder.classes);
+            search.note_unchecked(index);
+            first.get_or_insert((lookups.items.get(lookups.items.len() / 4).copied(), last_boot));
+            let BaselineRun { plan, instants, .. } = &search.baselines[index];
+            add_long_outages(plan, instants, outage, &mut own);
             if !options.only_single_points {
-                classes.extend(recorder.classes.choose().into_iter().map(|class| (index, class)));
+                classes.extend(own.choose().into_iter().map(|class| (index, class)));
             }
         }
-        classes.extend(search.single_points(lookups.first().copied(), stopped)?);
+        if loaded.plan.swarm.is_some() && !options.only_single_points {
+            search.check_seeds(&original, stopped)?;
+        }
+        let (first_quarter, last_boot) = first.expect("there is a baseline");
+        classes.extend(search.single_points(first_quarter, last_boot, stopped)?);
         if classes.is_empty() {
             let more =
                 if options.only_single_points { "" } else { ", and its hosts send no messages" };
@@ -141,7 +151,7 @@ impl Search {
 
     /// Returns the results of the baselines, which are not jobs.
     pub fn baseline_results(&self) -> SearchResults {
-        SearchResults::default()
+        SearchResults { coverage: self.coverage.clone(), ..SearchResults::default() }
     }
 
     /// Runs one job. A run that panics or stalls is a finding.
@@ -222,16 +232,19 @@ impl Search {
         self.outline.preparation_runs += 1;
         self.outline
             .baselines
-            .push(Baseline { description: document.description.into(), events: result.events });
+            .push(Baseline { description: document.description.clone(), events: result.events });
+        self.coverage.merge(&result.coverage);
+        let reached = SortedSet::from_iter(reached(&plan, &result));
+        self.outline.unreached.retain(|title| !reached.contains(title));
         self.baselines.push(BaselineRun { document, plan, result, instants });
         Ok(recorder)
     }
 
     /// Fails if the baseline at `index` fails. A baseline that the search has derived from a swarm may
     /// miss expectations that are not about safety or recovery; those are then not checked.
-    fn ensure_passes(&mut self, index: usize, stopped: Stopped<'_>) -> Result<(), SearchError> {
+    fn ensure_passes(&self, index: usize, stopped: Stopped<'_>) -> Result<(), SearchError> {
         let BaselineRun { document, plan, result, .. } = &self.baselines[index];
-        let is_original = document.description.is_empty();
+        let is_original = document.description.is_empty() || plan.swarm.is_some();
         let failures = failures(result).filter(|&it| {
             is_original
                 || is_bug(
@@ -253,29 +266,49 @@ impl Search {
             let mut same =
                 |file: &Path| file.strip_prefix(folder).unwrap_or(file).display().to_string();
             let (text, baseline) =
-                (self.scenario_text(&witness, &mut same), document.description.into());
+                (self.scenario_text(&witness, &mut same), document.description.clone());
             return Err(SearchError::FailsAlready { witness: Box::new(witness), baseline, text });
         }
-        let run = format!(
-            "the run {}",
-            if is_original { "without an added fault" } else { document.description }
-        );
-        let unchecked = result.expectations.iter().filter(|it| it.verdict != Verdict::Pass);
-        let notes =
-            unchecked.map(|it| format!("`{}` does not pass in {run}: {}.", it.title(), it.detail));
+        Ok(())
+    }
+
+    /// Adds a note on each expectation that does not pass in the baseline at `index`.
+    fn note_unchecked(&mut self, index: usize) {
+        let BaselineRun { document, plan, result, .. } = &self.baselines[index];
+        let run = if document.description.is_empty() { "without an added fault" } else { &document.description };
+        let open = plan.expects.iter().zip(&result.expectations);
+        let open = open.filter(|(expect, it)| it.verdict != Verdict::Pass && !expect.is_for_some_run());
+        let notes = open.map(|(_, it)| format!("`{}` does not pass in the run {run}: {}.", it.title(), it.detail));
         self.outline.notes.extend(notes);
+    }
+
+    /// Fails if the swarm `original` fails with one of its first seeds. A swarm claims to pass with every
+    /// seed, and some failures depend on drawn times, such as boots, rather than on a fault.
+    fn check_seeds(&mut self, original: &Document, stopped: Stopped<'_>) -> Result<(), SearchError> {
+        let (first, last) = (self.outline.seed, self.outline.seed.saturating_add(SWARM_SEEDS - 1));
+        for seed in first..=last {
+            self.add_baseline(original.with_seed(seed), stopped)?;
+            self.ensure_passes(self.baselines.len() - 1, stopped)?;
+            // No points are derived from this run.
+            self.baselines.pop();
+            self.outline.baselines.pop();
+        }
+        self.outline.notes.push(format!("The swarm also passes as it is written, with the seeds {first} to {last}."));
         Ok(())
     }
 
     /// Prepares the single points of failure, and returns their classes. `first_quarter` is the time
-    /// by which the scenario has performed a quarter of its lookups, if it has any.
+    /// by which the scenario has performed a quarter of its lookups, if it has any, and `last_boot` is the
+    /// time at which its last host is powered on.
     fn single_points(
         &mut self,
         first_quarter: Option<SimTime>,
+        last_boot: SimTime,
         stopped: Stopped<'_>,
     ) -> Result<Vec<(usize, ChosenClass)>, SearchError> {
         let BaselineRun { document, plan, .. } = &self.baselines[0];
-        let at = SimTime(round_down(first_quarter.map_or(plan.duration.0 / 4, |it| it.0 - 1)));
+        let settled = (last_boot.0 + plan.duration.0 / 8).clamp(plan.duration.0 / 4, plan.duration.0 / 2);
+        let at = SimTime(round_down(first_quarter.map_or(settled, |it| it.0.saturating_sub(1))));
         let mut classes = Classes::new(self.options.is_exhaustive);
         add_single_points(plan, at, &mut classes);
         let classes = classes.choose();
@@ -463,7 +496,9 @@ impl Search {
                 return Ok(results);
             }
         };
-        results.digest = result.digest;
+        (results.digest, results.coverage) = (result.digest, result.coverage.clone());
+        let reached = reached(&trial.plan, result).filter(|it| self.outline.unreached.contains(it));
+        results.reached.extend(reached.map(|title| (title, 1)));
         let failures = self.new_failures(baseline, trial, result);
         if let Some(bug) = first_of(failures.iter().filter(|it| it.1).map(|it| it.0), result) {
             results.failed_runs = 1;
@@ -539,4 +574,10 @@ fn failures(result: &RunResult) -> impl Iterator<Item = usize> {
 fn first_of(failures: impl Iterator<Item = usize>, result: &RunResult) -> Option<usize> {
     let violation = |index: usize| result.expectations[index].violation.as_ref();
     failures.min_by_key(|&index| violation(index).map(|it| (it.invariant.is_none(), it.at)))
+}
+
+/// Returns the titles of the expectations that only some run has to reach, and that `result` has reached.
+fn reached(plan: &Plan, result: &RunResult) -> impl Iterator<Item = String> {
+    let all = plan.expects.iter().zip(&result.expectations);
+    all.filter(|(expect, it)| expect.is_for_some_run() && it.verdict == Verdict::Pass).map(|it| it.1.title())
 }

@@ -1,8 +1,8 @@
 //! The points that follow from the plan alone: the permanent and the long outages of its parts.
 
-use super::classes::{Actor, ClassKey, Classes};
+use super::classes::{Actor, Circumstance, ClassKey, Classes};
 use super::point::{Part, Point, PointFault};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, unique_in_order};
 use winstorm_scenario::{HostRef, Plan};
 use winstorm_sim::net::{Carrier, LinkId, RouterId};
 
@@ -41,7 +41,7 @@ pub(super) fn can_fail(carrier: Carrier, plan: &Plan) -> bool {
     !matches!(carrier, Carrier::Router(router) if plan.routers[router.index()].implied)
 }
 
-/// Returns the servers, routers and links of `plan`, each with the part that stands for its class.
+/// Returns the servers, routers, links, switches and power supplies of `plan`, each with the part that stands for its class.
 /// All the hosts that are an [`Actor::Peer`] share one class.
 fn parts(plan: &Plan) -> Vec<(Part, Part)> {
     let (mut all, mut first_peer) = (Vec::new(), None);
@@ -52,7 +52,8 @@ fn parts(plan: &Plan) -> Vec<(Part, Part)> {
     let routers = (0..plan.routers.len() as u32).map(RouterId).map(Carrier::Router);
     let links = (0..plan.links.len() as u32).map(LinkId).map(Carrier::Link);
     let carriers = routers.chain(links).filter(|&it| can_fail(it, plan)).map(Part::Carrier);
-    all.extend(carriers.map(|part| (part, part)));
+    let domains = (0..plan.failure_domains.iter().count()).map(Part::Domain);
+    all.extend(carriers.chain(domains).map(|part| (part, part)));
     all
 }
 
@@ -67,24 +68,25 @@ pub(super) fn add_single_points(plan: &Plan, at: SimTime, classes: &mut Classes)
     }
 }
 
-/// Adds outages that last a third of the run, which is long enough for timers to expire and leaves
-/// time to recover. They begin after none, one and two sixths of the run. A server also loses its
-/// disk during a `short` outage, after one, two and three sixths.
-pub(super) fn add_long_outages(plan: &Plan, short: SimDuration, classes: &mut Classes) {
-    let sixth = round_down(plan.duration.0 / 6);
+/// Adds outages that last a third of the run, which is long enough for timers to expire. They begin
+/// with the run, and after each quarter of the `instants` at which the hosts are active. At the later
+/// of these times, a server also loses its disk during a `short` outage.
+pub(super) fn add_long_outages(plan: &Plan, instants: &[SimTime], short: SimDuration, classes: &mut Classes) {
+    let long = SimDuration(round_down(plan.duration.0 / 3).max(1));
+    let quartile = |nth: usize| instants.get(instants.len() * nth / 4).map(|it| SimTime(round_down(it.0)));
+    let starts = unique_in_order([quartile(2), Some(SimTime::ZERO), quartile(1), quartile(3)].into_iter().flatten());
     for (part, like) in parts(plan) {
-        let mut add = |part, like, sixths: [u64; 3], lasts| {
-            for at in sixths.map(|count| SimTime(count * sixth)) {
+        let mut add = |part, like, lasts| {
+            for (phase, &at) in (0..).zip(&starts).filter(|it| it.1.0 > 0 || !matches!(part, Part::Disk(_))) {
                 let point = Point { at, fault: PointFault::Outage(part, Some(lasts)) };
-                classes.add(ClassKey::LongOutage(like), point, &[]);
+                classes.add(ClassKey::LongOutage(like), point, &[Circumstance::Phase(phase)]);
             }
         };
-        let long = SimDuration((2 * sixth).max(1));
-        add(part, like, [1, 0, 2], long);
+        add(part, like, long);
         if let (Part::Server(host), Part::Server(like)) = (part, like) {
-            add(Part::Cable(host), Part::Cable(like), [1, 0, 2], long);
+            add(Part::Cable(host), Part::Cable(like), long);
             if plan.hosts[host.index()].has_server || plan.has_registry(host) {
-                add(Part::Disk(host), Part::Disk(like), [2, 1, 3], short);
+                add(Part::Disk(host), Part::Disk(like), short);
             }
         }
     }

@@ -5,7 +5,7 @@ use crate::shrink::exactly;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::search::AddedFault;
-use winstorm_scenario::{HostRef, Plan, amounts, ordinal};
+use winstorm_scenario::{FailureDomain, HostRef, Plan, amounts, ordinal};
 use winstorm_sim::net::Carrier;
 
 /// A fault that could occur in a run.
@@ -60,6 +60,8 @@ pub(super) enum Part {
     /// The power and the disk of a server.
     Disk(HostRef),
     Carrier(Carrier),
+    /// The switch or power supply at this position in the plan's failure domains.
+    Domain(usize),
 }
 
 impl Point {
@@ -169,6 +171,10 @@ impl Part {
     /// Returns the kind of the part, such as `router`, and its name.
     pub(super) fn named(self, plan: &Plan) -> (&'static str, &str) {
         match self {
+            Part::Domain(index) => {
+                let domain = domain(plan, index);
+                (domain.kind.noun(), domain.name)
+            }
             Part::Server(host) | Part::Cable(host) | Part::Disk(host) => {
                 ("server", plan.name_of(host))
             }
@@ -189,10 +195,15 @@ impl Part {
                 format!("loss = {{ on = {value}, odds = \"100%\" }}"),
                 format!("{name} is cut off from the network"),
             ),
+            Part::Domain(index) => (domain(plan, index).fault_text(), format!("{kind} {name} fails")),
             Part::Disk(_) => (format!("wipe = {value}"), format!("{name} loses its disk")),
             Part::Carrier(_) => {
                 (format!("{kind}_down = {value}"), format!("{kind} {name} goes down"))
             }
         }
     }
+}
+
+fn domain(plan: &Plan, index: usize) -> FailureDomain<'_> {
+    plan.failure_domains.iter().nth(index).expect("the index comes from the same scenario")
 }

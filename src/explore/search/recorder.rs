@@ -30,6 +30,8 @@ pub(super) struct Recorder {
     pub lookups: Sample<SimTime>,
     /// The times at which a host sent or wrote anything, in order.
     pub instants: Vec<SimTime>,
+    /// The time at which the last host was first powered on.
+    pub last_boot: SimTime,
     /// If set, only the points after this time are collected, and they are kept in `candidates`.
     after: Option<SimTime>,
     lineage: Lineage,
@@ -88,6 +90,7 @@ impl Recorder {
             classes: Classes::new(is_exhaustive),
             lookups: Sample::new(64),
             instants: Vec::new(),
+            last_boot: SimTime::ZERO,
             after,
             lineage: Lineage::default(),
             candidates: Vec::new(),
@@ -116,6 +119,9 @@ impl EventWatcher for Recorder {
         let is_change = [kind::BEGIN, kind::END, kind::STEP]
             .contains(&(dispatched.event.payload & !kind::INDEX));
         deriver.phase += u32::from(is_change);
+        if dispatched.event.payload == kind::BOOT {
+            self.last_boot = now;
+        }
         self.wire.as_mut().expect("the run has begun").drain(world, &mut |event| match event {
             WireEvent::Sent(message) => deriver.sent(message, now),
             WireEvent::Carried(carrier, identification) => deriver.carried(carrier, identification),

@@ -28,7 +28,7 @@ pub(super) fn is_bug(
     let allowed = match expect.kind {
         ExpectKind::Never(_) => return true,
         // A fault may take away the only opportunity.
-        ExpectKind::Reach(_) => return false,
+        ExpectKind::Reach(_) | ExpectKind::ReachInSomeRun(_) => return false,
         ExpectKind::Always(_) => SimDuration::ZERO,
         ExpectKind::Goal { within, stays, .. } => within + stays.unwrap_or(SimDuration::ZERO),
     };

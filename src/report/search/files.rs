@@ -1,5 +1,6 @@
 //! The JSON summary of a search, and the tables, the chart and the page in its output folder.
 
+use crate::coverage::{coverage_files, coverage_json};
 use super::result::{PointCounts, SearchReport, WitnessFile};
 use super::single_points::{self, COLUMNS};
 use super::text::IMPACT;
@@ -47,6 +48,7 @@ struct SearchSummary<'a> {
     assumes_lookups: bool,
     /// The worst first.
     single_points: Vec<&'a SinglePoint>,
+    coverage: serde_json::Value,
     notes: &'a [String],
 }
 
@@ -91,7 +93,8 @@ pub fn search_files(report: &SearchReport) -> Vec<(String, Vec<u8>)> {
         (SAVED_REPORT, compact(report) + "\n"),
     ];
     let texts = texts.map(|(name, text)| (name.to_string(), text.into_bytes()));
-    texts.into_iter().chain(chart_files(charts)).collect()
+    let coverage = coverage_files(&report.results.coverage, &report.catalogue, &report.facts());
+    texts.into_iter().chain(coverage).chain(chart_files(charts)).collect()
 }
 
 fn summary<'a>(
@@ -133,6 +136,7 @@ fn summary<'a>(
         wall_s,
         single_faults: report.counts(None),
         kinds: kinds.map(|(kind, counts)| KindJson { kind, counts }).collect(),
+        coverage: coverage_json(&results.coverage, &report.catalogue),
         derived_pairs: results.pairs,
         tried_pairs: results.pairs_tried,
         findings: files.iter().filter(|it| !it.is_impact).map(witness).collect(),

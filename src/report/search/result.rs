@@ -1,5 +1,6 @@
 //! The results of a search so far, their verdict, and the statements that all reports share.
 
+use crate::coverage::coverage_violations;
 use crate::command::{command_line, path_argument};
 use crate::format::{grouped, pluralize, sorted_by_key};
 use serde::{Deserialize, Serialize};
@@ -8,7 +9,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use winstorm_base::SortedSet;
 use winstorm_base::text::wrap;
-use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::{Catalogue, Verdict};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::search::{PointKind, SearchOutline, SearchResults, Witness};
 use winstorm_scenario::metrics::single_points::SinglePoint;
@@ -27,6 +28,9 @@ pub struct SearchReport {
     pub outline: SearchOutline,
     /// The results of the baselines and the finished jobs.
     pub results: SearchResults,
+    /// The declarations of the state machines, which are needed to show the coverage and are not saved.
+    #[serde(skip)]
+    pub catalogue: Catalogue,
     /// The number of runs by the end of each job that first had some finding or impact.
     runs_by_job: BTreeMap<u64, u64>,
 }
@@ -62,7 +66,7 @@ impl SearchReport {
         outline: SearchOutline,
         results: SearchResults,
     ) -> SearchReport {
-        SearchReport { scenario, options, outline, results, runs_by_job: BTreeMap::new() }
+        SearchReport { scenario, options, outline, results, ..SearchReport::default() }
     }
 
     /// Adds the results of the job `job`. Jobs must be added in ascending order.
@@ -212,6 +216,7 @@ impl SearchReport {
             let tried = pluralize(results.single_points.len() as u64, "part");
             statements.push(format!("the permanent failure of {points} of {tried} has an effect"));
         }
+        statements.extend(coverage_violations(&results.coverage, &self.catalogue));
         if self.missing_jobs() == 0 {
             statements.extend(self.unreached().iter().map(|it| format!("no run reached \"{it}\"")));
         }

@@ -1,6 +1,7 @@
 //! The terminal summary of a search: the verdict, the findings, the impact, the single points of
 //! failure, and what was covered.
 
+use crate::coverage::{coverage_summary, coverage_text};
 use super::result::{SearchReport, WitnessFile};
 use super::single_points::{self, COLUMNS, NOT_MEASURED, part};
 use crate::command::{command_line, path_argument};
@@ -114,7 +115,14 @@ pub fn search_text(report: &SearchReport, extras: &SearchExtras<'_>, style: Styl
     if !report.results.single_points.is_empty() {
         points(&mut out, report, verbose, style);
     }
-    coverage(&mut out, report, verbose, style);
+    tried(&mut out, report, verbose, style);
+    let (coverage, catalogue) = (&report.results.coverage, &report.catalogue);
+    if verbose {
+        out += &coverage_text(coverage, catalogue, style);
+    } else if !coverage.is_empty() {
+        heading(&mut out, "state coverage", style);
+        out.extend(coverage_summary(coverage, catalogue).iter().map(|it| format!("  {it}\n")));
+    }
     out.push('\n');
     let wall = extras.summary.wall_s.map(|s| format!(" in {}", duration(s))).unwrap_or_default();
     labelled(&mut out, "runs ", &(report.facts() + &wall), style);
@@ -185,7 +193,7 @@ fn points(out: &mut String, report: &SearchReport, verbose: bool, style: Style) 
     out.extend(lines.iter().map(|it| format!("  {}\n", hanging(it, 4, style.width))));
 }
 
-fn coverage(out: &mut String, report: &SearchReport, verbose: bool, style: Style) {
+fn tried(out: &mut String, report: &SearchReport, verbose: bool, style: Style) {
     out.push('\n');
     let row = |title: &str, tried: u64, points: u64| {
         let counts = format!("{} of {}", grouped(tried), grouped(points));

@@ -4,6 +4,7 @@
 //! The results of any jobs can be merged in any order, so the jobs can be divided among threads
 //! and computers.
 
+use super::coverage::Coverage;
 use super::single_points::SinglePoint;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -167,11 +168,14 @@ pub struct SearchResults {
     pub reached: BTreeMap<String, u64>,
     /// The effect of each single point of failure, in the order of the jobs.
     pub single_points: Vec<SinglePoint>,
+    /// The states in which the protocols handled each message and timer.
+    pub coverage: Coverage,
 }
 
 impl SearchResults {
     /// Adds the results of other jobs. The outcome does not depend on the order of merging.
     pub fn merge(&mut self, other: SearchResults) {
+        self.coverage.merge(&other.coverage);
         self.jobs += other.jobs;
         self.runs += other.runs;
         self.digest = self.digest.wrapping_add(other.digest);

@@ -342,7 +342,7 @@ impl Rules {
     ) -> Vec<usize> {
         let mut flipped = Vec::new();
         for &i in self.unfinished.on_messages() {
-            let RuleEntry { rule, counters, matched, rng } = &mut self.entries[i as usize];
+            let RuleEntry { rule, counters, matched, rng, .. } = &mut self.entries[i as usize];
             let RuleEffect::Messages(it) = &rule.effect else {
                 unreachable!("rule {i} is misfiled")
             };
