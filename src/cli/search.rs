@@ -152,7 +152,12 @@ pub(super) fn main(plugins: &Plugins, arguments: &SearchArguments) -> Result<Exi
 }
 
 /// Prints the result of the search in `dir`, and returns the exit code of its verdict.
-pub(super) fn show_folder(plugins: &Plugins, dir: &Path, format: SummaryFormat, verbose: bool) -> Result<Exit, Exit> {
+pub(super) fn show_folder(
+    plugins: &Plugins,
+    dir: &Path,
+    format: SummaryFormat,
+    verbose: bool,
+) -> Result<Exit, Exit> {
     let (saved, mut gathered) = (SavedSearch::find(dir).map_err(share_failure)?, None);
     if let Some(saved) = &saved {
         let list = saved.store.list().map_err(report_fatal)?;

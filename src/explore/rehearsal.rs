@@ -11,7 +11,7 @@ use super::observers::{EventWatcher, RunObservers};
 use super::wire_watch::{WireEvent, WireWatch};
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
-use winstorm_scenario::{AwaitedEvent, EntryRef, ExpectPlan, Plan, Trigger};
+use winstorm_scenario::{AwaitedEvent, EntryRef, Plan, Trigger};
 use winstorm_sim::World;
 use winstorm_sim::trace::Dispatched;
 
@@ -60,7 +60,10 @@ impl EventWatcher for Rehearsal {
     fn begin(&mut self, world: &mut World, observers: &mut RunObservers) {
         let needs_wire = self.waiting.iter().any(|it| it.condition().is_none());
         self.wire = needs_wire.then(|| WireWatch::start(self.plan.clone(), world));
-        let conditions = self.waiting.iter().filter_map(|it| Some((it.condition()?, it.since)));
+        let conditions = self
+            .waiting
+            .iter()
+            .filter_map(|it| Some((&self.plan.awaited[it.condition()?], it.since)));
         observers.evaluator = Evaluator::of_triggers(self.plan.clone(), conditions);
     }
 
@@ -97,9 +100,9 @@ fn check_conditions(waiting: &mut [Waiting], evaluator: &Evaluator, now: SimTime
 }
 
 impl Waiting {
-    fn condition(&self) -> Option<&Arc<ExpectPlan>> {
-        match &self.trigger.event {
-            AwaitedEvent::Condition(expect) => Some(expect),
+    fn condition(&self) -> Option<usize> {
+        match self.trigger.event {
+            AwaitedEvent::Condition(index) => Some(index),
             _ => None,
         }
     }

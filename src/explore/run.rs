@@ -21,9 +21,7 @@ use winstorm_base::{
 use winstorm_scenario::metrics::cost::charge_interruptions;
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
 use winstorm_scenario::metrics::{Coverage, EventOrigin, Readings, RunResult, faults};
-use winstorm_scenario::{
-    DrawnActions, EntryRef, HostRef, Occurrence, Plan, StepRef,
-};
+use winstorm_scenario::{DrawnActions, EntryRef, HostRef, Occurrence, Plan, StepRef};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};

@@ -3,9 +3,8 @@
 //! Each fault or step is its own entry, unless `each_of` expands one entry into several. Those form
 //! a bundle, which is treated as one entry.
 
-use super::condition::Condition;
 use super::plan::Plan;
-use super::trigger::{AwaitedEvent, Trigger};
+use super::trigger::Trigger;
 use super::types::{BundleRef, FaultRef, StepRef, WorkloadRef};
 
 /// A reference to a scenario entry that makes something happen during a run: a workload, a fault, a
@@ -47,15 +46,6 @@ impl Plan {
     pub fn triggers(&self) -> impl Iterator<Item = &Trigger> {
         let steps = self.steps.iter().flat_map(|step| &step.trigger).map(|it| &it.0);
         self.faults.iter().flat_map(|fault| &fault.trigger).chain(steps)
-    }
-
-    /// Returns the conditions of all expectations and triggers.
-    pub fn conditions(&self) -> impl Iterator<Item = &Condition> {
-        let awaited = self.triggers().filter_map(|trigger| match &trigger.event {
-            AwaitedEvent::Condition(expect) => Some(expect),
-            _ => None,
-        });
-        self.expects.iter().chain(awaited).map(|expect| &expect.condition)
     }
 
     /// Returns the bundle that `entry` belongs to, or `entry` itself if it is in none.

@@ -165,9 +165,7 @@ pub use suspect::Suspect;
 pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
 pub(crate) use target::CONDITION_NODES_HELP;
 pub use target::{DynamicTarget, HostTarget, NODES_HELP, Selection};
-pub use trigger::{
-    AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, WriteKind, ordinal,
-};
+pub use trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, WriteKind, ordinal};
 pub use types::{
     BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, HostRef, ImpactGuess, KbPlan,
     ParameterOverride, Port, StepRef, VaryPlan, VaryValue, WorkloadRef,

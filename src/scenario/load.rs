@@ -1,6 +1,5 @@
 //! Loads a scenario file into a plan, or reports all its errors.
 
-use winstorm_base::{SimDuration, SimTime};
 use super::cascading_errors::plan_of;
 use super::check::check_scenario;
 use super::diagnose::{Basis, Diagnostic, Diagnostics};
@@ -20,6 +19,7 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_base::{NAMED_BYTES_MAX, SortedMap, read_bytes};
+use winstorm_base::{SimDuration, SimTime};
 
 /// The maximum size of a scenario file in bytes. Scenarios are written by hand, so a real one is
 /// far smaller.

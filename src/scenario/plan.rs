@@ -59,6 +59,8 @@ pub struct Plan {
     pub probes: Vec<ProbePlan>,
     /// The expectations, which determine the verdict.
     pub expects: Vec<Arc<ExpectPlan>>,
+    /// The conditions that triggers wait for, each as a `reach` expectation without a name.
+    pub awaited: Vec<Arc<ExpectPlan>>,
     /// A digest of the source of all workloads, faults, steps and probes, and of all files read.
     pub source_digest: u64,
     /// The time of the change whose impact is to be analyzed, if any.

@@ -3,9 +3,7 @@
 //! A message's *kind* is the label with which traces show it, such as `DHCPACK`. Plugins declare
 //! their labels, and the kinds of their disk writes, in [`Reporting`](crate::Reporting).
 
-use super::expectation::ExpectPlan;
 use super::types::{DurationRange, HostRef};
-use std::sync::Arc;
 use winstorm_sim::net::MessageEnds;
 
 /// The event that a fault or step waits for, from its start time on.
@@ -35,8 +33,8 @@ pub enum AwaitedEvent {
         /// The kind of the write; `None` for all kinds.
         kind: Option<&'static str>,
     },
-    /// The condition of this `reach` expectation becomes true.
-    Condition(Arc<ExpectPlan>),
+    /// The condition at this index in [`Plan::awaited`](crate::Plan::awaited) becomes true.
+    Condition(usize),
 }
 
 /// The messages that a trigger or a fault selects.

@@ -26,8 +26,17 @@ fn traced(plan: Plan, until: Option<SimTime>) -> (RunResult, Vec<Sent>) {
         for event in line.packet_events {
             match event {
                 PacketEvent::Sent { by, header, payload, .. } => {
-                    let (by, kind) = (&plan.hosts[by.0 as usize].name, describe_packet(&plan, header, payload).label);
-                    all.push(Sent { at, by: by.clone(), kind, payload: payload.clone(), taken: Vec::new() });
+                    let (by, kind) = (
+                        &plan.hosts[by.0 as usize].name,
+                        describe_packet(&plan, header, payload).label,
+                    );
+                    all.push(Sent {
+                        at,
+                        by: by.clone(),
+                        kind,
+                        payload: payload.clone(),
+                        taken: Vec::new(),
+                    });
                 }
                 PacketEvent::Taken { message, .. } => all[*message as usize - 1].taken.push(at),
                 PacketEvent::Lost { .. } => {}
@@ -40,7 +49,8 @@ fn traced(plan: Plan, until: Option<SimTime>) -> (RunResult, Vec<Sent>) {
 
 /// Runs `ONE_SERVER` with `more`, and returns the messages of `kind` that `by` sent.
 fn messages(more: &str, by: &str, kind: &str) -> (RunResult, Vec<Sent>) {
-    let plan = std::sync::Arc::into_inner(plan(&format!("{ONE_SERVER}{more}"))).expect("not shared");
+    let plan =
+        std::sync::Arc::into_inner(plan(&format!("{ONE_SERVER}{more}"))).expect("not shared");
     let (result, mut all) = traced(plan, None);
     all.retain(|it| it.by == by && it.kind == kind);
     (result, all)
@@ -48,7 +58,9 @@ fn messages(more: &str, by: &str, kind: &str) -> (RunResult, Vec<Sent>) {
 
 fn errors(more: &str) -> String {
     let text = format!("{ONE_SERVER}{more}");
-    load(&winstorm::plugins(), "x.toml", &text, &[], &|_| Err(String::new())).unwrap_err().to_string()
+    load(&winstorm::plugins(), "x.toml", &text, &[], &|_| Err(String::new()))
+        .unwrap_err()
+        .to_string()
 }
 
 fn start_of(result: &RunResult, fault: usize) -> SimTime {
@@ -60,14 +72,15 @@ const ACCEPTED: &str = "registration accepted";
 #[test]
 fn a_fault_begins_after_the_nth_message_of_its_kind_sender_and_receiver() {
     let (_, calm) = messages("", "wins", ACCEPTED);
-    let cut = |when: &str| {
-        messages(&format!("[[fault]]\npower_cut = 'wins'\n{when}"), "wins", ACCEPTED)
-    };
-    let (result, sent) = cut("when = { message = { kind = 'Registration-Accepted', from = 'wins' }, nth = 3 }");
+    let cut =
+        |when: &str| messages(&format!("[[fault]]\npower_cut = 'wins'\n{when}"), "wins", ACCEPTED);
+    let (result, sent) =
+        cut("when = { message = { kind = 'Registration-Accepted', from = 'wins' }, nth = 3 }");
     assert_eq!(start_of(&result, 0), calm[2].at + SimDuration(1));
     assert_eq!(sent, calm[..3], "the third message is still delivered, and no other is sent");
 
-    let (result, _) = cut("when = { message.kind = 'registration accepted', nth = 2, delay = '7ms' }");
+    let (result, _) =
+        cut("when = { message.kind = 'registration accepted', nth = 2, delay = '7ms' }");
     assert_eq!(start_of(&result, 0), calm[1].at + SimDuration::from_millis(7));
 
     let later = calm.iter().find(|it| it.at >= SimTime::ZERO + SimDuration::from_mins(30)).unwrap();
@@ -99,8 +112,17 @@ within = "5s"
     ));
     let crash = result.faults[0].from;
     assert!((390.0..395.0).contains(&crash), "ghost is up at 1:30 and registers at once: {crash}");
-    let step = result.notable.iter().find(|it| it.who == "operator").expect("the step ran").at.as_secs_f64();
-    assert!((100.0..101.0).contains(&(step - crash)), "60 s off, 30 s of boot, 10 s of delay: {step}");
+    let step = result
+        .notable
+        .iter()
+        .find(|it| it.who == "operator")
+        .expect("the step ran")
+        .at
+        .as_secs_f64();
+    assert!(
+        (100.0..101.0).contains(&(step - crash)),
+        "60 s off, 30 s of boot, 10 s of delay: {step}"
+    );
     assert!(holds(&result, "the name is released"), "{:?}", result.expectations);
     assert_eq!(count(&result, "trigger.unfired"), 0);
 }
@@ -136,7 +158,11 @@ within = "1min"
     assert!(result.faults.is_empty());
     assert_eq!(count(&result, "trigger.unfired"), 2);
     let [fault, step] = &result.warnings[..] else { panic!("{:?}", result.warnings) };
-    assert!(fault.contains("`late` never occurred") && fault.contains(&format!("only {} times", calm.len())), "{fault}");
+    assert!(
+        fault.contains("`late` never occurred")
+            && fault.contains(&format!("only {} times", calm.len())),
+        "{fault}"
+    );
     assert!(step.contains("the step `shut_down` never occurred"), "{step}");
     assert_eq!(verdict(&result, "after the fault"), Verdict::Inconclusive);
 }
@@ -148,7 +174,8 @@ fn a_message_fault_affects_exactly_the_selected_message() {
     assert_eq!(calm[0].at, calm[1].at);
     let with = |fault: &str, more: &str| {
         let keys = format!("kind = 'registration', from = 'client', nth = 2{more}");
-        let (result, sent) = messages(&format!("[[fault]]\n{fault} = {{ {keys} }}"), "client", "registration");
+        let (result, sent) =
+            messages(&format!("[[fault]]\n{fault} = {{ {keys} }}"), "client", "registration");
         assert_eq!(result.faults[0].packets.map(|it| it.count), Some(1), "{fault}");
         assert_eq!(sent[0].taken.len(), 1, "{fault}");
         sent
@@ -174,7 +201,10 @@ fn a_message_fault_with_a_duration_affects_every_matching_message() {
         Vec::from_iter((0..sent.len()).filter(|&index| sent[index].taken.is_empty()))
     };
     let selected = "drop_message = { kind = 'registration', from = 'client'";
-    let (all, later) = (lost(&format!("at = '1min'\nlasts = '32s'\n{selected} }}")), lost(&format!("lasts = '2s'\n{selected}, nth = 2 }}")));
+    let (all, later) = (
+        lost(&format!("at = '1min'\nlasts = '32s'\n{selected} }}")),
+        lost(&format!("lasts = '2s'\n{selected}, nth = 2 }}")),
+    );
     assert!(all.len() > 3 && all[0] == 0, "{all:?}");
     assert!(later.len() > 2 && later[0] == 1, "{later:?}");
 }
@@ -225,7 +255,9 @@ fn a_write_to_a_shared_disk_belongs_to_the_node_that_has_mounted_it() {
 
 #[test]
 fn triggers_do_not_depend_on_tracing_or_on_the_end_of_the_run() {
-    let text = format!("{ONE_SERVER}[[fault]]\nwhen = {{ message.kind = 'refresh', delay = '1s..9s' }}\ncrash = 'wins'\nlasts = '1min'");
+    let text = format!(
+        "{ONE_SERVER}[[fault]]\nwhen = {{ message.kind = 'refresh', delay = '1s..9s' }}\ncrash = 'wins'\nlasts = '1min'"
+    );
     assert_eq!(winstorm_explore::first_difference("", &plan(&text), None, None).unwrap(), None);
     let owned = || std::sync::Arc::into_inner(plan(&text)).unwrap();
     let (whole, all) = traced(owned(), None);
@@ -247,7 +279,10 @@ fn invalid_triggers_get_pointed_errors() {
         ("drop_message.kind = 'query'", "no start time"),
     ] {
         let found = errors(&format!("[[fault]]\n{entry}"));
-        assert!(found.contains(message) && found.matches("error:").count() <= 2, "{entry}\n{found}");
+        assert!(
+            found.contains(message) && found.matches("error:").count() <= 2,
+            "{entry}\n{found}"
+        );
     }
     let many = "[[fault]]\ndrop_message.nth = 1\n".repeat(101);
     assert!(errors(&many).contains("more than 100 faults and steps wait"));
@@ -260,14 +295,16 @@ fn every_message_of_the_shipped_scenarios_has_a_declared_kind() {
     let plugins = winstorm::plugins();
     let mut seen = SortedSet::new();
     for path in running_scenarios() {
-        let plan = load_file(&plugins, &path, &[SMALL.into()]).or_else(|_| load_file(&plugins, &path, &[]));
+        let plan = load_file(&plugins, &path, &[SMALL.into()])
+            .or_else(|_| load_file(&plugins, &path, &[]));
         let plan = plan.expect("a shipped scenario");
         if plan.hosts.len() <= 30 {
             let until = SimTime::ZERO + plan.duration.min(SimDuration::from_mins(40));
             seen.extend(traced(plan, Some(until)).1.into_iter().map(|it| it.kind));
         }
     }
-    let declared = SortedSet::from_iter(plugins.iter().flat_map(|it| it.reporting.message_kinds).copied());
+    let declared =
+        SortedSet::from_iter(plugins.iter().flat_map(|it| it.reporting.message_kinds).copied());
     let undeclared = Vec::from_iter(seen.iter().filter(|it| !declared.contains(it.as_str())));
     assert!(undeclared.is_empty() && seen.len() > 70, "{undeclared:?} of {}", seen.len());
 }

@@ -65,10 +65,15 @@ impl Document {
         scenario.unset(&["small", "kb"]);
         scenario.get_mut("impact").into_iter().for_each(|impact| impact.unset(&["guess"]));
         scenario.set("seed", NodeForm::Bare(seed.to_string()));
-        let original =
-            Document { description: String::new(), scenario, plugins, file, parts: Default::default() };
+        let original = Document {
+            description: String::new(),
+            scenario,
+            plugins,
+            file,
+            parts: Default::default(),
+        };
         let original = original.changed("", |_| ());
-        let checked = original.changed("", |it| _ = append(it, EXPECT, ALL_INVARIANTS));
+        let checked = original.changed("", |it| append(it, EXPECT, ALL_INVARIANTS));
         let checks_all = |it: &ScenarioNode| {
             it.children.len() == 2
                 && it.get("always").is_some()
@@ -81,7 +86,9 @@ impl Document {
 
     /// Returns this scenario with another seed.
     pub(super) fn with_seed(&self, seed: u64) -> Document {
-        self.changed(&format!("with seed {seed}"), |it| _ = it.set("seed", NodeForm::Bare(seed.to_string())))
+        self.changed(&format!("with seed {seed}"), |it| {
+            _ = it.set("seed", NodeForm::Bare(seed.to_string()))
+        })
     }
 
     /// Returns the baselines of this scenario and the number of runs that finding them took. Adds to
@@ -163,7 +170,7 @@ impl Document {
         rename: &mut dyn FnMut(&Path) -> String,
     ) -> ScenarioNode {
         let mut scenario = self.scenario.clone();
-        witness.faults.iter().for_each(|added| _ = append(&mut scenario, FAULT, &added.entry));
+        witness.faults.iter().for_each(|added| append(&mut scenario, FAULT, &added.entry));
         if let Some(list) = scenario.index_of(EXPECT) {
             scenario.cut(&Vec::from_iter(witness.excused.iter().map(|&index| [list, index])));
         }
@@ -171,18 +178,20 @@ impl Document {
         scenario
     }
 
-    fn changed(
-        &self,
-        description: &str,
-        change: impl FnOnce(&mut ScenarioNode),
-    ) -> Document {
+    fn changed(&self, description: &str, change: impl FnOnce(&mut ScenarioNode)) -> Document {
         let mut scenario = self.scenario.clone();
         change(&mut scenario);
         let (faults, mut rest) =
             (scenario.children_of(FAULT).iter().map(inline).collect(), scenario.clone());
         rest.unset(&[FAULT]);
         let (plugins, file) = (self.plugins.clone(), self.file.clone());
-        Document { description: description.into(), scenario, plugins, file, parts: (faults, toml_of(&rest)) }
+        Document {
+            description: description.into(),
+            scenario,
+            plugins,
+            file,
+            parts: (faults, toml_of(&rest)),
+        }
     }
 
     /// Removes the expectations that refer to a fault which the scenario no longer has.

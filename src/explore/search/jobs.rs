@@ -101,7 +101,8 @@ impl Search {
         }
         let original = Document::of(loaded, seed);
         let (documents, preparation_runs) = original.baselines(&mut notes, stopped)?;
-        let unreached = expects.iter().filter(|it| it.is_for_some_run()).map(|it| it.title()).collect();
+        let unreached =
+            expects.iter().filter(|it| it.is_for_some_run()).map(|it| it.title()).collect();
         let (title, duration_ns) = (title.clone(), duration.0);
         let mut search = Search {
             options: SearchOptions { outage, ..options },
@@ -109,7 +110,10 @@ impl Search {
                 title,
                 seed,
                 duration_ns,
-                preparation_runs, unreached, notes, ..Default::default()
+                preparation_runs,
+                unreached,
+                notes,
+                ..Default::default()
             },
             baselines: Vec::new(),
             reference: None,
@@ -118,8 +122,11 @@ impl Search {
             coverage: Coverage::default(),
         };
         let (mut classes, mut first) = (Vec::new(), None);
-        for document in documents.into_iter().take(if options.only_single_points { 1 } else { usize::MAX }) {
-            let Recorder { classes: mut own, lookups, last_boot, .. } = search.add_baseline(document, stopped)?;
+        for document in
+            documents.into_iter().take(if options.only_single_points { 1 } else { usize::MAX })
+        {
+            let Recorder { classes: mut own, lookups, last_boot, .. } =
+                search.add_baseline(document, stopped)?;
             let index = search.baselines.len() - 1;
             search.ensure_passes(index, stopped)?;
             search.note_unchecked(index);
@@ -132,6 +139,11 @@ impl Search {
         }
         if loaded.plan.swarm.is_some() && !options.only_single_points {
             search.check_seeds(&original, stopped)?;
+        }
+        if !search.baselines[0].plan.faults.is_empty() {
+            let note =
+                "The scenario's own faults occur in every run, so an added fault may overlap them.";
+            search.outline.notes.push(note.into());
         }
         let (first_quarter, last_boot) = first.expect("there is a baseline");
         classes.extend(search.single_points(first_quarter, last_boot, stopped)?);
@@ -275,16 +287,27 @@ impl Search {
     /// Adds a note on each expectation that does not pass in the baseline at `index`.
     fn note_unchecked(&mut self, index: usize) {
         let BaselineRun { document, plan, result, .. } = &self.baselines[index];
-        let run = if document.description.is_empty() { "without an added fault" } else { &document.description };
+        let run = if document.description.is_empty() {
+            "without an added fault"
+        } else {
+            &document.description
+        };
         let open = plan.expects.iter().zip(&result.expectations);
-        let open = open.filter(|(expect, it)| it.verdict != Verdict::Pass && !expect.is_for_some_run());
-        let notes = open.map(|(_, it)| format!("`{}` does not pass in the run {run}: {}.", it.title(), it.detail));
+        let open =
+            open.filter(|(expect, it)| it.verdict != Verdict::Pass && !expect.is_for_some_run());
+        let notes = open.map(|(_, it)| {
+            format!("`{}` does not pass in the run {run}: {}.", it.title(), it.detail)
+        });
         self.outline.notes.extend(notes);
     }
 
     /// Fails if the swarm `original` fails with one of its first seeds. A swarm claims to pass with every
     /// seed, and some failures depend on drawn times, such as boots, rather than on a fault.
-    fn check_seeds(&mut self, original: &Document, stopped: Stopped<'_>) -> Result<(), SearchError> {
+    fn check_seeds(
+        &mut self,
+        original: &Document,
+        stopped: Stopped<'_>,
+    ) -> Result<(), SearchError> {
         let (first, last) = (self.outline.seed, self.outline.seed.saturating_add(SWARM_SEEDS - 1));
         for seed in first..=last {
             self.add_baseline(original.with_seed(seed), stopped)?;
@@ -293,7 +316,9 @@ impl Search {
             self.baselines.pop();
             self.outline.baselines.pop();
         }
-        self.outline.notes.push(format!("The swarm also passes as it is written, with the seeds {first} to {last}."));
+        self.outline.notes.push(format!(
+            "The swarm also passes as it is written, with the seeds {first} to {last}."
+        ));
         Ok(())
     }
 
@@ -307,7 +332,8 @@ impl Search {
         stopped: Stopped<'_>,
     ) -> Result<Vec<(usize, ChosenClass)>, SearchError> {
         let BaselineRun { document, plan, .. } = &self.baselines[0];
-        let settled = (last_boot.0 + plan.duration.0 / 8).clamp(plan.duration.0 / 4, plan.duration.0 / 2);
+        let settled =
+            (last_boot.0 + plan.duration.0 / 8).clamp(plan.duration.0 / 4, plan.duration.0 / 2);
         let at = SimTime(round_down(first_quarter.map_or(settled, |it| it.0.saturating_sub(1))));
         let mut classes = Classes::new(self.options.is_exhaustive);
         add_single_points(plan, at, &mut classes);
@@ -579,5 +605,6 @@ fn first_of(failures: impl Iterator<Item = usize>, result: &RunResult) -> Option
 /// Returns the titles of the expectations that only some run has to reach, and that `result` has reached.
 fn reached(plan: &Plan, result: &RunResult) -> impl Iterator<Item = String> {
     let all = plan.expects.iter().zip(&result.expectations);
-    all.filter(|(expect, it)| expect.is_for_some_run() && it.verdict == Verdict::Pass).map(|it| it.1.title())
+    all.filter(|(expect, it)| expect.is_for_some_run() && it.verdict == Verdict::Pass)
+        .map(|it| it.1.title())
 }

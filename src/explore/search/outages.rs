@@ -71,13 +71,23 @@ pub(super) fn add_single_points(plan: &Plan, at: SimTime, classes: &mut Classes)
 /// Adds outages that last a third of the run, which is long enough for timers to expire. They begin
 /// with the run, and after each quarter of the `instants` at which the hosts are active. At the later
 /// of these times, a server also loses its disk during a `short` outage.
-pub(super) fn add_long_outages(plan: &Plan, instants: &[SimTime], short: SimDuration, classes: &mut Classes) {
+pub(super) fn add_long_outages(
+    plan: &Plan,
+    instants: &[SimTime],
+    short: SimDuration,
+    classes: &mut Classes,
+) {
     let long = SimDuration(round_down(plan.duration.0 / 3).max(1));
-    let quartile = |nth: usize| instants.get(instants.len() * nth / 4).map(|it| SimTime(round_down(it.0)));
-    let starts = unique_in_order([quartile(2), Some(SimTime::ZERO), quartile(1), quartile(3)].into_iter().flatten());
+    let quartile =
+        |nth: usize| instants.get(instants.len() * nth / 4).map(|it| SimTime(round_down(it.0)));
+    let starts = unique_in_order(
+        [quartile(2), Some(SimTime::ZERO), quartile(1), quartile(3)].into_iter().flatten(),
+    );
     for (part, like) in parts(plan) {
         let mut add = |part, like, lasts| {
-            for (phase, &at) in (0..).zip(&starts).filter(|it| it.1.0 > 0 || !matches!(part, Part::Disk(_))) {
+            for (phase, &at) in
+                (0..).zip(&starts).filter(|it| it.1.0 > 0 || !matches!(part, Part::Disk(_)))
+            {
                 let point = Point { at, fault: PointFault::Outage(part, Some(lasts)) };
                 classes.add(ClassKey::LongOutage(like), point, &[Circumstance::Phase(phase)]);
             }

@@ -195,7 +195,9 @@ impl Part {
                 format!("loss = {{ on = {value}, odds = \"100%\" }}"),
                 format!("{name} is cut off from the network"),
             ),
-            Part::Domain(index) => (domain(plan, index).fault_text(), format!("{kind} {name} fails")),
+            Part::Domain(index) => {
+                (domain(plan, index).fault_text(), format!("{kind} {name} fails"))
+            }
             Part::Disk(_) => (format!("wipe = {value}"), format!("{name} loses its disk")),
             Part::Carrier(_) => {
                 (format!("{kind}_down = {value}"), format!("{kind} {name} goes down"))

@@ -1,10 +1,10 @@
 //! The JSON summary of a search, and the tables, the chart and the page in its output folder.
 
-use crate::coverage::{coverage_files, coverage_json};
 use super::result::{PointCounts, SearchReport, WitnessFile};
 use super::single_points::{self, COLUMNS};
 use super::text::IMPACT;
 use crate::chart::{Chart, Placement, RenderedChart, chart_files};
+use crate::coverage::{coverage_files, coverage_json};
 use crate::format::{capitalize, escape, grouped};
 use crate::html::{Html, Markup, td};
 use crate::json::{OrderedObject, compact, indented};

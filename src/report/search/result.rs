@@ -1,7 +1,7 @@
 //! The results of a search so far, their verdict, and the statements that all reports share.
 
-use crate::coverage::coverage_violations;
 use crate::command::{command_line, path_argument};
+use crate::coverage::coverage_violations;
 use crate::format::{grouped, pluralize, sorted_by_key};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
@@ -9,10 +9,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use winstorm_base::SortedSet;
 use winstorm_base::text::wrap;
-use winstorm_scenario::metrics::{Catalogue, Verdict};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::search::{PointKind, SearchOutline, SearchResults, Witness};
 use winstorm_scenario::metrics::single_points::SinglePoint;
+use winstorm_scenario::metrics::{Catalogue, Verdict};
 
 /// The maximum number of characters that the name of a witness's file takes from its title.
 const NAME_MAX: usize = 40;

@@ -1,10 +1,10 @@
 //! The terminal summary of a search: the verdict, the findings, the impact, the single points of
 //! failure, and what was covered.
 
-use crate::coverage::{coverage_summary, coverage_text};
 use super::result::{SearchReport, WitnessFile};
 use super::single_points::{self, COLUMNS, NOT_MEASURED, part};
 use crate::command::{command_line, path_argument};
+use crate::coverage::{coverage_summary, coverage_text};
 use crate::format::{duration, grouped};
 use crate::impact::table;
 use crate::limits::fit;

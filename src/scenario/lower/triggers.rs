@@ -30,7 +30,8 @@ impl PlanBuilder<'_> {
         } else {
             let expect = self.awaited_condition(table)?;
             let text = format!("the {position} time that {}", expect.condition.description);
-            (AwaitedEvent::Condition(Arc::new(expect)), text)
+            self.plan.awaited.push(Arc::new(expect));
+            (AwaitedEvent::Condition(self.plan.awaited.len() - 1), text)
         };
         Some(Trigger { event, nth, delay, intercepts: false, description })
     }
