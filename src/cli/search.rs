@@ -129,7 +129,9 @@ pub(super) fn main(plugins: &Plugins, arguments: &SearchArguments) -> Result<Exi
         Err(SearchError::FailsAlready { witness, baseline, text }) => {
             return fails_already(arguments, &witness, &baseline, text, &plan.plan.files);
         }
-        Err(error @ SearchError::NoPoints(_)) => return Err(usage_error!("{error}")),
+        Err(error @ (SearchError::NoPoints(_) | SearchError::SeedTooLarge)) => {
+            return Err(usage_error!("{error}"));
+        }
         Err(error) => return Err(signals.received().unwrap_or_else(|| report_fatal(error))),
     };
     let (preparation, outline) = (started.elapsed(), search.outline().clone());

@@ -85,6 +85,7 @@ mod scenario_errors;
 mod scenario_files;
 mod scenarios;
 #[cfg(unix)]
+mod search;
 mod search_command;
 mod share;
 mod show;

@@ -36,6 +36,9 @@ pub enum SearchError {
     /// Nothing in the scenario can fail.
     #[error("there is nothing to search: the scenario has no server, link or router{0}")]
     NoPoints(&'static str),
+    /// The seed cannot be written into the scenario files of the findings.
+    #[error("a search needs a seed of at most {}", i64::MAX)]
+    SeedTooLarge,
     /// The user interrupted the program.
     #[error("interrupted")]
     Stopped,
@@ -86,9 +89,7 @@ impl Document {
 
     /// Returns this scenario with another seed.
     pub(super) fn with_seed(&self, seed: u64) -> Document {
-        self.changed(&format!("with seed {seed}"), |it| {
-            _ = it.set("seed", NodeForm::Bare(seed.to_string()))
-        })
+        self.changed("", |it| _ = it.set("seed", NodeForm::Bare(seed.to_string())))
     }
 
     /// Returns the baselines of this scenario and the number of runs that finding them took. Adds to

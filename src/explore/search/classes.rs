@@ -23,12 +23,13 @@ pub(super) enum ClassKey {
     SendDuringWrite(Actor, Option<&'static str>),
     /// A power cut that loses a write of this kind.
     LostWrite(Actor, &'static str),
-    LongOutage(Part),
     AfterSend(Actor, Option<&'static str>),
+    LongOutage(Part),
     /// A power cut during a write of the first kind, with the second value of `writes`.
     OtherWrite(Actor, &'static str, &'static str),
     Lost(Actor, Option<&'static str>),
-    Down(Part),
+    /// The failure of a part as a message of this kind is about to pass.
+    Down(Part, Option<&'static str>),
 }
 
 /// A host, or several that are treated alike.
@@ -45,9 +46,12 @@ pub(super) enum Actor {
 pub(super) enum Circumstance {
     /// The number of starts and ends of faults, and of steps, that have preceded the point.
     Phase(u32),
-    /// The kind of the previous message that the host has sent, or of the message to be carried.
+    /// The kind of the previous message that the host has sent.
     Message(Option<&'static str>),
-    Receiver(Option<Actor>),
+    /// The receiver of the message that a host sends, or the sender of the one that is carried.
+    Peer(Option<Actor>),
+    /// The size of a write in bytes, which hints at what is written.
+    Size(usize),
 }
 
 /// The points of a run, by class.
@@ -140,16 +144,26 @@ pub(super) fn bisecting(count: usize) -> impl Iterator<Item = usize> {
 }
 
 impl ClassKey {
+    pub(super) fn is_about_writes(self) -> bool {
+        matches!(self, ClassKey::LostWrite(..) | ClassKey::OtherWrite(..))
+    }
+
+    /// Returns the number of the class's points that are tried in each round. Long outages have few
+    /// classes, but their points differ the most.
+    pub(super) fn per_round(self) -> usize {
+        if matches!(self, ClassKey::LongOutage(_)) { 4 } else { 1 }
+    }
+
     /// Returns the position of the class's variant in the order of trial.
     pub(super) fn rank(self) -> u8 {
         match self {
             ClassKey::SinglePoint(_) => 0,
             ClassKey::SendDuringWrite(..) => 1,
             ClassKey::LostWrite(..) => 2,
-            ClassKey::LongOutage(_) => 3,
-            ClassKey::AfterSend(..) => 4,
+            ClassKey::AfterSend(..) => 3,
+            ClassKey::LongOutage(_) => 4,
             ClassKey::OtherWrite(..) => 5,
-            ClassKey::Lost(..) | ClassKey::Down(_) => 6,
+            ClassKey::Lost(..) | ClassKey::Down(..) => 6,
         }
     }
 
@@ -183,7 +197,10 @@ impl ClassKey {
                 PointKind::LostMessage,
                 format!("a {} from {} is lost", message_noun(kind), who(actor)),
             ),
-            ClassKey::Down(part) => (PointKind::NetworkDown, part.failure(plan).1),
+            ClassKey::Down(part, kind) => (
+                PointKind::NetworkDown,
+                format!("{} ahead of a {}", part.failure(plan).1, message_noun(kind)),
+            ),
         }
     }
 }

@@ -14,7 +14,9 @@ use crate::shrink::{comment, pretty_toml_of};
 use crate::sweep::cause_of;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_base::{Digest, SimDuration, SimTime, SortedSet, escape_controls, sort_by_key};
+use winstorm_base::{
+    Digest, SimDuration, SimTime, SortedSet, escape_controls, sort_by_key, sorted_by_key,
+};
 use winstorm_scenario::metrics::search::{
     AddedFault, Baseline, PointClass, SearchOutline, SearchResults, Witness,
 };
@@ -25,8 +27,10 @@ use winstorm_scenario::{EntryRef, FaultRef, Plan, SweepPlan};
 /// The number of second faults that are tried with each first fault, unless the search is exhaustive.
 const SECOND_FAULTS: usize = 8;
 
-/// The number of seeds with which a swarm must pass before it is searched.
+/// The number of seeds of a swarm from which points are derived.
 const SWARM_SEEDS: u64 = 8;
+/// The lowest seed that a scenario file cannot hold, because TOML integers are signed.
+const SEED_END: u64 = 1 << 63;
 
 type Stopped<'a> = &'a (dyn Fn() -> bool + Sync);
 
@@ -92,6 +96,9 @@ impl Search {
     ) -> Result<Search, SearchError> {
         let Plan { title, duration, files, expects, .. } = &loaded.plan;
         let (seed, mut notes) = (options.seed.unwrap_or(loaded.plan.seed), Vec::new());
+        if seed >= SEED_END {
+            return Err(SearchError::SeedTooLarge);
+        }
         let outage = options.outage.min(SimDuration(round_down(duration.0 / 4).max(1)));
         if outage < options.outage && !options.only_single_points {
             notes.push(format!(
@@ -138,7 +145,7 @@ impl Search {
             }
         }
         if loaded.plan.swarm.is_some() && !options.only_single_points {
-            search.check_seeds(&original, stopped)?;
+            classes.extend(search.further_seeds(&original, stopped)?);
         }
         if !search.baselines[0].plan.faults.is_empty() {
             let note =
@@ -256,7 +263,7 @@ impl Search {
     /// miss expectations that are not about safety or recovery; those are then not checked.
     fn ensure_passes(&self, index: usize, stopped: Stopped<'_>) -> Result<(), SearchError> {
         let BaselineRun { document, plan, result, .. } = &self.baselines[index];
-        let is_original = document.description.is_empty() || plan.swarm.is_some();
+        let is_original = document.description.is_empty();
         let failures = failures(result).filter(|&it| {
             is_original
                 || is_bug(
@@ -301,25 +308,43 @@ impl Search {
         self.outline.notes.extend(notes);
     }
 
-    /// Fails if the swarm `original` fails with one of its first seeds. A swarm claims to pass with every
-    /// seed, and some failures depend on drawn times, such as boots, rather than on a fault.
-    fn check_seeds(
+    /// Adds baselines for further seeds of the swarm `original`, and returns their classes of disk writes.
+    /// Whether a lost or torn write matters depends most on the faults that surround it.
+    fn further_seeds(
         &mut self,
         original: &Document,
         stopped: Stopped<'_>,
-    ) -> Result<(), SearchError> {
-        let (first, last) = (self.outline.seed, self.outline.seed.saturating_add(SWARM_SEEDS - 1));
-        for seed in first..=last {
-            self.add_baseline(original.with_seed(seed), stopped)?;
-            self.ensure_passes(self.baselines.len() - 1, stopped)?;
-            // No points are derived from this run.
-            self.baselines.pop();
-            self.outline.baselines.pop();
+    ) -> Result<Vec<(usize, ChosenClass)>, SearchError> {
+        // The scenario as written yields no points, but must pass too.
+        self.add_baseline(original.clone(), stopped)?;
+        self.ensure_passes(self.baselines.len() - 1, stopped)?;
+        self.baselines.pop();
+        self.outline.baselines.pop();
+        let mut classes = Vec::new();
+        for seed in
+            (1..SWARM_SEEDS).map(|more| (self.outline.seed + more) % SEED_END).collect::<Vec<_>>()
+        {
+            let (mut documents, runs) =
+                original.with_seed(seed).baselines(&mut Vec::new(), stopped)?;
+            let mut document = documents.pop().expect("there is a baseline");
+            document.description += &format!(", and with seed {seed}");
+            self.outline.preparation_runs += runs;
+            let (recorder, index) =
+                (self.add_baseline(document, stopped)?, self.baselines.len() - 1);
+            self.ensure_passes(index, stopped)?;
+            for mut class in
+                recorder.classes.choose().into_iter().filter(|it| it.key.is_about_writes())
+            {
+                // The first point precedes the swarm's faults, so the first baselines have it already.
+                class.points.rotate_left(1);
+                classes.push((index, class));
+            }
         }
+        let further = SWARM_SEEDS - 1;
         self.outline.notes.push(format!(
-            "The swarm also passes as it is written, with the seeds {first} to {last}."
+            "Of {further} further seeds of the swarm, only the disk writes are searched."
         ));
-        Ok(())
+        Ok(classes)
     }
 
     /// Prepares the single points of failure, and returns their classes. `first_quarter` is the time
@@ -362,15 +387,16 @@ impl Search {
         Ok(classes.into_iter().map(|class| (index, class)).collect())
     }
 
-    /// Orders the jobs: one point of every class, then a second point of every class, and so on.
+    /// Orders the jobs in rounds: one point of every class, then a second point of every class, and so on.
+    /// The jobs of a swarm's further seeds alternate with the others.
     fn plan_jobs(&mut self, mut classes: Vec<(usize, ChosenClass)>) {
         sort_by_key(&mut classes, |(baseline, class)| (class.key.rank(), *baseline));
-        let mut jobs = Vec::new();
+        let mut queues = [Vec::new(), Vec::new()];
         for (index, (baseline, ChosenClass { key, count, points })) in
             classes.into_iter().enumerate()
         {
-            let (kind, description) = key.describe(&self.baselines[baseline].plan);
-            let planned = points.len() as u64;
+            let (plan, planned) = (&self.baselines[baseline].plan, points.len() as u64);
+            let (kind, description) = key.describe(plan);
             self.outline.classes.push(PointClass {
                 baseline,
                 kind,
@@ -378,10 +404,16 @@ impl Search {
                 points: count,
                 planned,
             });
-            jobs.extend(points.into_iter().enumerate().map(|(round, point)| (round, index, point)));
+            let jobs = points
+                .into_iter()
+                .enumerate()
+                .map(|(nth, it)| (nth / key.per_round(), (index, it)));
+            queues[usize::from(plan.seed != self.outline.seed)].extend(jobs);
         }
-        sort_by_key(&mut jobs, |&(round, ..)| round);
-        self.jobs = jobs.into_iter().map(|(_, class, point)| (class, point)).collect();
+        let in_rounds =
+            |queue| sorted_by_key(queue, |it: &(usize, _)| it.0).into_iter().enumerate();
+        let alternating = sorted_by_key(queues.into_iter().flat_map(in_rounds), |it| it.0);
+        self.jobs = alternating.into_iter().map(|(_, (_, job))| job).collect();
         let (outline, options) = (&mut self.outline, self.options);
         outline.single_jobs = self.jobs.len() as u64;
         if options.tries_pairs {

@@ -69,7 +69,7 @@ pub(super) fn add_single_points(plan: &Plan, at: SimTime, classes: &mut Classes)
 }
 
 /// Adds outages that last a third of the run, which is long enough for timers to expire. They begin
-/// with the run, and after each quarter of the `instants` at which the hosts are active. At the later
+/// with the run, and after each eighth of the `instants` at which the hosts are active. At the later
 /// of these times, a server also loses its disk during a `short` outage.
 pub(super) fn add_long_outages(
     plan: &Plan,
@@ -78,11 +78,11 @@ pub(super) fn add_long_outages(
     classes: &mut Classes,
 ) {
     let long = SimDuration(round_down(plan.duration.0 / 3).max(1));
-    let quartile =
-        |nth: usize| instants.get(instants.len() * nth / 4).map(|it| SimTime(round_down(it.0)));
-    let starts = unique_in_order(
-        [quartile(2), Some(SimTime::ZERO), quartile(1), quartile(3)].into_iter().flatten(),
-    );
+    let start = |eighths: usize| match eighths {
+        0 => Some(SimTime::ZERO),
+        _ => instants.get(instants.len() * eighths / 8).map(|it| SimTime(round_down(it.0))),
+    };
+    let starts = unique_in_order([4, 0, 2, 6, 1, 5, 3, 7].into_iter().filter_map(start));
     for (part, like) in parts(plan) {
         let mut add = |part, like, lasts| {
             for (phase, &at) in

@@ -184,7 +184,7 @@ impl Deriver {
         let circumstances = [
             Circumstance::Phase(self.phase),
             Circumstance::Message(previous.and_then(|it| it.1)),
-            Circumstance::Receiver(sent.to.map(|to| self.actors[to.index()])),
+            Circumstance::Peer(sent.to.map(|to| self.actors[to.index()])),
         ];
         let mut add = |key, fault| self.points.push((key, Point { at: now, fault }, circumstances));
         add(ClassKey::Lost(actor, kind), PointFault::Lost(message));
@@ -203,9 +203,9 @@ impl Deriver {
         let (message, at) = self.in_flight[&identification];
         if can_fail(carrier, &self.plan) && self.carriers.insert(carrier, at) != Some(at) {
             let point = Point { at, fault: PointFault::Down(carrier, message) };
-            let (phase, kind) =
-                (Circumstance::Phase(self.phase), Circumstance::Message(message.kind));
-            self.points.push((ClassKey::Down(Part::Carrier(carrier)), point, [phase, kind, kind]));
+            let sender = Circumstance::Peer(message.from.map(|it| self.actors[it.index()]));
+            let key = ClassKey::Down(Part::Carrier(carrier), message.kind);
+            self.points.push((key, point, [Circumstance::Phase(self.phase), sender, sender]));
         }
     }
 
@@ -227,7 +227,11 @@ impl Deriver {
                 _ => ClassKey::OtherWrite(actor, kind, writes),
             };
             let fault = PointFault::DuringWrite { host, kind, nth: *nth, delay, writes };
-            self.points.push((key, Point { at: now, fault }, [phase, previous, previous]));
+            self.points.push((
+                key,
+                Point { at: now, fault },
+                [phase, previous, Circumstance::Size(write.bytes)],
+            ));
         }
     }
 }

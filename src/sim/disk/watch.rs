@@ -25,6 +25,8 @@ pub struct DiskWrite {
     /// The start and end of the last operation, which is normally the sync. A fault within this
     /// interval finds all the writes issued, and none of them durable.
     pub ends_during: (SimTime, SimTime),
+    /// The number of bytes written in place. A file that is replaced as a whole counts as zero.
+    pub bytes: usize,
     /// Whether a power cut can leave only a part of the data on the disk.
     pub can_tear: bool,
 }
@@ -65,18 +67,20 @@ impl DiskState {
     #[cold]
     pub(super) fn log_writes(&self, first: usize) {
         let Some((place, log)) = &self.watcher else { return };
-        let mut sectors = 0;
+        let (mut bytes, mut sectors) = (0, 0);
         for (index, op) in self.journal.iter().enumerate().skip(first) {
-            sectors += match &op.change {
-                DiskChange::Write { new, .. } => new.len().div_ceil(SECTOR_BYTES),
-                DiskChange::Mark { len, .. } => len.div_ceil(SECTOR_BYTES),
+            let written = match &op.change {
+                DiskChange::Write { new, .. } => new.len(),
+                DiskChange::Mark { len, .. } => *len,
                 _ => 0,
             };
+            (bytes, sectors) = (bytes + written, sectors + written.div_ceil(SECTOR_BYTES));
             if matches!(op.change, DiskChange::Sync) || index + 1 == self.journal.len() {
                 let named = self.names.iter().find(|(_, file)| **file == op.file);
                 let write = DiskWrite {
                     file: named.map(|(name, _)| name.clone()).unwrap_or_default(),
                     ends_during: op.times.expect("the operation has been submitted"),
+                    bytes: std::mem::take(&mut bytes),
                     can_tear: std::mem::take(&mut sectors) > 1,
                 };
                 log.entries().push((*place, write));

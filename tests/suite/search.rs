@@ -1,0 +1,300 @@
+//! Tests the engine of `winstorm search`: its points, its pairs, its verdicts and its findings.
+
+use crate::lab::run;
+use crate::support::files::read_file;
+use std::path::Path;
+use winstorm_base::{SimDuration, SortedSet};
+use winstorm_explore::{Search, SearchError, SearchOptions};
+use winstorm_scenario::load_text;
+use winstorm_scenario::metrics::search::{PointKind, SearchResults, Witness};
+
+const DEFAULT: SearchOptions = SearchOptions {
+    seed: None,
+    tries_pairs: false,
+    is_exhaustive: false,
+    only_single_points: false,
+    outage: SimDuration::from_secs(30),
+};
+
+/// A server with strict commits, and a client behind a router.
+const OFFICE: &str = r#"
+title = "an office"
+duration = "20min"
+subnet = { north = "10.1.0.0/24", south = "10.2.0.0/24" }
+router.gate.on = ["north", "south"]
+host.wins = { on = "north", wins.commit = "strict" }
+host.client = { on = "south", boot = "1min", nbt.servers = ["wins"] }
+"#;
+
+fn prepare(text: &str, sets: &[&str], options: SearchOptions) -> Result<Search, SearchError> {
+    let sets = Vec::from_iter(sets.iter().map(|it| it.to_string()));
+    let loaded = load_text(&winstorm::plugins(), Path::new("x.toml"), text.into(), &sets, &[]);
+    Search::prepare(&loaded.unwrap_or_else(|errors| panic!("{errors}")), options, &|| false)
+}
+
+/// Runs the jobs in order, until they end or `is_enough` accepts the results.
+fn results_until(search: &Search, is_enough: impl Fn(&SearchResults) -> bool) -> SearchResults {
+    let mut results = SearchResults::default();
+    for job in 0..search.outline().single_jobs + search.outline().pair_jobs {
+        results.merge(search.run_job(job, &|| false).expect("a job"));
+        if is_enough(&results) {
+            break;
+        }
+    }
+    results
+}
+
+fn search(text: &str, options: SearchOptions) -> (Search, SearchResults) {
+    let search = prepare(text, &[], options).expect("a search");
+    let results = results_until(&search, |_| false);
+    (search, results)
+}
+
+fn points(search: &Search, kind: PointKind) -> u64 {
+    search.outline().classes.iter().filter(|it| it.kind == kind).map(|it| it.points).sum()
+}
+
+fn scenario_of(search: &Search, witness: &Witness) -> String {
+    search.scenario_text(witness, &mut |_| unreachable!("the scenario names no files"))
+}
+
+#[test]
+fn each_message_write_and_part_is_a_point() {
+    let text = format!(
+        "{OFFICE}[[expect]]\nalways = 'quiet'\nmetric = {{ name = 'net.packets', at_least = 1 }}"
+    );
+    let search = prepare(&text, &[], SearchOptions { is_exhaustive: true, ..DEFAULT }).unwrap();
+    let classes = &search.outline().classes;
+    assert!(classes.iter().all(|it| it.planned == it.points));
+    let count = |description: &str| {
+        classes.iter().find(|it| it.description == description).map(|it| it.points)
+    };
+    let names = count("a \"registration\" message from a client is lost").expect("registrations");
+    assert!(
+        names >= 3 && count("a \"registration accepted\" message from wins is lost") >= Some(names)
+    );
+    let lost = count("wins loses power, and a write of the WINS database is lost");
+    assert!(
+        lost.is_some()
+            && lost == count("wins loses power, and a write of the WINS database is kept")
+    );
+    assert!(count("wins loses power, and a write of the WINS database is torn").is_some());
+    assert!(count("router gate goes down ahead of a \"registration\" message").is_some());
+    assert!(count("wins loses power after a \"registration accepted\" message").is_some());
+    assert!(
+        count("wins is cut off from the network").is_some()
+            && count("wins loses its disk").is_some()
+    );
+    assert_eq!(points(&search, PointKind::SinglePoint), 2, "the server and the router");
+
+    let shared =
+        prepare(&text, &["host.wins.switch=sw-1", "host.wins.power=rack"], DEFAULT).unwrap();
+    assert_eq!(points(&shared, PointKind::SinglePoint), 4);
+}
+
+/// A trial is given the time of its trigger, whereas the file of a finding has to find that time.
+#[test]
+fn the_file_of_every_trial_repeats_its_run() {
+    let waits = "[[step]]\nwhen.server_knows = { server = 'wins', name = 'CLIENT#20' }\nlookup = { host = 'wins', name = 'client' }";
+    for shuffle in ["", "shuffle_events = true\n"] {
+        let calm = format!("{shuffle}{OFFICE}{waits}\n");
+        // Almost any added fault changes the number of packets, and so yields a witness.
+        let packets = crate::lab::count(&run(&calm), "net.packets");
+        let exact = format!(
+            "metric = {{ name = 'net.packets', at_least = {packets}, at_most = {packets} }}"
+        );
+        let search =
+            prepare(&format!("{calm}[[expect]]\nalways = 'unchanged'\n{exact}"), &[], DEFAULT)
+                .unwrap();
+        let mut kinds = SortedSet::new();
+        for job in 0..search.outline().classes.len() as u64 * 2 {
+            let results = search.run_job(job, &|| false).unwrap();
+            let Some(witness) = results.impact.get("unchanged") else { continue };
+            assert_eq!(
+                run(&scenario_of(&search, witness)).digest,
+                results.digest,
+                "{:?}",
+                witness.faults
+            );
+            kinds.extend(results.tried.keys().map(|&class| search.outline().classes[class].kind));
+        }
+        assert_eq!(kinds.len(), 6, "{kinds:?}");
+    }
+}
+
+#[test]
+fn invariants_are_checked_even_if_the_scenario_does_not_ask() {
+    assert!(search(OFFICE, DEFAULT).1.findings.is_empty());
+    let buggy = OFFICE
+        .replace("wins.commit", "wins.injected_bugs = ['answers-before-commit'], wins.commit");
+    let (search, results) = search(&buggy, DEFAULT);
+    let [(key, witness)] = Vec::from_iter(&results.findings)[..] else {
+        panic!("{:?}", results.findings)
+    };
+    assert!(key == "grant-kept" && witness.runs > 1, "findings with one cause are grouped");
+    let again = run(&scenario_of(&search, witness));
+    assert_eq!(
+        again.first_failure().unwrap().violation.as_ref().unwrap().invariant.as_deref(),
+        Some("grant-kept")
+    );
+}
+
+#[test]
+fn only_a_failure_that_outlasts_its_fault_is_a_finding() {
+    let knows = "server_knows = { server = 'wins', name = 'CLIENT#20' }";
+    let lookups =
+        "workload.w.lookups = { hosts = 'wins', names = 'client', every = '20s', from = '2min' }";
+    let text = format!(
+        "{OFFICE}{lookups}\n[[expect]]\nalways = 'lookups'\nlookup_success.at_least = '100%'\n\
+         [[expect]]\ngoal = 'soon'\n{knows}\nafter = '1min'\nwithin = '40s'\n\
+         [[expect]]\nalways = 'late'\n{knows}\nfrom = '19min'"
+    );
+    let (search, results) = search(&text, DEFAULT);
+    assert!(
+        ["lookups", "soon", "late"].iter().all(|it| results.impact.contains_key(*it)),
+        "{:?}",
+        results.impact
+    );
+    let violated = SortedSet::from_iter(results.findings.values().map(|it| it.violated.as_str()));
+    assert_eq!(Vec::from_iter(violated), ["late"]);
+    for witness in results.findings.values() {
+        let again = run(&scenario_of(&search, witness));
+        assert_eq!(
+            again.first_failure().map(|it| &*it.name),
+            Some("late"),
+            "the impact is left out"
+        );
+    }
+}
+
+#[test]
+fn an_added_fault_does_not_move_the_deadlines_of_the_scenario() {
+    let text = format!(
+        "{OFFICE}[[fault]]\nat = '3min'\nlasts = '1min'\nrouter_down = 'gate'\n\
+         [[expect]]\ngoal = 'up'\nservice_runs = {{ on = 'wins', service = 'WINS' }}\nafter = 'heal'\nwithin = '1min'"
+    );
+    let (search, results) = search(&text, DEFAULT);
+    assert!(scenario_of(&search, &results.impact["up"]).contains("after = \"4min\""));
+}
+
+#[test]
+fn a_pair_breaks_what_every_single_fault_leaves_standing() {
+    // Each attempt of the only lookup can be lost, but not both of them.
+    let text = r#"
+title = "two attempts"
+duration = "10min"
+subnet = { north = "10.1.0.0/24", south = "10.2.0.0/24" }
+router.gate.on = ["north", "south"]
+host.wins-a = { on = "south", wins.partners = ["wins-b"] }
+host.wins-b = { on = "south", wins.partners = ["wins-a"] }
+host.files = { on = "north", nbt.servers = ["wins-a", "wins-b"] }
+host.client = { on = "south", boot = "1min", nbt.servers = ["wins-a", "wins-b"] }
+step = [{ at = "5min", lookup = { host = "client", name = "files" } }]
+expect = [{ always = "two losses", metric = { name = "lookup.time", at_most = "2s" } }]
+"#;
+    let options = SearchOptions { tries_pairs: true, ..DEFAULT };
+    let search = prepare(text, &[], options).unwrap();
+    let outline = search.outline();
+    let job_of = |description: &str| {
+        let class =
+            outline.classes.iter().position(|it| it.description == description).expect(description);
+        let is_it = |job: &u64| search.run_job(*job, &|| false).unwrap().tried.contains_key(&class);
+        (0..outline.single_jobs).find(is_it).expect("a job")
+    };
+    let job = job_of("a \"query\" message from a client is lost");
+    assert!(
+        search.run_job(job, &|| false).unwrap().impact.is_empty(),
+        "one retransmission takes 1.5 s"
+    );
+    let pairs = search.run_job(outline.single_jobs + job, &|| false).unwrap();
+    let witness = &pairs.impact["two losses"];
+    assert!(
+        witness.faults.len() == 2
+            && witness.faults[1].at_ns - witness.faults[0].at_ns < 2_000_000_000
+    );
+    let later = points(&search, PointKind::LostMessage);
+    assert!(
+        pairs.pairs <= 8 && pairs.pairs < later,
+        "only the lineage of the answer: {}",
+        pairs.pairs
+    );
+    assert!(run(&scenario_of(&search, witness)).first_failure().is_some());
+}
+
+#[test]
+fn an_expectation_for_some_run_can_be_reached_by_an_added_fault() {
+    let text = format!(
+        "{OFFICE}[[expect]]\nreach = 'a loss'\nin = 'some-run'\nmetric = {{ name = 'net.dropped', at_least = 1 }}\n\
+         [[expect]]\nreach = 'known'\nin = 'some-run'\nserver_knows = {{ server = 'wins', name = 'CLIENT#20' }}"
+    );
+    let (search, results) = search(&text, DEFAULT);
+    assert_eq!(search.outline().unreached, ["a loss"]);
+    assert!(results.reached["a loss"] > 0 && !results.coverage.is_empty());
+}
+
+#[test]
+fn a_scenario_without_servers_is_searched_for_lost_messages() {
+    let lan = "title = 't'\nduration = '10min'\nsubnet.lan = '10.1.0.0/24'\n";
+    let (search, results) = search(
+        &format!("{lan}host.'pc-{{1..2}}' = {{ on = 'lan', nbt.node_type = 'B' }}"),
+        DEFAULT,
+    );
+    assert!(
+        search.outline().classes.iter().all(|it| it.kind == PointKind::LostMessage)
+            && results.runs > 0
+    );
+    assert!(search.outline().notes.iter().any(|it| it.contains("no servers")));
+    let silent = prepare(&format!("{lan}host.pc = {{ on = 'lan', boot = 'off' }}"), &[], DEFAULT);
+    assert!(matches!(silent, Err(SearchError::NoPoints(_))));
+}
+
+#[test]
+fn a_large_class_is_sampled_evenly() {
+    let lookups = "workload.w.lookups = { hosts = 'client', names = 'wins', every = '500ms', from = '2min', cache = false }";
+    let search = prepare(&format!("{OFFICE}{lookups}"), &[], DEFAULT).unwrap();
+    let largest = search.outline().classes.iter().max_by_key(|it| it.points).unwrap();
+    assert!(largest.points > 2000 && (3..=8).contains(&largest.planned), "{largest:?}");
+}
+
+/// Returns the number of runs, including the preparation, after which a search of the swarm `text` has
+/// found a violation of an invariant, or `None` if that takes more than `limit`.
+fn runs_to_find(text: &str, bug: &str, limit: u64) -> Option<u64> {
+    let search = match prepare(text, &[&format!("vary.bug={bug}")], DEFAULT) {
+        // A search of a swarm makes fewer than 30 runs before its first job.
+        Err(SearchError::FailsAlready { .. }) => return Some(30),
+        other => other.expect("a search"),
+    };
+    let runs = |results: &SearchResults| search.outline().preparation_runs + results.runs;
+    let is_found = |results: &SearchResults| {
+        results.findings.values().any(|it| it.detail.contains("violated at"))
+    };
+    let results = results_until(&search, |it| is_found(it) || runs(it) >= limit);
+    is_found(&results).then(|| runs(&results))
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "takes thousands of runs")]
+fn every_injected_bug_is_found_without_a_slow_disk() {
+    let catalog: toml::Table = read_file("tests/injected_bugs.toml").parse().unwrap();
+    for (bug, entry) in &catalog {
+        let text = read_file(entry["scenario"].as_str().unwrap());
+        let text = Vec::from_iter(text.lines().filter(|it| !it.contains("slow_disk"))).join("\n");
+        let is_narrow = ["acks-before-write", "answers-before-commit"].contains(&bug.as_str());
+        assert!(runs_to_find(&text, bug, if is_narrow { 50 } else { 500 }).is_some(), "{bug}");
+    }
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "takes thousands of runs")]
+fn each_protocol_survives_a_search() {
+    for swarm in ["names", "addresses", "browsers", "cluster"] {
+        let search =
+            prepare(&read_file(format!("scenarios/swarms/{swarm}.toml")), &[], DEFAULT).unwrap();
+        let results = results_until(&search, |it| !it.findings.is_empty());
+        assert!(
+            results.findings.is_empty() && results.runs > 100,
+            "{swarm}: {:#?}",
+            results.findings
+        );
+    }
+}
