@@ -4,7 +4,7 @@ use super::baseline::{Document, SearchError, guarded, polling};
 use super::classes::{ChosenClass, ClassKey, Classes, EXHAUSTIVE_MAX, bisecting};
 use super::outages::{add_long_outages, add_single_points, round_down};
 use super::point::{Part, Point, PointFault};
-use super::recorder::Recorder;
+use super::recorder::{Recorder, Scope};
 use super::verdict::is_bug;
 use crate::diagnosis::{Diagnosis, DiagnosisError};
 use crate::firing::Firings;
@@ -133,7 +133,7 @@ impl Search {
             documents.into_iter().take(if options.only_single_points { 1 } else { usize::MAX })
         {
             let Recorder { classes: mut own, lookups, last_boot, .. } =
-                search.add_baseline(document, stopped)?;
+                search.add_baseline(document, Scope::All, stopped)?;
             let index = search.baselines.len() - 1;
             search.ensure_passes(index, stopped)?;
             search.note_unchecked(index);
@@ -239,10 +239,11 @@ impl Search {
     fn add_baseline(
         &mut self,
         document: Document,
+        scope: Scope,
         stopped: Stopped<'_>,
     ) -> Result<Recorder, SearchError> {
         let plan = Arc::new(document.load(&[])?);
-        let mut recorder = Recorder::new(plan.clone(), self.options.is_exhaustive, None);
+        let mut recorder = Recorder::new(plan.clone(), self.options.is_exhaustive, scope);
         let result = guarded(stopped, |it| {
             run_watched(&plan, polling(it), Firings::new(), Some(&mut recorder))
         })?;
@@ -316,33 +317,27 @@ impl Search {
         stopped: Stopped<'_>,
     ) -> Result<Vec<(usize, ChosenClass)>, SearchError> {
         // The scenario as written yields no points, but must pass too.
-        self.add_baseline(original.clone(), stopped)?;
+        self.add_baseline(original.clone(), Scope::WritesDuringFaults, stopped)?;
         self.ensure_passes(self.baselines.len() - 1, stopped)?;
         self.baselines.pop();
         self.outline.baselines.pop();
-        let mut classes = Vec::new();
-        for seed in
-            (1..SWARM_SEEDS).map(|more| (self.outline.seed + more) % SEED_END).collect::<Vec<_>>()
-        {
+        let (first, mut classes) = (self.outline.seed, Vec::new());
+        for seed in (1..SWARM_SEEDS).map(|more| (first + more) % SEED_END) {
             let (mut documents, runs) =
                 original.with_seed(seed).baselines(&mut Vec::new(), stopped)?;
             let mut document = documents.pop().expect("there is a baseline");
             document.description += &format!(", and with seed {seed}");
             self.outline.preparation_runs += runs;
-            let (recorder, index) =
-                (self.add_baseline(document, stopped)?, self.baselines.len() - 1);
+            let (recorder, index) = (
+                self.add_baseline(document, Scope::WritesDuringFaults, stopped)?,
+                self.baselines.len() - 1,
+            );
             self.ensure_passes(index, stopped)?;
-            for mut class in
-                recorder.classes.choose().into_iter().filter(|it| it.key.is_about_writes())
-            {
-                // The first point precedes the swarm's faults, so the first baselines have it already.
-                class.points.rotate_left(1);
-                classes.push((index, class));
-            }
+            classes.extend(recorder.classes.choose().into_iter().map(|class| (index, class)));
         }
         let further = SWARM_SEEDS - 1;
         self.outline.notes.push(format!(
-            "Of {further} further seeds of the swarm, only the disk writes are searched."
+            "Of {further} further seeds of the swarm, only the disk writes during its faults are searched."
         ));
         Ok(classes)
     }
@@ -374,7 +369,11 @@ impl Search {
         let assumed = plan.plugins().setups().find_map(|it| it.assumed_lookups(plan));
         let mut index = 0;
         if let Some(workload) = assumed.filter(|_| first_quarter.is_none()) {
-            self.add_baseline(document.with_workload("with assumed lookups", &workload), stopped)?;
+            self.add_baseline(
+                document.with_workload("with assumed lookups", &workload),
+                Scope::WritesDuringFaults,
+                stopped,
+            )?;
             (index, self.outline.assumes_lookups) = (self.baselines.len() - 1, true);
         }
         let plan =
@@ -437,7 +436,7 @@ impl Search {
     }
 
     /// Runs the baseline at `index` with the faults of `points`, which are in order of time.
-    /// `recorder` receives the record of the points that follow the last of them.
+    /// `recorder` receives the record of the points that follow the first of them.
     fn run_trial(
         &self,
         index: usize,
@@ -456,7 +455,7 @@ impl Search {
             plan.impact_since = Some(at);
         }
         let plan = Arc::new(plan);
-        let after = points.last().map(|it| it.begins() + SimDuration(1));
+        let after = Scope::After(points[0].begins() + SimDuration(1));
         let watcher = recorder.map(|it| it.insert(Recorder::new(plan.clone(), false, after)) as _);
         let outcome = guarded(stopped, |it| run_watched(&plan, polling(it), fired, watcher))?;
         let end_of =

@@ -19,6 +19,17 @@ use winstorm_sim::{World, kind};
 /// candidates for a second fault. Later ones are ignored.
 const REMEMBERED_MAX: usize = 1 << 20;
 
+/// The points that a [`Recorder`] collects.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Scope {
+    /// All points.
+    All,
+    /// The disk writes during the scenario's own faults.
+    WritesDuringFaults,
+    /// The candidates for a second fault, after a first fault at this time.
+    After(SimTime),
+}
+
 /// Watches a run and collects its points.
 pub(super) struct Recorder {
     wire: Option<WireWatch>,
@@ -32,8 +43,9 @@ pub(super) struct Recorder {
     pub instants: Vec<SimTime>,
     /// The time at which the last host was first powered on.
     pub last_boot: SimTime,
-    /// If set, only the points after this time are collected, and they are kept in `candidates`.
-    after: Option<SimTime>,
+    scope: Scope,
+    /// The number of the scenario's faults that have begun and not ended.
+    active_faults: u32,
     lineage: Lineage,
     /// The points with their classes and the numbers of their events in `lineage`.
     candidates: Vec<(ClassKey, Point, u32)>,
@@ -66,8 +78,8 @@ struct HostHistory {
 }
 
 impl Recorder {
-    /// Creates a recorder of all the points of a run, or only of those `after` a first fault.
-    pub(super) fn new(plan: Arc<Plan>, is_exhaustive: bool, after: Option<SimTime>) -> Recorder {
+    /// Creates a recorder. If `is_exhaustive`, it keeps every point instead of a sample of each class.
+    pub(super) fn new(plan: Arc<Plan>, is_exhaustive: bool, scope: Scope) -> Recorder {
         let kinds =
             plan.plugins().iter().flat_map(|it| it.reporting.message_kinds).copied().collect();
         let (latest, in_flight, writes, hosts, carriers, phase, points) = Default::default();
@@ -91,7 +103,8 @@ impl Recorder {
             lookups: Sample::new(64),
             instants: Vec::new(),
             last_boot: SimTime::ZERO,
-            after,
+            scope,
+            active_faults: 0,
             lineage: Lineage::default(),
             candidates: Vec::new(),
         }
@@ -116,11 +129,13 @@ impl EventWatcher for Recorder {
         observers: &RunObservers,
     ) -> bool {
         let (now, deriver, mut has_written) = (dispatched.event.time, &mut self.deriver, false);
-        let is_change = [kind::BEGIN, kind::END, kind::STEP]
-            .contains(&(dispatched.event.payload & !kind::INDEX));
-        deriver.phase += u32::from(is_change);
-        if dispatched.event.payload == kind::BOOT {
-            self.last_boot = now;
+        let event = dispatched.event.payload & !kind::INDEX;
+        deriver.phase += u32::from([kind::BEGIN, kind::END, kind::STEP].contains(&event));
+        match event {
+            kind::BOOT => self.last_boot = now,
+            kind::BEGIN => self.active_faults += 1,
+            kind::END => self.active_faults -= 1,
+            _ => {}
         }
         self.wire.as_mut().expect("the run has begun").drain(world, &mut |event| match event {
             WireEvent::Sent(message) => deriver.sent(message, now),
@@ -132,8 +147,10 @@ impl EventWatcher for Recorder {
         });
         let (lookups, end) = (&observers.metrics.lookups, SimTime::ZERO + deriver.plan.duration);
         let points = deriver.points.drain(..).filter(|it| it.1.begins() + SimDuration(1) < end);
-        let Some(after) = self.after else {
-            for (key, point, circumstances) in points {
+        let Scope::After(after) = self.scope else {
+            let (takes_all, is_during_fault) = (self.scope == Scope::All, self.active_faults > 0);
+            let wanted = points.filter(|it| takes_all || is_during_fault && it.0.is_about_writes());
+            for (key, point, circumstances) in wanted {
                 self.classes.add(key, point, &circumstances);
                 if self.instants.last() < Some(&point.at) && self.instants.len() < REMEMBERED_MAX {
                     self.instants.push(point.at);
