@@ -213,9 +213,12 @@ impl Case<'_, '_> {
             SimTime::MAX => format!("{who} will not refresh the name."),
             _ => format!("{who} does not refresh the name until {}.", clock(next)),
         };
+        // `granted` is when the response arrived. The server may have stopped while it was in transit.
+        let stopped = past.stopped.filter(|&at| at >= granted || past.started > granted);
+        let since = stopped.map_or(granted, |at| at.min(granted));
         if self.removed_by_step(server, name)
-            || self.wiped(server, granted, &refresh)
-            || self.restored(server, (granted, granted), &refresh)
+            || self.wiped(server, since, &refresh)
+            || self.restored(server, (since, granted), &refresh)
         {
             return true;
         }
@@ -253,7 +256,7 @@ impl Case<'_, '_> {
                 );
                 let setting = self.wins_setting(server, "burst_handling", Some(&true));
                 self.report(cause(Event, "wins.burst-not-stored", text).fix(setting, [false]))
-            } else if let Some(at) = past.stopped.filter(|&at| at >= granted).map(clock) {
+            } else if let Some(at) = stopped.map(clock) {
                 let text = format!("{own} lost its record of {name} when WINS stopped at {at}");
                 let strict = format!("{}=strict", self.wins_path(server, "commit"));
                 self.report(cause(Event, "wins.lost-in-restart", text).suggest([strict]))
