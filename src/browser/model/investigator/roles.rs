@@ -311,6 +311,8 @@ impl Case<'_, '_> {
                     "it has been running for longer"
                 }
                 Some(ElectionStep::Outranked(_, ElectionGround::Name)) => "its name sorts first",
+                // Both hosts won separate elections, so their ranks do not explain the outcome.
+                Some(ElectionStep::Won) => return None,
                 _ => "it ranked higher in the election",
             };
             (
