@@ -458,9 +458,7 @@ impl Search {
         let after = Scope::After(points[0].begins() + SimDuration(1));
         let watcher = recorder.map(|it| it.insert(Recorder::new(plan.clone(), false, after)) as _);
         let outcome = guarded(stopped, |it| run_watched(&plan, polling(it), fired, watcher))?;
-        let end_of =
-            |it: &Point| it.lasts(outage).map_or(SimTime::MAX, |lasts| it.begins() + lasts);
-        let healed = points.iter().map(end_of).fold(SimTime::ZERO, SimTime::max);
+        let healed = points.iter().map(|it| it.healed(outage)).fold(SimTime::ZERO, SimTime::max);
         Ok(Trial { faults, healed, plan, outcome })
     }
 

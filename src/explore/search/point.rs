@@ -74,12 +74,21 @@ impl Point {
     }
 
     /// Returns how long the fault lasts if a short outage lasts `outage`, or `None` if it never ends.
-    pub(super) fn lasts(&self, outage: SimDuration) -> Option<SimDuration> {
+    fn lasts(&self, outage: SimDuration) -> Option<SimDuration> {
         match self.fault {
             PointFault::Lost(_) => Some(SimDuration::ZERO),
             PointFault::Outage(_, lasts) => lasts,
             _ => Some(outage),
         }
+    }
+
+    /// Returns the time at which the fault is over, or [`SimTime::MAX`] if it never is. A lost disk is
+    /// never over, because its data does not come back.
+    pub(super) fn healed(&self, outage: SimDuration) -> SimTime {
+        let lasts = self
+            .lasts(outage)
+            .filter(|_| !matches!(self.fault, PointFault::Outage(Part::Disk(_), _)));
+        lasts.map_or(SimTime::MAX, |lasts| self.begins() + lasts)
     }
 
     /// Returns the outcome of the fault's trigger, if it has one, which saves a rehearsal.

@@ -5,8 +5,8 @@ use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::{ConditionEvaluation, ExpectKind, ExpectPlan, Plan};
 
 /// The time that a system gets to recover after an added fault has ended, unless the run is shorter
-/// than four times as much or a goal allows more.
-const RECOVERY_TIME: SimDuration = SimDuration::from_mins(10);
+/// than four times as much or a goal allows more. Browse lists, the slowest state, need most of it.
+const RECOVERY_TIME: SimDuration = SimDuration::from_hours(1);
 
 /// Returns `true` if the added faults, which had ended at `healed`, do not excuse `failure`.
 /// `expect` is `None` for an invariant that is checked in every run.
