@@ -50,7 +50,8 @@ pub(super) struct SearchArguments {
     /// Try every point at which a fault can occur, instead of a few of each class of similar points.
     #[arg(long)]
     exhaustive: bool,
-    /// Only take out each server, router and link for good, and rank them by what the clients lose.
+    /// Only try the permanent failure of each server, router, link, switch and power supply, and rank
+    /// them by what the clients lose.
     #[arg(long, conflicts_with_all = ["depth", "outage"])]
     single_points: bool,
     /// How long a short outage lasts, in simulated time [default: 30s].
@@ -225,7 +226,7 @@ impl SearchWorker<'_> {
         let guard = self.saved.store.lock_or_refuse().map_err(output_failure)?;
         let (mut report, mut stamp, _) = self.gather()?;
         if report.results.jobs > 0 {
-            let (done, all) = (grouped(report.results.jobs), pluralize(report.jobs(), "job"));
+            let (done, all) = (grouped(report.results.jobs), report.outline.planned_jobs());
             noteln!("resuming after {done} of {all}");
         }
         let mut is_intact = false;
@@ -255,7 +256,7 @@ impl SearchWorker<'_> {
         let (store, dir) = (&self.saved.store, self.arguments.folder());
         for _ in 0..ROUNDS_MAX {
             let done = self.work(None)?;
-            noteln!("this process completed {} of {}", done, pluralize(self.jobs(), "job"));
+            noteln!("this process completed {} of {}", done, self.search.outline().planned_jobs());
             if let Some(exit) = self.signals.received() {
                 noteln!("completed runs are saved; run the same command again to resume");
                 return Err(exit);
@@ -291,7 +292,7 @@ impl SearchWorker<'_> {
         // With `--until-failure`, a finding lowers `last`. The earlier jobs are still finished, so
         // that the first finding is the same with any number of threads.
         let (last, done) = (AtomicU64::new(last), AtomicU64::new(0));
-        let bar = progress_bar(self.jobs(), "{wide_bar} {pos} of {len} jobs, {msg}{eta} left");
+        let bar = progress_bar(self.jobs(), "{wide_bar} {pos} of {len}, {msg}{eta} left");
         let is_spent = || self.deadline.is_some_and(|deadline| (self.elapsed)() >= deadline);
         let next = |stopped: &(dyn Fn() -> bool + Sync)| {
             let wanted = 0..=last.load(Ordering::Relaxed);
@@ -441,8 +442,11 @@ fn with_inputs(
         let (folder, _) = name.split_once('/').expect("a scenario is written to a subfolder");
         // An LMHOSTS file may include a file that does not exist.
         for input in inputs.iter().filter(|it| it.is_file()) {
-            let copy = format!("{folder}/{}", name_beside(home, input));
-            if !files.contains_key(&copy) {
+            let beside = name_beside(home, input);
+            // The contents of an included scenario are already part of the text.
+            let is_needed = !beside.ends_with(".toml") || text.contains(&format!("{beside}\""));
+            let copy = format!("{folder}/{beside}");
+            if is_needed && !files.contains_key(&copy) {
                 let bytes =
                     std::fs::read(input).map_err(|e| OutputError::other("read", input, &e))?;
                 files.insert(copy, bytes);

@@ -9,7 +9,7 @@ use winstorm_scenario::metrics::impact::{
     AdverseEffect, Evidence, Health, Impact, ImpactKind, LookupPeriod, NOTICED_NS, NameNeed,
     PairEffect, PairOutcome, ProgramOutcome,
 };
-use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, LookupResult};
+use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, Lookup, LookupResult};
 use winstorm_scenario::{
     CompletedLookup, GroupRef, HostRef, NamesWanted, PerformsLookups, Plan, PropagationDelay,
     WorkloadPlan,
@@ -165,6 +165,13 @@ impl ImpactCollector {
     }
 
     pub(crate) fn looked_up(&mut self, plan: &Plan, ended: &CompletedLookup<'_>) {
+        if plan.impact_includes_owners
+            && ended.lookup.started >= self.since
+            && matches!(ended.lookup.answer, LookupResult::Ghost | LookupResult::RightlyAbsent)
+        {
+            let lookup = Lookup { answer: LookupResult::Failed, ..ended.lookup };
+            return self.looked_up(plan, &CompletedLookup { lookup, found: &[], ..*ended });
+        }
         let (lookup, name) = (&ended.lookup, ended.name);
         let need = self.needs.entry((plan.hosts[lookup.client as usize].group, name)).or_default();
         if !EVALUATED_RESULTS.contains(&lookup.answer) {

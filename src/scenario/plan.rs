@@ -65,6 +65,9 @@ pub struct Plan {
     pub source_digest: u64,
     /// The time of the change whose impact is to be analyzed, if any.
     pub impact_since: Option<SimTime>,
+    /// Whether the impact analysis counts a name as lost while its owner is down. No scenario key sets
+    /// this; a search does, because the failure that it adds may stop the owner.
+    pub impact_includes_owners: bool,
     /// Limitations that readers of the impact analysis need to know about.
     pub impact_caveats: Vec<String>,
     /// The guesses on which the impact analysis rests.

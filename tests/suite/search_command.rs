@@ -373,9 +373,9 @@ fn single_points_are_ranked_by_who_loses_which_names() {
     let text = here.run(0, "search spare.toml --single-points --out points").stdout;
     assert_contains(
         &text,
-        &["2 hosts of far-{1..2} lose FILES<20> until the end (≥", "near waits"],
+        &["2 hosts among far-{1..2} lose FILES<20> until the end (≥", "near waits"],
     );
-    assert_contains(&text, &["no effect: ", "server spare"]);
+    assert_contains(&text, &["no effect on lookups in that time: ", "server spare"]);
     let summary = here.json(0, "chart points");
     // Without the server, the near client still finds the name by broadcast.
     assert_eq!(summary["single_points"][0]["name"], "wins-a");
@@ -404,11 +404,33 @@ fn single_points_are_ranked_by_who_loses_which_names() {
 fn damage_that_the_scenario_causes_itself_is_not_charged_to_a_single_point() {
     let here = Workspace::new();
     let (scenario, _) = SITES.split_once("[[expect]]").expect("an expectation");
-    let cut =
-        "[[fault]]\nat = \"15min\"\ncrash = \"wins-a\"\n[host.spare]\non = \"north\"\nwins = {}\n";
+    let cut = "[[step]]\nat = \"15min\"\nshut_down = \"wins-a\"\n[host.spare]\non = \"north\"\nwins = {}\n";
     here.write("cut.toml", &format!("{scenario}{cut}"));
     let summary = here.json(0, "search cut.toml --single-points");
     assert_eq!(point(&summary, "spare")["lookups"]["losses"]["count"], 0, "{summary:#}");
+    assert_contains(&summary["notes"].to_string(), &["--set step="]);
+}
+
+#[test]
+fn a_single_point_fails_without_the_faults_of_the_scenario() {
+    let here = Workspace::new();
+    let (scenario, _) = SITES.split_once("[[expect]]").expect("an expectation");
+    let hosts_cut_off = |fault: &str| {
+        here.write("cut.toml", &format!("{scenario}[[fault]]\n{fault}\ncrash = \"wins-a\"\n"));
+        point(&here.json(0, "search cut.toml --single-points"), "line")["lookups"]["hosts_cut_off"]
+            .clone()
+    };
+    assert_eq!(hosts_cut_off("at = \"2min\""), 2);
+    // A fault that lasts for the whole run is part of the network.
+    assert_ne!(hosts_cut_off("at = \"0s\""), 2);
+}
+
+#[test]
+fn a_name_is_lost_when_its_owner_fails_with_the_part() {
+    let here = Workspace::new();
+    let summary = here.json(0, "search sites.toml --single-points --set host.files.power=\"rack\"");
+    assert_eq!(point(&summary, "rack")["lookups"]["hosts_cut_off"], 3, "{summary:#}");
+    assert_contains(&summary["statements"][0].to_string(), &["the worst is power supply rack"]);
 }
 
 #[test]
@@ -419,7 +441,7 @@ fn a_host_that_does_not_try_again_recovers_with_the_others_of_its_entry() {
     let network = network.replace("wins = {}", "wins = { partners = [\"wins-b\"] }");
     // Without wins-a, nobody answers from 10 to 13 minutes. The last lookup of far-1 is in that time.
     let rest = r#"host.wins-b = { on = "north", wins = { partners = ["wins-a"], pull_interval = "1min" } }
-fault = [{ at = "10min", lasts = "3min", pause = "wins-b" }]
+step = [{ at = "10min", shut_down = "wins-b" }, { at = "12min", start = "wins-b" }]
 workload.early.lookups = { hosts = "far-1", names = ["files"], every = "1min", distribution = "fixed", from = "4min", until = "12min", cache = false }
 workload.all.lookups = { hosts = "far-2", names = ["files"], every = "1min", distribution = "fixed", from = "4min", cache = false }
 "#;
@@ -445,11 +467,11 @@ fn guessed_lookups_are_labeled_and_missing_lookups_are_not_zero() {
     here.write("idle.toml", SITES.split_once("[workload").expect("a workload").0);
     assert_contains(&here.run(0, "search idle.toml --single-points").stdout, &[guess]);
 
-    // Lookups of a name whose owner is down cannot be evaluated.
-    let own =
-        here.run(0, &format!("{search} --set workload.work.lookups.names=[\"wins-a\"] --out own"));
-    assert_contains(&own.stdout, &["not measured: server wins-a"]);
-    assert_contains(&read_file(here.dir.join("own/single-points.csv")), &["server,wins-a,,,,,,0,"]);
+    // A client that fails with the part performs no lookups.
+    let sets = "--set host.near.power=\"rack\" --set workload.work.lookups.hosts=\"near\"";
+    let own = here.run(0, &format!("{search} {sets} --out own"));
+    assert_contains(&own.stdout, &["not measured: power supply rack"]);
+    assert_contains(&read_file(here.dir.join("own/single-points.csv")), &["supply,rack,,,,,,0,"]);
 }
 
 #[test]

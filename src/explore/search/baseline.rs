@@ -15,7 +15,9 @@ use winstorm_base::SimTime;
 use winstorm_scenario::document::override_value;
 use winstorm_scenario::language::Kind;
 use winstorm_scenario::metrics::search::{AddedFault, Witness};
-use winstorm_scenario::{DrawnActions, Plan, Plugins, SweepPlan, load_text};
+use winstorm_scenario::{
+    DrawnActions, FaultPlan, FaultSchedule, Plan, Plugins, SweepPlan, load_text,
+};
 
 const FAULT: &str = "fault";
 const ALL_INVARIANTS: &str = r#"{ always = "all invariants hold", invariants_hold = true }"#;
@@ -141,9 +143,25 @@ impl Document {
         Ok((all.into_iter().map(|it| it.without_invalid_expectations(notes)).collect(), 1))
     }
 
-    /// Returns this scenario with a further workload, given as an inline table.
-    pub(super) fn with_workload(&self, description: &str, workload: &str) -> Document {
-        self.changed(description, |scenario| {
+    /// Returns this scenario without the faults that are events, or `None` if it has none. A fault that
+    /// lasts for the whole run describes the network, and is kept. `plan` is the plan of this scenario.
+    pub(super) fn without_faults(&self, plan: &Plan) -> Option<Document> {
+        let is_event = |fault: &FaultPlan| {
+            !matches!(fault.schedule, FaultSchedule::At(SimTime::ZERO))
+                || fault.trigger.is_some()
+                || fault.lasts.is_some()
+        };
+        let events = plan.faults.iter().enumerate().filter(|it| is_event(it.1));
+        let list = self.scenario.index_of(FAULT)?;
+        let paths = Vec::from_iter(events.map(|(index, _)| [list, index]));
+        let quiet = || self.changed("without the scenario's faults", |it| it.cut(&paths));
+        (!paths.is_empty()).then(|| quiet().without_invalid_expectations(&mut Vec::new()))
+    }
+
+    /// Returns this scenario with the assumed lookups `workload`, given as an inline table.
+    pub(super) fn with_assumed_lookups(&self, workload: &str) -> Document {
+        let and = if self.description.is_empty() { "" } else { ", and " };
+        self.changed(&format!("{}{and}with assumed lookups", self.description), |scenario| {
             let all = scenario.set("workload", NodeForm::Table);
             let entry = override_value(0, 0, &format!("{{ assumed-lookups = {workload} }}"));
             all.children.extend(ScenarioNode::read(&all.vocabulary, "", &entry, all.kind).children);

@@ -175,7 +175,7 @@ impl ClassKey {
             Actor::Client => "a client",
         };
         let after_send =
-            |actor, kind| format!("{} loses power after a {}", who(actor), message_noun(kind));
+            |actor, kind| format!("{} loses power after one {}", who(actor), message_noun(kind));
         let write = |actor, kind, writes| {
             format!("{} loses power, and a write of the {kind} is {writes}", who(actor))
         };
@@ -195,11 +195,11 @@ impl ClassKey {
             }
             ClassKey::Lost(actor, kind) => (
                 PointKind::LostMessage,
-                format!("a {} from {} is lost", message_noun(kind), who(actor)),
+                format!("one {} from {} is lost", message_noun(kind), who(actor)),
             ),
             ClassKey::Down(part, kind) => (
                 PointKind::NetworkDown,
-                format!("{} ahead of a {}", part.failure(plan).1, message_noun(kind)),
+                format!("{} ahead of one {}", part.failure(plan).1, message_noun(kind)),
             ),
         }
     }

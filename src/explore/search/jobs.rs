@@ -22,7 +22,7 @@ use winstorm_scenario::metrics::search::{
 };
 use winstorm_scenario::metrics::single_points::SinglePoint;
 use winstorm_scenario::metrics::{Coverage, RunResult, Verdict};
-use winstorm_scenario::{EntryRef, FaultRef, Plan, SweepPlan};
+use winstorm_scenario::{EntryRef, FaultRef, PerformsLookups, Plan, SweepPlan};
 
 /// The number of second faults that are tried with each first fault, unless the search is exhaustive.
 const SECOND_FAULTS: usize = 8;
@@ -147,9 +147,14 @@ impl Search {
         if loaded.plan.swarm.is_some() && !options.only_single_points {
             classes.extend(search.further_seeds(&original, stopped)?);
         }
-        if !search.baselines[0].plan.faults.is_empty() {
+        if !search.baselines[0].plan.faults.is_empty() && !options.only_single_points {
             let note =
-                "The scenario's own faults occur in every run, so an added fault may overlap them.";
+                "A temporary fault is added to the scenario's own faults, and may overlap them.";
+            search.outline.notes.push(note.into());
+        }
+        if !loaded.plan.impact_guesses.is_empty() {
+            let note =
+                "The scenario's guesses are taken as written; their alternatives are not tried.";
             search.outline.notes.push(note.into());
         }
         let (first_quarter, last_boot) = first.expect("there is a baseline");
@@ -226,7 +231,8 @@ impl Search {
                 + ".",
         ];
         lines.extend(witness.faults.iter().map(|it| format!("Added fault: {}.", it.description)));
-        lines.push(format!("Violates \"{}\": {}.", witness.violated, witness.detail));
+        lines.push(format!("Fails: {}.", witness.violated));
+        lines.push(format!("Seen: {}.", witness.detail));
         lines.extend(witness.cause.iter().map(|cause| format!("Cause: {cause}")));
         let left_out = witness.excused.iter().map(|&index| plan.expects[index].title());
         lines.extend(left_out.map(|title| format!("Left out, because it fails too: \"{title}\".")));
@@ -366,24 +372,46 @@ impl Search {
         if classes.is_empty() {
             return Ok(Vec::new());
         }
-        let assumed = plan.plugins().setups().find_map(|it| it.assumed_lookups(plan));
-        let mut index = 0;
-        if let Some(workload) = assumed.filter(|_| first_quarter.is_none()) {
-            self.add_baseline(
-                document.with_workload("with assumed lookups", &workload),
-                Scope::WritesDuringFaults,
-                stopped,
-            )?;
-            (index, self.outline.assumes_lookups) = (self.baselines.len() - 1, true);
+        if plan
+            .steps
+            .iter()
+            .any(|it| it.at >= at && it.action.facts.of::<PerformsLookups>().next().is_none())
+        {
+            let note = "The scenario's steps also occur after a permanent failure; `--set step=` removes them.";
+            self.outline.notes.push(note.into());
         }
-        let plan =
-            Arc::new(Plan { impact_since: Some(at), ..self.baselines[index].document.load(&[])? });
+        if classes.iter().any(|it| it.count > it.points.len() as u64) {
+            let note =
+                "Only a few of the potential browsers fail permanently; `--exhaustive` tries each.";
+            self.outline.notes.push(note.into());
+        }
+        let mut changed = document.without_faults(plan);
+        let assumed = plan.plugins().setups().find_map(|it| it.assumed_lookups(plan));
+        if let Some(workload) = assumed.filter(|_| first_quarter.is_none()) {
+            changed = Some(changed.as_ref().unwrap_or(document).with_assumed_lookups(&workload));
+            self.outline.assumes_lookups = true;
+        }
+        let index = if changed.is_some() { self.baselines.len() } else { 0 };
+        if let Some(document) = changed {
+            self.add_baseline(document, Scope::WritesDuringFaults, stopped)?;
+        }
+        let plan = Arc::new(self.with_impact(self.baselines[index].document.load(&[])?, at));
         let reference =
             guarded(stopped, |it| run_watched(&plan, polling(it), Firings::new(), None))?;
         self.reference = Some((index, reference.map_err(SearchError::Internal)?));
         self.outline.preparation_runs += 1;
         self.outline.single_points_from_ns = at.0;
         Ok(classes.into_iter().map(|class| (index, class)).collect())
+    }
+
+    /// Returns `plan` with the impact analysis of a permanent failure at the time `at`. Assumed lookups
+    /// ask for every host, so the loss of a server's own name would say nothing about the network.
+    fn with_impact(&self, plan: Plan, at: SimTime) -> Plan {
+        Plan {
+            impact_since: Some(at),
+            impact_includes_owners: !self.outline.assumes_lookups,
+            ..plan
+        }
     }
 
     /// Orders the jobs in rounds: one point of every class, then a second point of every class, and so on.
@@ -452,7 +480,7 @@ impl Search {
             entries.zip(points).filter_map(|(entry, it)| Some((entry, it.firing()?))).collect();
         let mut plan = document.load(&faults)?;
         if let [Point { at, fault: PointFault::Outage(_, None) }] = *points {
-            plan.impact_since = Some(at);
+            plan = self.with_impact(plan, at);
         }
         let plan = Arc::new(plan);
         let after = Scope::After(points[0].begins() + SimDuration(1));

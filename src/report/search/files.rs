@@ -196,7 +196,8 @@ fn page(report: &SearchReport, charts: &[RenderedChart<'_>]) -> String {
         for file in group {
             let link = format!("<a href=\"{0}\">{0}</a>", escape(&file.name));
             page.markup(&format!("<h3>{}</h3>\n<p>{link}</p>", escape(&file.headline())));
-            let details = report.details(file.witness).into_iter();
+            let details =
+                report.details(file.witness).into_iter().chain(file.commands(Path::new("")));
             page.table(&[], details.map(|(label, text)| td("t", label) + td("", text)));
         }
     }
@@ -224,5 +225,8 @@ fn page(report: &SearchReport, charts: &[RenderedChart<'_>]) -> String {
     });
     page.table(&["kind of fault", "#classes", "#points", "#tried"], rows);
     report.outline.notes.iter().for_each(|it| page.paragraph("soft", it));
+    if !report.results.coverage.is_empty() {
+        page.markup("<p><a href=\"coverage.html\">The state coverage of these runs</a></p>");
+    }
     page.end()
 }

@@ -1,6 +1,6 @@
 //! Reports on a search: the terminal summary, JSON, tables, a chart and a page.
 //!
-//! A search chooses its runs deliberately, so they are no random sample. No report therefore gives a
+//! A search chooses its runs deliberately, so they are not a random sample. No report gives a
 //! failure rate, and none says "all" unless every point was tried.
 
 mod files;

@@ -1,5 +1,6 @@
 //! The results of a search so far, their verdict, and the statements that all reports share.
 
+use super::single_points::part;
 use crate::command::{command_line, path_argument};
 use crate::coverage::coverage_violations;
 use crate::format::{grouped, pluralize, sorted_by_key};
@@ -171,10 +172,14 @@ impl SearchReport {
         self.missing_jobs() == 0 && classes.all(|(index, it)| self.tried(index) == it.points)
     }
 
+    pub(super) fn has_only_single_points(&self) -> bool {
+        self.outline.classes.iter().all(|it| it.kind == PointKind::SinglePoint)
+    }
+
     /// Returns the statements that summarize the search, starting with the most important one.
     pub(super) fn statements(&self) -> Vec<String> {
         let (results, counts) = (&self.results, self.counts(None));
-        let is_permanent = self.outline.classes.iter().all(|it| it.kind == PointKind::SinglePoint);
+        let is_permanent = self.has_only_single_points();
         let all = pluralize(
             counts.points,
             if is_permanent { "permanent failure" } else { "single fault" },
@@ -193,8 +198,7 @@ impl SearchReport {
             }
         };
         if self.missing_jobs() == 0 && counts.tried < counts.points {
-            let classes = pluralize(counts.classes, "class");
-            first += &format!(" (a few of each of {classes})");
+            first += " (a few of each class)";
             if !self.options.iter().any(|it| it == "--exhaustive") {
                 first += "; --exhaustive tries the rest";
             }
@@ -211,10 +215,16 @@ impl SearchReport {
             let expectations = pluralize(results.impact.len() as u64, "expectation");
             statements.push(format!("added faults have an impact on {expectations}"));
         }
-        let points = results.single_points.iter().filter(|it| it.is_harmful()).count() as u64;
-        if points > 0 {
+        let mut harmful = self.single_points();
+        harmful.retain(|it| it.is_harmful());
+        if let Some(worst) = harmful.first() {
             let tried = pluralize(results.single_points.len() as u64, "part");
-            statements.push(format!("the permanent failure of {points} of {tried} has an effect"));
+            let (count, worst) = (harmful.len(), part(worst));
+            let text = format!(
+                "the permanent failure of {count} of {tried} has an effect; the worst is {worst}"
+            );
+            let is_first = is_permanent && results.findings.is_empty();
+            statements.insert(if is_first { 0 } else { statements.len() }, text);
         }
         statements.extend(coverage_violations(&results.coverage, &self.catalogue));
         if self.missing_jobs() == 0 {
@@ -230,8 +240,8 @@ impl SearchReport {
 
     /// Returns a statement of the missing jobs, or `None` if the search is complete.
     pub(super) fn missing(&self) -> Option<String> {
-        let (done, jobs) = (grouped(self.results.jobs), pluralize(self.jobs(), "planned job"));
-        (self.missing_jobs() > 0).then(|| format!("only {done} of {jobs} are finished"))
+        let (done, jobs) = (grouped(self.results.jobs), self.outline.planned_jobs());
+        (self.missing_jobs() > 0).then(|| format!("only {done} of the planned {jobs} are finished"))
     }
 
     /// Returns the labeled lines that describe a witness: its faults, its failure and its cause.

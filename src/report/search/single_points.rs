@@ -58,7 +58,10 @@ pub(super) fn effects(point: &SinglePoint, most: usize, listed: usize) -> Vec<St
 pub(super) fn conditions(report: &SearchReport) -> String {
     let (from, end) = (report.outline.single_points_from_ns, report.outline.duration_ns);
     let rest = duration(seconds(end.saturating_sub(from)));
-    format!("each part fails at {} and stays out for the remaining {rest}", clock(seconds(from)))
+    format!(
+        "each part fails alone at {} and stays out for the remaining {rest}",
+        clock(seconds(from))
+    )
 }
 
 /// Returns a warning if the lookups by which the points were measured are guessed.
@@ -76,9 +79,7 @@ pub(super) fn guess(report: &SearchReport) -> Option<&'static str> {
 pub(super) fn caveats(report: &SearchReport) -> Vec<String> {
     let points = &report.results.single_points;
     let unmeasured = points.iter().any(|it| it.lookups.is_none()).then(|| {
-        format!(
-            "\"{NOT_MEASURED}\" means that no running host's name was looked up after the failure"
-        )
+        format!("\"{NOT_MEASURED}\" means that no lookup after the failure could be evaluated")
     });
     let own = unique_in_order(points.iter().flat_map(|it| it.caveats.iter().cloned()));
     guess(report).map(String::from).into_iter().chain(unmeasured).chain(own).collect()
@@ -165,7 +166,7 @@ fn name_loss(loss: &NameLoss, listed: usize) -> String {
         {
             list(&loss.entries, listed)
         }
-        _ => format!("{} of {}", pluralize(loss.hosts, "host"), list(&loss.entries, listed)),
+        _ => format!("{} among {}", pluralize(loss.hosts, "host"), list(&loss.entries, listed)),
     };
     name_effect(loss, &who, &list(&loss.names, listed))
 }

@@ -24,7 +24,7 @@ use winstorm_scenario::metrics::search::Witness;
 const SHOWN_MAX: usize = 5;
 /// The heading of the impact section.
 pub(super) const IMPACT: &str =
-    "expectations that an added fault is bound to break; these are not bugs";
+    "expectations that fail as a direct result of an added fault; these are not bugs";
 
 /// Information for the summary of a search that is not part of its results.
 #[derive(Clone, Default, Debug)]
@@ -119,7 +119,7 @@ pub fn search_text(report: &SearchReport, extras: &SearchExtras<'_>, style: Styl
     let (coverage, catalogue) = (&report.results.coverage, &report.catalogue);
     if verbose {
         out += &coverage_text(coverage, catalogue, style);
-    } else if !coverage.is_empty() {
+    } else if !coverage.is_empty() && !report.has_only_single_points() {
         heading(&mut out, "state coverage", style);
         out.extend(coverage_summary(coverage, catalogue).iter().map(|it| format!("  {it}\n")));
     }
@@ -182,7 +182,8 @@ fn points(out: &mut String, report: &SearchReport, verbose: bool, style: Style) 
     table(out, &COLUMNS, rows.collect(), style);
     more(out, harmful.len(), shown, " with an effect");
     let mut lines = Vec::new();
-    for (label, is_measured) in [("no effect", true), (NOT_MEASURED, false)] {
+    for (label, is_measured) in [("no effect on lookups in that time", true), (NOT_MEASURED, false)]
+    {
         let parts = Vec::from_iter(
             others.iter().filter(|it| it.lookups.is_some() == is_measured).map(|it| part(it)),
         );

@@ -8,6 +8,7 @@ use super::coverage::Coverage;
 use super::single_points::SinglePoint;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use winstorm_base::figures::pluralize;
 use winstorm_base::sort_by_key;
 
 /// What a search is going to try. The outline is known before the first job runs.
@@ -170,6 +171,14 @@ pub struct SearchResults {
     pub single_points: Vec<SinglePoint>,
     /// The states in which the protocols handled each message and timer.
     pub coverage: Coverage,
+}
+
+impl SearchOutline {
+    /// Returns the number of jobs with a noun, such as `40 runs`. A job of pairs is a group of runs.
+    pub fn planned_jobs(&self) -> String {
+        let noun = if self.pair_jobs == 0 { "run" } else { "job" };
+        pluralize(self.single_jobs + self.pair_jobs, noun)
+    }
 }
 
 impl SearchResults {
