@@ -1,9 +1,9 @@
 //! Repair of the updates that were in flight when members left.
 
 use super::{GlobalUpdates, Lock, Sending, observe_commit, send};
-use crate::context::Context;
-use crate::wire::{RepairReport, SequencedUpdate, UpdateMessage};
-use crate::{ClusterObservation, NodeSet};
+use crate::context::{Context, Notice};
+use crate::wire::{RepairReport, SequencedUpdate, UpdateMessage, errors};
+use crate::{ClusterObservation, NodeId, NodeSet, Update};
 use winstorm_base::sort_by_key;
 
 impl GlobalUpdates {
@@ -26,6 +26,7 @@ impl GlobalUpdates {
         self.repairing = true;
         self.catching_up = NodeSet::EMPTY;
         self.asked = None;
+        self.withdraw_joins(cx);
         let skips =
             cx.config.profile.injected_bugs.no_locker_succession && was_locker != self.locker;
         let mut known: Vec<SequencedUpdate> = self.last.clone().into_iter().collect();
@@ -50,6 +51,43 @@ impl GlobalUpdates {
             }
             Some(locker) => send(locker, UpdateMessage::Report(report), cx),
             None => {}
+        }
+    }
+
+    /// Refuses the `NodeUp` updates that this node has proposed but has not begun to deliver,
+    /// because a regroup ends every join that is in progress.
+    fn withdraw_joins(&mut self, cx: &mut Context<'_>) {
+        let delivering = match &self.sending {
+            Sending::Spreading { what, .. } if what.origin.node == cx.me => {
+                Some(what.origin.number)
+            }
+            _ => None,
+        };
+        if let Sending::Requested { update: Update::NodeUp { .. }, .. } = self.sending {
+            self.sending = Sending::No;
+        }
+        self.proposals.retain(|proposal| {
+            let is_withdrawn = matches!(proposal.update, Update::NodeUp { .. })
+                && delivering != Some(proposal.number);
+            if is_withdrawn {
+                let result = Err(errors::JOIN_ABORTED);
+                cx.notice(Notice::Proposed { asker: proposal.asker, result });
+            }
+            !is_withdrawn
+        });
+    }
+
+    /// Stops sending updates to `node`, whose join had ended when its `NodeUp` update was applied.
+    ///
+    /// The node is not a member, so it would never acknowledge an update, and no regroup would
+    /// remove it.
+    pub(crate) fn not_admitted(&mut self, node: NodeId, cx: &mut Context<'_>) {
+        self.members.remove(node);
+        if let Sending::Spreading { left, waiting_for, .. } = &mut self.sending {
+            left.0.iter_mut().for_each(|nodes| nodes.remove(node));
+            if *waiting_for == node && !self.repairing {
+                self.deliver_to_next(cx);
+            }
         }
     }
 

@@ -93,7 +93,7 @@ impl Service {
         let (members, epoch) = (self.membership.members(), self.membership.epoch());
         if !members.contains(node) {
             // A regroup has ended this join in the meantime.
-            return;
+            return self.updates.not_admitted(node, cx);
         }
         if node != cx.me {
             self.quorum.members_changed(members, epoch, &self.database, cx);
