@@ -292,6 +292,9 @@ impl Quorum {
     ) {
         self.journal.epoch = epoch;
         let gone = self.members.without(members);
+        if !self.members.is_empty() && !self.members.is_superset(members) {
+            self.volume.repeat_epoch(cx);
+        }
         self.members = members;
         self.in_cluster = true;
         self.announced = self.announced.intersection(members);

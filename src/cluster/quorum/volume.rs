@@ -10,7 +10,8 @@
 //! ```
 //!
 //! Limitation: a replica that missed a deletion keeps the file, which reappears if that replica is
-//! in the majority that is read. Registry checkpoint files are then deleted again.
+//! in the majority that is read. Registry checkpoint files are then deleted again. A node
+//! that joins receives the epoch, but receives each other file only when that file is next written.
 
 use super::log::LOG;
 use crate::context::Context;
@@ -125,6 +126,17 @@ impl QuorumVolume {
         self.places = nodes.iter().map(FileLocation::Replica).collect();
         self.replicas = Some(Replicas::default());
         self.send(Purpose::ReadEpoch, EPOCH, FileOperation::Read, cx);
+    }
+
+    /// Writes the coordinator's epoch to the replicas again, because a node has joined.
+    ///
+    /// The node may have missed the epoch or lost its disk. If the epoch were left on less than a
+    /// majority, the next coordinator could reuse it, and older files would then count as newer.
+    pub(super) fn repeat_epoch(&mut self, cx: &mut Context<'_>) {
+        if let Some(epoch) = self.replicas.as_ref().and_then(|replicas| replicas.epoch) {
+            let work = FileOperation::Replace(epoch.to_le_bytes().to_vec());
+            self.begin(FilePurpose::Nothing, EPOCH, work, cx);
+        }
     }
 
     /// Closes the volume and abandons all unfinished operations, returning their purposes.
