@@ -37,6 +37,8 @@ pub(super) trait ClusterInspector {
     /// Returns the sequence number of a node's database, or `None` if the node does not consider
     /// itself a member.
     fn sequence(&self, node: NodeId) -> Option<u64>;
+    /// Returns the sequence number of a node's database, even if the node is not a member yet.
+    fn local_sequence(&self, node: NodeId) -> Option<u64>;
     /// Returns `true` if a node considers itself a member and the quorum owner.
     fn holds_quorum(&self, node: NodeId) -> bool;
     /// Returns the resources in a node's database.
@@ -178,6 +180,10 @@ impl ClusterInspector for ClusterStateView<'_> {
     fn sequence(&self, node: NodeId) -> Option<u64> {
         let service = self.service(node);
         service.filter(|service| service.is_member()).map(|service| service.database().sequence)
+    }
+
+    fn local_sequence(&self, node: NodeId) -> Option<u64> {
+        self.database(node).map(|database| database.sequence)
     }
 
     fn holds_quorum(&self, node: NodeId) -> bool {

@@ -94,6 +94,11 @@ pub(super) struct Invariants {
     in_cluster: NodeSet,
     /// The nodes that were restored from an image, and have not formed or joined since.
     restored: NodeSet,
+    /// The sequence number of the database of each restored node that is forming the cluster.
+    forming_restored: SortedMap<NodeId, u64>,
+    /// The sequence number of the database of a restored node that stopped while it was forming the
+    /// cluster without a log to replay. The node may have started a new log from that database.
+    outdated_log: Option<u64>,
     /// Whether any node has challenged for or defended the quorum since all nodes last agreed on
     /// the membership. A violation is attributed to unsafe arbitration only while this is `true`.
     disputed: bool,
@@ -190,7 +195,10 @@ impl Invariants {
             );
         }
         self.last_applied.remove(&node);
-        self.replayed.remove(&node);
+        let has_replayed = self.replayed.remove(&node).is_some();
+        if let Some(sequence) = self.forming_restored.remove(&node).filter(|_| !has_replayed) {
+            self.outdated_log = Some(sequence);
+        }
         self.holders.remove(node);
         self.in_cluster.remove(node);
         self.resets.remove(&node);
@@ -314,6 +322,8 @@ impl Invariants {
             ClusterObservation::Formed => {
                 self.in_cluster.insert(node);
                 self.formed(cx);
+                self.outdated_log = None;
+                self.forming_restored.remove(&node);
                 self.restored.remove(node);
                 self.settle(plan);
             }
@@ -330,6 +340,11 @@ impl Invariants {
             }
             ClusterObservation::ArbitrationEnded { won: false } => {
                 self.resets.remove(&node);
+            }
+            ClusterObservation::ArbitrationEnded { won: true } if self.restored.contains(node) => {
+                if let Some(sequence) = cx.cluster.local_sequence(node) {
+                    self.forming_restored.insert(node, sequence);
+                }
             }
             ClusterObservation::DiskHeld { disk, held }
                 if plan.config.quorum_disk() == Some(disk) =>
@@ -405,8 +420,10 @@ impl Invariants {
         // A node that was paused in the meantime may stop at this same instant.
         let Some(has) = cluster.sequence(node) else { return };
         let newest = self.committed.last_key_value().map_or(0, |(newest, _)| *newest);
-        // A restored node that finds no quorum log to replay cannot know what it has lost.
-        let is_excused = self.restored.contains(node) && !self.replayed.contains_key(&node);
+        // A restored node that finds no quorum log to replay cannot know what it has lost, and
+        // neither can a node that replays the log that such a node started.
+        let is_excused = self.restored.contains(node) && !self.replayed.contains_key(&node)
+            || self.outdated_log == Some(has);
         if newest > has && !is_excused {
             let action = format!(
                 "forms the cluster with its database as of update {has}, but update {newest} was \
@@ -417,7 +434,7 @@ impl Invariants {
             cx.blame(rule::NOTHING_COMMITTED_LOST, quirk, &action);
         } else if let Some((from, changes)) = self.replayed.remove(&node) {
             let is_lost = |(sequence, digest): &(&u64, &u64)| changes.get(sequence) != Some(digest);
-            let lost = self.committed.range(from + 1..).find(is_lost);
+            let lost = self.committed.range(from + 1..).find(is_lost).filter(|_| !is_excused);
             if let Some((&sequence, _)) = lost {
                 let instead = match changes.contains_key(&sequence) {
                     true => ": its log has a different change with that sequence number",

@@ -57,6 +57,9 @@ impl ClusterInspector for Fake {
     fn sequence(&self, _: NodeId) -> Option<u64> {
         Some(self.sequence)
     }
+    fn local_sequence(&self, _: NodeId) -> Option<u64> {
+        Some(self.sequence)
+    }
     fn holds_quorum(&self, node: NodeId) -> bool {
         node == A
     }
