@@ -136,6 +136,15 @@ impl Case<'_, '_> {
         });
         let (&longest, &spent) = longest?;
         let node = spent.node;
+        // The arbitration phase lasts until a node takes the group. If most of the phase came
+        // after the arbitration was won, the arbitration timers are not the cause.
+        if let (Phase::Arbitration, Some(start)) = (longest, outage.start) {
+            let won = ClusterObservation::ArbitrationEnded { won: true };
+            let win = history.on(node).rfind(|it| outage.contains(*it) && it.is(won));
+            if win.is_some_and(|it| it.at.since(start.at) * 2 < spent.time) {
+                return None;
+            }
+        }
         // The timing of the recovery is irrelevant if the owner does not start the group at all.
         let is_declined = matches!(longest, Phase::Declined(_));
         for (&phase, &spent) in &phases {
@@ -207,6 +216,13 @@ impl Case<'_, '_> {
             let mut only = None;
             let next = match event.kind.observed() {
                 _ if event.is_departure() && !event.has_member => Some(Phase::NoCluster),
+                // The first departure of the owner has already been detected.
+                _ if event.is_departure()
+                    && owner == Some(event.node)
+                    && is_in(Phase::Arbitration) =>
+                {
+                    continue;
+                }
                 _ if event.is_departure() && owner == Some(event.node) => Some(Phase::Detection),
                 Some(RegroupBegan) if is_in(Phase::Detection) => Some(Phase::Regroup),
                 Some(ArbitrationBegan { .. }) if is_in(Phase::Regroup) => Some(Phase::Arbitration),
