@@ -402,8 +402,10 @@ impl QuorumJournal {
                 on.cx.log(ClusterEvent::QuorumNearlyFull);
                 on.cx.log(ClusterEvent::QuorumWriteFailed { error: errors::DISK_FULL });
                 on.cx.log(ClusterEvent::CheckpointNotObtained);
-                self.old_checkpoints.push(saving.checkpoint.number);
-                self.delete_old(on);
+                // The older files must stay. After an interrupted checkpoint, the log refers to one
+                // of them and not to the newest file.
+                let name = log::checkpoint_name(saving.checkpoint.number);
+                on.volume.begin(FilePurpose::Nothing, &name, FileOperation::Delete, on.cx);
                 let is_form = saving.reason == Reason::Form;
                 report(saving.waiting_change, Err(errors::NOT_ENOUGH_SPACE), on.cx);
                 is_form.then_some(Event::Formed(Err(errors::DISK_FULL)))
