@@ -130,7 +130,11 @@ pub(super) fn main(plugins: &Plugins, arguments: &SearchArguments) -> Result<Exi
         Err(SearchError::FailsAlready { witness, baseline, text }) => {
             return fails_already(arguments, &witness, &baseline, text, &plan.plan.files);
         }
-        Err(error @ (SearchError::NoPoints(_) | SearchError::SeedTooLarge)) => {
+        Err(
+            error @ (SearchError::NoPoints(_)
+            | SearchError::SeedTooLarge
+            | SearchError::TooManyTriggers),
+        ) => {
             return Err(usage_error!("{error}"));
         }
         Err(error) => return Err(signals.received().unwrap_or_else(|| report_fatal(error))),
@@ -229,10 +233,10 @@ impl SearchWorker<'_> {
             let (done, all) = (grouped(report.results.jobs), report.outline.planned_jobs());
             noteln!("resuming after {done} of {all}");
         }
-        let mut is_intact = false;
+        let (mut is_intact, mut done) = (false, 0);
         for _ in 0..ROUNDS_MAX {
             let findings = report.results.findings.values().map(|it| it.job);
-            self.work(findings.min().filter(|_| self.arguments.until_failure))?;
+            done += self.work(findings.min().filter(|_| self.arguments.until_failure))?;
             (report, stamp, is_intact) = self.gather()?;
             if is_intact {
                 break;
@@ -240,6 +244,9 @@ impl SearchWorker<'_> {
         }
         if !is_intact {
             return Err(faulty_disk(&self.arguments.folder()));
+        }
+        if done == 0 && self.is_spent() && report.missing_jobs() > 0 {
+            noteln!("warning: the budget was too short for any progress; use a larger one");
         }
         let interrupted = self.signals.received().filter(|_| report.missing_jobs() > 0);
         self.write_and_show(&report, &guard)?;
@@ -281,6 +288,10 @@ impl SearchWorker<'_> {
         Err(faulty_disk(&dir))
     }
 
+    fn is_spent(&self) -> bool {
+        self.deadline.is_some_and(|deadline| (self.elapsed)() >= deadline)
+    }
+
     fn jobs(&self) -> u64 {
         self.search.outline().single_jobs + self.search.outline().pair_jobs
     }
@@ -293,7 +304,6 @@ impl SearchWorker<'_> {
         // that the first finding is the same with any number of threads.
         let (last, done) = (AtomicU64::new(last), AtomicU64::new(0));
         let bar = progress_bar(self.jobs(), "{wide_bar} {pos} of {len}, {msg}{eta} left");
-        let is_spent = || self.deadline.is_some_and(|deadline| (self.elapsed)() >= deadline);
         let next = |stopped: &(dyn Fn() -> bool + Sync)| {
             let wanted = 0..=last.load(Ordering::Relaxed);
             let claim = self.saved.store.claim(&wanted).map_err(report_fatal)?;
@@ -301,7 +311,7 @@ impl SearchWorker<'_> {
             bar.set_position(bar.position().max(wanted.end() + 1 - left));
             let (mut rows, mut outcome) = (Vec::new(), Ok(()));
             for job in claim.block.from..=claim.block.until {
-                let stopped = || stopped() || is_spent() || job > last.load(Ordering::Relaxed);
+                let stopped = || stopped() || self.is_spent() || job > last.load(Ordering::Relaxed);
                 if stopped() || claim.is_superseded() {
                     break;
                 }
@@ -325,7 +335,7 @@ impl SearchWorker<'_> {
             }
             claim.finish(&rows).map_err(report_fatal)?;
             done.fetch_add(rows.len() as u64, Ordering::Relaxed);
-            outcome.map(|()| !is_spent())
+            outcome.map(|()| !self.is_spent())
         };
         let outcome = run_blocks(self.threads, self.signals, &next);
         bar.finish_and_clear();
@@ -365,6 +375,7 @@ impl SearchWorker<'_> {
         };
         let mut words = Vec::from_iter(arguments.budget.map(|time| time_option("--budget", time)));
         words.extend((arguments.until_failure && !has_stopped).then(|| "--until-failure".into()));
+        words.extend(arguments.jobs.map(|jobs| format!("--jobs={jobs}")));
         words.extend(["--out".into(), path_argument(&dir)]);
         let summary = SummaryExtras {
             wall_s: arguments.share.is_none().then(|| (self.elapsed)().as_secs_f64()),

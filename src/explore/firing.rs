@@ -50,6 +50,9 @@ pub(super) fn step_times(
     times.collect()
 }
 
+/// The words by which the [`warnings`] can be told from others.
+pub(super) const NEVER_OCCURRED: &str = "never occurred: it waits for";
+
 /// Returns a warning for each fault and step that had not occurred by `end` because of its trigger.
 pub(super) fn warnings(
     plan: &Plan,
@@ -67,11 +70,22 @@ pub(super) fn warnings(
             Firing::At { time, .. } if firing.due(entry, plan, streams) > Some(end) => {
                 format!("which occurred at {time}, but the run ended during the delay")
             }
-            Firing::At { .. } => return None,
+            Firing::At { time, .. } => {
+                let (EntryRef::Fault(fault), Some(swarm)) = (entry, &plan.swarm) else {
+                    return None;
+                };
+                let is_enabled = swarm
+                    .families_of(streams)
+                    .contains(&plan.faults[fault.index()].family.as_str());
+                let is_late = is_enabled && firing.due(entry, plan, streams) >= Some(swarm.heal_at);
+                is_late.then(|| {
+                    format!("which occurred at {time}, too late for the swarm's `heal_at`")
+                })?
+            }
         };
         let noun = if matches!(entry, EntryRef::Step(_)) { "step" } else { "fault" };
         let label = plan.label_of(entry);
-        Some(format!("the {noun} `{label}` never occurred: it waits for {awaited}, {reason}"))
+        Some(format!("the {noun} `{label}` {NEVER_OCCURRED} {awaited}, {reason}"))
     };
     fired.iter().filter_map(warning).collect()
 }

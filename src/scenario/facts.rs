@@ -42,6 +42,14 @@ pub struct Edits(pub HostTarget, pub Option<(KeyPath, String)>);
 /// A marker for actions that perform name lookups, by any protocol.
 pub struct PerformsLookups;
 
+/// A marker for conditions on a state that a fault can change for good, such as the node that owns a
+/// group. A search does not expect such a condition to recover.
+pub struct DependsOnHistory;
+
+/// A marker for installed services that forward the requests of other hosts. A search treats their
+/// hosts as servers.
+pub struct RelaysRequests;
+
 /// A marker on a workload that lists the names that its hosts look up repeatedly.
 pub struct NamesWanted(pub Vec<winstorm_wire::NetbiosName>);
 

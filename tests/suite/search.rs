@@ -69,9 +69,12 @@ fn each_message_write_and_part_is_a_point() {
     let count = |description: &str| {
         classes.iter().find(|it| it.description == description).map(|it| it.points)
     };
-    let names = count("a \"registration\" message from a client is lost").expect("registrations");
+    let names =
+        count("a message of kind \"registration\" from a client is lost").expect("registrations");
     assert!(
-        names >= 3 && count("a \"registration accepted\" message from wins is lost") >= Some(names)
+        names >= 3
+            && count("a message of kind \"registration accepted\" from wins is lost")
+                >= Some(names)
     );
     let lost = count("wins loses power, and a write of the WINS database is lost");
     assert!(
@@ -79,8 +82,11 @@ fn each_message_write_and_part_is_a_point() {
             && lost == count("wins loses power, and a write of the WINS database is kept")
     );
     assert!(count("wins loses power, and a write of the WINS database is torn").is_some());
-    assert!(count("router gate goes down ahead of a \"registration\" message").is_some());
-    assert!(count("wins loses power after a \"registration accepted\" message").is_some());
+    assert!(count("router gate goes down ahead of a message of kind \"registration\"").is_some());
+    assert!(
+        count("wins loses power after sending a message of kind \"registration accepted\"")
+            .is_some()
+    );
     assert!(
         count("wins is cut off from the network").is_some()
             && count("wins loses its disk").is_some()
@@ -168,6 +174,30 @@ fn only_a_failure_that_outlasts_its_fault_is_a_finding() {
 }
 
 #[test]
+fn a_state_that_need_not_recover_is_impact() {
+    let runs = "service_runs = { on = 'wins', service = 'WINS' }";
+    let lacks = "server_lacks = { server = 'wins', name = 'CLIENT#20' }";
+    let findings = |expect: String| {
+        let (_, results) = search(&format!("{OFFICE}[[expect]]\n{expect}"), DEFAULT);
+        assert!(!results.impact.is_empty() || !results.findings.is_empty(), "{expect}");
+        results.findings.len()
+    };
+    // The faults that break this expectation have not ended long enough before.
+    assert_eq!(findings(format!("never = 'x'\n{lacks}\nfrom = '2min'\nuntil = '3min'")), 0);
+    assert_eq!(findings(format!("always = 'x'\n{runs}\nfrom = '19min'")), 0);
+    let knows = lacks.replace("lacks", "knows");
+    let waits =
+        format!("[[fault]]\nwhen = {{ {knows}, delay = '7min' }}\ncrash = 'wins'\nlasts = '5min'");
+    let (_, results) = search(
+        &format!("{OFFICE}{waits}\n[[expect]]\nalways = 'x'\n{knows}\nfrom = '19min'"),
+        DEFAULT,
+    );
+    let is_delay = |it: &Witness| it.faults[0].description.contains("router gate");
+    assert!(!results.findings.values().any(is_delay), "{:#?}", results.findings);
+    assert!(results.impact.contains_key("x"));
+}
+
+#[test]
 fn an_added_fault_does_not_move_the_deadlines_of_the_scenario() {
     let text = format!(
         "{OFFICE}[[fault]]\nat = '3min'\nlasts = '1min'\nrouter_down = 'gate'\n\
@@ -201,7 +231,7 @@ expect = [{ always = "two losses", metric = { name = "lookup.time", at_most = "2
         let is_it = |job: &u64| search.run_job(*job, &|| false).unwrap().tried.contains_key(&class);
         (0..outline.single_jobs).find(is_it).expect("a job")
     };
-    let job = job_of("a \"query\" message from a client is lost");
+    let job = job_of("a message of kind \"query\" from a client is lost");
     assert!(
         search.run_job(job, &|| false).unwrap().impact.is_empty(),
         "one retransmission takes 1.5 s"
@@ -229,6 +259,8 @@ fn an_expectation_for_some_run_can_be_reached_by_an_added_fault() {
     );
     let (search, results) = search(&text, DEFAULT);
     assert_eq!(search.outline().unreached, ["a loss"]);
+    let alike = prepare(&text.replace("'known'", "'a loss'"), &[], DEFAULT).unwrap();
+    assert_eq!(alike.outline().unreached, ["a loss"], "the other one with this name is reached");
     assert!(results.reached["a loss"] > 0 && !results.coverage.is_empty());
 }
 
@@ -246,6 +278,34 @@ fn a_scenario_without_servers_is_searched_for_lost_messages() {
     assert!(search.outline().notes.iter().any(|it| it.contains("no servers")));
     let silent = prepare(&format!("{lan}host.pc = {{ on = 'lan', boot = 'off' }}"), &[], DEFAULT);
     assert!(matches!(silent, Err(SearchError::NoPoints(_))));
+}
+
+#[test]
+fn relays_and_all_potential_browsers_are_single_points() {
+    let options = SearchOptions { only_single_points: true, ..DEFAULT };
+    let planned = |more: &str| {
+        prepare(&format!("{OFFICE}{more}"), &[], options).unwrap().outline().single_jobs
+    };
+    assert_eq!(planned("host.'pc-{1..12}' = { on = 'south', browser = {} }"), 2 + 12);
+    let dhcp = "host.dhcp = { on = 'north', dhcp_server.scopes = [{ subnet = 'south', range = '10.2.0.100..10.2.0.120' }] }";
+    assert_eq!(
+        planned(&format!("{dhcp}\nhost.relay = {{ on = 'south', dhcp_relay = ['dhcp'] }}")),
+        2 + 2
+    );
+}
+
+#[test]
+fn the_triggers_of_the_scenario_are_checked() {
+    let waits = "[[fault]]\nwhen = { message = { from = 'client' }, nth = 9999 }\ncrash = 'wins'\n";
+    let search = prepare(&format!("{OFFICE}{waits}"), &[], DEFAULT).unwrap();
+    assert!(search.outline().notes.iter().any(|it| it.contains("never occurred")));
+    let full = prepare(&format!("{OFFICE}{}", waits.repeat(100)), &[], DEFAULT);
+    assert!(matches!(full, Err(SearchError::TooManyTriggers)));
+    let late = run(&format!(
+        "{OFFICE}swarm = {{ heal_at = '30s', odds = '100%' }}\n{}",
+        waits.replace("9999", "1")
+    ));
+    assert_eq!(crate::lab::count(&late, "trigger.unfired"), 1);
 }
 
 #[test]

@@ -184,6 +184,7 @@ fn a_spent_budget_is_inconclusive_and_the_printed_command_continues() {
     let here = Workspace::new();
     let partial = here.run(5, "search office.toml --exhaustive --budget 1ms --out part");
     assert_contains(&partial.stdout, &["INCONCLUSIVE", "the time budget ran out"]);
+    assert_contains(&here.run(5, "search office.toml --budget 1ns").stderr, &["too short"]);
     assert!(!says_all(&partial.stdout), "{}", partial.stdout);
     here.paste(5, printed(&partial, "search"));
     here.run(0, "search office.toml --exhaustive --budget 1ms --out part --exit-zero");
@@ -409,6 +410,14 @@ fn damage_that_the_scenario_causes_itself_is_not_charged_to_a_single_point() {
     let summary = here.json(0, "search cut.toml --single-points");
     assert_eq!(point(&summary, "spare")["lookups"]["losses"]["count"], 0, "{summary:#}");
     assert_contains(&summary["notes"].to_string(), &["--set step="]);
+
+    here.write("boot.toml", &format!("{scenario}[[step]]\nat = \"10min\"\nboot = \"wins-a\"\n"));
+    let summary = here.json(0, "search boot.toml --single-points");
+    assert_eq!(
+        point(&summary, "wins-a")["lookups"]["hosts_cut_off"],
+        2,
+        "the step does not end the failure"
+    );
 }
 
 #[test]
@@ -441,7 +450,7 @@ fn a_host_that_does_not_try_again_recovers_with_the_others_of_its_entry() {
     let network = network.replace("wins = {}", "wins = { partners = [\"wins-b\"] }");
     // Without wins-a, nobody answers from 10 to 13 minutes. The last lookup of far-1 is in that time.
     let rest = r#"host.wins-b = { on = "north", wins = { partners = ["wins-a"], pull_interval = "1min" } }
-step = [{ at = "10min", shut_down = "wins-b" }, { at = "12min", start = "wins-b" }]
+step = [{ at = "10min", shut_down = "wins-b" }, { at = "12min", boot = "wins-b" }]
 workload.early.lookups = { hosts = "far-1", names = ["files"], every = "1min", distribution = "fixed", from = "4min", until = "12min", cache = false }
 workload.all.lookups = { hosts = "far-2", names = ["files"], every = "1min", distribution = "fixed", from = "4min", cache = false }
 "#;

@@ -23,8 +23,8 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
 use winstorm_scenario::serving::{Isolated, is_isolated};
 use winstorm_scenario::{
-    Condition, ConditionEvaluation, HostRef, IntervalCondition, Keyword, Plan, PlanBuilder, View,
-    amounts, hosts_by_name, keyword, table_keyword,
+    Condition, ConditionEvaluation, DependsOnHistory, HostRef, IntervalCondition, Keyword, Plan,
+    PlanBuilder, View, amounts, hosts_by_name, keyword, table_keyword,
 };
 use winstorm_sim::{HostEventKind, HostState};
 use winstorm_wire::NetbiosName;
@@ -346,7 +346,7 @@ fn browser_role(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
         };
         format!("{} is {is}", view.plan.name_of(host))
     });
-    Some(condition.with_fact(check))
+    Some(condition.with_fact(check).with_fact(DependsOnHistory))
 }
 
 /// The reason that `in_browse_list` or `not_in_browse_list` does not hold.

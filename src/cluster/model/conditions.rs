@@ -26,8 +26,8 @@ use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
 use winstorm_scenario::serving::{Hung, is_unreachable};
 use winstorm_scenario::{
-    Condition, ConditionEvaluation, CountRange, HostRef, IntervalCondition, Keyword, PlanBuilder,
-    View, amounts, hosts_by_name, keyword, table_keyword, values,
+    Condition, ConditionEvaluation, CountRange, DependsOnHistory, HostRef, IntervalCondition,
+    Keyword, PlanBuilder, View, amounts, hosts_by_name, keyword, table_keyword, values,
 };
 use winstorm_sim::{Host, HostEventKind, HostState, World};
 
@@ -455,10 +455,12 @@ fn on_state(
     };
     let site = cluster.index();
     let now = move |view: &View<'_>| Some(now(&view.world.clusters()[site], view.world));
-    Condition::level(description, about, concerns, now, move |view| {
-        found(&view.world.clusters()[site], view)
-    })
-    .with_fact(ClusterCheck(cluster, subject))
+    let found = move |view: &View<'_>| found(&view.world.clusters()[site], view);
+    let mut condition = Condition::level(description, about, concerns, now, found);
+    if matches!(subject, Subject::Online(_, Some(_)) | Subject::Owner(..) | Subject::State(..)) {
+        condition = condition.with_fact(DependsOnHistory);
+    }
+    condition.with_fact(ClusterCheck(cluster, subject))
 }
 
 /// Builds a condition on a cluster that is evaluated from observations over a time interval.

@@ -15,7 +15,8 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::{EnumKind, keyword_enum};
 use winstorm_scenario::{
-    HostProfile, InstalledService, Keyword, PlanBuilder, PropagationDelay, Step, keyword, values,
+    HostProfile, InstalledService, Keyword, PlanBuilder, PropagationDelay, RelaysRequests, Step,
+    keyword, values,
 };
 use winstorm_sim::HostContext;
 use winstorm_wire::name_service::NodeType;
@@ -103,6 +104,7 @@ const RELAY: Keyword<InstalledService> = keyword(
         let texts: Vec<String> = servers.iter().map(Ipv4Addr::to_string).collect();
         let mut installed = relay(format!("relays DHCP to {}", texts.join(", ")), servers.clone());
         installed.facts.add(RelayFact { span: entry.node.span, servers });
+        installed.facts.add(RelaysRequests);
         Some(installed)
     },
 );

@@ -16,7 +16,7 @@ use winstorm_scenario::document::override_value;
 use winstorm_scenario::language::Kind;
 use winstorm_scenario::metrics::search::{AddedFault, Witness};
 use winstorm_scenario::{
-    DrawnActions, FaultPlan, FaultSchedule, Plan, Plugins, SweepPlan, load_text,
+    DrawnActions, FaultPlan, FaultSchedule, Plan, Plugins, SweepPlan, Trigger, load_text,
 };
 
 const FAULT: &str = "fault";
@@ -41,6 +41,9 @@ pub enum SearchError {
     /// The seed cannot be written into the scenario files of the findings.
     #[error("a search needs a seed of at most {}", i64::MAX)]
     SeedTooLarge,
+    /// The scenario has no room for the triggers of the added faults.
+    #[error("a search adds triggers, but a scenario can have at most {}", Trigger::COUNT_MAX)]
+    TooManyTriggers,
     /// The user interrupted the program.
     #[error("interrupted")]
     Stopped,
@@ -154,7 +157,7 @@ impl Document {
         let events = plan.faults.iter().enumerate().filter(|it| is_event(it.1));
         let list = self.scenario.index_of(FAULT)?;
         let paths = Vec::from_iter(events.map(|(index, _)| [list, index]));
-        let quiet = || self.changed("without the scenario's faults", |it| it.cut(&paths));
+        let quiet = || self.changed("without the scenario's faults", |it| _ = it.cut(&paths));
         (!paths.is_empty()).then(|| quiet().without_invalid_expectations(&mut Vec::new()))
     }
 

@@ -1,6 +1,6 @@
 //! Puts similar points into classes, and chooses the points of each class that are tried.
 
-use super::point::{Part, Point, message_noun};
+use super::point::{Part, Point};
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::search::PointKind;
 use winstorm_scenario::{HostRef, Plan};
@@ -174,17 +174,19 @@ impl ClassKey {
             Actor::Peer => "a host that can serve its subnet",
             Actor::Client => "a client",
         };
+        let message = |kind: Option<&str>| {
+            kind.map_or("a message".into(), |kind| format!("a message of kind \"{kind}\""))
+        };
         let after_send =
-            |actor, kind| format!("{} loses power after one {}", who(actor), message_noun(kind));
+            |actor, kind| format!("{} loses power after sending {}", who(actor), message(kind));
         let write = |actor, kind, writes| {
             format!("{} loses power, and a write of the {kind} is {writes}", who(actor))
         };
         match self {
             ClassKey::SinglePoint(part) => (PointKind::SinglePoint, part.failure(plan).1),
-            ClassKey::SendDuringWrite(actor, kind) => (
-                PointKind::AfterSend,
-                after_send(actor, kind) + " that it sent during a disk write",
-            ),
+            ClassKey::SendDuringWrite(actor, kind) => {
+                (PointKind::AfterSend, after_send(actor, kind) + " during a disk write")
+            }
             ClassKey::LostWrite(actor, kind) => {
                 (PointKind::DuringWrite, write(actor, kind, "lost"))
             }
@@ -193,13 +195,12 @@ impl ClassKey {
             ClassKey::OtherWrite(actor, kind, writes) => {
                 (PointKind::DuringWrite, write(actor, kind, writes))
             }
-            ClassKey::Lost(actor, kind) => (
-                PointKind::LostMessage,
-                format!("one {} from {} is lost", message_noun(kind), who(actor)),
-            ),
+            ClassKey::Lost(actor, kind) => {
+                (PointKind::LostMessage, format!("{} from {} is lost", message(kind), who(actor)))
+            }
             ClassKey::Down(part, kind) => (
                 PointKind::NetworkDown,
-                format!("{} ahead of one {}", part.failure(plan).1, message_noun(kind)),
+                format!("{} ahead of {}", part.failure(plan).1, message(kind)),
             ),
         }
     }

@@ -5,9 +5,9 @@ use super::classes::{ChosenClass, ClassKey, Classes, EXHAUSTIVE_MAX, bisecting};
 use super::outages::{add_long_outages, add_single_points, round_down};
 use super::point::{Part, Point, PointFault};
 use super::recorder::{Recorder, Scope};
-use super::verdict::is_bug;
+use super::verdict::{has_moved_a_trigger, is_bug};
 use crate::diagnosis::{Diagnosis, DiagnosisError};
-use crate::firing::Firings;
+use crate::firing::{Firings, NEVER_OCCURRED};
 use crate::pool::catch_panic;
 use crate::run::run_watched;
 use crate::shrink::{comment, pretty_toml_of};
@@ -21,8 +21,9 @@ use winstorm_scenario::metrics::search::{
     AddedFault, Baseline, PointClass, SearchOutline, SearchResults, Witness,
 };
 use winstorm_scenario::metrics::single_points::SinglePoint;
+use winstorm_scenario::metrics::sweep::distinct;
 use winstorm_scenario::metrics::{Coverage, RunResult, Verdict};
-use winstorm_scenario::{EntryRef, FaultRef, PerformsLookups, Plan, SweepPlan};
+use winstorm_scenario::{EntryRef, FaultRef, PerformsLookups, Plan, SweepPlan, Trigger};
 
 /// The number of second faults that are tried with each first fault, unless the search is exhaustive.
 const SECOND_FAULTS: usize = 8;
@@ -96,6 +97,11 @@ impl Search {
     ) -> Result<Search, SearchError> {
         let Plan { title, duration, files, expects, .. } = &loaded.plan;
         let (seed, mut notes) = (options.seed.unwrap_or(loaded.plan.seed), Vec::new());
+        if loaded.plan.triggers().count() + 1 + usize::from(options.tries_pairs)
+            > Trigger::COUNT_MAX
+        {
+            return Err(SearchError::TooManyTriggers);
+        }
         if seed >= SEED_END {
             return Err(SearchError::SeedTooLarge);
         }
@@ -108,8 +114,8 @@ impl Search {
         }
         let original = Document::of(loaded, seed);
         let (documents, preparation_runs) = original.baselines(&mut notes, stopped)?;
-        let unreached =
-            expects.iter().filter(|it| it.is_for_some_run()).map(|it| it.title()).collect();
+        let unreached = titles(expects.iter().map(|it| it.title())).into_iter().zip(expects);
+        let unreached = unreached.filter(|it| it.1.is_for_some_run()).map(|it| it.0).collect();
         let (title, duration_ns) = (title.clone(), duration.0);
         let mut search = Search {
             options: SearchOptions { outage, ..options },
@@ -298,7 +304,7 @@ impl Search {
         Ok(())
     }
 
-    /// Adds a note on each expectation that does not pass in the baseline at `index`.
+    /// Adds a note on each expectation that does not pass, and each trigger that does not fire, in the baseline at `index`.
     fn note_unchecked(&mut self, index: usize) {
         let BaselineRun { document, plan, result, .. } = &self.baselines[index];
         let run = if document.description.is_empty() {
@@ -313,6 +319,8 @@ impl Search {
             format!("`{}` does not pass in the run {run}: {}.", it.title(), it.detail)
         });
         self.outline.notes.extend(notes);
+        let unfired = result.warnings.iter().filter(|it| it.contains(NEVER_OCCURRED));
+        self.outline.notes.extend(unfired.map(|it| format!("In the run {run}, {it}.")));
     }
 
     /// Adds baselines for further seeds of the swarm `original`, and returns their classes of disk writes.
@@ -361,7 +369,8 @@ impl Search {
         let settled =
             (last_boot.0 + plan.duration.0 / 8).clamp(plan.duration.0 / 4, plan.duration.0 / 2);
         let at = SimTime(round_down(first_quarter.map_or(settled, |it| it.0.saturating_sub(1))));
-        let mut classes = Classes::new(self.options.is_exhaustive);
+        let mut classes =
+            Classes::new(self.options.is_exhaustive || self.options.only_single_points);
         add_single_points(plan, at, &mut classes);
         let classes = classes.choose();
         if classes.iter().all(|it| !matches!(it.key, ClassKey::SinglePoint(Part::Server(_)))) {
@@ -381,8 +390,7 @@ impl Search {
             self.outline.notes.push(note.into());
         }
         if classes.iter().any(|it| it.count > it.points.len() as u64) {
-            let note =
-                "Only a few of the potential browsers fail permanently; `--exhaustive` tries each.";
+            let note = "Only a few of the potential browsers fail permanently; `--single-points` tries each.";
             self.outline.notes.push(note.into());
         }
         let mut changed = document.without_faults(plan);
@@ -543,11 +551,12 @@ impl Search {
             Some((_, result)) => result,
             None => &self.baselines[baseline].result,
         };
-        let known =
-            SortedSet::from_iter(failures(before).map(|it| before.expectations[it].title()));
-        let new = failures(result).filter(|&it| !known.contains(&result.expectations[it].title()));
+        let [usual, own] = [before, result].map(titles_of);
+        let known = SortedSet::from_iter(failures(before).map(|it| &usual[it]));
+        let new = failures(result).filter(|&it| !known.contains(&&own[it]));
+        let healed = if has_moved_a_trigger(before, result) { SimTime::MAX } else { trial.healed };
         let expect = |index: usize| trial.plan.expects.get(index).map(|it| &**it);
-        new.map(|it| (it, is_bug(&result.expectations[it], expect(it), trial.healed, &trial.plan)))
+        new.map(|it| (it, is_bug(&result.expectations[it], expect(it), healed, &trial.plan)))
             .collect()
     }
 
@@ -592,9 +601,10 @@ impl Search {
         for (index, _) in failures {
             let failure = &result.expectations[index];
             let witness = trial.witness(job, baseline, failure.title(), &failure.detail);
-            results
-                .impact
-                .insert(failure.title(), Witness { excused: trial.others(index), ..witness });
+            results.impact.insert(
+                titles_of(result).swap_remove(index),
+                Witness { excused: trial.others(index), ..witness },
+            );
         }
         Ok(results)
     }
@@ -661,7 +671,17 @@ fn first_of(failures: impl Iterator<Item = usize>, result: &RunResult) -> Option
 
 /// Returns the titles of the expectations that only some run has to reach, and that `result` has reached.
 fn reached(plan: &Plan, result: &RunResult) -> impl Iterator<Item = String> {
-    let all = plan.expects.iter().zip(&result.expectations);
-    all.filter(|(expect, it)| expect.is_for_some_run() && it.verdict == Verdict::Pass)
-        .map(|it| it.1.title())
+    let all = plan.expects.iter().zip(&result.expectations).zip(titles_of(result));
+    all.filter(|((expect, it), _)| expect.is_for_some_run() && it.verdict == Verdict::Pass)
+        .map(|it| it.1)
+}
+
+/// Returns a distinct title for each expectation of `result`.
+fn titles_of(result: &RunResult) -> Vec<String> {
+    titles(result.expectations.iter().map(|it| it.title()))
+}
+
+/// Returns `all`, with a number added to each title that repeats an earlier one.
+fn titles(all: impl Iterator<Item = String>) -> Vec<String> {
+    distinct(Vec::from_iter(all).iter().map(String::as_str))
 }

@@ -5,7 +5,7 @@ use crate::shrink::exactly;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::search::AddedFault;
-use winstorm_scenario::{FailureDomain, HostRef, Plan, amounts, ordinal};
+use winstorm_scenario::{Boots, FailureDomain, HostRef, Plan, amounts, ordinal};
 use winstorm_sim::net::Carrier;
 
 /// A fault that could occur in a run.
@@ -147,7 +147,13 @@ impl Point {
                 keys += &format!(", lasts = {:?}", exactly(lasts.0));
                 description += &format!(" (for {lasts})");
             }
-            None => description += " (until the end of the run)",
+            None => {
+                // A `boot` step would end a fault that has no `lasts`.
+                if plan.steps.iter().any(|it| it.action.facts.of::<Boots>().next().is_some()) {
+                    keys += &format!(", lasts = {:?}", exactly(plan.duration.0 - self.at.0));
+                }
+                description += " (until the end of the run)";
+            }
         }
         AddedFault { description, at_ns: self.begins().0, entry: format!("{{ {keys} }}") }
     }
@@ -162,18 +168,14 @@ impl Message {
     }
 
     fn noun(&self) -> String {
-        format!("{} {}", ordinal(self.nth.into()), message_noun(self.kind))
+        let kind = self.kind.map(|kind| format!(" \"{kind}\"")).unwrap_or_default();
+        format!("{}{kind} message", ordinal(self.nth.into()))
     }
 
     fn describe(&self, plan: &Plan) -> String {
         let from = self.from.map(|host| format!(" from {}", plan.name_of(host)));
         format!("the {}{}", self.noun(), from.unwrap_or_default())
     }
-}
-
-/// Returns a noun phrase without an article for a message of `kind`.
-pub(super) fn message_noun(kind: Option<&str>) -> String {
-    kind.map_or("message".into(), |kind| format!("\"{kind}\" message"))
 }
 
 impl Part {

@@ -2,6 +2,7 @@
 
 use crate::causes::ServiceRuns;
 use crate::document::{Item, Table};
+use crate::facts::DependsOnHistory;
 use crate::grammar::Kind::*;
 use crate::grammar::{REGISTRY_KEY, Spec, data, key, required_key, spec};
 use crate::metrics::catalogue;
@@ -89,7 +90,8 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
                 false if !host.is_running() => format!("{name} is paused"),
                 false => format!("{program} is not running on {name}"),
             };
-            let condition = host_condition(description, hosts, concerns, holds, found);
+            let condition = host_condition(description, hosts, concerns, holds, found)
+                .with_fact(DependsOnHistory);
             Some(Condition { watches_routine_events: is_built_in, ..condition.with_fact(question) })
         },
     ),
@@ -251,17 +253,21 @@ fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
     let (key, name) = (path.clone(), value.clone());
     let found =
         move |host: &Host, name: &str| describe_registry_value(host, name, &path, value.as_deref());
-    Some(host_condition(description, hosts, concerns, has, found).with_fact(check).echoes(
-        move |step| {
-            step.facts.of::<Edits>().any(|Edits(written, set)| {
-                let here = same.selection == written.selection
-                    && same.hosts.iter().all(|host| written.hosts.contains(host));
-                let is_it =
-                    |(k, v): &(KeyPath, String)| *k == key && name.as_ref().is_none_or(|n| n == v);
-                here && set.as_ref().is_some_and(is_it)
-            })
-        },
-    ))
+    Some(
+        host_condition(description, hosts, concerns, has, found)
+            .with_fact(check)
+            .with_fact(DependsOnHistory)
+            .echoes(move |step| {
+                step.facts.of::<Edits>().any(|Edits(written, set)| {
+                    let here = same.selection == written.selection
+                        && same.hosts.iter().all(|host| written.hosts.contains(host));
+                    let is_it = |(k, v): &(KeyPath, String)| {
+                        *k == key && name.as_ref().is_none_or(|n| n == v)
+                    };
+                    here && set.as_ref().is_some_and(is_it)
+                })
+            }),
+    )
 }
 
 fn describe_registry_value(host: &Host, name: &str, key: &KeyPath, value: Option<&str>) -> String {

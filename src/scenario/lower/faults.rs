@@ -51,12 +51,15 @@ impl PlanBuilder<'_> {
             let family = self.family(table);
             let made = default_label(self.plugins.vocabulary(), table);
             let label = table.text("label").map(str::to_string).unwrap_or(made);
-            let (Some(what), Some(schedule)) = (what, schedule) else {
+            let (Some(mut what), Some(schedule)) = (what, schedule) else {
                 // Register the label anyway, so that an `after` that refers to it causes no second
                 // error.
                 self.fault_labels.entry(label).or_default();
                 continue;
             };
+            if what.trigger.is_some() && lasts.is_some() {
+                what.description += ", as is each later one";
+            }
             self.check_image_time(what.image_at, &schedule, table);
             let label = self.unique_label(label, table);
             self.plain_labels.insert(slug(&label), label.clone());
@@ -218,7 +221,7 @@ impl PlanBuilder<'_> {
             return Some(FaultSchedule::At(SimTime::ZERO));
         }
         if !["at", "between", "every", "when"].into_iter().any(is_given) {
-            let note = "write at = \"09:00\", between = \"09:00..17:00\" or every = \"2h\"";
+            let note = "write at = \"09:00\", between = \"09:00..17:00\", every = \"2h\" or a trigger in `when`";
             let error = Diagnostic::new(node.start(), "this fault has no start time");
             self.out.add(error.note(note).based_on(Basis::Literal));
         }

@@ -225,6 +225,11 @@ impl PlanBuilder<'_> {
         if parts.len() > 1 && parts.iter().all(|part| self.hosts_by_name.contains_key(part)) {
             diagnostic = diagnostic.hint(format!("for several hosts, write an array: {parts:?}"));
         }
+        if let Some(domain) = self.plan.failure_domains.iter().find(|it| it.name == text) {
+            let (noun, key) = (domain.kind.noun(), domain.kind.key());
+            diagnostic =
+                diagnostic.hint(format!("for the hosts of that {noun}, write \"{key} {text}\""));
+        }
         let hosts = format!("hosts: {}", listed(near.as_deref(), entries.into_iter(), LISTED));
         let sets =
             format!("sets of hosts: {}, or a pattern with *", self.host_selectors().join(", "));
