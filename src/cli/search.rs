@@ -483,7 +483,8 @@ fn name_beside(home: &Path, file: &Path) -> String {
     Vec::from_iter(parts.map(|it| it.as_os_str().to_string_lossy())).join("/")
 }
 
-/// Returns the size of a search, and its duration as extrapolated from that of the `preparation`.
+/// Returns the size of a search, and its duration as extrapolated from that of the `preparation`,
+/// whose runs are slower because they record the points.
 fn estimate(outline: &SearchOutline, preparation: Duration, threads: usize) -> String {
     let points = pluralize(outline.classes.iter().map(|it| it.points).sum(), "single fault");
     let classes = pluralize(outline.classes.len() as u64, "class");
@@ -491,7 +492,9 @@ fn estimate(outline: &SearchOutline, preparation: Duration, threads: usize) -> S
     let each = preparation.as_secs_f64() / outline.preparation_runs.max(1) as f64;
     let time = duration((each * runs as f64 / threads as f64).ceil());
     let (runs, threads) = (pluralize(runs, "run"), pluralize(threads as u64, "thread"));
-    format!("{points} in {classes}; planned: about {runs}, which take about {time} on {threads}")
+    format!(
+        "{points} in {classes}; planned: about {runs}, which probably take less than {time} on {threads}"
+    )
 }
 
 /// Returns `option` with the value `time`, in a form that needs no quotes.

@@ -295,6 +295,12 @@ fn relays_and_all_potential_browsers_are_single_points() {
 }
 
 #[test]
+fn a_write_of_several_operations_is_cut_between_them() {
+    let search = prepare(&read_file("scenarios/swarms/cluster.toml"), &[], DEFAULT).unwrap();
+    assert!(search.outline().classes.iter().any(|it| it.description.ends_with("is incomplete")));
+}
+
+#[test]
 fn the_triggers_of_the_scenario_are_checked() {
     let waits = "[[fault]]\nwhen = { message = { from = 'client' }, nth = 9999 }\ncrash = 'wins'\n";
     let search = prepare(&format!("{OFFICE}{waits}"), &[], DEFAULT).unwrap();

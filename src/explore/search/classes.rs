@@ -24,9 +24,9 @@ pub(super) enum ClassKey {
     /// A power cut that loses a write of this kind.
     LostWrite(Actor, &'static str),
     AfterSend(Actor, Option<&'static str>),
-    LongOutage(Part),
-    /// A power cut during a write of the first kind, with the second value of `writes`.
+    /// A power cut during a write of the given kind, with the given outcome.
     OtherWrite(Actor, &'static str, &'static str),
+    LongOutage(Part),
     Lost(Actor, Option<&'static str>),
     /// The failure of a part as a message of this kind is about to pass.
     Down(Part, Option<&'static str>),
@@ -52,6 +52,8 @@ pub(super) enum Circumstance {
     Peer(Option<Actor>),
     /// The size of a write in bytes, which hints at what is written.
     Size(usize),
+    /// The position of the operation at which a write is left incomplete.
+    Operation(usize),
 }
 
 /// The points of a run, by class.
@@ -161,8 +163,8 @@ impl ClassKey {
             ClassKey::SendDuringWrite(..) => 1,
             ClassKey::LostWrite(..) => 2,
             ClassKey::AfterSend(..) => 3,
-            ClassKey::LongOutage(_) => 4,
-            ClassKey::OtherWrite(..) => 5,
+            ClassKey::OtherWrite(..) => 4,
+            ClassKey::LongOutage(_) => 5,
             ClassKey::Lost(..) | ClassKey::Down(..) => 6,
         }
     }

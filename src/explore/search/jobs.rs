@@ -5,7 +5,7 @@ use super::classes::{ChosenClass, ClassKey, Classes, EXHAUSTIVE_MAX, bisecting};
 use super::outages::{add_long_outages, add_single_points, round_down};
 use super::point::{Part, Point, PointFault};
 use super::recorder::{Recorder, Scope};
-use super::verdict::{has_moved_a_trigger, is_bug};
+use super::verdict::{has_changed_course, is_bug};
 use crate::diagnosis::{Diagnosis, DiagnosisError};
 use crate::firing::{Firings, NEVER_OCCURRED};
 use crate::pool::catch_panic;
@@ -554,7 +554,11 @@ impl Search {
         let [usual, own] = [before, result].map(titles_of);
         let known = SortedSet::from_iter(failures(before).map(|it| &usual[it]));
         let new = failures(result).filter(|&it| !known.contains(&&own[it]));
-        let healed = if has_moved_a_trigger(before, result) { SimTime::MAX } else { trial.healed };
+        let healed = if has_changed_course(before, result, &trial.plan) {
+            SimTime::MAX
+        } else {
+            trial.healed
+        };
         let expect = |index: usize| trial.plan.expects.get(index).map(|it| &**it);
         new.map(|it| (it, is_bug(&result.expectations[it], expect(it), healed, &trial.plan)))
             .collect()

@@ -8,6 +8,9 @@ use winstorm_scenario::metrics::search::AddedFault;
 use winstorm_scenario::{Boots, FailureDomain, HostRef, Plan, amounts, ordinal};
 use winstorm_sim::net::Carrier;
 
+/// The outcome of a write of which the first operations are kept, and the others have not begun.
+pub(super) const INCOMPLETE: &str = "incomplete";
+
 /// A fault that could occur in a run.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Point {
@@ -21,7 +24,7 @@ pub(super) enum PointFault {
     /// The host loses power, and its unflushed writes, just after it has sent the message.
     AfterSend(HostRef, Message),
     /// The host loses power `delay` after it has submitted its `nth` write of this kind. `writes` is
-    /// the value of that key of `power_cut`.
+    /// the value of that key of `power_cut`, or [`INCOMPLETE`].
     DuringWrite {
         host: HostRef,
         kind: &'static str,
@@ -124,6 +127,7 @@ impl Point {
                 let text = format!(
                     "{name} loses power at {time}, and its {position} write of the {kind} is {writes}"
                 );
+                let writes = if writes == INCOMPLETE { "kept" } else { writes };
                 (format!("{when}, {}", cut(host, writes)), text)
             }
             PointFault::Lost(message) => {

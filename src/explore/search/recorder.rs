@@ -3,7 +3,7 @@
 use super::classes::{Actor, Circumstance, ClassKey, Classes, Sample};
 use super::lineage::Lineage;
 use super::outages::{actors, can_fail};
-use super::point::{Message, Part, Point, PointFault};
+use super::point::{INCOMPLETE, Message, Part, Point, PointFault};
 use crate::observers::{EventWatcher, RunObservers};
 use crate::wire_watch::{SentMessage, WireEvent, WireWatch};
 use std::sync::Arc;
@@ -230,25 +230,26 @@ impl Deriver {
         let nth = self.writes.entry((host, kind)).or_default();
         *nth += 1;
         let (history, actor) = (self.hosts.entry(host).or_default(), self.actors[host.index()]);
-        let (begins, ends) = write.ends_during;
-        history.writes_until = history.writes_until.max(ends);
+        history.writes_until = history.writes_until.max(write.ends_during.1);
         if actor == Actor::Client {
             return;
         }
-        let delay = roundest(begins.since(now).0, ends.since(now).0.saturating_sub(1));
-        let phase = Circumstance::Phase(self.phase);
-        let previous = Circumstance::Message(history.sent.and_then(|it| it.1));
-        for writes in ["lost", "kept"].into_iter().chain(write.can_tear.then_some("torn")) {
+        let (phase, size) = (Circumstance::Phase(self.phase), Circumstance::Size(write.bytes));
+        let mut add = |writes, (begins, ends): (SimTime, SimTime), circumstance| {
             let key = match writes {
                 "lost" => ClassKey::LostWrite(actor, kind),
                 _ => ClassKey::OtherWrite(actor, kind, writes),
             };
+            let delay = roundest(begins.since(now).0, ends.since(now).0.saturating_sub(1));
             let fault = PointFault::DuringWrite { host, kind, nth: *nth, delay, writes };
-            self.points.push((
-                key,
-                Point { at: now, fault },
-                [phase, previous, Circumstance::Size(write.bytes)],
-            ));
+            self.points.push((key, Point { at: now, fault }, [phase, circumstance, size]));
+        };
+        let previous = Circumstance::Message(history.sent.and_then(|it| it.1));
+        for writes in ["lost", "kept"].into_iter().chain(write.can_tear.then_some("torn")) {
+            add(writes, write.ends_during, previous);
+        }
+        for (index, &during) in write.incomplete_during.iter().enumerate() {
+            add(INCOMPLETE, during, Circumstance::Operation(index));
         }
     }
 }

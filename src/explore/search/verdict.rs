@@ -3,7 +3,7 @@
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{ExpectationResult, FaultSpan, RunResult};
 use winstorm_scenario::{
-    Condition, ConditionEvaluation, DependsOnHistory, ExpectKind, ExpectPlan, Moment, Period, Plan,
+    Condition, ConditionEvaluation, DependsOnHistory, ExpectKind, ExpectPlan, Plan, Selection,
 };
 
 /// The time that a system gets to recover after an added fault has ended, unless the run is shorter
@@ -28,11 +28,6 @@ pub(super) fn is_bug(
         return false;
     }
     let allowed = match expect.kind {
-        ExpectKind::Never(Period { from: Moment::At(SimTime::ZERO), until })
-            if until == Moment::At(SimTime::ZERO + plan.duration) =>
-        {
-            return true;
-        }
         // A fault may take away the only opportunity.
         ExpectKind::Reach(_) | ExpectKind::ReachInSomeRun(_) => return false,
         ExpectKind::Always(_) | ExpectKind::Never(_) => SimDuration::ZERO,
@@ -42,11 +37,18 @@ pub(super) fn is_bug(
     healed < violation.at && violation.at.since(healed) >= allowed.max(recovery)
 }
 
-/// Returns whether the added faults of `trial` have moved or prevented one of the scenario's own
-/// faults or steps, by changing when its trigger fires. The scenario's deadlines then no longer apply.
-pub(super) fn has_moved_a_trigger(baseline: &RunResult, trial: &RunResult) -> bool {
+/// Returns whether the added faults of `trial` have changed the scenario's own faults or steps: the
+/// time at which a trigger fires, or the host that holds a role which a fault targets. The scenario's
+/// expectations then describe another course of events.
+pub(super) fn has_changed_course(baseline: &RunResult, trial: &RunResult, plan: &Plan) -> bool {
+    let targets_role = |label: &str| {
+        let faults = plan.faults.iter().filter(|it| it.label == label);
+        faults.flat_map(|it| &it.what.hosts).any(|it| matches!(it.selection, Selection::Dynamic(_)))
+    };
     let recurs = |usual: &FaultSpan| {
-        trial.faults.iter().any(|it| it.name == usual.name && it.from == usual.from)
+        let mut same =
+            trial.faults.iter().filter(|it| it.name == usual.name && it.from == usual.from);
+        same.any(|it| it.hit == usual.hit || !targets_role(&usual.name))
     };
     trial.step_times != baseline.step_times || !baseline.faults.iter().all(recurs)
 }

@@ -25,6 +25,9 @@ pub struct DiskWrite {
     /// The start and end of the last operation, which is normally the sync. A fault within this
     /// interval finds all the writes issued, and none of them durable.
     pub ends_during: (SimTime, SimTime),
+    /// The start and end of each operation after which a fault leaves the write incomplete, because a
+    /// later operation other than the sync has not begun.
+    pub incomplete_during: Vec<(SimTime, SimTime)>,
     /// The number of bytes written in place. A file that is replaced as a whole counts as zero.
     pub bytes: usize,
     /// Whether a power cut can leave only a part of the data on the disk.
@@ -67,7 +70,7 @@ impl DiskState {
     #[cold]
     pub(super) fn log_writes(&self, first: usize) {
         let Some((place, log)) = &self.watcher else { return };
-        let (mut bytes, mut sectors) = (0, 0);
+        let (mut bytes, mut sectors, mut changes) = (0, 0, Vec::new());
         for (index, op) in self.journal.iter().enumerate().skip(first) {
             let written = match &op.change {
                 DiskChange::Write { new, .. } => new.len(),
@@ -75,11 +78,16 @@ impl DiskState {
                 _ => 0,
             };
             (bytes, sectors) = (bytes + written, sectors + written.div_ceil(SECTOR_BYTES));
-            if matches!(op.change, DiskChange::Sync) || index + 1 == self.journal.len() {
+            let is_sync = matches!(op.change, DiskChange::Sync);
+            let times = op.times.expect("the operation has been submitted");
+            changes.extend((!is_sync).then_some(times));
+            if is_sync || index + 1 == self.journal.len() {
+                changes.pop();
                 let named = self.names.iter().find(|(_, file)| **file == op.file);
                 let write = DiskWrite {
                     file: named.map(|(name, _)| name.clone()).unwrap_or_default(),
-                    ends_during: op.times.expect("the operation has been submitted"),
+                    ends_during: times,
+                    incomplete_during: std::mem::take(&mut changes),
                     bytes: std::mem::take(&mut bytes),
                     can_tear: std::mem::take(&mut sectors) > 1,
                 };
