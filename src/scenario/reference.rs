@@ -193,7 +193,11 @@ impl ReferencePage<'_> {
             self.write_key(key, section.as_deref());
         }
         // An `each_of` entry accepts the same keywords as the table that contains it.
-        let main = Place { keys: Vec::new(), ..place.clone() };
+        let mut main = Place { keys: Vec::new(), ..place.clone() };
+        // A trigger accepts the keywords of an expectation.
+        if spec.choices.iter().any(|it| it.keywords == Some(KeywordKind::Condition)) {
+            main.noun = "Condition";
+        }
         let mut write_list = |introduction: &str, keys: Vec<&Key>| {
             let names = keys.iter().map(|key| match is_keyword(key) {
                 true => link(&format!("`{}`", key.name), &main.of_key(key).title),

@@ -261,7 +261,7 @@ const CASES: &[(&str, &str, &str)] = &[
     (r#"label = "outage""#, r#"label = "outge""#, "unknown time or label `outage`"),
     (r#"power_cut = "owner-of files""#, r#"power_cut = "owner-of fles""#, "unknown group `fles`"),
     ("label = \"sync\"\nat = \"5h\"", "label = \"sync\"\nat = \"5\"", "invalid value `5` for `at`"),
-    ("label = \"sync\"\nat = \"5h\"", r#"label = "sync""#, "missing required key `at` in a step"),
+    ("label = \"sync\"\nat = \"5h\"", r#"label = "sync""#, "this step has no time"),
     (
         r#"replicate = { server = "wins-a", partner = "wins-b" }"#,
         r#"replicat = { server = "wins-a", partner = "wins-b" }"#,
@@ -301,7 +301,7 @@ const CASES: &[(&str, &str, &str)] = &[
         "unknown key `eventually`",
     ),
     // Unknown keys that resemble no valid key.
-    ("at = \"1h\"\n", "when = \"1h\"\n", "unknown key `when`"),
+    ("at = \"1h\"\n", "zzz = \"1h\"\n", "unknown key `zzz`"),
     ("link_down = \"wan\"", "zzz = \"wan\"", "unknown key `zzz`"),
     ("import_reg = {", "zzz = {", "unknown key `zzz`"),
     ("on = \"far\"\nnbt", "zzz = \"far\"\nnbt", "unknown key `zzz`"),

@@ -18,6 +18,7 @@ const RUN: &[&str] = &[
     include_str!("each_of.rs"),
     include_str!("expectations.rs"),
     include_str!("fault_effects.rs"),
+    include_str!("triggers.rs"),
     include_str!("unfinished_intervals.rs"),
     include_str!("registries.rs"),
     include_str!("retirement/checklist.rs"),

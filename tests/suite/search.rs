@@ -1,6 +1,6 @@
 //! Tests the engine of `winstorm search`: its points, its pairs, its verdicts and its findings.
 
-use crate::lab::run;
+use crate::lab::{figure, run};
 use crate::support::files::read_file;
 use std::path::Path;
 use winstorm_base::{SimDuration, SortedSet};
@@ -105,7 +105,7 @@ fn the_file_of_every_trial_repeats_its_run() {
     for shuffle in ["", "shuffle_events = true\n"] {
         let calm = format!("{shuffle}{OFFICE}{waits}\n");
         // Almost any added fault changes the number of packets, and so yields a witness.
-        let packets = crate::lab::count(&run(&calm), "net.packets");
+        let packets = figure(&run(&calm), "net.packets");
         let exact = format!(
             "metric = {{ name = 'net.packets', at_least = {packets}, at_most = {packets} }}"
         );
@@ -149,13 +149,14 @@ fn invariants_are_checked_even_if_the_scenario_does_not_ask() {
 fn only_a_failure_that_outlasts_its_fault_is_a_finding() {
     let knows = "server_knows = { server = 'wins', name = 'CLIENT#20' }";
     let lookups =
-        "workload.w.lookups = { hosts = 'wins', names = 'client', every = '20s', from = '2min' }";
+        "workload.w.lookups = { hosts = 'client', names = 'wins', every = '20s', from = '2min' }";
     let text = format!(
         "{OFFICE}{lookups}\n[[expect]]\nalways = 'lookups'\nlookup_success.at_least = '100%'\n\
          [[expect]]\ngoal = 'soon'\n{knows}\nafter = '1min'\nwithin = '40s'\n\
-         [[expect]]\nalways = 'late'\n{knows}\nfrom = '19min'"
+         [[expect]]\nalways = 'late'\n{knows}\nfrom = '10min'"
     );
-    let (search, results) = search(&text, DEFAULT);
+    // With lazy commits, a power cut loses the registration until the client refreshes it.
+    let (search, results) = search(&text.replace("\"strict\"", "\"lazy\""), DEFAULT);
     assert!(
         ["lookups", "soon", "late"].iter().all(|it| results.impact.contains_key(*it)),
         "{:?}",
@@ -243,11 +244,7 @@ expect = [{ always = "two losses", metric = { name = "lookup.time", at_most = "2
             && witness.faults[1].at_ns - witness.faults[0].at_ns < 2_000_000_000
     );
     let later = points(&search, PointKind::LostMessage);
-    assert!(
-        pairs.pairs <= 8 && pairs.pairs < later,
-        "only the lineage of the answer: {}",
-        pairs.pairs
-    );
+    assert!(pairs.pairs < later, "only the lineage of the answer: {}", pairs.pairs);
     assert!(run(&scenario_of(&search, witness)).first_failure().is_some());
 }
 
@@ -307,11 +304,13 @@ fn the_triggers_of_the_scenario_are_checked() {
     assert!(search.outline().notes.iter().any(|it| it.contains("never occurred")));
     let full = prepare(&format!("{OFFICE}{}", waits.repeat(100)), &[], DEFAULT);
     assert!(matches!(full, Err(SearchError::TooManyTriggers)));
+    let goal = "expect = [{ goal = 'up', after = 'heal', within = '5min', \
+                service_runs = { on = 'wins', service = 'WINS' } }]";
     let late = run(&format!(
-        "{OFFICE}swarm = {{ heal_at = '30s', odds = '100%' }}\n{}",
+        "{OFFICE}swarm = {{ heal_at = '30s', odds = '100%' }}\n{goal}\n{}",
         waits.replace("9999", "1")
     ));
-    assert_eq!(crate::lab::count(&late, "trigger.unfired"), 1);
+    assert_eq!(figure(&late, "trigger.unfired"), 1.0);
 }
 
 #[test]

@@ -184,7 +184,10 @@ fn a_spent_budget_is_inconclusive_and_the_printed_command_continues() {
     let here = Workspace::new();
     let partial = here.run(5, "search office.toml --exhaustive --budget 1ms --out part");
     assert_contains(&partial.stdout, &["INCONCLUSIVE", "the time budget ran out"]);
-    assert_contains(&here.run(5, "search office.toml --budget 1ns").stderr, &["too short"]);
+    assert_contains(
+        &here.run(5, "search sites.toml --set duration=1d --budget 1ms").stderr,
+        &["too short"],
+    );
     assert!(!says_all(&partial.stdout), "{}", partial.stdout);
     here.paste(5, printed(&partial, "search"));
     here.run(0, "search office.toml --exhaustive --budget 1ms --out part --exit-zero");

@@ -1,7 +1,7 @@
 //! Tests faults and steps that wait for an event, and the faults on single messages.
 
 use crate::cluster_reports::BASE as CLUSTER;
-use crate::lab::{ONE_SERVER, count, holds, plan, run, running_scenarios, verdict};
+use crate::lab::{ONE_SERVER, figure, holds, plan, run, running_scenarios, verdict};
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_explore::{RunOptions, TraceLine, describe_packet};
 use winstorm_scenario::metrics::{RunResult, Verdict};
@@ -124,7 +124,7 @@ within = "5s"
         "60 s off, 30 s of boot, 10 s of delay: {step}"
     );
     assert!(holds(&result, "the name is released"), "{:?}", result.expectations);
-    assert_eq!(count(&result, "trigger.unfired"), 0);
+    assert_eq!(figure(&result, "trigger.unfired"), 0.0);
 }
 
 #[test]
@@ -156,7 +156,7 @@ within = "1min"
 "#
     ));
     assert!(result.faults.is_empty());
-    assert_eq!(count(&result, "trigger.unfired"), 2);
+    assert_eq!(figure(&result, "trigger.unfired"), 2.0);
     let [fault, step] = &result.warnings[..] else { panic!("{:?}", result.warnings) };
     assert!(
         fault.contains("`late` never occurred")
@@ -175,16 +175,16 @@ fn a_message_fault_affects_exactly_the_selected_message() {
     let with = |fault: &str, more: &str| {
         let keys = format!("kind = 'registration', from = 'client', nth = 2{more}");
         let (result, sent) =
-            messages(&format!("[[fault]]\n{fault} = {{ {keys} }}"), "client", "registration");
+            messages(&format!("[[fault]]\n{fault}{{ {keys} }}"), "client", "registration");
         assert_eq!(result.faults[0].packets.map(|it| it.count), Some(1), "{fault}");
         assert_eq!(sent[0].taken.len(), 1, "{fault}");
         sent
     };
-    let dropped = with("drop_message", "");
+    let dropped = with("drop_message = ", "");
     assert!(dropped[1].taken.is_empty() && dropped.len() == calm.len() + 1, "one retransmission");
-    let delayed = with("delay_message", ", by = '200ms'");
+    let delayed = with("delay_message = ", ", by = '200ms'");
     assert!(delayed[1].taken[0].since(delayed[1].at) > SimDuration::from_millis(200));
-    assert_eq!(with("duplicate_message", "")[1].taken.len(), 2);
+    assert_eq!(with("duplicate_message = ", "")[1].taken.len(), 2);
     let digest = |more: &str| run(&format!("{ONE_SERVER}[[fault]]\n{more}")).digest;
     let selected = "{ kind = 'registration', from = 'client', nth = 2";
     assert_ne!(

@@ -41,7 +41,7 @@ fn run_passes_and_why_explains_the_injected_bug() {
 #[test]
 fn a_sweep_shows_the_state_coverage_of_the_plugin() {
     let sweep = ["sweep", FILE, "--seeds", "1", "--coverage", "--out", &directory("coverage")];
-    assert_prints(&sweep, 0, "NTP client: 3 of 6 possible cells");
+    assert_prints(&sweep, 1, "NTP client: 3 of 6 possible cells");
 }
 
 #[test]

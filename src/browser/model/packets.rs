@@ -18,15 +18,15 @@ use winstorm_wire::{NetbiosName, Suffix};
 pub(super) const KINDS: &[&str] = &[
     "host announcement",
     "announcement request",
-    "request election frame",
-    "get backup list request",
-    "get backup list response",
+    "election frame",
+    "backup list request",
+    "backup list response",
     "become backup",
     "domain announcement",
     "master announcement",
-    "reset state",
+    "reset request",
     "local master announcement",
-    "lan man announcement",
+    "lan manager announcement",
     "datagram",
     "session request",
     "session accepted",
@@ -136,7 +136,11 @@ fn describe_frame(
             }
         }
     };
-    let label = keyword_of(frame.kind()).replace('-', " ").replace("election", "election frame");
+    let label = match keyword_of(frame.kind()) {
+        "election" => "election frame".into(),
+        "reset" => "reset request".into(),
+        keyword => keyword.replace('-', " "),
+    };
     PacketDescription {
         about: vec![about],
         transaction,

@@ -304,7 +304,8 @@ impl Search {
         Ok(())
     }
 
-    /// Adds a note on each expectation that does not pass, and each trigger that does not fire, in the baseline at `index`.
+    /// Adds a note on each expectation that does not pass, and each trigger that does not fire, in the
+    /// baseline at `index`.
     fn note_unchecked(&mut self, index: usize) {
         let BaselineRun { document, plan, result, .. } = &self.baselines[index];
         let run = if document.description.is_empty() {

@@ -45,8 +45,8 @@ pub(super) fn can_fail(carrier: Carrier, plan: &Plan) -> bool {
     !matches!(carrier, Carrier::Router(router) if plan.routers[router.index()].implied)
 }
 
-/// Returns the servers, routers, links, switches and power supplies of `plan`, each with the part that stands for its class.
-/// All the hosts that are an [`Actor::Peer`] share one class.
+/// Returns the servers, routers, links, switches and power supplies of `plan`, each with the part that
+/// stands for its class. All the hosts that are an [`Actor::Peer`] share one class.
 fn parts(plan: &Plan) -> Vec<(Part, Part)> {
     let (mut all, mut first_peer) = (Vec::new(), None);
     for (host, actor) in plan.host_refs().zip(actors(plan)).filter(|it| it.1 != Actor::Client) {
