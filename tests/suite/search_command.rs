@@ -498,4 +498,6 @@ fn the_failover_of_a_cluster_group_is_an_effect() {
     assert_eq!(group["is_lower_bound"], false);
     assert!((1..120).contains(&(group["duration_ns"].as_u64().expect("a time") / 1_000_000_000)));
     assert_eq!(point(&summary, "node-2")["services"]["count"], 0);
+    let chart = read_file(here.dir.join("out/cluster-search/charts/single-points.svg"));
+    assert_contains(&chart, &["longest interruption"]);
 }

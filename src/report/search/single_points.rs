@@ -58,10 +58,7 @@ pub(super) fn effects(point: &SinglePoint, most: usize, listed: usize) -> Vec<St
 pub(super) fn conditions(report: &SearchReport) -> String {
     let (from, end) = (report.outline.single_points_from_ns, report.outline.duration_ns);
     let rest = duration(seconds(end.saturating_sub(from)));
-    format!(
-        "each part fails alone at {} and stays out for the remaining {rest}",
-        clock(seconds(from))
-    )
+    format!("each part fails alone at {}, for the last {rest}", clock(seconds(from)))
 }
 
 /// Returns a warning if the lookups by which the points were measured are guessed.
@@ -91,8 +88,15 @@ pub(super) fn chart(report: &SearchReport) -> Option<Chart> {
     let points = all.get(..all.len().clamp(1, BARS_MAX))?;
     let legend =
         [("cut off from a name", FAULT), ("interrupted", PALETTE[4]), ("only slower", PALETTE[5])];
+    // Without any lookups, the bars show the longest interruption of another service.
+    let has_lookups = points.iter().any(|it| it.lookups.is_some());
+    let (unit, axis) = if has_lookups { ("hosts", "hosts") } else { ("s", "longest interruption") };
+    let values = |point: &SinglePoint| match has_lookups {
+        true => hosts(point).unwrap_or_default().map(|count| count as f64),
+        false => [0.0, point.services.first.first().map_or(0.0, |it| seconds(it.duration_ns)), 0.0],
+    };
     let (mut out, mut x) = (Vec::new(), MARGIN);
-    for (label, colour) in legend {
+    for (label, colour) in legend.into_iter().filter(|_| has_lookups) {
         out.push(Shape::Rect { from: (x, 79.0), to: (x + 14.0, 93.0), colour, alpha: 1.0 });
         text(&mut out, (x + 20.0, 86.0), label, TEXT, Anchor::Start, INK);
         x += text_width(label, TEXT) + 44.0;
@@ -101,23 +105,21 @@ pub(super) fn chart(report: &SearchReport) -> Option<Chart> {
     let left = MARGIN + 16.0 + names.iter().map(|it| text_width(it, TEXT)).fold(0.0, f64::max);
     let (right, bottom) =
         (f64::from(SIZE.0) - MARGIN - NOTES - 24.0, TOP + ROW * points.len() as f64);
-    let most = points.iter().filter_map(|it| hosts(it)).map(|it| it.iter().sum::<u64>()).max();
-    let (end, marks) = ticks::value(most.unwrap_or(0) as f64, "hosts", true);
-    let x = |hosts: f64| left + hosts / end * (right - left);
+    let most = points.iter().map(|it| values(it).iter().sum()).fold(0.0, f64::max);
+    let (end, marks) = ticks::value(most, unit, has_lookups);
+    let x = |value: f64| left + value / end * (right - left);
     for (value, label) in &marks {
         stroke(&mut out, (x(*value), TOP), (x(*value), bottom), 1.0, GRID);
         text(&mut out, (x(*value), bottom + 16.0), label, TEXT, Anchor::Middle, SOFT);
     }
     stroke(&mut out, (left, bottom), (right, bottom), 1.0, AXIS);
-    text(&mut out, (right, bottom + 38.0), "hosts", TEXT, Anchor::End, SOFT);
+    text(&mut out, (right, bottom + 38.0), axis, TEXT, Anchor::End, SOFT);
     for (index, (point, name)) in points.iter().zip(&names).enumerate() {
         let (y, mut sum) = (TOP + ROW * (index as f64 + 0.5), 0.0);
         text(&mut out, (left - 16.0, y), name, TEXT, Anchor::End, INK);
-        for (count, (_, colour)) in
-            hosts(point).into_iter().flatten().zip(legend).filter(|it| it.0 > 0)
-        {
+        for (value, (_, colour)) in values(point).into_iter().zip(legend).filter(|it| it.0 > 0.0) {
             let from = (x(sum), y - 13.0);
-            sum += count as f64;
+            sum += value;
             // A single host among thousands must remain visible.
             out.push(Shape::Rect {
                 from,
@@ -127,7 +129,11 @@ pub(super) fn chart(report: &SearchReport) -> Option<Chart> {
             });
         }
         if sum == 0.0 {
-            let label = if point.lookups.is_some() { "no effect on lookups" } else { NOT_MEASURED };
+            let label = match point.lookups {
+                Some(_) => "no effect on lookups",
+                None if has_lookups => NOT_MEASURED,
+                None => "no interruption",
+            };
             text(&mut out, (left + 8.0, y), label, TEXT, Anchor::Start, SOFT);
         }
         let losses = point.lookups.iter().flat_map(|it| it.losses.first.first());
