@@ -26,7 +26,7 @@ use winstorm_report::{
     EarlyFailure, Folder, MergeGuard, OutputError, SavedSearch, SearchExtras, SearchReport,
     SummaryExtras, command_line, path_argument, search_files, search_json, search_text,
 };
-use winstorm_scenario::metrics::search::{SearchOutline, Witness};
+use winstorm_scenario::metrics::search::{Reproduction, SearchOutline};
 use winstorm_scenario::{Plugins, load_sweep, parse_interval};
 use winstorm_serve::folder_of;
 
@@ -127,8 +127,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &SearchArguments) -> Result<Exi
     bar.finish_and_clear();
     let search = match prepared {
         Ok(search) => search,
-        Err(SearchError::FailsAlready { witness, baseline, text }) => {
-            return fails_already(arguments, &witness, &baseline, text, &plan.plan.files);
+        Err(SearchError::FailsAlready { reproduction, baseline, text }) => {
+            return fails_already(arguments, &reproduction, &baseline, text, &plan.plan.files);
         }
         Err(
             error @ (SearchError::NoPoints(_)
@@ -359,9 +359,9 @@ impl SearchWorker<'_> {
         let (arguments, dir) = (self.arguments, self.arguments.folder());
         let written = self.signals.finishing(|| {
             let home = folder_of(&arguments.run.file);
-            let scenarios = report.witnesses().into_iter().map(|file| {
+            let scenarios = report.reproductions().into_iter().map(|file| {
                 let rename = &mut |path: &Path| name_beside(home, path);
-                (file.name, self.search.scenario_text(file.witness, rename))
+                (file.name, self.search.scenario_text(file.reproduction, rename))
             });
             let mut files = search_files(report);
             files.extend(with_inputs(scenarios.collect(), home, self.search.files())?);
@@ -414,7 +414,7 @@ fn exit_code(report: &SearchReport) -> Exit {
 /// invariants than the original, and `files` are the original and the files that it reads.
 fn fails_already(
     arguments: &SearchArguments,
-    witness: &Witness,
+    reproduction: &Reproduction,
     baseline: &str,
     text: String,
     files: &[PathBuf],
@@ -432,7 +432,7 @@ fn fails_already(
             (arguments.run.file.clone(), arguments.run_words())
         }
     };
-    let failure = EarlyFailure::new(witness, baseline, &file, &options);
+    let failure = EarlyFailure::new(reproduction, baseline, &file, &options);
     match arguments.format {
         SummaryFormat::Json => print_json(&failure.json())?,
         SummaryFormat::Text => print_styled(&failure.text(style()))?,

@@ -40,8 +40,8 @@ pub(super) struct RunObservers {
     pub(super) evaluator: Evaluator,
 }
 
-/// Inspects a run after each event. A watcher does not affect the events, but can end the run.
-pub(super) trait EventWatcher {
+/// Inspects a run after each event. A monitor does not affect the events, but can end the run.
+pub(super) trait EventMonitor {
     /// Called before the first event.
     fn begin(&mut self, world: &mut World, observers: &mut RunObservers);
 

@@ -7,7 +7,7 @@
 
 use super::evaluator::Evaluator;
 use super::firing::Firing;
-use super::observers::{EventWatcher, RunObservers};
+use super::observers::{EventMonitor, RunObservers};
 use super::wire_watch::{WireEvent, WireWatch};
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
@@ -35,7 +35,7 @@ pub(super) struct Rehearsal {
 }
 
 impl Rehearsal {
-    /// Creates a watcher for the triggers of `entries`, each of which waits from the given time on.
+    /// Creates a monitor for the triggers of `entries`, each of which waits from the given time on.
     pub(super) fn new(plan: Arc<Plan>, entries: &[(EntryRef, SimTime)]) -> Rehearsal {
         let waiting = Vec::from_iter(entries.iter().map(|&(entry, since)| {
             let trigger = plan.trigger_of(entry).expect("the entry has a trigger").clone();
@@ -56,7 +56,7 @@ impl Rehearsal {
     }
 }
 
-impl EventWatcher for Rehearsal {
+impl EventMonitor for Rehearsal {
     fn begin(&mut self, world: &mut World, observers: &mut RunObservers) {
         let needs_wire = self.waiting.iter().any(|it| it.condition().is_none());
         self.wire = needs_wire.then(|| WireWatch::start(self.plan.clone(), world));

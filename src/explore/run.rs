@@ -9,7 +9,7 @@ use super::formatting::formatters;
 use super::investigation::Investigation;
 use super::lanes::LaneRecorder;
 use super::name_history::NameHistory;
-use super::observers::{EventWatcher, RunObservers};
+use super::observers::{EventMonitor, RunObservers};
 use super::rehearsal::Rehearsal;
 use super::stall::StallDetector;
 use super::tracer::{TraceLine, Tracer};
@@ -120,13 +120,13 @@ impl kernel::Actors for RunState {
 }
 
 impl RunState {
-    /// Dispatches at most [`BATCH`] events up to `end`, and shows each to `watcher`. Returns their
-    /// number, or `None` if the watcher has ended the run.
+    /// Dispatches at most [`BATCH`] events up to `end`, and shows each to `monitor`. Returns their
+    /// number, or `None` if the monitor has ended the run.
     fn run_watched(
         &mut self,
         end: SimTime,
         kernel: &mut Kernel,
-        watcher: &mut dyn EventWatcher,
+        monitor: &mut dyn EventMonitor,
     ) -> Option<u64> {
         struct Latest(Option<Dispatched>);
         impl Observer for Latest {
@@ -138,7 +138,7 @@ impl RunState {
             let mut latest = Latest(None);
             kernel.run_observed(end, 1, self, &mut latest);
             let Some(dispatched) = latest.0 else { return Some(count) };
-            watcher.after_event(&dispatched, &self.world, &self.observers).then_some(())?;
+            monitor.after_event(&dispatched, &self.world, &self.observers).then_some(())?;
         }
         Some(BATCH)
     }
@@ -174,14 +174,14 @@ pub fn run_keeping_world(
 }
 
 /// Like [`run`], but does not rehearse the triggers whose outcome `fired` already has, and shows each
-/// event to `watcher`.
+/// event to `monitor`.
 pub(super) fn run_watched(
     plan: &Arc<Plan>,
     options: RunOptions<'_>,
     fired: Firings,
-    watcher: Option<&mut dyn EventWatcher>,
+    monitor: Option<&mut dyn EventMonitor>,
 ) -> Result<RunResult, RunError> {
-    run_observed("", plan, options, fired, watcher, &mut ()).map(|(result, _)| result)
+    run_observed("", plan, options, fired, monitor, &mut ()).map(|(result, _)| result)
 }
 
 /// Runs a plan twice, recording every event, and describes where the runs first differ. Returns
@@ -223,7 +223,7 @@ fn run_observed<O: Observer>(
     plan: &Arc<Plan>,
     mut options: RunOptions<'_>,
     mut fired: Firings,
-    watcher: Option<&mut dyn EventWatcher>,
+    monitor: Option<&mut dyn EventMonitor>,
     observer: &mut O,
 ) -> Result<(RunResult, World), RunError> {
     let RunOptions { seed, without, fork, .. } = options;
@@ -243,7 +243,7 @@ fn run_observed<O: Observer>(
         execute(name, plan, same, &fired, Some(&mut rehearsal), &mut ())?;
         fired.extend(rehearsal.finish());
     }
-    execute(name, plan, options, &fired, watcher, observer)
+    execute(name, plan, options, &fired, monitor, observer)
 }
 
 /// Returns the faults and steps whose trigger is not in `fired`, each with the time from which it
@@ -271,7 +271,7 @@ fn execute<O: Observer>(
     plan: &Arc<Plan>,
     mut options: RunOptions<'_>,
     fired: &Firings,
-    mut watcher: Option<&mut dyn EventWatcher>,
+    mut monitor: Option<&mut dyn EventMonitor>,
     observer: &mut O,
 ) -> Result<(RunResult, World), RunError> {
     assert!(options.name_history.is_none() || options.tracers.is_empty());
@@ -301,7 +301,7 @@ fn execute<O: Observer>(
     driver.action_state.drawn = options.drawn.is_some().then(DrawnActions::default);
     driver.schedule_images(&mut world, &mut kernel);
     driver.schedule(&step_times, &mut kernel);
-    watcher.iter_mut().for_each(|it| it.begin(&mut world, &mut observers));
+    monitor.iter_mut().for_each(|it| it.begin(&mut world, &mut observers));
     observers.with_evaluator(&world, |evaluator, view| evaluator.begin(view));
     let mut state = RunState { world, driver, observers };
     let faults: Vec<_> = state.driver.occurrences.iter().map(|one| (one.from, one.until)).collect();
@@ -316,8 +316,8 @@ fn execute<O: Observer>(
         fork_guard = fork_guard.or_else(|| streams.activate_fork(at));
         at = (at + step).min(if fork_guard.is_some() { end } else { end.min(fork.at) });
         while proceeds {
-            let events = if let Some(watcher) = &mut watcher {
-                let Some(events) = state.run_watched(at, &mut kernel, &mut **watcher) else {
+            let events = if let Some(monitor) = &mut monitor {
+                let Some(events) = state.run_watched(at, &mut kernel, &mut **monitor) else {
                     (at, proceeds) = (kernel.now(), false);
                     break;
                 };
@@ -346,7 +346,7 @@ fn execute<O: Observer>(
         }
         events_by_time.push((at, kernel.events_dispatched()));
     }
-    watcher.iter_mut().for_each(|it| it.end(at, &state.observers));
+    monitor.iter_mut().for_each(|it| it.end(at, &state.observers));
     if let Some(at_end) = &mut options.at_end {
         at_end(&state.world);
     }

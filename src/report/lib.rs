@@ -59,7 +59,8 @@ pub use overview::charts;
 pub use page::page;
 pub use perfetto::PerfettoWriter;
 pub use search::{
-    EarlyFailure, SearchExtras, SearchReport, WitnessFile, search_files, search_json, search_text,
+    EarlyFailure, ReproductionFile, SearchExtras, SearchReport, search_files, search_json,
+    search_text,
 };
 pub use share::{
     Block, BlockClaim, BlockList, BlockStore, MergeGuard, SavedSearch, ShareError, SharedSweep,

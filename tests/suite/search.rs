@@ -6,7 +6,7 @@ use std::path::Path;
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_explore::{Search, SearchError, SearchOptions};
 use winstorm_scenario::load_text;
-use winstorm_scenario::metrics::search::{PointKind, SearchResults, Witness};
+use winstorm_scenario::metrics::search::{PointKind, Reproduction, SearchResults};
 
 const DEFAULT: SearchOptions = SearchOptions {
     seed: None,
@@ -54,8 +54,8 @@ fn points(search: &Search, kind: PointKind) -> u64 {
     search.outline().classes.iter().filter(|it| it.kind == kind).map(|it| it.points).sum()
 }
 
-fn scenario_of(search: &Search, witness: &Witness) -> String {
-    search.scenario_text(witness, &mut |_| unreachable!("the scenario names no files"))
+fn scenario_of(search: &Search, reproduction: &Reproduction) -> String {
+    search.scenario_text(reproduction, &mut |_| unreachable!("the scenario names no files"))
 }
 
 #[test]
@@ -104,7 +104,7 @@ fn the_file_of_every_trial_repeats_its_run() {
     let waits = "[[step]]\nwhen.server_knows = { server = 'wins', name = 'CLIENT#20' }\nlookup = { host = 'wins', name = 'client' }";
     for shuffle in ["", "shuffle_events = true\n"] {
         let calm = format!("{shuffle}{OFFICE}{waits}\n");
-        // Almost any added fault changes the number of packets, and so yields a witness.
+        // Almost any added fault changes the number of packets, and so yields a reproduction.
         let packets = figure(&run(&calm), "net.packets");
         let exact = format!(
             "metric = {{ name = 'net.packets', at_least = {packets}, at_most = {packets} }}"
@@ -115,12 +115,12 @@ fn the_file_of_every_trial_repeats_its_run() {
         let mut kinds = SortedSet::new();
         for job in 0..search.outline().classes.len() as u64 * 2 {
             let results = search.run_job(job, &|| false).unwrap();
-            let Some(witness) = results.impact.get("unchanged") else { continue };
+            let Some(reproduction) = results.impact.get("unchanged") else { continue };
             assert_eq!(
-                run(&scenario_of(&search, witness)).digest,
+                run(&scenario_of(&search, reproduction)).digest,
                 results.digest,
                 "{:?}",
-                witness.faults
+                reproduction.faults
             );
             kinds.extend(results.tried.keys().map(|&class| search.outline().classes[class].kind));
         }
@@ -134,11 +134,11 @@ fn invariants_are_checked_even_if_the_scenario_does_not_ask() {
     let buggy = OFFICE
         .replace("wins.commit", "wins.injected_bugs = ['answers-before-commit'], wins.commit");
     let (search, results) = search(&buggy, DEFAULT);
-    let [(key, witness)] = Vec::from_iter(&results.findings)[..] else {
+    let [(key, reproduction)] = Vec::from_iter(&results.findings)[..] else {
         panic!("{:?}", results.findings)
     };
-    assert!(key == "grant-kept" && witness.runs > 1, "findings with one cause are grouped");
-    let again = run(&scenario_of(&search, witness));
+    assert!(key == "grant-kept" && reproduction.runs > 1, "findings with one cause are grouped");
+    let again = run(&scenario_of(&search, reproduction));
     assert_eq!(
         again.first_failure().unwrap().violation.as_ref().unwrap().invariant.as_deref(),
         Some("grant-kept")
@@ -164,8 +164,8 @@ fn only_a_failure_that_outlasts_its_fault_is_a_finding() {
     );
     let violated = SortedSet::from_iter(results.findings.values().map(|it| it.violated.as_str()));
     assert_eq!(Vec::from_iter(violated), ["late"]);
-    for witness in results.findings.values() {
-        let again = run(&scenario_of(&search, witness));
+    for reproduction in results.findings.values() {
+        let again = run(&scenario_of(&search, reproduction));
         assert_eq!(
             again.first_failure().map(|it| &*it.name),
             Some("late"),
@@ -193,7 +193,7 @@ fn a_state_that_need_not_recover_is_impact() {
         &format!("{OFFICE}{waits}\n[[expect]]\nalways = 'x'\n{knows}\nfrom = '19min'"),
         DEFAULT,
     );
-    let is_delay = |it: &Witness| it.faults[0].description.contains("router gate");
+    let is_delay = |it: &Reproduction| it.faults[0].description.contains("router gate");
     assert!(!results.findings.values().any(is_delay), "{:#?}", results.findings);
     assert!(results.impact.contains_key("x"));
 }
@@ -238,14 +238,14 @@ expect = [{ always = "two losses", metric = { name = "lookup.time", at_most = "2
         "one retransmission takes 1.5 s"
     );
     let pairs = search.run_job(outline.single_jobs + job, &|| false).unwrap();
-    let witness = &pairs.impact["two losses"];
+    let reproduction = &pairs.impact["two losses"];
     assert!(
-        witness.faults.len() == 2
-            && witness.faults[1].at_ns - witness.faults[0].at_ns < 2_000_000_000
+        reproduction.faults.len() == 2
+            && reproduction.faults[1].at_ns - reproduction.faults[0].at_ns < 2_000_000_000
     );
     let later = points(&search, PointKind::LostMessage);
     assert!(pairs.pairs < later, "only the lineage of the answer: {}", pairs.pairs);
-    assert!(run(&scenario_of(&search, witness)).first_failure().is_some());
+    assert!(run(&scenario_of(&search, reproduction)).first_failure().is_some());
 }
 
 #[test]

@@ -451,7 +451,7 @@ fn a_host_that_does_not_try_again_recovers_with_the_others_of_its_entry() {
     let (network, _) = SITES.split_once("[workload").expect("a workload");
     let network = network.replace("[\"wins-a\"]", "[\"wins-a\", \"wins-b\"]");
     let network = network.replace("wins = {}", "wins = { partners = [\"wins-b\"] }");
-    // Without wins-a, nobody answers from 10 to 13 minutes. The last lookup of far-1 is in that time.
+    // Without wins-a, no server answers from 10 to 13 minutes. The last lookup of far-1 is in that time.
     let rest = r#"host.wins-b = { on = "north", wins = { partners = ["wins-a"], pull_interval = "1min" } }
 step = [{ at = "10min", shut_down = "wins-b" }, { at = "12min", boot = "wins-b" }]
 workload.early.lookups = { hosts = "far-1", names = ["files"], every = "1min", distribution = "fixed", from = "4min", until = "12min", cache = false }

@@ -59,7 +59,7 @@ impl Resolver {
     /// Records the timers that are due at `now`, all with the state before the first is handled.
     pub(super) fn cover_timers(&self, now: SimTime, cells: &mut CellCounts) {
         for search in &self.searches {
-            // A query that has not been sent yet is due at once, which is no timeout.
+            // A query that has not been sent yet is due at once, which is not a timeout.
             for _ in search.open.iter().filter(|query| query.sent > 0 && query.due <= now) {
                 cells.record(state_of(search), Input::Timeout);
             }

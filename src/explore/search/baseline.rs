@@ -14,7 +14,7 @@ use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::document::override_value;
 use winstorm_scenario::language::Kind;
-use winstorm_scenario::metrics::search::{AddedFault, Witness};
+use winstorm_scenario::metrics::search::{AddedFault, Reproduction};
 use winstorm_scenario::{
     DrawnActions, FaultPlan, FaultSchedule, Plan, Plugins, SweepPlan, Trigger, load_text,
 };
@@ -29,7 +29,7 @@ pub enum SearchError {
     #[error("the scenario already fails without an added fault")]
     FailsAlready {
         /// The failure. It has no added faults.
-        witness: Box<Witness>,
+        reproduction: Box<Reproduction>,
         /// How the failing run differs from the scenario, as in `Baseline::description`.
         baseline: String,
         /// The text of a scenario with that failure. Its file names are those of the original.
@@ -184,17 +184,17 @@ impl Document {
         loaded.map(|it| it.plan).map_err(|errors| SearchError::Internal(errors.to_string()))
     }
 
-    /// Returns the scenario in which `witness` is the only expectation that fails.
+    /// Returns the scenario in which `reproduction` is the only expectation that fails.
     pub(super) fn reproducing(
         &self,
-        witness: &Witness,
+        reproduction: &Reproduction,
         files: &[PathBuf],
         rename: &mut dyn FnMut(&Path) -> String,
     ) -> ScenarioNode {
         let mut scenario = self.scenario.clone();
-        witness.faults.iter().for_each(|added| append(&mut scenario, FAULT, &added.entry));
+        reproduction.faults.iter().for_each(|added| append(&mut scenario, FAULT, &added.entry));
         if let Some(list) = scenario.index_of(EXPECT) {
-            scenario.cut(&Vec::from_iter(witness.excused.iter().map(|&index| [list, index])));
+            scenario.cut(&Vec::from_iter(reproduction.excused.iter().map(|&index| [list, index])));
         }
         scenario.rename_files(&self.file, files, rename);
         scenario

@@ -18,7 +18,7 @@ use winstorm_base::{
     Digest, SimDuration, SimTime, SortedSet, escape_controls, sort_by_key, sorted_by_key,
 };
 use winstorm_scenario::metrics::search::{
-    AddedFault, Baseline, PointClass, SearchOutline, SearchResults, Witness,
+    AddedFault, Baseline, PointClass, Reproduction, SearchOutline, SearchResults,
 };
 use winstorm_scenario::metrics::single_points::SinglePoint;
 use winstorm_scenario::metrics::sweep::distinct;
@@ -223,28 +223,30 @@ impl Search {
         &self.files
     }
 
-    /// Returns the text of a scenario file that reproduces `witness`. `rename` maps each of
+    /// Returns the text of a scenario file that reproduces `reproduction`. `rename` maps each of
     /// [`Search::files`] to its path relative to the new file.
     pub fn scenario_text(
         &self,
-        witness: &Witness,
+        reproduction: &Reproduction,
         rename: &mut dyn FnMut(&Path) -> String,
     ) -> String {
-        let BaselineRun { document, plan, .. } = &self.baselines[witness.baseline];
+        let BaselineRun { document, plan, .. } = &self.baselines[reproduction.baseline];
         let name = plan.files[0].file_name().unwrap_or_default().display();
         let mut lines = vec![
             format!("Found by a search of {name} {}", document.description).trim().to_string()
                 + ".",
         ];
-        lines.extend(witness.faults.iter().map(|it| format!("Added fault: {}.", it.description)));
-        lines.push(format!("Fails: {}.", witness.violated));
-        lines.push(format!("Seen: {}.", witness.detail));
-        lines.extend(witness.cause.iter().map(|cause| format!("Cause: {cause}")));
-        let left_out = witness.excused.iter().map(|&index| plan.expects[index].title());
+        lines.extend(
+            reproduction.faults.iter().map(|it| format!("Added fault: {}.", it.description)),
+        );
+        lines.push(format!("Fails: {}.", reproduction.violated));
+        lines.push(format!("Seen: {}.", reproduction.detail));
+        lines.extend(reproduction.cause.iter().map(|cause| format!("Cause: {cause}")));
+        let left_out = reproduction.excused.iter().map(|&index| plan.expects[index].title());
         lines.extend(left_out.map(|title| format!("Left out, because it fails too: \"{title}\".")));
         let head =
             String::from_iter(lines.iter().map(|line| comment(&escape_controls(line)) + "\n"));
-        head + &pretty_toml_of(&document.reproducing(witness, &self.files, rename))
+        head + &pretty_toml_of(&document.reproducing(reproduction, &self.files, rename))
     }
 
     /// Runs `document` as a further baseline, and returns the record of its points.
@@ -293,13 +295,17 @@ impl Search {
                 plan: plan.clone(),
                 outcome: Ok(result.clone()),
             };
-            let (_, witness) = trial.finding(0, index, failure, stopped)?;
+            let (_, reproduction) = trial.finding(0, index, failure, stopped)?;
             let folder = plan.files[0].parent().unwrap_or(Path::new(""));
             let mut same =
                 |file: &Path| file.strip_prefix(folder).unwrap_or(file).display().to_string();
             let (text, baseline) =
-                (self.scenario_text(&witness, &mut same), document.description.clone());
-            return Err(SearchError::FailsAlready { witness: Box::new(witness), baseline, text });
+                (self.scenario_text(&reproduction, &mut same), document.description.clone());
+            return Err(SearchError::FailsAlready {
+                reproduction: Box::new(reproduction),
+                baseline,
+                text,
+            });
         }
         Ok(())
     }
@@ -493,8 +499,8 @@ impl Search {
         }
         let plan = Arc::new(plan);
         let after = Scope::After(points[0].begins() + SimDuration(1));
-        let watcher = recorder.map(|it| it.insert(Recorder::new(plan.clone(), false, after)) as _);
-        let outcome = guarded(stopped, |it| run_watched(&plan, polling(it), fired, watcher))?;
+        let monitor = recorder.map(|it| it.insert(Recorder::new(plan.clone(), false, after)) as _);
+        let outcome = guarded(stopped, |it| run_watched(&plan, polling(it), fired, monitor))?;
         let healed = points.iter().map(|it| it.healed(outage)).fold(SimTime::ZERO, SimTime::max);
         Ok(Trial { faults, healed, plan, outcome })
     }
@@ -582,14 +588,14 @@ impl Search {
         let result = match &trial.outcome {
             Ok(result) => result,
             Err(message) => {
-                let witness = Witness {
+                let reproduction = Reproduction {
                     is_internal: true,
-                    ..trial.witness(job, baseline, "internal error".into(), message)
+                    ..trial.reproduction(job, baseline, "internal error".into(), message)
                 };
                 results.failed_runs = 1;
                 results
                     .findings
-                    .insert(message.replace(|it: char| it.is_ascii_digit(), ""), witness);
+                    .insert(message.replace(|it: char| it.is_ascii_digit(), ""), reproduction);
                 return Ok(results);
             }
         };
@@ -605,10 +611,10 @@ impl Search {
         results.impact_runs = u64::from(!failures.is_empty());
         for (index, _) in failures {
             let failure = &result.expectations[index];
-            let witness = trial.witness(job, baseline, failure.title(), &failure.detail);
+            let reproduction = trial.reproduction(job, baseline, failure.title(), &failure.detail);
             results.impact.insert(
                 titles_of(result).swap_remove(index),
-                Witness { excused: trial.others(index), ..witness },
+                Reproduction { excused: trial.others(index), ..reproduction },
             );
         }
         Ok(results)
@@ -616,9 +622,15 @@ impl Search {
 }
 
 impl Trial {
-    fn witness(&self, job: u64, baseline: usize, violated: String, detail: &str) -> Witness {
+    fn reproduction(
+        &self,
+        job: u64,
+        baseline: usize,
+        violated: String,
+        detail: &str,
+    ) -> Reproduction {
         let (faults, detail, excused) = (self.faults.clone(), detail.into(), Vec::new());
-        Witness {
+        Reproduction {
             job,
             baseline,
             faults,
@@ -637,14 +649,14 @@ impl Trial {
         all.filter(|&it| it != index && it < self.plan.expects.len()).collect()
     }
 
-    /// Investigates the failure at `index`, and returns the signature of its cause with the witness.
+    /// Investigates the failure at `index`, and returns the signature of its cause with the reproduction.
     fn finding(
         &self,
         job: u64,
         baseline: usize,
         index: usize,
         stopped: Stopped<'_>,
-    ) -> Result<(String, Witness), SearchError> {
+    ) -> Result<(String, Reproduction), SearchError> {
         let result = self.outcome.as_ref().expect("only a finished run has failures");
         let failure = &result.expectations[index];
         let diagnosis = Diagnosis::new(&self.plan, result, failure, stopped)
@@ -658,8 +670,8 @@ impl Trial {
         let violated = invariant.clone().unwrap_or_else(|| failure.title());
         let (signature, cause) = cause.unzip();
         let key = invariant.or(signature).unwrap_or_else(|| failure.title());
-        let witness = self.witness(job, baseline, violated, &failure.detail);
-        Ok((key, Witness { cause, excused: self.others(index), ..witness }))
+        let reproduction = self.reproduction(job, baseline, violated, &failure.detail);
+        Ok((key, Reproduction { cause, excused: self.others(index), ..reproduction }))
     }
 }
 

@@ -4,7 +4,7 @@ use super::classes::{Actor, Circumstance, ClassKey, Classes, Sample};
 use super::lineage::Lineage;
 use super::outages::{actors, can_fail};
 use super::point::{INCOMPLETE, Message, Part, Point, PointFault};
-use crate::observers::{EventWatcher, RunObservers};
+use crate::observers::{EventMonitor, RunObservers};
 use crate::wire_watch::{SentMessage, WireEvent, WireWatch};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
@@ -117,7 +117,7 @@ impl Recorder {
     }
 }
 
-impl EventWatcher for Recorder {
+impl EventMonitor for Recorder {
     fn begin(&mut self, world: &mut World, _: &mut RunObservers) {
         self.wire = Some(WireWatch::start(self.deriver.plan.clone(), world));
     }

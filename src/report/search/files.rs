@@ -1,6 +1,6 @@
 //! The JSON summary of a search, and the tables, the chart and the page in its output folder.
 
-use super::result::{PointCounts, SearchReport, WitnessFile};
+use super::result::{PointCounts, ReproductionFile, SearchReport};
 use super::single_points::{self, COLUMNS};
 use super::text::IMPACT;
 use crate::chart::{Chart, Placement, RenderedChart, chart_files};
@@ -41,8 +41,8 @@ struct SearchSummary<'a> {
     kinds: Vec<KindJson>,
     derived_pairs: u64,
     tried_pairs: u64,
-    findings: Vec<WitnessJson<'a>>,
-    impact: Vec<WitnessJson<'a>>,
+    findings: Vec<ReproductionJson<'a>>,
+    impact: Vec<ReproductionJson<'a>>,
     unreached: Vec<&'a String>,
     single_points_from_ns: u64,
     assumes_lookups: bool,
@@ -60,7 +60,7 @@ struct KindJson {
 }
 
 #[derive(Serialize)]
-struct WitnessJson<'a> {
+struct ReproductionJson<'a> {
     violated: &'a str,
     detail: &'a str,
     cause: Option<&'a str>,
@@ -103,22 +103,22 @@ fn summary<'a>(
     wall_s: Option<f64>,
 ) -> SearchSummary<'a> {
     let SearchReport { scenario, options, outline, results, .. } = report;
-    let witness = |file: &WitnessFile<'a>| {
+    let reproduction = |file: &ReproductionFile<'a>| {
         let commands = folder.into_iter().flat_map(|folder| file.commands(folder));
-        WitnessJson {
-            violated: &file.witness.violated,
-            detail: &file.witness.detail,
-            cause: file.witness.cause.as_deref(),
-            is_internal: file.witness.is_internal,
-            runs: file.witness.runs,
+        ReproductionJson {
+            violated: &file.reproduction.violated,
+            detail: &file.reproduction.detail,
+            cause: file.reproduction.cause.as_deref(),
+            is_internal: file.reproduction.is_internal,
+            runs: file.reproduction.runs,
             first_run: file.run,
-            baseline: outline.baselines.get(file.witness.baseline).map(|it| &*it.description),
-            faults: &file.witness.faults,
+            baseline: outline.baselines.get(file.reproduction.baseline).map(|it| &*it.description),
+            faults: &file.reproduction.faults,
             file: folder.map(|folder| file.path(folder)),
             commands: OrderedObject(commands.map(|(label, line)| (label.into(), line)).collect()),
         }
     };
-    let files = report.witnesses();
+    let files = report.reproductions();
     let kinds = report.counts_by_kind().into_iter();
     SearchSummary {
         scenario,
@@ -139,8 +139,8 @@ fn summary<'a>(
         coverage: coverage_json(&results.coverage, &report.catalogue),
         derived_pairs: results.pairs,
         tried_pairs: results.pairs_tried,
-        findings: files.iter().filter(|it| !it.is_impact).map(witness).collect(),
-        impact: files.iter().filter(|it| it.is_impact).map(witness).collect(),
+        findings: files.iter().filter(|it| !it.is_impact).map(reproduction).collect(),
+        impact: files.iter().filter(|it| it.is_impact).map(reproduction).collect(),
         unreached: report.unreached(),
         single_points_from_ns: outline.single_points_from_ns,
         assumes_lookups: outline.assumes_lookups,
@@ -187,7 +187,7 @@ fn page(report: &SearchReport, charts: &[RenderedChart<'_>]) -> String {
     let mut page =
         Html::begin(Some(report.verdict()), report.title(), &report.facts(), report.missing());
     report.statements().iter().for_each(|it| page.paragraph("", &format!("{}.", capitalize(it))));
-    let files = report.witnesses();
+    let files = report.reproductions();
     for group in files.chunk_by(|a, b| a.is_impact == b.is_impact) {
         page.heading(if group[0].is_impact { "Impact" } else { "Findings" });
         if group[0].is_impact {
@@ -197,7 +197,7 @@ fn page(report: &SearchReport, charts: &[RenderedChart<'_>]) -> String {
             let link = format!("<a href=\"{0}\">{0}</a>", escape(&file.name));
             page.markup(&format!("<h3>{}</h3>\n<p>{link}</p>", escape(&file.headline())));
             let details =
-                report.details(file.witness).into_iter().chain(file.commands(Path::new("")));
+                report.details(file.reproduction).into_iter().chain(file.commands(Path::new("")));
             page.table(&[], details.map(|(label, text)| td("t", label) + td("", text)));
         }
     }

@@ -11,11 +11,11 @@ use std::path::Path;
 use winstorm_base::SortedSet;
 use winstorm_base::text::wrap;
 use winstorm_scenario::metrics::definition::slug;
-use winstorm_scenario::metrics::search::{PointKind, SearchOutline, SearchResults, Witness};
+use winstorm_scenario::metrics::search::{PointKind, Reproduction, SearchOutline, SearchResults};
 use winstorm_scenario::metrics::single_points::SinglePoint;
 use winstorm_scenario::metrics::{Catalogue, Verdict};
 
-/// The maximum number of characters that the name of a witness's file takes from its title.
+/// The maximum number of characters that the name of a reproduction's file takes from its title.
 const NAME_MAX: usize = 40;
 
 /// A search and the results of its finished jobs.
@@ -38,9 +38,9 @@ pub struct SearchReport {
 
 /// A finding or an impact, and the name of the scenario file that reproduces it.
 #[derive(Clone, Debug)]
-pub struct WitnessFile<'a> {
+pub struct ReproductionFile<'a> {
     /// The first run with this outcome.
-    pub witness: &'a Witness,
+    pub reproduction: &'a Reproduction,
     /// Whether the outcome is impact rather than a finding.
     pub is_impact: bool,
     /// The path of the file in the output folder, such as `findings/1-one-owner.toml`.
@@ -105,17 +105,17 @@ impl SearchReport {
     }
 
     /// Returns the findings and then the impact, each in the order of discovery.
-    pub fn witnesses(&self) -> Vec<WitnessFile<'_>> {
+    pub fn reproductions(&self) -> Vec<ReproductionFile<'_>> {
         let mut files = Vec::new();
         for (is_impact, all) in [(false, &self.results.findings), (true, &self.results.impact)] {
             let folder = if is_impact { "impact" } else { "findings" };
-            for (number, witness) in (1..).zip(sorted_by_key(all.values(), |it| it.job)) {
-                let title = slug(&witness.violated);
+            for (number, reproduction) in (1..).zip(sorted_by_key(all.values(), |it| it.job)) {
+                let title = slug(&reproduction.violated);
                 let words = wrap(title.split('-'), "-", NAME_MAX).into_iter().next();
                 let title = String::from_iter(words.unwrap_or_default().chars().take(NAME_MAX));
                 let name = format!("{folder}/{number}-{}.toml", title.trim_end_matches('-'));
-                let run = self.runs_by_job.get(&witness.job).copied().unwrap_or_default();
-                files.push(WitnessFile { witness, is_impact, name, run });
+                let run = self.runs_by_job.get(&reproduction.job).copied().unwrap_or_default();
+                files.push(ReproductionFile { reproduction, is_impact, name, run });
             }
         }
         files
@@ -244,22 +244,22 @@ impl SearchReport {
         (self.missing_jobs() > 0).then(|| format!("only {done} of the planned {jobs} are finished"))
     }
 
-    /// Returns the labeled lines that describe a witness: its faults, its failure and its cause.
-    pub(super) fn details(&self, witness: &Witness) -> Vec<(&'static str, String)> {
+    /// Returns the labeled lines that describe a reproduction: its faults, its failure and its cause.
+    pub(super) fn details(&self, reproduction: &Reproduction) -> Vec<(&'static str, String)> {
         let baseline =
-            self.outline.baselines.get(witness.baseline).map(|it| it.description.clone());
-        let faults = witness.faults.iter().map(|it| ("fault", it.description.clone()));
+            self.outline.baselines.get(reproduction.baseline).map(|it| it.description.clone());
+        let faults = reproduction.faults.iter().map(|it| ("fault", it.description.clone()));
         let rest = [
             ("run", baseline),
-            ("seen", Some(witness.detail.clone())),
-            ("cause", witness.cause.clone()),
+            ("seen", Some(reproduction.detail.clone())),
+            ("cause", reproduction.cause.clone()),
         ];
         let rest = rest.into_iter().filter_map(|(label, text)| Some((label, text?)));
         faults.chain(rest.filter(|it| !it.1.is_empty())).collect()
     }
 }
 
-impl WitnessFile<'_> {
+impl ReproductionFile<'_> {
     /// Returns the path of the file, given that of the output folder.
     pub(super) fn path(&self, folder: &Path) -> String {
         path_argument(&folder.join(&self.name).components().collect::<std::path::PathBuf>())
@@ -267,9 +267,9 @@ impl WitnessFile<'_> {
 
     /// Returns the commands that repeat the run and investigate it, each with a label.
     pub(super) fn commands(&self, folder: &Path) -> Vec<(&'static str, String)> {
-        let file = [self.path(folder), format!("--failure={}", self.witness.violated)];
+        let file = [self.path(folder), format!("--failure={}", self.reproduction.violated)];
         let rerun = ("rerun", command_line("run", &file[..1]));
-        match (self.is_impact, self.witness.is_internal) {
+        match (self.is_impact, self.reproduction.is_internal) {
             (true, _) => vec![rerun, ("why", command_line("why", &file))],
             (false, true) => vec![rerun],
             (false, false) => {
@@ -282,8 +282,8 @@ impl WitnessFile<'_> {
 
     /// Returns what failed, how often, and in which run it first failed.
     pub(super) fn headline(&self) -> String {
-        let first = if self.witness.faults.len() > 1 { "by" } else { "in" };
-        let (runs, run) = (pluralize(self.witness.runs, "run"), grouped(self.run));
-        format!("{} ({runs}, first {first} run {run})", self.witness.violated)
+        let first = if self.reproduction.faults.len() > 1 { "by" } else { "in" };
+        let (runs, run) = (pluralize(self.reproduction.runs, "run"), grouped(self.run));
+        format!("{} ({runs}, first {first} run {run})", self.reproduction.violated)
     }
 }

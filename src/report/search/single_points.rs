@@ -1,4 +1,4 @@
-//! Describes the single points of failure in words, as table cells and as a chart.
+//! Describes the single points of failure as sentences, as table cells and as a chart.
 
 use super::result::SearchReport;
 use crate::canvas::{Anchor, Shape, text_width};

@@ -1,7 +1,7 @@
 //! The terminal summary of a search: the verdict, the findings, the impact, the single points of
 //! failure, and what was covered.
 
-use super::result::{SearchReport, WitnessFile};
+use super::result::{ReproductionFile, SearchReport};
 use super::single_points::{self, COLUMNS, NOT_MEASURED, part};
 use crate::command::{command_line, path_argument};
 use crate::coverage::{coverage_summary, coverage_text};
@@ -18,7 +18,7 @@ use winstorm_base::escape_controls;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::text::{hanging, one_line};
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::search::Witness;
+use winstorm_scenario::metrics::search::Reproduction;
 
 /// The number of findings, of impacts and of single points of failure in the short summary.
 const SHOWN_MAX: usize = 5;
@@ -48,11 +48,16 @@ pub struct EarlyFailure<'a> {
 }
 
 impl<'a> EarlyFailure<'a> {
-    /// Describes the failure `witness` of the run with the description `baseline`. `why` explains it
+    /// Describes the failure `reproduction` of the run with the description `baseline`. `why` explains it
     /// when it is given `file` and `options`.
-    pub fn new(witness: &'a Witness, baseline: &'a str, file: &Path, options: &[String]) -> Self {
+    pub fn new(
+        reproduction: &'a Reproduction,
+        baseline: &'a str,
+        file: &Path,
+        options: &[String],
+    ) -> Self {
         let why = command_line("why", &[&[path_argument(file)], options].concat());
-        let Witness { violated, detail, cause, .. } = witness;
+        let Reproduction { violated, detail, cause, .. } = reproduction;
         EarlyFailure { violated, detail, cause: cause.as_deref(), baseline, why }
     }
 
@@ -105,11 +110,11 @@ pub fn search_text(report: &SearchReport, extras: &SearchExtras<'_>, style: Styl
         );
     }
     let (impact, findings): (Vec<_>, Vec<_>) =
-        report.witnesses().into_iter().partition(|it| it.is_impact);
+        report.reproductions().into_iter().partition(|it| it.is_impact);
     for (title, all) in [("findings".into(), findings), (format!("impact: {IMPACT}"), impact)] {
         if !all.is_empty() {
             heading(&mut out, &hanging(&title, 0, style.width), style);
-            witnesses(&mut out, report, &all, extras, style);
+            reproductions(&mut out, report, &all, extras, style);
         }
     }
     if !report.results.single_points.is_empty() {
@@ -137,10 +142,10 @@ pub fn search_text(report: &SearchReport, extras: &SearchExtras<'_>, style: Styl
     out
 }
 
-fn witnesses(
+fn reproductions(
     out: &mut String,
     report: &SearchReport,
-    all: &[WitnessFile<'_>],
+    all: &[ReproductionFile<'_>],
     extras: &SearchExtras<'_>,
     style: Style,
 ) {
@@ -150,7 +155,7 @@ fn witnesses(
         *out +=
             &format!("  {:4}{}\n", format!("{number}."), hanging(&file.headline(), 6, style.width));
         let is_brief = file.is_impact && !verbose;
-        for (label, text) in report.details(file.witness) {
+        for (label, text) in report.details(file.reproduction) {
             if !is_brief || label == "fault" {
                 detail(out, label, &hanging(&text, 13, style.width), style);
             }

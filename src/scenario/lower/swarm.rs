@@ -112,7 +112,7 @@ impl PlanBuilder<'_> {
             |moment| self.time_bounds(moment).is_some_and(|when| when.earliest >= heal_at);
         let converges = self.plan.expects.iter().any(|expect| match expect.kind {
             ExpectKind::Goal { after, .. } => is_after(after),
-            // One lucky run says nothing about the recovery of the others.
+            // One successful run says nothing about the recovery of the others.
             ExpectKind::ReachInSomeRun(_) => false,
             ExpectKind::Always(it) | ExpectKind::Never(it) | ExpectKind::Reach(it) => {
                 is_after(it.from)

@@ -36,7 +36,7 @@ pub struct SearchOutline {
     /// The number of runs that one of the `pair_jobs` is expected to take.
     pub runs_per_pair_job: u64,
     /// The time at which single points of failure are taken out, in nanoseconds since the start.
-    /// They stay out until the end of the run.
+    /// The parts stay out until the end of the run.
     pub single_points_from_ns: u64,
     /// Whether the single points of failure are measured with an assumed workload, because the
     /// scenario performs no lookups.
@@ -118,7 +118,7 @@ pub struct AddedFault {
 
 /// The first run of a search that had a certain outcome, and the number of such runs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Witness {
+pub struct Reproduction {
     /// The number of the job.
     pub job: u64,
     /// The index in [`SearchOutline::baselines`] of the run to which the faults were added.
@@ -162,9 +162,9 @@ pub struct SearchResults {
     pub impact_runs: u64,
     /// The findings, by a signature of their cause. A finding is a violated invariant, an internal
     /// error, or a failed expectation that the added faults do not excuse.
-    pub findings: BTreeMap<String, Witness>,
+    pub findings: BTreeMap<String, Reproduction>,
     /// The failures that count as impact, by the title of the expectation.
-    pub impact: BTreeMap<String, Witness>,
+    pub impact: BTreeMap<String, Reproduction>,
     /// The number of runs that reached each of [`SearchOutline::unreached`], by title.
     pub reached: BTreeMap<String, u64>,
     /// The effect of each single point of failure, in the order of the jobs.
@@ -200,10 +200,10 @@ impl SearchResults {
         }
         for (own, other) in [(&mut self.findings, other.findings), (&mut self.impact, other.impact)]
         {
-            for (key, witness) in other {
+            for (key, reproduction) in other {
                 let merged = match own.remove(&key) {
-                    Some(known) => known.merged_with(witness),
-                    None => witness,
+                    Some(known) => known.merged_with(reproduction),
+                    None => reproduction,
                 };
                 own.insert(key, merged);
             }
@@ -215,10 +215,10 @@ impl SearchResults {
     }
 }
 
-impl Witness {
-    /// Returns the witness of the earlier job, with the runs of both. `self` wins a tie.
-    fn merged_with(self, other: Witness) -> Witness {
+impl Reproduction {
+    /// Returns the reproduction of the earlier job, with the runs of both. `self` wins a tie.
+    fn merged_with(self, other: Reproduction) -> Reproduction {
         let runs = self.runs + other.runs;
-        Witness { runs, ..if other.job < self.job { other } else { self } }
+        Reproduction { runs, ..if other.job < self.job { other } else { self } }
     }
 }
