@@ -40,8 +40,25 @@ impl ListClient {
         SessionPacket::Request(names.map(|name| (name, scope.clone()))).encode(out);
     }
 
-    /// Returns the failure to report if the server refuses or disconnects in the current phase.
-    pub(super) fn refusal(&self) -> FetchFailure {
+    /// Returns the failure to report if the stream is closed or reset in the current phase.
+    pub(super) fn closed(&self) -> FetchFailure {
+        match self.refusal() {
+            // A server denies access with an error response, not by disconnecting.
+            FetchFailure::AccessDenied => FetchFailure::Broken,
+            failure => failure,
+        }
+    }
+
+    /// Returns the failure to report if TCP times out in the current phase.
+    pub(super) fn timed_out(&self) -> FetchFailure {
+        match self.refusal() {
+            FetchFailure::Unreachable => FetchFailure::Unreachable,
+            _ => FetchFailure::TimedOut,
+        }
+    }
+
+    /// Returns the failure to report if the server refuses the request of the current phase.
+    fn refusal(&self) -> FetchFailure {
         match self.header.command {
             smb::NEGOTIATE => FetchFailure::RefusesSmb1,
             smb::SESSION_SETUP | smb::TREE_CONNECT => FetchFailure::AccessDenied,

@@ -69,6 +69,8 @@ pub enum SessionEvent<'a> {
     Data(&'a [u8]),
     /// The stream was closed, or the connection attempt failed.
     Closed,
+    /// The peer did not acknowledge the connection attempt or the data that was sent.
+    TimedOut,
 }
 
 /// An action or result that the sessions pass to their host.
@@ -100,7 +102,7 @@ pub enum FetchFailure {
          running smbd)"
     )]
     Unreachable,
-    /// The server did not respond within [`SessionProfile::timeout`].
+    /// The server did not respond within [`SessionProfile::timeout`], or TCP timed out.
     #[error("the server does not respond")]
     TimedOut,
     /// The server accepted no dialect, answered in SMB2, or disconnected during negotiation.

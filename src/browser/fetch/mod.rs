@@ -124,7 +124,8 @@ impl ListSessions {
             (SessionEvent::Connected, SessionSide::Client(client)) => {
                 client.connected(self.computer, &self.scope, reply)
             }
-            (SessionEvent::Closed, SessionSide::Client(client)) => done = Err(client.refusal()),
+            (SessionEvent::Closed, SessionSide::Client(client)) => done = Err(client.closed()),
+            (SessionEvent::TimedOut, SessionSide::Client(client)) => done = Err(client.timed_out()),
             _ => done = Err(FetchFailure::Broken),
         });
         out.items.extend(fetched);
@@ -243,3 +244,6 @@ impl ListSession {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

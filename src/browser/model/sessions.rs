@@ -60,12 +60,13 @@ impl SessionStreams {
             }
             StreamEvent::Connected => SessionEvent::Connected,
             StreamEvent::Data(bytes) => SessionEvent::Data(bytes),
-            StreamEvent::Refused
-            | StreamEvent::Closed
-            | StreamEvent::Reset
-            | StreamEvent::TimedOut => {
+            StreamEvent::Refused | StreamEvent::Closed | StreamEvent::Reset => {
                 self.forget(stream);
                 SessionEvent::Closed
+            }
+            StreamEvent::TimedOut => {
+                self.forget(stream);
+                SessionEvent::TimedOut
             }
         };
         (stream, event)
