@@ -72,8 +72,9 @@ pub(super) struct CheckpointChecker {
     /// The keys that still had unsaved changes when their node stopped watching them. The node must
     /// save each of these keys before the key's resource goes offline.
     owed: SortedSet<(NodeId, u64)>,
-    /// Failed resources, whose keys need not be saved.
-    failed: SortedSet<(NodeId, ResourceId)>,
+    /// The resources that have failed or have not finished coming online. Such a resource is
+    /// terminated instead of being stopped cleanly, so its keys need not be saved.
+    exempt: SortedSet<(NodeId, ResourceId)>,
     /// The checkpoint files being written.
     writing: SortedSet<(NodeId, ResourceId, u32)>,
 }
@@ -85,7 +86,7 @@ impl CheckpointChecker {
         self.content.retain(|(of, _), _| *of != node);
         self.unsaved.remove(&node);
         self.owed.retain(|(of, _)| *of != node);
-        self.failed.retain(|(of, _)| *of != node);
+        self.exempt.retain(|(of, _)| *of != node);
         self.writing.retain(|(of, ..)| *of != node);
     }
 
@@ -232,13 +233,16 @@ impl CheckpointChecker {
                 (file.closed, file.final_save) = (!watched, None);
             }
             ClusterObservation::Resource { resource, state: ResourceState::OnlinePending } => {
-                self.failed.remove(&(node, resource));
+                self.exempt.insert((node, resource));
                 self.starts(node, resource, cluster);
             }
-            ClusterObservation::Resource { resource, state } if state != ResourceState::Online => {
+            ClusterObservation::Resource { resource, state: ResourceState::Online } => {
+                self.exempt.remove(&(node, resource));
+            }
+            ClusterObservation::Resource { resource, state } => {
                 self.starting.remove(&(node, resource));
                 match state {
-                    ResourceState::Failed => drop(self.failed.insert((node, resource))),
+                    ResourceState::Failed => drop(self.exempt.insert((node, resource))),
                     ResourceState::Offline => self.went_offline(cx, resource),
                     _ => {}
                 }
@@ -248,15 +252,15 @@ impl CheckpointChecker {
     }
 
     /// Checks that a resource's changed keys were saved before the resource went offline. A
-    /// resource that has failed is exempt.
+    /// resource that has failed or was still coming online is exempt.
     fn went_offline(&mut self, cx: &mut CheckContext, resource: ResourceId) {
         let CheckContext { at, node, cluster, .. } = *cx;
         if self.owed.is_empty() {
             return;
         }
-        let failed = self.failed.contains(&(node, resource));
+        let exempt = self.exempt.contains(&(node, resource));
         for it in cluster.listed_for(node, resource) {
-            if self.owed.remove(&(node, it.key)) && !failed && cluster.is_up(node, at) {
+            if self.owed.remove(&(node, it.key)) && !exempt && cluster.is_up(node, at) {
                 let key = cluster.key(node, it.key);
                 let action = format!("stopped watching {key} without saving its changes");
                 cx.blame(rule::SAVED_IS_RESTORED, None, &action);

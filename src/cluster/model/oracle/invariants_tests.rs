@@ -499,6 +499,24 @@ fn what_was_changed_while_all_were_up_need_not_be_in_the_log() {
     assert_eq!(history.violated(), [""; 0]);
 }
 
+/// A resource that is taken offline while it starts is terminated, so it owes no final save.
+#[test]
+fn a_final_save_is_owed_only_after_the_resource_is_online() {
+    for (is_online, expected) in [(false, vec![]), (true, vec!["saved-is-restored"])] {
+        let mut history = History::w2k();
+        history.state(A, ResourceState::OnlinePending);
+        history.key(A, KeyEvent::Changed, 1);
+        history.key(A, KeyEvent::Changed, 2);
+        if is_online {
+            history.state(A, ResourceState::Online);
+        }
+        history.state(A, ResourceState::OfflinePending);
+        history.key(A, KeyEvent::Unwatched, 2);
+        history.state(A, ResourceState::Offline);
+        assert_eq!(history.violated(), expected);
+    }
+}
+
 #[test]
 fn a_planned_move_brings_what_was_saved_last() {
     for (found, expected) in [(11, vec![]), (10, vec!["saved-is-restored"])] {
