@@ -95,6 +95,8 @@ pub struct DiskCounters {
     /// Calls that failed because the disk was full, failed or stopped, or because the handle was
     /// invalid.
     pub refused: u64,
+    /// The number of crashes, power cuts and wipes.
+    pub losses: u64,
 }
 
 /// A handle to a simulated disk. Clones refer to the same disk.
@@ -353,6 +355,7 @@ impl Disk {
             state.files.iter_mut().for_each(|image| *image = FileImage::default());
         }
         state.generation += 1;
+        state.counters.losses += 1;
         state.operations_left = None;
         state.busy_until = now;
         state.read_cost = SimDuration::ZERO;

@@ -145,6 +145,14 @@ impl ClusterHost {
                 let result = self.mounted(disk, cx);
                 self.answers.push_back(ClusterInput::Scsi { ticket, result });
             }
+            ScheduledWork::ReplicaAnswer { ticket, result, disk, losses } => {
+                if disk.counters().losses == losses {
+                    self.answers.push_back(ClusterInput::File { ticket, result });
+                } else {
+                    // The other node stopped before it could answer, and may have lost the write.
+                    self.time_out_share(ticket, cx);
+                }
+            }
             ScheduledWork::Step { resource, call, online } => {
                 self.complete_call(resource, call, online, cx)
             }

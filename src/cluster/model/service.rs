@@ -11,9 +11,9 @@ use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;
 use crate::database::HiveWriter;
 use crate::{
-    CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, GroupId,
-    HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches,
-    StoredHive, Ticket,
+    CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, FileResult,
+    GroupId, HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState,
+    StartSwitches, StoredHive, Ticket,
 };
 use std::any::Any;
 use std::collections::VecDeque;
@@ -26,6 +26,7 @@ use winstorm_base::{
 use winstorm_registry::{KeyPath, names_equal};
 use winstorm_scenario::serving::Hung;
 use winstorm_sim::cpu::CpuWork;
+use winstorm_sim::disk::Disk;
 use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{
     HostContext, HostEventKind, HostNotice, HostState, Received, Service, ServiceProcess, StopKind,
@@ -55,6 +56,9 @@ pub(super) enum ScheduledWork {
     Answer(ClusterInput<'static>),
     /// A volume mount is ready to be completed.
     Mounted(Ticket, DiskId),
+    /// A file operation on a replica of a majority node set is due to complete. `losses` is the loss
+    /// count of the replica's disk when the operation began.
+    ReplicaAnswer { ticket: Ticket, result: FileResult, disk: Disk, losses: u64 },
     /// A resource DLL finishes bringing the resource online (if `online` is set) or taking it
     /// offline. `call` is the sequence number of the DLL call that started the work. The work is
     /// ignored if the DLL has been called again since.

@@ -2,6 +2,7 @@
 //! and on other nodes' disks.
 //!
 //! A command takes effect immediately, but its result is delivered only when the disk has finished.
+//! An operation on another node's disk fails if that node crashes or loses power in the meantime.
 
 use super::service::{ClusterHost, ScheduledWork};
 use crate::{
@@ -117,7 +118,9 @@ impl ClusterHost {
                 system.disk().settle(now);
                 done
             }
-            FileLocation::Replica(owner) => self.on_replica(owner, path, operation, cx),
+            FileLocation::Replica(owner) => {
+                return self.on_replica(ticket, owner, path, operation, cx);
+            }
             FileLocation::Disk(disk) => {
                 let disk = self.signature(disk);
                 let done =
@@ -143,11 +146,12 @@ impl ClusterHost {
     /// majority node set, each node shares such a copy over the network (KB 258750).
     fn on_replica(
         &mut self,
+        ticket: Ticket,
         owner: NodeId,
         path: &str,
         operation: FileOperation,
         cx: &mut HostContext<'_>,
-    ) -> (FileResult, SimTime) {
+    ) {
         let (me, now) = (self.node, cx.sim_time());
         let pairs = self.cards_of(me).iter().zip(self.cards_of(owner));
         let ways = pairs.filter_map(|(own, other)| Some(((*own)?.0, (*other)?.0)));
@@ -157,7 +161,7 @@ impl ClusterHost {
         let Some(disk) = disk else {
             // A lock on an unreachable host is lost.
             locks.retain(|(whose, _), by| *whose != owner || *by != me);
-            return (FileResult::Failed, now + SHARE_TIMEOUT);
+            return self.time_out_share(ticket, cx);
         };
         let key = (owner, path.to_owned());
         let (result, at) = match operation {
@@ -172,7 +176,18 @@ impl ClusterHost {
             }
             operation => on_own_disk(&disk, path, operation, now),
         };
-        (result, at + if owner == me { SimDuration::ZERO } else { SHARE_TRIP })
+        let at = at + if owner == me { SimDuration::ZERO } else { SHARE_TRIP };
+        let losses = disk.counters().losses;
+        self.later(
+            cx.deadline_at(at),
+            ScheduledWork::ReplicaAnswer { ticket, result, disk, losses },
+        );
+    }
+
+    /// Fails a file operation on another node's share after [`SHARE_TIMEOUT`].
+    pub(super) fn time_out_share(&mut self, ticket: Ticket, cx: &mut HostContext<'_>) {
+        let answer = ClusterInput::File { ticket, result: FileResult::Failed };
+        self.later(cx.deadline_at(cx.sim_time() + SHARE_TIMEOUT), ScheduledWork::Answer(answer));
     }
 }
 
