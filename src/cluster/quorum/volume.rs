@@ -4,6 +4,8 @@
 //! coordinator writes to all of them and reads the newest from a majority; any two majorities share
 //! a node. Each replica of a file carries an epoch, which each new coordinator increments, and a
 //! version within that epoch. The highest version of the highest epoch is the newest (US6401120).
+//! If the replicas that answer a read disagree, the newest copy is written back before it is
+//! returned. It may come from an unfinished write, which a later majority could otherwise miss.
 //!
 //! ```text
 //! replica = "WSQR" epoch:u64 version:u64 crc32:u32 content      (little endian)
@@ -11,11 +13,13 @@
 //!
 //! Limitation: a replica that missed a deletion keeps the file, which reappears if that replica is
 //! in the majority that is read. Registry checkpoint files are then deleted again. A node
-//! that joins receives the epoch, but receives each other file only when that file is next written.
+//! that joins receives the epoch, but receives each other file only when it is next written or
+//! written back.
 
 use super::log::LOG;
 use crate::context::Context;
 use crate::{FileLocation, FileOperation, FileResult, NodeId, NodeSet, Part, Ticket};
+use std::cmp::Ordering;
 use winstorm_base::{LittleEndian, SortedMap, SortedSet};
 
 /// The component that requested a file operation and is to receive the result.
@@ -82,6 +86,10 @@ struct Operation {
     needed: usize,
     succeeded: usize,
     full: bool,
+    /// The number of locations that answered a read with the newest copy.
+    newest_copies: usize,
+    /// The path of the file being read, unless a later operation has changed the file.
+    read_path: Option<String>,
     answer: Consensus,
 }
 
@@ -108,6 +116,8 @@ enum Purpose {
     ReadEpoch,
     WriteEpoch(u64),
     Caller(FilePurpose),
+    /// A write of the content that a read has found. The caller receives that content afterwards.
+    WriteBack(FilePurpose, Vec<u8>),
 }
 
 impl QuorumVolume {
@@ -147,7 +157,7 @@ impl QuorumVolume {
         let waiting = waiting.into_iter().map(|(purpose, ..)| purpose);
         let operations = std::mem::take(&mut self.operations).into_values();
         let open = operations.filter_map(|operation| match operation.purpose {
-            Purpose::Caller(purpose) => Some(purpose),
+            Purpose::Caller(purpose) | Purpose::WriteBack(purpose, _) => Some(purpose),
             Purpose::ReadEpoch | Purpose::WriteEpoch(_) => None,
         });
         open.chain(waiting).collect()
@@ -179,10 +189,27 @@ impl QuorumVolume {
             FileOperation::List => Consensus::Names(SortedSet::new()),
             _ => Consensus::Done,
         };
+        if matches!(answer, Consensus::Done) {
+            // A write-back must not undo this change. `path` may be a folder that is being deleted.
+            let is_changed = |read: &mut String| {
+                read.get(..path.len()).is_some_and(|start| start.eq_ignore_ascii_case(path))
+            };
+            self.operations.values_mut().for_each(|it| drop(it.read_path.take_if(is_changed)));
+        }
+        let read_path = matches!(work, FileOperation::Read).then(|| path.to_owned());
         let (outstanding, needed) = (self.places.len(), self.places.len() / 2 + 1);
         let number = self.count.wrapping_add(1) & TICKETS_MAX;
-        let operation =
-            Operation { purpose, is_log, outstanding, needed, succeeded: 0, full: false, answer };
+        let operation = Operation {
+            purpose,
+            is_log,
+            outstanding,
+            needed,
+            succeeded: 0,
+            full: false,
+            newest_copies: 0,
+            read_path,
+            answer,
+        };
         self.operations.insert(number, operation);
         for &place in &self.places {
             self.count = self.count.wrapping_add(1) & TICKETS_MAX;
@@ -229,9 +256,21 @@ impl QuorumVolume {
         {
             replicas.log.clone_from(bytes);
         }
-        match operation.purpose {
-            Purpose::Caller(purpose) => vec![(purpose, outcome)],
-            internal => self.epoch_ended(&internal, outcome, cx),
+        let stale_path = operation.read_path.filter(|_| operation.newest_copies < operation.needed);
+        match (operation.purpose, outcome, stale_path) {
+            (Purpose::Caller(purpose), FileResult::Content(Some(bytes)), Some(path)) => {
+                let work = FileOperation::Replace(bytes.clone());
+                self.send(Purpose::WriteBack(purpose, bytes), &path, work, cx);
+                Vec::new()
+            }
+            // Full disks do not prevent a read.
+            (Purpose::WriteBack(purpose, bytes), FileResult::Done | FileResult::Full, _) => {
+                vec![(purpose, FileResult::Content(Some(bytes)))]
+            }
+            (Purpose::Caller(purpose) | Purpose::WriteBack(purpose, _), outcome, _) => {
+                vec![(purpose, outcome)]
+            }
+            (internal, outcome, _) => self.epoch_ended(&internal, outcome, cx),
         }
     }
 
@@ -311,9 +350,10 @@ impl Operation {
                 };
                 let is_readable = read.is_some();
                 let order = |copy: &Replica| (copy.epoch, copy.version);
-                let is_newer = |read: &Replica| Some(order(read)) > newest.as_ref().map(order);
-                if let Some(read) = read.filter(is_newer) {
-                    *newest = Some(read);
+                match read.as_ref().map(order).cmp(&newest.as_ref().map(order)) {
+                    Ordering::Greater => (*newest, self.newest_copies) = (read, 1),
+                    Ordering::Equal => self.newest_copies += 1,
+                    Ordering::Less => {}
                 }
                 is_readable
             }
