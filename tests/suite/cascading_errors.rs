@@ -301,7 +301,7 @@ const CASES: &[(&str, &str, &str)] = &[
         "unknown key `eventually`",
     ),
     // Unknown keys that resemble no valid key.
-    ("at = \"1h\"\n", "zzz = \"1h\"\n", "unknown key `zzz`"),
+    ("at = \"1h\"\n", "when = \"1h\"\n", "expected a table for `when`"),
     ("link_down = \"wan\"", "zzz = \"wan\"", "unknown key `zzz`"),
     ("import_reg = {", "zzz = {", "unknown key `zzz`"),
     ("on = \"far\"\nnbt", "zzz = \"far\"\nnbt", "unknown key `zzz`"),

@@ -113,7 +113,7 @@ fn the_file_of_every_trial_repeats_its_run() {
             prepare(&format!("{calm}[[expect]]\nalways = 'unchanged'\n{exact}"), &[], DEFAULT)
                 .unwrap();
         let mut kinds = SortedSet::new();
-        for job in 0..search.outline().classes.len() as u64 * 2 {
+        for job in 0..search.outline().single_jobs {
             let results = search.run_job(job, &|| false).unwrap();
             let Some(reproduction) = results.impact.get("unchanged") else { continue };
             assert_eq!(
@@ -134,6 +134,9 @@ fn invariants_are_checked_even_if_the_scenario_does_not_ask() {
     let buggy = OFFICE
         .replace("wins.commit", "wins.injected_bugs = ['answers-before-commit'], wins.commit");
     let (search, results) = search(&buggy, DEFAULT);
+    assert!(
+        search.outline().classes.iter().any(|it| it.description.ends_with("during a disk write"))
+    );
     let [(key, reproduction)] = Vec::from_iter(&results.findings)[..] else {
         panic!("{:?}", results.findings)
     };
@@ -176,26 +179,45 @@ fn only_a_failure_that_outlasts_its_fault_is_a_finding() {
 
 #[test]
 fn a_state_that_need_not_recover_is_impact() {
-    let runs = "service_runs = { on = 'wins', service = 'WINS' }";
-    let lacks = "server_lacks = { server = 'wins', name = 'CLIENT#20' }";
-    let findings = |expect: String| {
-        let (_, results) = search(&format!("{OFFICE}[[expect]]\n{expect}"), DEFAULT);
-        assert!(!results.impact.is_empty() || !results.findings.is_empty(), "{expect}");
-        results.findings.len()
+    let is_only_impact = |entries: &str, expect: &str| {
+        let (_, results) = search(&format!("{OFFICE}{entries}\n[[expect]]\n{expect}"), DEFAULT);
+        assert!(
+            !results.impact.is_empty() && results.findings.is_empty(),
+            "{:#?}",
+            results.findings
+        );
     };
     // The faults that break this expectation have not ended long enough before.
-    assert_eq!(findings(format!("never = 'x'\n{lacks}\nfrom = '2min'\nuntil = '3min'")), 0);
-    assert_eq!(findings(format!("always = 'x'\n{runs}\nfrom = '19min'")), 0);
-    let knows = lacks.replace("lacks", "knows");
-    let waits =
-        format!("[[fault]]\nwhen = {{ {knows}, delay = '7min' }}\ncrash = 'wins'\nlasts = '5min'");
-    let (_, results) = search(
-        &format!("{OFFICE}{waits}\n[[expect]]\nalways = 'x'\n{knows}\nfrom = '19min'"),
-        DEFAULT,
+    let name = "{ server = 'wins', name = 'CLIENT#20' }";
+    is_only_impact(
+        "",
+        &format!("never = 'x'\nserver_lacks = {name}\nfrom = '2min'\nuntil = '3min'"),
     );
-    let is_delay = |it: &Reproduction| it.faults[0].description.contains("router gate");
-    assert!(!results.findings.values().any(is_delay), "{:#?}", results.findings);
-    assert!(results.impact.contains_key("x"));
+    // The step has no effect while the server is down, and nothing repeats it.
+    let value = r"{ on = 'wins', key = 'Software\A', value = 'B', data = 1 }";
+    is_only_impact(
+        &format!("[[step]]\nat = '3min'\nset_registry = {value}"),
+        &format!("always = 'x'\nregistry_value = {value}\nfrom = '19min'"),
+    );
+    // A late registration moves the scenario's own crash into the period of the expectation.
+    is_only_impact(
+        &format!(
+            "[[fault]]\nwhen = {{ server_knows = {name}, delay = '10min' }}\ncrash = 'wins'\nlasts = '3min'"
+        ),
+        "always = 'x'\nserver_knows = { server = 'wins', name = 'WINS#20' }\nfrom = '16min'",
+    );
+}
+
+#[test]
+fn second_faults_leave_out_what_no_success_depends_on() {
+    let noise = "host.absent = { on = 'south', boot = 'off', nbt.node_type = 'B' }\n\
+                 host.noisy = { on = 'south', nbt.node_type = 'B' }\n\
+                 workload.w.lookups = { hosts = 'noisy', names = 'absent', every = '5s', from = '1min' }";
+    let options = SearchOptions { tries_pairs: true, ..DEFAULT };
+    let search = prepare(&format!("{OFFICE}{noise}"), &[], options).unwrap();
+    let pairs = search.run_job(search.outline().single_jobs, &|| false).unwrap().pairs;
+    let messages = points(&search, PointKind::LostMessage);
+    assert!(messages > 400 && pairs < messages / 10, "{pairs} of {messages}");
 }
 
 #[test]
@@ -243,8 +265,7 @@ expect = [{ always = "two losses", metric = { name = "lookup.time", at_most = "2
         reproduction.faults.len() == 2
             && reproduction.faults[1].at_ns - reproduction.faults[0].at_ns < 2_000_000_000
     );
-    let later = points(&search, PointKind::LostMessage);
-    assert!(pairs.pairs < later, "only the lineage of the answer: {}", pairs.pairs);
+
     assert!(run(&scenario_of(&search, reproduction)).first_failure().is_some());
 }
 
