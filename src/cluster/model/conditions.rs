@@ -211,7 +211,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 Some(checkpoint_equals(site, id, key.as_deref(), view.world).unwrap_or(false))
             };
             let check = ClusterCheck(cluster, Subject::Checkpoint(id));
-            Some(Condition::level(description, about, concerns, now, |_| None).with_fact(check))
+            let condition = Condition::level(description, about, concerns, now, |_| None);
+            Some(condition.with_fact(check).with_fact(DependsOnHistory))
         },
     ),
     keyword(
