@@ -50,6 +50,7 @@ pub static DHCP: Plugin = Plugin {
         }],
         state: state::state,
         lane: state::lane,
+        topology: state::topology,
         assumptions: checks::assumptions,
         ..Reporting::EMPTY
     },

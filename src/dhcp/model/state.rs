@@ -1,13 +1,14 @@
 //! The state tables for leases granted by servers and held by clients, and a server's lane on the
-//! timeline.
+//! timeline and role in the network diagram.
 
 use super::addressing::owner_of;
+use super::checks::ServerFact;
 use super::client::lease_of;
 use super::server::server_of;
 use crate::{Lease, ServerEvent};
-use winstorm_base::{SimDuration, WallTime};
-use winstorm_scenario::HostView;
-use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
+use winstorm_base::{ActorId, SimDuration, WallTime};
+use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables, Topology};
+use winstorm_scenario::{HostView, Plan};
 use winstorm_sim::{HostEventKind, ServiceControlEvent};
 
 const GIVEN: StateTableHeader = ("leases granted", &["address", "client", "expires"]);
@@ -28,6 +29,12 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
         });
         out.row(HELD, &[&lease.address, &view.describe_address(lease.server), &renews, &expires]);
     }
+}
+
+pub(super) fn topology(plan: &Plan) -> Topology {
+    let servers = ServerFact::of(plan).flat_map(|(hosts, _)| hosts);
+    let roles = servers.map(|host| (ActorId(host.0), "DHCP server".into()));
+    Topology { roles: roles.collect(), ..Topology::default() }
 }
 
 pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {
