@@ -2,6 +2,7 @@
 //! the built-in actions and by the protocol plugins.
 
 use super::action_context::ActionContext;
+use super::facts::Facts;
 use super::occurrence::{CounterSpan, Occurrence, Undo};
 use super::target::HostTarget;
 use super::trigger::Trigger;
@@ -111,6 +112,8 @@ pub struct Fault {
     pub begin: Box<dyn Fn(&mut Occurrence, &mut ActionContext<'_>) -> Undo + Send + Sync>,
     /// Detects an occurrence that would have no effect; see [`Fault::with_no_effect_check`].
     pub no_effect_check: NoEffectCheck,
+    /// Typed metadata that plugins can look up, such as the disks that the fault affects.
+    pub facts: Facts,
 }
 
 /// A function that checks whether a fault would have no effect on any of its target hosts. If so,
@@ -135,6 +138,7 @@ impl Fault {
             trigger: None,
             begin: Box::new(begin),
             no_effect_check: Box::new(|_, _| None),
+            facts: Facts::default(),
         }
     }
 

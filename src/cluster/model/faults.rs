@@ -9,6 +9,7 @@ use super::lowering::refs::{
 };
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::{ClusterHost, ClusterWorld};
+use crate::DiskId;
 use winstorm_base::{ActorId, Odds};
 use winstorm_scenario::document::Item;
 use winstorm_scenario::grammar::Kind::*;
@@ -241,6 +242,10 @@ fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, context: &mut A
     }
 }
 
+/// Records in the plan that a fault acts on this shared disk.
+#[derive(PartialEq, Eq)]
+pub(super) struct AffectedDisk(pub ClusterRef, pub DiskId);
+
 /// Builds a fault that affects shared disks of one cluster.
 ///
 /// `fault` returns the change to apply to a disk, and is passed `true` when the fault begins and
@@ -257,7 +262,8 @@ fn disks(
     let description = format!("{} {description}", describe_disks(builder, cluster, &disks));
     // A shared disk belongs to no host, so its holds are counted at the first node.
     let first = *builder.plan.cluster(cluster).hosts.first()?;
-    Some(Fault::new(description, move |_, context| {
+    let affected = disks.clone();
+    let mut built = Fault::new(description, move |_, context| {
         let disks = disks.clone();
         let set_all = move |begins, context: &mut ActionContext<'_>| {
             for disk in &disks {
@@ -274,5 +280,7 @@ fn disks(
         };
         set_all(true, context);
         Undo::by(move |_, context| set_all(false, context))
-    }))
+    });
+    affected.into_iter().for_each(|disk| built.facts.add(AffectedDisk(cluster, disk)));
+    Some(built)
 }

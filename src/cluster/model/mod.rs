@@ -29,6 +29,7 @@ mod setup;
 mod site;
 mod steps;
 mod storage;
+mod topology;
 
 pub use admin::{ClusterWorld, ClusteredHost};
 pub use events::{ClusterProtocolEvent, KeyEvent};
@@ -38,12 +39,9 @@ pub use site::{ClusterSite, ClusterSpec};
 
 use crate::model::lowering::servers::check_ineffective_cluster_settings;
 use plan::ClusterPlanExt;
-use winstorm_base::ActorId;
 use winstorm_scenario::metrics::catalogue::InvariantGroup;
-use winstorm_scenario::metrics::{Caption, Heading, Rank, Topology};
-use winstorm_scenario::{
-    BuiltinInvariants, Instrumentation, Keywords, Plan, Plugin, Port, Reporting,
-};
+use winstorm_scenario::metrics::{Caption, Heading, Rank};
+use winstorm_scenario::{BuiltinInvariants, Instrumentation, Keywords, Plugin, Port, Reporting};
 
 /// The plugin that registers clusters with the simulator.
 pub static CLUSTER: Plugin = Plugin {
@@ -119,7 +117,7 @@ pub static CLUSTER: Plugin = Plugin {
         ],
         state: oracle::state,
         lane: oracle::lane,
-        topology,
+        topology: topology::topology,
         assumptions: plan::assumptions,
         ..Reporting::EMPTY
     },
@@ -131,12 +129,3 @@ pub static REPAIRS: Plugin = Plugin {
     keywords: Keywords { steps: repairs::STEPS, ..Keywords::EMPTY },
     ..Plugin::named("cluster-repairs")
 };
-
-/// Returns the role of each cluster node for the network diagram.
-fn topology(plan: &Plan) -> Topology {
-    let roles = plan.clusters().iter().flat_map(|cluster| {
-        let role = format!("node of cluster {}", cluster.name);
-        cluster.hosts.iter().map(move |host| (ActorId(host.0), role.clone()))
-    });
-    Topology { roles: roles.collect(), ..Default::default() }
-}

@@ -136,8 +136,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let whose = describe_resource(builder, recipient.cluster, resource);
             let what = format!("a checkpoint of {key} is added to {whose}");
             let control = Control::AddCheckpoint { resource, key: key.clone() };
-            let step = recipient.step(what, control, |_| None);
-            Some(step.with_fact(AddedKey(key)))
+            let added = AddedKey { cluster: recipient.cluster, key };
+            Some(recipient.step(what, control, |_| None).with_fact(added))
         },
     ),
     table_keyword(
@@ -214,7 +214,10 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
 
 /// Records in the plan that some step adds this registry key as a checkpoint, so that other steps
 /// and conditions may refer to the key.
-struct AddedKey(KeyPath);
+pub(super) struct AddedKey {
+    pub cluster: ClusterRef,
+    pub key: KeyPath,
+}
 
 static MOVE_GROUP: Spec = spec(
     "a group move",
@@ -430,7 +433,7 @@ pub(crate) fn checkpointed_key(
     let keys = &resource.checkpoints;
     let is = |key: &String| KeyPath::parse(key).is_ok_and(|key| key == path);
     // Also accept a key that a step adds. Only the run can show whether it exists at the time.
-    let added = builder.plan.facts::<AddedKey>().any(|(_, checkpoint)| checkpoint.0 == path);
+    let added = builder.plan.facts::<AddedKey>().any(|(_, checkpoint)| checkpoint.key == path);
     if !added && !keys.iter().any(is) {
         let diagnostic = Diagnostic::new(node.span, format!("`{path}` is not checkpointed"));
         let name = &resource.name;

@@ -45,7 +45,8 @@ pub use outcomes::{
     PacketsHit, Reason, SwarmResult, Verdict, Violation,
 };
 pub use picture::{
-    Activity, Excerpt, LaneMarker, LaneTone, MessageDelivery, Tally, TimeLane, Topology,
+    Activity, ClusterPart, EntryKind, Excerpt, LaneMarker, LaneTone, MessageDelivery,
+    OfferedAction, Tally, TimeLane, Topology, TopologyCluster,
 };
 pub use result::RunResult;
 pub use setting_labels::axis_label;

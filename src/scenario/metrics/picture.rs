@@ -2,6 +2,7 @@
 //! and message excerpts.
 
 use super::incident::Incident;
+use serde::{Deserialize, Serialize};
 use winstorm_base::{ActorId, SimTime};
 use winstorm_sim::net::DropCause;
 
@@ -103,7 +104,7 @@ pub struct Activity {
     pub omissions: Vec<String>,
 }
 
-/// The roles and replication partners that a protocol adds to the network diagrams.
+/// The roles, replication partners and clusters that a protocol adds to the network diagrams.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Topology {
     /// The role of each host that provides a service, such as `DNS server`.
@@ -113,6 +114,65 @@ pub struct Topology {
     /// The pairs of servers between which data is replicated, as `[source, destination]`. Each
     /// server is given by its host and its name.
     pub flows: Vec<[(ActorId, String); 2]>,
+    /// The clusters, in the order of the plan.
+    pub clusters: Vec<TopologyCluster>,
+}
+
+/// A cluster in a network diagram, as configured at the start of the run.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct TopologyCluster {
+    /// The cluster's name in the scenario.
+    pub name: String,
+    /// The hosts of the nodes, in order of node number.
+    pub nodes: Vec<ActorId>,
+    /// The shared disks, followed by the groups.
+    pub parts: Vec<ClusterPart>,
+    /// The checkpointed keys, relative to HKLM, such as `Software\Inventory`. Includes the keys that
+    /// resource types imply and those that `add_checkpoint` steps add.
+    pub registry_keys: Vec<String>,
+}
+
+/// A shared disk or a group of a cluster.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ClusterPart {
+    /// Either `disk` or `group`.
+    pub kind: &'static str,
+    /// The part's name in the scenario, without that of its cluster.
+    pub name: String,
+    /// A disk's drive letter and use, such as `Q:, quorum`, or a group's resources, separated by
+    /// commas.
+    pub detail: String,
+    /// The name of the [`TimeLane`] of the group, or of the disk's group. `None` for a disk that is
+    /// in no group.
+    pub lane: Option<String>,
+    /// The indices in [`Plan::faults`](crate::Plan::faults) of the faults that name this disk. Empty
+    /// for a group.
+    pub faults: Vec<usize>,
+    /// The steps and faults that a user can apply to the part.
+    pub actions: Vec<OfferedAction>,
+}
+
+/// A step or fault that a user can add to a scenario.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct OfferedAction {
+    /// The text for a menu, such as `Take offline`.
+    pub label: String,
+    /// The kind of scenario entry in which `keys` belongs.
+    pub kind: EntryKind,
+    /// One line of TOML, such as `offline_group = "stock"`. The entry also needs an `at`.
+    pub keys: String,
+}
+
+/// The kind of scenario entry that holds an [`OfferedAction`].
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum EntryKind {
+    /// A `[[step]]`.
+    Step,
+    /// A `[[fault]]` that accepts `lasts`.
+    Fault,
+    /// A `[[fault]]` without a duration.
+    InstantFault,
 }
 
 /// The delivery record of a message.

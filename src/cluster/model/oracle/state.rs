@@ -6,8 +6,8 @@ use crate::model::current::{
     at_owner, group_online, group_serves, is_service_exit, name_of, owner_impediment, service,
 };
 use crate::model::events::ClusterProtocolEvent;
-use crate::model::lowering::refs::group_key;
 use crate::model::plan::ClusterPlanExt;
+use crate::model::topology::lane_name;
 use crate::model::{ClusterHost, ClusterSite, ClusterWorld, ClusteredHost};
 use crate::{ClusterObservation, GroupId, NodeId};
 use winstorm_base::keyword_of;
@@ -71,8 +71,6 @@ pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &m
         _ => return,
     }
     let Some((site, plan)) = site_of(view).zip(view.plan.cluster_of(view.me)) else { return };
-    let of =
-        if view.plan.clusters().len() > 1 { format!(" of {}", plan.name) } else { String::new() };
     let groups: Vec<GroupId> = match event.protocol_event() {
         Some(&Observed(GroupTaken(id) | GroupGiven(id) | Reloaded(Some(id)))) => vec![id],
         Some(&Observed(Resource { resource: id, .. })) => {
@@ -99,7 +97,7 @@ pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &m
                 (LaneTone::Troubled, format!("{state}, on {owner}"))
             }
         };
-        out.set_resource_state(&format!("group \"{}\"{of}", group_key(&group.name)), tone, &label);
+        out.set_resource_state(&lane_name(view.plan, plan, &group.name), tone, &label);
     }
 }
 

@@ -10,6 +10,7 @@ mod cluster_scenarios;
 mod cluster_support;
 mod clustered_wins;
 mod stores;
+mod topology;
 
 winstorm_test_support::lab!(
     Plugins::new(&[

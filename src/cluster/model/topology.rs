@@ -1,0 +1,127 @@
+//! The nodes, disks and groups of clusters for network diagrams, with the steps and faults that a
+//! user can apply to them.
+
+use super::faults::AffectedDisk;
+use super::lowering::refs::group_key;
+use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
+use super::steps::AddedKey;
+use crate::{Database, DiskId, GroupId, ResourceKind};
+use winstorm_base::{ActorId, SortedSet};
+use winstorm_registry::KeyPath;
+use winstorm_scenario::Plan;
+use winstorm_scenario::document::quoted;
+use winstorm_scenario::metrics::{
+    ClusterPart, EntryKind, OfferedAction, Topology, TopologyCluster,
+};
+
+/// The factor by which the offered fault slows down a disk.
+const SLOW_FACTOR: u32 = 100;
+
+/// Returns the clusters of `plan` and the role of each node.
+pub(super) fn topology(plan: &Plan) -> Topology {
+    let mut topology = Topology::default();
+    for (id, cluster) in (0..).map(ClusterRef).zip(plan.clusters()) {
+        let nodes = Vec::from_iter(cluster.hosts.iter().map(|host| ActorId(host.0)));
+        let role = format!("node of cluster {}", cluster.name);
+        topology.roles.extend(nodes.iter().map(|&node| (node, role.clone())));
+        let disks = (0..cluster.config.disks.len() as u16).map(|it| disk(plan, id, DiskId(it)));
+        let groups =
+            (0..cluster.config.groups.len() as u16).map(|it| group(plan, cluster, GroupId(it)));
+        topology.clusters.push(TopologyCluster {
+            name: cluster.name.clone(),
+            nodes,
+            parts: disks.chain(groups).collect(),
+            registry_keys: checkpointed_keys(plan, id)
+                .iter()
+                .map(|it| it.as_str().into())
+                .collect(),
+        });
+    }
+    topology
+}
+
+/// Returns the keys that a cluster checkpoints initially or after an `add_checkpoint` step, without
+/// duplicates.
+pub(super) fn checkpointed_keys(plan: &Plan, cluster: ClusterRef) -> Vec<KeyPath> {
+    let initial = Database::initial_checkpoints(&plan.cluster(cluster).config);
+    let added = plan.facts::<AddedKey>().filter(|(_, it)| it.cluster == cluster);
+    let all = initial.into_iter().map(|(_, _, key)| key).chain(added.map(|(_, it)| it.key.clone()));
+    let mut seen = SortedSet::new();
+    all.filter(|key| seen.insert(key.clone())).collect()
+}
+
+/// Returns the name of the timeline lane of the group called `group`.
+pub(super) fn lane_name(plan: &Plan, cluster: &ClusterPlan, group: &str) -> String {
+    display_name(plan, cluster, format!("group \"{}\"", group_key(group)))
+}
+
+/// Returns `name`, followed by ` of CLUSTER` if the plan has several clusters.
+pub(super) fn display_name(plan: &Plan, cluster: &ClusterPlan, name: String) -> String {
+    if plan.clusters().len() > 1 { format!("{name} of {}", cluster.name) } else { name }
+}
+
+fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> ClusterPart {
+    let cluster = plan.cluster(of);
+    let (config, disk) = (&cluster.config, &cluster.config.disks[usize::from(id.0)]);
+    let name = reference(plan, cluster, &disk.name);
+    let fault =
+        |label: &str, keys| OfferedAction { label: label.into(), kind: EntryKind::Fault, keys };
+    let mut actions = vec![
+        fault("Fail", format!("disk_failed = {name}")),
+        fault("Fill up", format!("disk_full = {name}")),
+        fault("Slow down", format!("disk_slow = {{ disk = {name}, factor = {SLOW_FACTOR} }}")),
+    ];
+    for node in cluster.hosts.iter().map(|&host| plan.name_of(host)) {
+        let keys = format!("cable_pulled = {}", quoted(node));
+        actions.push(fault(&format!("Pull the cable of {node}"), keys));
+    }
+    let resource = config
+        .resources
+        .iter()
+        .find(|it| matches!(it.kind, ResourceKind::PhysicalDisk { disk, .. } if disk == id));
+    let group = resource.map(|it| &config.groups[usize::from(it.group.0)]);
+    let affects = |&index: &usize| {
+        plan.faults[index].what.facts.of::<AffectedDisk>().any(|it| *it == AffectedDisk(of, id))
+    };
+    let quorum = if config.quorum_disk() == Some(id) { ", quorum" } else { "" };
+    ClusterPart {
+        kind: "disk",
+        name: disk.name.clone(),
+        detail: format!("{}:{quorum}", disk.letter),
+        lane: group.map(|group| lane_name(plan, cluster, &group.name)),
+        faults: (0..plan.faults.len()).filter(affects).collect(),
+        actions,
+    }
+}
+
+fn group(plan: &Plan, cluster: &ClusterPlan, id: GroupId) -> ClusterPart {
+    let group = group_key(&cluster.config.groups[usize::from(id.0)].name);
+    let name = reference(plan, cluster, group);
+    let step =
+        |label: &str, keys| OfferedAction { label: label.into(), kind: EntryKind::Step, keys };
+    let mut actions = vec![
+        step("Take offline", format!("offline_group = {name}")),
+        step("Bring online", format!("online_group = {name}")),
+    ];
+    for node in cluster.hosts.iter().map(|&host| plan.name_of(host)) {
+        let keys = format!("move_group = {{ group = {name}, to = {} }}", quoted(node));
+        actions.push(step(&format!("Move to {node}"), keys));
+    }
+    let resources = cluster.config.resources.iter().filter(|it| it.group == id);
+    ClusterPart {
+        kind: "group",
+        name: group.into(),
+        detail: Vec::from_iter(resources.map(|it| it.name.as_str())).join(", "),
+        lane: Some(lane_name(plan, cluster, group)),
+        faults: Vec::new(),
+        actions,
+    }
+}
+
+/// Returns the TOML string by which a scenario refers to the disk or group `name` of `cluster`.
+fn reference(plan: &Plan, cluster: &ClusterPlan, name: &str) -> String {
+    match plan.clusters().len() {
+        1 => quoted(name),
+        _ => quoted(&format!("{}/{name}", cluster.name)),
+    }
+}
