@@ -28,7 +28,8 @@ pub(super) struct ShowArguments {
     host: Vec<String>,
     /// Show the history of this name on every server and in every cache, up to `--at`. A short
     /// name such as `files` selects all its NetBIOS suffixes and DNS domains; `files#20` and
-    /// `files.corp.example` select one.
+    /// `files.corp.example` select one. A checkpointed registry key, such as `Software\Inventory`,
+    /// selects its values on each cluster node and on the quorum disk.
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
     /// Show all rows of long tables.

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap, sort_by_key};
-use winstorm_scenario::metrics::{NameChange, NameChangeKind, NameEntries, NameEntry};
+use winstorm_scenario::metrics::{NameChange, NameChangeKind, NameEntries, NameEntry, PlaceUpdate};
 use winstorm_scenario::{HostRef, HostView, NameReader, Plan};
 use winstorm_sim::{HostState, World};
 
@@ -18,6 +18,8 @@ pub struct NameHistory {
     readers: Vec<NameReader>,
     /// The latest entries of each host that is observed.
     held: SortedMap<HostRef, Vec<NameEntry>>,
+    /// The entries of the latest [`PlaceUpdate`] for each holder and place.
+    places: SortedMap<(String, &'static str), SortedMap<String, String>>,
     changes: Vec<NameChange>,
 }
 
@@ -29,6 +31,7 @@ impl NameHistory {
             readers: plugins.filter_map(|it| (it.reporting.name_reader)(plan, name)).collect(),
             held: hosts.iter().map(|&host| (host, Vec::new())).collect(),
             plan: plan.clone(),
+            places: SortedMap::new(),
             changes: Vec::new(),
         }
     }
@@ -92,10 +95,8 @@ impl NameHistory {
         expire(held, at, host, &mut self.changes);
         let is_off = view.host().state() == HostState::Off;
         let mut now = NameEntries::default();
-        if !is_off {
-            self.readers.iter().for_each(|read| read(&view, &mut now));
-        }
-        now.entries.retain(|entry| entry.expires.is_none_or(|expires| at < expires));
+        self.readers.iter().for_each(|read| read(&view, &mut now));
+        now.entries.retain(|entry| !is_off && entry.expires.is_none_or(|expires| at < expires));
         let mut record = |kind, entry: &NameEntry| {
             self.changes.push(NameChange { at, host: host.into(), kind, entry: entry.clone() });
         };
@@ -113,6 +114,26 @@ impl NameHistory {
             record(NameChangeKind::Set, new);
         }
         *held = now.entries;
+        for update in now.updates {
+            self.update(update, at);
+        }
+    }
+
+    /// Records the differences between `update` and the previous content of its place.
+    fn update(&mut self, update: PlaceUpdate, at: SimTime) {
+        let PlaceUpdate { holder, place, entries } = update;
+        let ended =
+            if entries.is_some() { NameChangeKind::Removed } else { NameChangeKind::HostDown };
+        let old = self.places.entry((holder.clone(), place)).or_default();
+        let new = entries.unwrap_or_default();
+        let gone = old.iter().filter(|it| !new.contains_key(it.0)).map(|it| (ended, it));
+        let set = new.iter().filter(|it| old.get(it.0) != Some(it.1));
+        for (kind, (name, state)) in gone.chain(set.map(|it| (NameChangeKind::Set, it))) {
+            let entry =
+                NameEntry { place, name: name.clone(), state: state.clone(), expires: None };
+            self.changes.push(NameChange { at, host: holder.clone(), kind, entry });
+        }
+        *old = new;
     }
 }
 

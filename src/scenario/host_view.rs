@@ -10,6 +10,8 @@ use winstorm_sim::{Host, World};
 
 /// A function that adds a host's current entries for one name. It is called after every event in
 /// which a service of the host ran, so it should look the name up and not scan whole tables.
+///
+/// For a host that is off, only [`NameEntries::updates`] is used.
 pub type NameReader = Box<dyn Fn(&HostView<'_>, &mut NameEntries)>;
 
 /// A host at one instant, with access to the plan and the world.

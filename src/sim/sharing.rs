@@ -142,6 +142,9 @@ impl World {
     /// Emits a bus's pending events as host events, and updates its timer.
     fn emit_bus_events(&mut self, number: usize, is_fault: bool, sched: &mut Kernel) {
         let attached = &mut self.buses[number];
+        if let Some(called) = &mut self.called_hosts {
+            called.extend(&attached.hosts);
+        }
         match attached.bus.next_deadline() {
             Some(at) => sched.arm(attached.timer, at),
             None => sched.cancel(attached.timer),
@@ -249,6 +252,9 @@ impl HostContext<'_> {
             };
             if self.world.hosts[place].state != HostState::On || !ways.into_iter().any(works) {
                 return None;
+            }
+            if let Some(called) = &mut self.world.called_hosts {
+                called.push(there);
             }
         }
         Some(self.world.hosts[place].system.as_ref()?.disk())

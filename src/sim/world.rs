@@ -82,6 +82,7 @@ pub struct World {
     /// The events emitted since the buffer was last cleared, in order.
     pub events: HostEvents,
     /// If set, receives a host each time one of its services runs, and so may change its state.
+    /// Also receives a host when its shared bus or its shared folders are accessed.
     pub called_hosts: Option<Vec<HostId>>,
     pub(super) hosts: Vec<Host>,
     pub(super) buses: Vec<AttachedBus>,

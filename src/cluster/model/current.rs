@@ -26,7 +26,7 @@ pub fn member(site: &ClusterSite, world: &World) -> Option<HostId> {
 }
 
 /// Returns the cluster service of the host that [`member`] returns.
-fn member_service<'a>(site: &ClusterSite, world: &'a World) -> Option<&'a ClusterNode> {
+pub(super) fn member_service<'a>(site: &ClusterSite, world: &'a World) -> Option<&'a ClusterNode> {
     service(member(site, world)?, world)
 }
 

@@ -116,6 +116,7 @@ pub static CLUSTER: Plugin = Plugin {
             },
         ],
         state: oracle::state,
+        name_reader: oracle::name_reader,
         lane: oracle::lane,
         topology: topology::topology,
         assumptions: plan::assumptions,

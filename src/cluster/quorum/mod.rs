@@ -38,6 +38,8 @@ use journal::{JournalContext, QuorumJournal, SequencedChange};
 pub(super) use log::LOG;
 use opening::{OpeningPhase, QuorumOpening};
 use std::sync::Arc;
+#[cfg(feature = "model")]
+pub(super) use volume::replica_content;
 use volume::{FilePurpose, QuorumVolume, TICKETS_MAX};
 use votes::Votes;
 use winstorm_base::{SimDuration, SimTime, earliest};

@@ -379,6 +379,12 @@ fn checksum(epoch: u64, version: u64, content: &[u8]) -> u32 {
     sum.finalize()
 }
 
+/// Returns the file content in a stored replica, or `None` if the replica is invalid.
+#[cfg(feature = "model")]
+pub(crate) fn replica_content(bytes: &[u8]) -> Option<Vec<u8>> {
+    read_replica(bytes).map(|replica| replica.content)
+}
+
 /// Parses a stored replica. Returns `None` if it is invalid.
 fn read_replica(bytes: &[u8]) -> Option<Replica> {
     let mut reader = LittleEndian::new(bytes.strip_prefix(&MAGIC)?);

@@ -52,6 +52,7 @@ pub use result::RunResult;
 pub use setting_labels::axis_label;
 pub use some_run::SomeRunResult;
 pub use state::{
-    NameChange, NameChangeKind, NameEntries, NameEntry, StateTable, StateTableHeader, StateTables,
+    NameChange, NameChangeKind, NameEntries, NameEntry, PlaceUpdate, StateTable, StateTableHeader,
+    StateTables,
 };
 pub use values::{Dispersion, Histogram, Metric, Series};

@@ -66,6 +66,20 @@ pub struct NameEntries {
     /// For a server whose records should equal those of its peers: what such servers are called,
     /// in the plural, and the answer that this one has for each name.
     pub replica: Option<(&'static str, SortedMap<String, String>)>,
+    /// The places whose content has changed since the reader last reported them. This is an
+    /// alternative to `entries` for places that are costly to read or that outlast the host.
+    pub updates: Vec<PlaceUpdate>,
+}
+
+/// The whole content of a place, which is valid until the next update of that place.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct PlaceUpdate {
+    /// The name of the host or shared disk that holds the place; see [`NameChange::host`].
+    pub holder: String,
+    /// The place, such as `registry`.
+    pub place: &'static str,
+    /// The [state](NameEntry::state) of each entry by its name, or `None` if the holder is down.
+    pub entries: Option<SortedMap<String, String>>,
 }
 
 impl NameEntries {
@@ -86,7 +100,7 @@ impl NameEntries {
 pub struct NameChange {
     /// The time of the change.
     pub at: SimTime,
-    /// The name of the host on which the entry changed.
+    /// The name of the host or shared disk on which the entry changed.
     pub host: String,
     /// The kind of change.
     pub kind: NameChangeKind,

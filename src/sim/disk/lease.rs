@@ -168,7 +168,7 @@ impl Disk {
 
     /// Returns a file's content, including pending writes, without charging read time. The result
     /// is empty if the file does not exist.
-    pub(crate) fn peek(&self, name: &str) -> Vec<u8> {
+    pub fn peek(&self, name: &str) -> Vec<u8> {
         let state = self.state();
         state.names.get(name).map_or(Vec::new(), |&file| state.files[file].to_vec())
     }

@@ -8,8 +8,8 @@ use winstorm_registry::{Caller, Checks, Registry, RestoreOptions};
 use winstorm_scenario::Plan;
 use winstorm_sim::World;
 
-/// The identity under which checkpoints are read for export.
-const CALLER: Caller<'static> = Caller { process: "winstorm", account: "SYSTEM" };
+/// The identity under which checkpoints are read for export or display.
+pub(super) const CALLER: Caller<'static> = Caller { process: "winstorm", account: "SYSTEM" };
 
 /// Returns the file name and content of each checkpoint of the cluster at `index`.
 pub(super) fn checkpoints(plan: &Plan, world: &World, index: usize) -> Vec<(String, Vec<u8>)> {

@@ -7,6 +7,7 @@ mod exports;
 mod formatter;
 mod inspector;
 mod invariants;
+mod key_history;
 mod key_parts;
 mod keys;
 mod listed_keys;
@@ -22,6 +23,7 @@ use keys::KeyTracker;
 
 pub(super) use describe::{describe_give_up, describe_halt, describe_inaction};
 pub(super) use formatter::formatter;
+pub(super) use key_history::name_reader;
 pub use keys::KeyLoss;
 pub(super) use state::{lane, state};
 

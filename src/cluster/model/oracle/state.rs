@@ -1,15 +1,17 @@
-//! The state tables of a cluster node (its membership, the groups it owns and its copies of
-//! checkpointed keys), and the labels of its lane in the report.
+//! The state tables of a cluster node (its membership, the groups it owns, its copies of
+//! checkpointed keys and their files), and the labels of its lane in the report.
 
+use super::key_history::{decode, file_bytes, file_holder};
 use super::key_parts::differences;
 use crate::model::current::{
-    at_owner, group_online, group_serves, is_service_exit, name_of, owner_impediment, service,
+    at_owner, group_online, group_serves, is_service_exit, member_service, name_of,
+    owner_impediment, service,
 };
 use crate::model::events::ClusterProtocolEvent;
 use crate::model::plan::ClusterPlanExt;
 use crate::model::topology::lane_name;
 use crate::model::{ClusterHost, ClusterSite, ClusterWorld, ClusteredHost};
-use crate::{ClusterObservation, GroupId, NodeId};
+use crate::{ClusterObservation, Database, GroupId, NodeId};
 use winstorm_base::keyword_of;
 use winstorm_registry::{KeyPath, RegKey};
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
@@ -22,8 +24,14 @@ const NODES: StateTableHeader =
 const GROUPS: StateTableHeader = ("cluster groups", &["group", "state"]);
 const RESOURCES: StateTableHeader = ("cluster resources", &["group", "resource", "state"]);
 const KEYS: StateTableHeader = ("checkpointed keys", &["resource", "key", "content"]);
+const FILES: StateTableHeader = ("checkpoint files", KEYS.1);
 
 pub(in crate::model) fn state(view: &HostView<'_>, out: &mut StateTables) {
+    node_state(view, out);
+    checkpoint_files(view, out);
+}
+
+fn node_state(view: &HostView<'_>, out: &mut StateTables) {
     let (world, me) = (view.world, view.me.id());
     let Some(site) = site_of(view) else { return };
     let Some(node) = service(me, world).filter(|node| node.is_member()) else {
@@ -47,12 +55,35 @@ pub(in crate::model) fn state(view: &HostView<'_>, out: &mut StateTables) {
     }
     for (resource, _, key) in database.all_checkpoints() {
         let content = view.host().system().and_then(|system| system.registry().key(&key));
-        let mut parts = Vec::new();
-        differences(Some(&RegKey::default()), content, &KeyPath::root(), &mut parts);
-        let values = Vec::from_iter(parts.iter().map(|(place, is)| place.text(is))).join(", ");
-        let content = content.map_or("missing", |_| &values);
+        let content = content.map_or("missing".into(), describe_key);
         out.row(KEYS, &[&name_of(resource, site, world), &key, &content]);
     }
+}
+
+/// Adds the checkpoint files that a node uses, unless another node has added the same files.
+fn checkpoint_files(view: &HostView<'_>, out: &mut StateTables) {
+    let Some((site, plan)) = site_of(view).zip(view.plan.cluster_of(view.me)) else { return };
+    let holder = file_holder(view, plan);
+    if out.tables.iter().any(|it| it.head == FILES && it.rows.iter().any(|row| row[0] == holder)) {
+        return;
+    }
+    let database = match member_service(site, view.world) {
+        Some(member) => member.database(),
+        None => &Database::initial(&plan.config),
+    };
+    let host = std::mem::replace(&mut out.host, holder);
+    for (resource, number, key) in database.all_checkpoints() {
+        let bytes = file_bytes(view, site, &database.checkpoint_file(resource, number));
+        let content = decode(site, &key, &bytes).map_or_else(String::from, |it| describe_key(&it));
+        out.row(FILES, &[&name_of(resource, site, view.world), &key, &content]);
+    }
+    out.host = host;
+}
+
+fn describe_key(key: &RegKey) -> String {
+    let mut parts = Vec::new();
+    differences(Some(&RegKey::default()), Some(key), &KeyPath::root(), &mut parts);
+    Vec::from_iter(parts.iter().map(|(place, is)| place.text(is))).join(", ")
 }
 
 pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &mut dyn LaneMarker) {
