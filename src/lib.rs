@@ -126,8 +126,8 @@ pub mod metrics {
     pub use winstorm_scenario::metrics::lookups::LookupResult;
     pub use winstorm_scenario::metrics::{
         Caption, Collector, Counts, Heading, Histogram, IncidentKind, LaneMarker, LaneTone, Metric,
-        NameEntries, NameEntry, PacketDescription, PlaceUpdate, Rank, Readings, Series,
-        StateTableHeader, StateTables,
+        NameEntries, NameEntry, PacketDescription, PacketFields, PlaceUpdate, Rank, Readings,
+        Series, StateTableHeader, StateTables,
     };
     pub use winstorm_scenario::{Annotation, EventFormatter, NameReader};
 }

@@ -2,12 +2,12 @@
 //! protocols' formatters.
 
 use std::sync::Arc;
-use winstorm_base::figures::abbreviate_list;
+use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::hash_bytes;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::metrics::{Incident, PacketDescription};
-use winstorm_scenario::{Annotation, CompletedLookup, EventFormatter, HostRef, Plan};
+use winstorm_scenario::metrics::{Incident, PacketDescription, PacketFields};
+use winstorm_scenario::{Annotation, CompletedLookup, EventFormatter, HostRef, Plan, Plugin, Port};
 use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
@@ -23,16 +23,18 @@ pub(super) fn formatters(plan: &Arc<Plan>) -> Vec<Box<dyn EventFormatter>> {
 /// Describes a packet in the terms of its protocol.
 pub fn describe_packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> PacketDescription {
     let port = header.source.port().min(header.destination.port());
+    let known = recognize(plan, header, payload);
+    let owner = known.as_ref().map(|(plugin, _)| plugin.name);
+    let protocol = owner.or_else(|| tcp_port_owner(plan, header)).unwrap_or("other");
     let of_protocol = || {
-        let mut plugins = plan.plugins().iter();
-        let known = plugins.find_map(|plugin| (plugin.reporting.packet)(plan, header, payload));
+        let known = known.map(|(_, described)| described);
         let mut described = known.unwrap_or_else(|| {
             PacketDescription::new("unknown", format!("{} bytes on port {port}", payload.len()))
         });
         let texts =
             described.about.iter_mut().chain([&mut described.description, &mut described.label]);
         texts.for_each(|text| plan.code_page.decode_escapes(text));
-        described
+        PacketDescription { protocol, ..described }
     };
     let Transport::Tcp(segment) = header.transport else { return of_protocol() };
     let new = |label, text| PacketDescription::new(label, format!("{text} to port {port}"));
@@ -52,7 +54,62 @@ pub fn describe_packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Pa
     // A connection is one transaction.
     let (from, to) = (header.source, header.destination);
     let ends = format!("{} {}", from.min(to), from.max(to));
-    PacketDescription { transaction: Some(hash_bytes(ends.as_bytes())), ..described }
+    PacketDescription { transaction: Some(hash_bytes(ends.as_bytes())), protocol, ..described }
+}
+
+/// Decodes the fields of a packet: its IP header, its UDP or TCP header, and then `payload`.
+///
+/// A payload that no plugin decodes appears only as a length. TCP segments are decoded one at a
+/// time, without reassembly.
+pub fn packet_fields(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> PacketFields {
+    let mut out = PacketFields::default();
+    let is_udp = header.transport == Transport::Udp;
+    out.heading(0, "Internet Protocol version 4")
+        .field("Source address", header.source.ip())
+        .field("Destination address", header.destination.ip())
+        .field("Time to live", pluralize(header.ttl.into(), "hop"))
+        .heading(0, if is_udp { "User Datagram Protocol" } else { "Transmission Control Protocol" })
+        .field("Source port", header.source.port())
+        .field("Destination port", header.destination.port());
+    if let Transport::Tcp(segment) = header.transport {
+        let flags = [(1, "FIN"), (2, "SYN"), (4, "RST"), (8, "PSH"), (16, "ACK")];
+        out.field("Sequence number", segment.sequence)
+            .field("Acknowledgment number", segment.acknowledgement)
+            .flags("Flags", segment.flags, &flags)
+            .length("Window", segment.window.into());
+    }
+    out.length("Payload length", payload.len());
+    if let Some((plugin, _)) = recognize(plan, header, payload) {
+        (plugin.reporting.packet_fields)(header, payload, &mut out);
+    }
+    for (_, name, value) in &mut out.rows {
+        plan.code_page.decode_escapes(name);
+        plan.code_page.decode_escapes(value);
+    }
+    out
+}
+
+/// Returns the first plugin that recognizes a packet, and its description. Plugins are not asked
+/// about TCP segments without a payload.
+fn recognize(
+    plan: &Plan,
+    header: &PacketHeader,
+    payload: &[u8],
+) -> Option<(&'static Plugin, PacketDescription)> {
+    if payload.is_empty() && header.transport != Transport::Udp {
+        return None;
+    }
+    plan.plugins()
+        .iter()
+        .find_map(|plugin| Some((plugin, (plugin.reporting.packet)(plan, header, payload)?)))
+}
+
+/// Returns the name of the plugin that declares either port of a TCP segment.
+fn tcp_port_owner(plan: &Plan, header: &PacketHeader) -> Option<&'static str> {
+    let Transport::Tcp(_) = header.transport else { return None };
+    let ends = [header.source, header.destination].map(|end| Port::Tcp(end.port()));
+    let owner = plan.plugins().iter().find(|it| it.ports.iter().any(|port| ends.contains(port)));
+    owner.map(|plugin| plugin.name)
 }
 
 struct HostFormatter(Arc<Plan>);

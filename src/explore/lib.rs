@@ -54,7 +54,7 @@ pub use ablation::{AblationResult, EntryDependents, without_each_entry};
 pub use diagnosis::{Diagnosis, DiagnosisError, ExcerptRecorder, explain_impact};
 pub use exports::exports;
 pub use fingerprint::{FaultPhase, Fingerprint};
-pub use formatting::describe_packet;
+pub use formatting::{describe_packet, packet_fields};
 pub use guesses::{weigh_guesses, weigh_guesses_with};
 pub use investigation::Investigation;
 pub use name_history::NameHistory;

@@ -23,7 +23,8 @@ use super::workload::{Probe, Workload};
 use crate::metrics::catalogue::InvariantGroup;
 use crate::metrics::definition::MetricDefinition;
 use crate::metrics::{
-    Caption, Collector, Heading, LaneMarker, PacketDescription, Rank, StateTables, Topology,
+    Caption, Collector, Heading, LaneMarker, PacketDescription, PacketFields, Rank, StateTables,
+    Topology,
 };
 use std::sync::Arc;
 use winstorm_base::StateMachine;
@@ -158,6 +159,9 @@ pub struct Reporting {
     pub investigator: fn(&Arc<Plan>) -> Option<Box<dyn Investigator>>,
     /// Describes a packet, or returns `None` if it belongs to another protocol.
     pub packet: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketDescription>,
+    /// Appends the decoded fields of a UDP or TCP payload that `packet` has recognized, starting
+    /// with a heading at depth 0. The payload may be corrupted or hold only part of a message.
+    pub packet_fields: fn(&PacketHeader, &[u8], &mut PacketFields),
     /// Every label that `packet` can give. Triggers and message faults select messages by these kinds.
     pub message_kinds: &'static [&'static str],
     /// The kinds of disk write that the plugin's services make. The first kind that matches applies.
@@ -185,6 +189,7 @@ impl Reporting {
         formatter: |_| None,
         investigator: |_| None,
         packet: |_, _, _| None,
+        packet_fields: |_, _, _| (),
         message_kinds: &[],
         write_kinds: &[],
         state: |_, _| (),

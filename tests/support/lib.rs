@@ -6,6 +6,7 @@ pub mod diagnostics;
 pub mod digests;
 pub mod generated;
 pub mod lab;
+pub mod packets;
 pub mod scaled;
 
 use std::path::{Path, PathBuf};

@@ -139,8 +139,14 @@ impl CausalTrace {
         for mark in line.packet_events {
             match *mark {
                 PacketEvent::Sent { message: number, by, to, ref header, ref payload } => {
-                    let PacketDescription { label, description, about, transaction, is_routine } =
-                        describe_packet(&self.plan, header, payload);
+                    let PacketDescription {
+                        label,
+                        description,
+                        about,
+                        transaction,
+                        is_routine,
+                        ..
+                    } = describe_packet(&self.plan, header, payload);
                     let kind =
                         if is_routine { IncidentKind::Routine } else { IncidentKind::Change };
                     let incident = Incident { at, actor: by, kind, description, about };

@@ -58,6 +58,9 @@ pub struct PacketDescription {
     pub transaction: Option<u64>,
     /// Whether the packet is only a keep-alive, such as a heartbeat or a bare acknowledgement.
     pub is_routine: bool,
+    /// The name of the plugin that recognizes the packet or declares its TCP port, such as `nbt`,
+    /// or `other` if there is none. The simulator sets this field; plugins leave it empty.
+    pub protocol: &'static str,
 }
 
 impl PacketDescription {

@@ -20,6 +20,7 @@ pub mod losses;
 pub mod merge;
 pub mod network;
 mod outcomes;
+mod packet_fields;
 mod picture;
 pub mod renamed;
 pub mod requirements;
@@ -44,6 +45,7 @@ pub use outcomes::{
     EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
     PacketsHit, Reason, SwarmResult, Verdict, Violation,
 };
+pub use packet_fields::PacketFields;
 pub use picture::{
     Activity, ClusterPart, EntryKind, Excerpt, LaneMarker, LaneTone, MessageDelivery,
     OfferedAction, Tally, TimeLane, Topology, TopologyCluster,
