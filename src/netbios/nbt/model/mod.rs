@@ -54,6 +54,7 @@ pub static NBT: Plugin = Plugin {
         events: || EVENTS.to_vec(),
         formatter: formatter::formatter,
         packet: packets::packet,
+        packet_fields: packets::fields,
         message_kinds: packets::KINDS,
         state: state::state,
         name_reader: state::name_reader,

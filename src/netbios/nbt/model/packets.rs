@@ -3,9 +3,9 @@
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::hash_bytes;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::PacketDescription;
+use winstorm_scenario::metrics::{PacketDescription, PacketFields};
 use winstorm_sim::net::PacketHeader;
-use winstorm_wire::name_service::{NamePacket, Opcode, PORT, Rcode, TYPE_NBSTAT};
+use winstorm_wire::name_service::{NamePacket, Opcode, PORT, Rcode, TYPE_NB, TYPE_NBSTAT};
 
 /// Every label that [`packet`] can give.
 pub(super) const KINDS: &[&str] = &[
@@ -79,4 +79,75 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     let transaction = Some(hash_bytes(format!("{client} {}", packet.id).as_bytes()));
     let about = packet.name().map(|_| name).into_iter().collect();
     Some(PacketDescription { about, transaction, ..PacketDescription::new(label, description) })
+}
+
+/// Appends the fields of a name service packet (RFC 1002 4.2.1).
+pub(super) fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
+    let Ok(packet) = NamePacket::decode(payload) else { return };
+    let flags = [
+        (0x8000, "response"),
+        (0x400, "authoritative answer"),
+        (0x200, "truncated"),
+        (0x100, "recursion desired"),
+        (0x80, "recursion available"),
+        (0x10, "broadcast"),
+    ];
+    let opcodes = [
+        (0, "query"),
+        (5, "registration"),
+        (6, "release"),
+        (7, "WACK"),
+        (8, "refresh"),
+        (9, "refresh"),
+        (15, "multihomed registration"),
+    ];
+    let rcodes = [
+        (0, "no error"),
+        (1, "format error"),
+        (2, "server failure"),
+        (3, "name not found"),
+        (4, "unsupported request"),
+        (5, "refused"),
+        (6, "name is owned by another node"),
+        (7, "name is in conflict"),
+    ];
+    let types = [(1, "A"), (2, "NS"), (10, "NULL"), (TYPE_NB, "NB"), (TYPE_NBSTAT, "NBSTAT")];
+    out.heading(0, "NetBIOS Name Service")
+        .hex("Transaction ID", packet.id)
+        .flags("Flags", packet.flags.0, &flags)
+        .code("Opcode", packet.opcode().code(), &opcodes);
+    if packet.flags.is_response() {
+        out.code("Result code", packet.flags.rcode().code(), &rcodes);
+    }
+    if let Some(it) = &packet.question {
+        out.heading(1, "Question").netbios_name("Name", &it.name, &it.scope);
+        out.code("Type", it.rr_type, &types);
+    }
+    let records = [&packet.answer, &packet.authority, &packet.additional];
+    for (section, record) in ["Answer", "Authority", "Additional"].iter().zip(records) {
+        let Some(record) = record else { continue };
+        out.heading(1, format!("{section} record"));
+        // A record without a name of its own points to the packet's first name.
+        if let Some((name, scope)) = record.name.as_ref().map(|it| (&it.0, &it.1)).or(packet.name())
+        {
+            out.netbios_name("Name", name, scope);
+        }
+        out.code("Type", record.rr_type, &types).field("TTL", format!("{} s", record.ttl));
+        if record.rr_type == TYPE_NB {
+            out.list(record.entries(), |out, it| {
+                let kind = if it.flags.is_group() { "group" } else { "unique" };
+                let node = it.flags.node_type();
+                out.field("Address", format!("{} ({kind}, {node:?}-node)", it.address))
+            });
+        } else if let Some(status) = record.node_status() {
+            let flags = [
+                (0x8000, "group"),
+                (0x1000, "deregistering"),
+                (0x800, "in conflict"),
+                (0x400, "active"),
+                (0x200, "permanent"),
+            ];
+            out.list(status.names(), |out, it| out.flags(&it.name.to_string(), it.flags.0, &flags));
+        }
+    }
 }

@@ -4,6 +4,7 @@
 
 mod empty_subnets;
 mod many_servers;
+mod packet_fields;
 mod power_cut;
 mod power_cut_served;
 mod replication;

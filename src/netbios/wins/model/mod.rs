@@ -54,6 +54,7 @@ pub static WINS: Plugin = Plugin {
         events: events::events,
         formatter: formatter::formatter,
         packet: packets::packet,
+        packet_fields: packets::fields,
         message_kinds: packets::KINDS,
         write_kinds: &[winstorm_scenario::WriteKind {
             name: "WINS database",

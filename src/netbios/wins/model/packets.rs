@@ -1,10 +1,13 @@
 //! Text descriptions of replication messages (MS-WINSRA 2.2).
 
 use super::plan::WinsPlanExt;
-use crate::wire::replication::{FrameReader, Message, OwnerRecord, PORT, ReplicationBody};
+use crate::wire::discovery::Announcement;
+use crate::wire::replication::{
+    FrameReader, Message, OwnerRecord, PORT, ReplicaAddresses, ReplicaRecord, ReplicationBody,
+};
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::PacketDescription;
+use winstorm_scenario::metrics::{PacketDescription, PacketFields};
 use winstorm_sim::net::{PacketHeader, Transport};
 
 /// Every label that [`packet`] can give.
@@ -79,5 +82,86 @@ pub(super) fn packet(
             described("push", &format!("a push notification: {}", map(&it.owners)))
         }
         ReplicationBody::UnknownOpcode { .. } | ReplicationBody::UnknownType { .. } => None,
+    }
+}
+
+/// Appends the fields of an announcement, or of the whole messages that a TCP segment starts with.
+pub(super) fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
+    if header.transport == Transport::Udp {
+        let Ok(it) = Announcement::decode(payload) else { return };
+        out.heading(0, "WINS partner autodiscovery")
+            .field("Opcode", if it.up { "server is up" } else { "server is going down" })
+            .list(it.addresses, |out, address| out.field("Address", address));
+        return;
+    }
+    let (mut frames, mut left) = (FrameReader::default(), payload.len());
+    frames.feed(payload);
+    while let Ok(Some(frame)) = frames.next_frame()
+        && let Some(message) = Message::decode(frame).ok().filter(Message::is_wins)
+    {
+        left -= frame.len();
+        out.heading(0, "WINS replication").hex("Destination association handle", message.handle);
+        body_fields(&message.body, out);
+    }
+    if left > 0 {
+        out.heading(0, "WINS replication").length("Partial or malformed message", left);
+    }
+}
+
+fn body_fields(body: &ReplicationBody, out: &mut PacketFields) {
+    use ReplicationBody as Body;
+    const TYPE: &str = "Message type";
+    match body {
+        Body::StartRequest(it) | Body::StartResponse(it) => {
+            let kind = if matches!(body, Body::StartRequest(_)) { "Request" } else { "Response" };
+            out.field(TYPE, format!("Association Start {kind}"))
+                .hex("Sender association handle", it.sender_handle)
+                .field("Major version", it.major)
+                .field("Minor version", it.minor)
+        }
+        Body::Stop(why) => {
+            out.field(TYPE, "Association Stop Request");
+            out.code("Reason code", why.code(), &[(0, "normal"), (4, "error")])
+        }
+        Body::MapRequest => out.field(TYPE, "Owner-Version Map Request"),
+        Body::MapResponse { owners, .. } => {
+            out.field(TYPE, "Owner-Version Map Response").list(owners, owner_fields)
+        }
+        Body::RecordsRequest(it) => owner_fields(out.field(TYPE, "Name Records Request"), it),
+        Body::RecordsResponse(records) => out
+            .field(TYPE, "Name Records Response")
+            .field("Number of name records", records.len())
+            .list(records, record_fields),
+        Body::Notification(it) => out
+            .field(TYPE, "Update Notification")
+            .field("Propagate", it.propagate)
+            .field("Persistent association", it.persistent)
+            .field("Initiator", it.initiator)
+            .list(&it.owners, owner_fields),
+        Body::UnknownOpcode { .. } | Body::UnknownType { .. } => out.field(TYPE, "unknown"),
+    };
+}
+
+fn owner_fields<'a>(out: &'a mut PacketFields, record: &OwnerRecord) -> &'a mut PacketFields {
+    out.heading(1, format!("Owner {}", record.owner))
+        .field("Max version", record.version_max)
+        .field("Min version", record.version_min)
+}
+
+fn record_fields<'a>(out: &'a mut PacketFields, record: &ReplicaRecord) -> &'a mut PacketFields {
+    use ReplicaAddresses::{Multihomed, NormalGroup, SpecialGroup, Unique};
+    let types = [(0, "unique"), (1, "normal group"), (2, "special group"), (3, "multihomed")];
+    out.heading(1, "Name record")
+        .netbios_name("Name", &record.name, &record.scope)
+        .flags("Flags", record.flags(), &[(0x80, "static"), (0x10, "replica")])
+        .code("Entry type", record.addresses.type_bits(), &types)
+        .code("State", record.state.bits(), &[(0, "active"), (1, "released"), (2, "tombstone")])
+        .field("Node type", format!("{:?}-node", record.node_type))
+        .field("Version", record.version);
+    match &record.addresses {
+        Unique(address) | NormalGroup(address) => out.field("Address", address),
+        SpecialGroup(members) | Multihomed(members) => out.list(members, |out, it| {
+            out.field("Address", format!("{} (owner {})", it.address, it.owner))
+        }),
     }
 }
