@@ -43,6 +43,7 @@ pub static DHCP: Plugin = Plugin {
         formatter: formatter::formatter,
         investigator: investigator::investigator,
         packet: packets::packet,
+        packet_fields: packets::fields,
         message_kinds: packets::KINDS,
         write_kinds: &[winstorm_scenario::WriteKind {
             name: "DHCP database",

@@ -4,6 +4,7 @@
 
 mod client;
 mod dhcp;
+mod packet_fields;
 
 winstorm_test_support::lab!(
     Plugins::new(&[
