@@ -43,6 +43,7 @@ pub static DNS: Plugin = Plugin {
         formatter: formatter::formatter,
         investigator: investigator::investigator,
         packet: packets::packet,
+        packet_fields: packets::fields,
         message_kinds: packets::KINDS,
         state: state::state,
         name_reader: state::name_reader,

@@ -2,10 +2,12 @@
 
 use crate::DnsStatus::{Done, NoSuchName};
 use crate::{DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, PORT};
+use hickory_proto::op::{Message, MessageType, OpCode};
+use hickory_proto::rr::RData;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::hash_bytes;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::PacketDescription;
+use winstorm_scenario::metrics::{PacketDescription, PacketFields};
 use winstorm_sim::net::PacketHeader;
 
 /// Every label that [`packet`] can give.
@@ -65,4 +67,56 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
 pub(super) fn about(name: &DnsName) -> Vec<String> {
     let short = name.first_label().as_str().to_uppercase();
     vec![name.to_string(), format!("{short}<20>"), format!("{short}<00>")]
+}
+
+/// Appends the fields of a message (RFC 1035 4.1, RFC 2136 section 2, RFC 4795 2.1.1).
+pub(super) fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
+    // `DnsMessage` keeps neither the flags nor the individual records.
+    let (Ok(message), &[_, _, high, low, ..]) = (Message::from_vec(payload), payload) else {
+        return;
+    };
+    let dns = [
+        (0x8000, "response"),
+        (0x400, "authoritative answer"),
+        (0x200, "truncated"),
+        (0x100, "recursion desired"),
+        (0x80, "recursion available"),
+    ];
+    let llmnr = [dns[0], (0x400, "conflict"), dns[2], (0x100, "tentative")];
+    let (title, flags) = match header.source.port().min(header.destination.port()) {
+        LLMNR_PORT => ("Link-Local Multicast Name Resolution", &llmnr[..]),
+        MDNS_PORT => ("Multicast DNS", &dns[..]),
+        _ => ("Domain Name System", &dns[..]),
+    };
+    out.heading(0, title)
+        .hex("Transaction ID", message.id)
+        .flags("Flags", u16::from_be_bytes([high, low]), flags)
+        .code("Opcode", u8::from(message.op_code), &[(0, "query"), (5, "update")]);
+    if message.message_type == MessageType::Response {
+        let codes = [(0, "no error"), (2, "server failure"), (3, "no such name"), (5, "refused")];
+        out.code("Response code", u16::from(message.response_code), &codes);
+    }
+    let [question, sections @ ..] = match message.op_code {
+        OpCode::Update => ["Zone", "Prerequisite", "Update", "Additional"],
+        _ => ["Question", "Answer", "Authority", "Additional"],
+    };
+    out.heading(1, question).list(&message.queries, |out, it| {
+        out.field("Name", it.name.to_ascii()).field("Type", it.query_type)
+    });
+    let records = [&message.answers, &message.authorities, &message.additionals];
+    for (section, records) in sections.iter().zip(records).filter(|it| !it.1.is_empty()) {
+        out.heading(1, section).list(records, |out, record| {
+            out.heading(2, record.name.to_ascii())
+                .field("Type", record.record_type())
+                .field("Class", record.dns_class)
+                .field("TTL", format!("{} s", record.ttl));
+            match &record.data {
+                RData::A(address) => out.field("Address", address),
+                RData::CNAME(name) => out.field("Canonical name", name.to_ascii()),
+                RData::SRV(it) => out.field("Port", it.port).field("Target", it.target.to_ascii()),
+                RData::SOA(it) => out.field("Minimum TTL", format!("{} s", it.minimum)),
+                _ => out,
+            }
+        });
+    }
 }

@@ -1,6 +1,7 @@
 //! Integration tests of DNS.
 
 mod dns;
+mod packet_fields;
 
 winstorm_test_support::lab!(
     Plugins::new(&[
