@@ -83,6 +83,7 @@ pub static BROWSERS: Plugin = Plugin {
         formatter: formatter::formatter,
         investigator: investigator::investigator,
         packet: packets::packet,
+        packet_fields: packets::fields,
         message_kinds: packets::KINDS,
         state: state::state,
         lane: state::lane,

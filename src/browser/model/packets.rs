@@ -1,16 +1,18 @@
 //! Describes datagrams, browser frames (MS-BRWS 2.2) and list sessions as text.
 
 use crate::wire::browse::{
-    BrowseFrame, RESET_CLEAR_ALL, RESET_STOP, RESET_STOP_MASTER, ServerType, peek_frame,
+    BrowseFrame, Criteria, RESET_CLEAR_ALL, RESET_STOP, RESET_STOP_MASTER, ServerType, peek_frame,
     to_netbios_name,
 };
+use crate::wire::datagram::{DataSection, DatagramBody, DatagramPacket};
+use crate::wire::mailslot::MailslotWrite;
 use crate::wire::session::SessionPacket;
-use crate::wire::smb::SmbMessage;
+use crate::wire::smb::{SmbMessage, rap};
 use crate::wire::{datagram, session, smb};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, keyword_of};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::PacketDescription;
+use winstorm_scenario::metrics::{PacketDescription, PacketFields};
 use winstorm_sim::net::PacketHeader;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -187,4 +189,237 @@ fn describe_session(payload: &[u8]) -> PacketDescription {
         status => format!(" with error {status:#x}"),
     };
     PacketDescription::new(&label, format!("an SMB {label}{error}"))
+}
+
+/// The name of the field that gives the length of data that cannot be decoded.
+const UNDECODED: &str = "Partial or malformed message";
+
+/// The common bits of a server type (MS-RAP 2.5.5.2.1).
+const SERVER_TYPES: &[(u32, &str)] = &[
+    (ServerType::WORKSTATION.0, "workstation"),
+    (ServerType::SERVER.0, "server"),
+    (ServerType::SQL_SERVER.0, "SQL Server"),
+    (ServerType::PDC.0, "primary domain controller"),
+    (ServerType::BDC.0, "backup domain controller"),
+    (ServerType::TIME_SOURCE.0, "time source"),
+    (ServerType::PRINT_QUEUE.0, "print server"),
+    (ServerType::UNIX.0, "Unix"),
+    (ServerType::NT.0, "Windows NT"),
+    (ServerType::WFW.0, "Windows for Workgroups"),
+    (ServerType::NT_SERVER.0, "NT Server"),
+    (ServerType::POTENTIAL_BROWSER.0, "potential browser"),
+    (ServerType::BACKUP_BROWSER.0, "backup browser"),
+    (ServerType::MASTER_BROWSER.0, "master browser"),
+    (ServerType::DOMAIN_MASTER.0, "domain master browser"),
+    (ServerType::WINDOWS_95.0, "Windows 95"),
+    (ServerType::LOCAL_LIST_ONLY.0, "local list only"),
+    (ServerType::DOMAIN_ENUM.0, "domain"),
+];
+
+/// Appends the fields of a datagram, or of the whole packets that a TCP segment starts with.
+pub(super) fn fields(header: &PacketHeader, mut payload: &[u8], out: &mut PacketFields) {
+    if !header.has_port(session::PORT) {
+        if datagram_fields(payload, out.heading(0, "NetBIOS Datagram Service")).is_none() {
+            out.length(UNDECODED, payload.len());
+        }
+        return;
+    }
+    while !payload.is_empty() {
+        let Some(len) = session_fields(payload, out.heading(0, "NetBIOS Session Service")) else {
+            out.length(UNDECODED, payload.len());
+            return;
+        };
+        payload = &payload[len..];
+    }
+}
+
+/// Appends the fields of a datagram (RFC 1002 4.4). Returns `None` if the datagram is malformed.
+fn datagram_fields(payload: &[u8], out: &mut PacketFields) -> Option<()> {
+    let packet = DatagramPacket::decode(payload).ok()?;
+    let types = [
+        (0x10, "direct unique"),
+        (0x11, "direct group"),
+        (0x12, "broadcast"),
+        (0x13, "error"),
+        (0x14, "query request"),
+        (0x15, "positive query response"),
+        (0x16, "negative query response"),
+    ];
+    out.code("Message type", *payload.first()?, &types)
+        .flags("Flags", packet.flags.0, &[(2, "first fragment"), (1, "more fragments")])
+        .hex("Datagram ID", packet.id)
+        .field("Source", packet.source);
+    match packet.body {
+        DatagramBody::Whole { section: DataSection { from, to, data }, .. } => {
+            out.netbios_name("Source name", &from.0, &from.1)
+                .netbios_name("Destination name", &to.0, &to.1)
+                .length("User data", data.len());
+            let Ok(write) = MailslotWrite::decode(data) else { return Some(()) };
+            out.heading(0, "SMB mailslot write").field("Mailslot name", printable(write.name));
+            match BrowseFrame::decode(write.name, write.data) {
+                Ok(frame) => frame_fields(frame, out),
+                Err(_) => out.length("Data", write.data.len()),
+            }
+        }
+        DatagramBody::Fragment { offset, part, .. } => {
+            out.length("Packet offset", offset.into()).length("Fragment", part.len())
+        }
+        DatagramBody::Error(code) => out.hex("Error code", code),
+        DatagramBody::Query { name, .. } => out.netbios_name("Destination name", &name.0, &name.1),
+    };
+    Some(())
+}
+
+fn frame_fields<'a>(frame: BrowseFrame<'_>, out: &'a mut PacketFields) -> &'a mut PacketFields {
+    use BrowseFrame as Frame;
+    let kind = frame.kind();
+    out.heading(0, "Computer Browser Protocol");
+    out.field("Command", format!("{kind:?} ({})", kind.opcode()));
+    match frame {
+        Frame::HostAnnouncement(it) | Frame::LocalMasterAnnouncement(it) => out
+            .field("Periodicity", format!("{} ms", it.period_ms))
+            .field("Server name", name_text(it.name.text()))
+            .field("OS version", format!("{}.{}", it.os_version[0], it.os_version[1]))
+            .flags("Server type", it.server_type.0, SERVER_TYPES)
+            .field("Comment", printable(it.comment)),
+        Frame::DomainAnnouncement(it) => out
+            .field("Periodicity", format!("{} ms", it.period_ms))
+            .field("Machine group", name_text(it.name.text()))
+            .flags("Server type", it.server_type.0, SERVER_TYPES)
+            .field("Local master browser", name_text(it.comment)),
+        Frame::LanManAnnouncement { server_type, period_s, name, .. } => out
+            .flags("Server type", server_type.0, SERVER_TYPES)
+            .field("Periodicity", format!("{period_s} s"))
+            .field("Server name", name_text(name)),
+        Frame::RequestElection(it) => {
+            let roles = [
+                (Criteria::PDC, "primary domain controller"),
+                (Criteria::WINS_CLIENT, "WINS client"),
+                (Criteria::PREFERRED_MASTER, "preferred master"),
+                (Criteria::RUNNING_MASTER, "running master"),
+                (Criteria::MAINTAINS_LIST, "maintains server list"),
+                (Criteria::RUNNING_BACKUP, "running backup"),
+            ];
+            out.field("Version", it.version)
+                .flags("Criteria", it.criteria.0, &roles.map(|(bit, role)| (bit.into(), role)))
+                .field("OS level", it.criteria.0 >> 24)
+                .field("Uptime", format!("{} ms", it.uptime_ms))
+                .field("Server name", name_text(it.name))
+        }
+        Frame::AnnouncementRequest { name, .. } => out.field("Response name", name_text(name)),
+        Frame::GetBackupListRequest { count, token } => {
+            out.field("Requested count", count).field("Token", token)
+        }
+        Frame::GetBackupListResponse { token, names } => out
+            .field("Token", token)
+            .list(names.iter(), |out, name| out.field("Backup server", name_text(name))),
+        Frame::BecomeBackup { name } => out.field("Browser to promote", name_text(name)),
+        Frame::MasterAnnouncement { name } => out.field("Master browser", name_text(name)),
+        Frame::ResetState { options } => {
+            let types = [
+                (RESET_STOP_MASTER, "stop master"),
+                (RESET_CLEAR_ALL, "clear all"),
+                (RESET_STOP, "stop"),
+            ];
+            out.flags("Type", options, &types)
+        }
+    }
+}
+
+/// Appends the fields of the first session packet in `stream` (RFC 1002 4.3). Returns the packet's
+/// length in bytes, or `None` if it is incomplete or malformed.
+fn session_fields(stream: &[u8], out: &mut PacketFields) -> Option<usize> {
+    let (packet, len) = SessionPacket::decode(stream).ok()??;
+    match packet {
+        SessionPacket::Request([called, calling]) => out
+            .field("Type", "session request")
+            .netbios_name("Called name", &called.0, &called.1)
+            .netbios_name("Calling name", &calling.0, &calling.1),
+        SessionPacket::Accepted => out.field("Type", "positive session response"),
+        SessionPacket::Refused(code) => {
+            out.field("Type", "negative session response").hex("Error code", code)
+        }
+        SessionPacket::KeepAlive => out.field("Type", "session keep-alive"),
+        SessionPacket::Message(bytes) => {
+            let message = SmbMessage::decode(bytes).ok()?;
+            out.field("Type", "session message").length("Length", bytes.len());
+            smb_fields(&message, out);
+            out
+        }
+    };
+    Some(len)
+}
+
+/// Appends the fields of an SMB header (MS-CIFS 2.2.3.1), and of the list call that may follow.
+fn smb_fields(message: &SmbMessage<'_>, out: &mut PacketFields) {
+    let header = message.header;
+    let commands = [
+        (smb::TRANSACTION, "transaction"),
+        (smb::NEGOTIATE, "negotiate"),
+        (smb::SESSION_SETUP, "session setup"),
+        (smb::TREE_CONNECT, "tree connect"),
+        (smb::TREE_DISCONNECT, "tree disconnect"),
+        (smb::LOGOFF, "logoff"),
+    ];
+    let statuses = [
+        (0, "success"),
+        (smb::ACCESS_DENIED, "access denied"),
+        (smb::NOT_SUPPORTED, "not supported"),
+    ];
+    out.heading(0, "Server Message Block")
+        .code("Command", header.command, &commands)
+        .code("Status", header.status, &statuses)
+        .field("Direction", if header.is_reply { "reply" } else { "request" })
+        .field("Tree ID", header.tree)
+        .field("Process ID", header.process)
+        .field("User ID", header.user)
+        .field("Multiplex ID", header.multiplex);
+    if header.command == smb::TRANSACTION {
+        list_call_fields(message, out);
+    }
+}
+
+/// Appends the fields of a list request or response (MS-RAP 2.5.5). Returns `None` if the
+/// transaction does not hold a whole one.
+fn list_call_fields(message: &SmbMessage<'_>, out: &mut PacketFields) -> Option<()> {
+    const TITLE: &str = "Remote Administration Protocol";
+    if message.header.is_reply {
+        let [(parameters, _), (data, _)] = message.transaction_part().ok()?.fragments;
+        let (status, entries) = rap::ResponseEntries::decode(parameters, data.to_vec()).ok()?;
+        let statuses = [
+            (0, "success"),
+            (rap::INVALID_FUNCTION, "invalid function"),
+            (rap::CALL_NOT_SUPPORTED, "not supported"),
+            (rap::NOT_ACCEPTED, "request not accepted"),
+            (rap::MORE_DATA, "more data"),
+            (rap::INTERNAL_ERROR, "internal error"),
+            (rap::NO_BROWSERS, "no browser servers found"),
+        ];
+        out.heading(0, TITLE).code("Status", status, &statuses);
+        out.field("Entries returned", entries.len()).list(entries.iter(), |out, it| {
+            out.flags(&name_text(it.name.text()), it.server_type.0, SERVER_TYPES)
+        });
+    } else {
+        let call = rap::ServerEnum::decode(message.transaction().ok()?.parameters).ok()?;
+        let types = if call.types == ServerType::ALL { &[(u32::MAX, "all")] } else { SERVER_TYPES };
+        out.heading(0, TITLE)
+            .field("Opcode", if call.first.is_some() { "NetServerEnum3" } else { "NetServerEnum2" })
+            .length("Receive buffer size", call.buffer.into())
+            .flags("Server type", call.types.0, types)
+            .field("Domain", name_text(call.domain))
+            .list(call.first, |out, name| out.field("First name to return", name_text(name)));
+    }
+    Some(())
+}
+
+fn name_text(name: &[u8]) -> String {
+    if name.is_empty() { String::new() } else { to_netbios_name(name, Suffix::WORKSTATION).text() }
+}
+
+/// Returns `text` with an escape for each byte that is not printable ASCII.
+fn printable(text: &[u8]) -> String {
+    String::from_iter(text.iter().map(|&byte| match byte {
+        b' '..=b'~' => char::from(byte).to_string(),
+        _ => byte.escape_ascii().to_string(),
+    }))
 }

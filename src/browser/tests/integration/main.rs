@@ -5,6 +5,7 @@
 mod browser_reality;
 mod browsers;
 mod datagrams;
+mod packet_fields;
 
 winstorm_test_support::lab!(
     Plugins::new(&[
