@@ -96,6 +96,7 @@ pub static CLUSTER: Plugin = Plugin {
         formatter: oracle::formatter,
         investigator: investigator::investigator,
         packet: packets::packet,
+        packet_fields: packets::fields,
         message_kinds: packets::KINDS,
         write_kinds: &[
             winstorm_scenario::WriteKind {

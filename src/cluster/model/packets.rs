@@ -2,12 +2,13 @@
 
 use crate::PORT;
 use crate::wire::{
-    ClusterBody, DbChange, FailoverMessage, FileMessage, JoinMessage, KIND_JOIN, Packet,
-    QuorumFileOperation, QuorumFileResult, RpcKind, Segment, Update, UpdateMessage, Wire,
+    ClusterBody, DbChange, FailoverMessage, FileMessage, JoinMessage, KIND_JOIN, NodeSet,
+    OFFER_BUSY, OFFER_READY, Packet, QuorumFileOperation, QuorumFileResult, RpcKind, Segment,
+    Update, UpdateMessage, Wire,
 };
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::PacketDescription;
+use winstorm_scenario::metrics::{PacketDescription, PacketFields};
 use winstorm_sim::net::PacketHeader;
 
 /// Every label that [`packet`] can give.
@@ -210,4 +211,61 @@ fn describe_file_message(message: FileMessage) -> PacketDescription {
         },
     };
     PacketDescription::new("file response", format!("a response to a file request: {outcome}"))
+}
+
+/// Appends the fields of a packet. An RPC message is summarized in one field.
+pub(super) fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
+    let Ok(Packet { header, body }) = Packet::decode(payload) else { return };
+    let nodes = |mask| {
+        Vec::from_iter(NodeSet::from_bits(mask).iter().map(|it| it.0.to_string())).join(", ")
+    };
+    out.heading(0, "Cluster service (winstorm's own wire format, not Microsoft's)")
+        .field("Source node", header.from)
+        .field("Destination node", header.to)
+        .hex("Cluster instance", header.instance)
+        .field("Source incarnation", header.incarnation)
+        .field("Destination incarnation", header.to_incarnation);
+    match &body {
+        ClusterBody::Heartbeat { epoch, members } => {
+            out.heading(1, "Heartbeat").field("Epoch", epoch).field("Members", nodes(*members))
+        }
+        ClusterBody::Poison { epoch, members } => {
+            out.heading(1, "Poison packet").field("Epoch", epoch).field("Members", nodes(*members))
+        }
+        ClusterBody::Regroup(it) => out
+            .heading(1, "Regroup")
+            .field("Epoch", it.epoch)
+            .field("Stage", format!("{:?}", it.stage).to_lowercase())
+            .field("Previous members", nodes(it.members))
+            .field("Leaving nodes", nodes(it.left))
+            .field("Quorum owners", nodes(it.owners))
+            .field("Arbitration winners", nodes(it.won))
+            .field("Proposed members", nodes(it.proposal.set))
+            .list(NodeSet::from_bits(it.row_nodes).iter().zip(&it.rows), |out, (node, row)| {
+                out.field(&format!("Node {} receives from", node.0), nodes(*row))
+            }),
+        ClusterBody::Leave { epoch } => out.heading(1, "Leave notice").field("Epoch", epoch),
+        ClusterBody::ShutsDown { epoch } => out.heading(1, "Shutdown notice").field("Epoch", epoch),
+        ClusterBody::Probe(it) | ClusterBody::Join(it) => out
+            .heading(1, if matches!(body, ClusterBody::Join(_)) { "Join request" } else { "Probe" })
+            .hex("Highest version", it.version_highest)
+            .hex("Lowest version", it.version_lowest)
+            .hex("Service account", it.account),
+        ClusterBody::Offer { state, members } => out
+            .heading(1, "Sponsor's offer")
+            .code("State", *state, &[(OFFER_READY, "ready"), (OFFER_BUSY, "busy")])
+            .field("Members", nodes(*members)),
+        ClusterBody::Refusal { error } => out.heading(1, "Join refusal").field("Error", error),
+        ClusterBody::Segment(it) => out
+            .heading(1, "RPC segment")
+            .field("Sequence number", it.sequence)
+            .field("Acknowledgment number", it.ack)
+            .hex("Selective acknowledgment", it.selective_ack)
+            .flags("Flags", it.flags, &[(1, "last segment")])
+            .length("Length", it.bytes.len())
+            .list(describe_call(it).filter(|_| it.is_last()), |out, call| {
+                out.field("Message", call.description)
+            }),
+        ClusterBody::Unknown { code, .. } => out.field("Unknown message type", code),
+    };
 }

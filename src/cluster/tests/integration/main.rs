@@ -10,6 +10,7 @@ mod cluster_scenarios;
 mod cluster_support;
 mod clustered_wins;
 mod key_history;
+mod packet_fields;
 mod stores;
 mod topology;
 
