@@ -121,7 +121,6 @@ pub static CLUSTER: Plugin = Plugin {
         lane: oracle::lane,
         topology: topology::topology,
         assumptions: plan::assumptions,
-        ..Reporting::EMPTY
     },
     ..Plugin::named("cluster")
 };
