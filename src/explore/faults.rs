@@ -29,8 +29,7 @@ pub(super) fn occurrences(
         let (mut starts, firing) =
             (start_times(fault, plan.duration, &mut when), fired.get(&entry));
         if fault.trigger.is_some() {
-            let is_enabled =
-                |it: &SwarmPlan| it.families_of(streams).contains(&fault.family.as_str());
+            let is_enabled = |it: &SwarmPlan| fault.is_enabled_by(&it.families_of(streams));
             if firing.is_none() && plan.swarm.as_ref().is_none_or(is_enabled) {
                 waiting.push((entry, starts[0]));
             }
@@ -99,7 +98,8 @@ impl<'a> Moments<'a> {
     ) -> Self {
         let mut by_fault = vec![Vec::new(); plan.faults.len()];
         occurrences.iter().for_each(|it| by_fault[it.fault.index()].push(it));
-        let last_heal = occurrences.iter().map(|it| it.until.unwrap_or(it.from)).max();
+        let own = occurrences.iter().filter(|it| !plan.faults[it.fault.index()].is_manual());
+        let last_heal = own.map(|it| it.until.unwrap_or(it.from)).max();
         Moments { plan, steps, by_fault, last_heal }
     }
 

@@ -74,9 +74,9 @@ pub(super) fn warnings(
                 let (EntryRef::Fault(fault), Some(swarm)) = (entry, &plan.swarm) else {
                     return None;
                 };
-                let is_enabled = swarm
-                    .families_of(streams)
-                    .contains(&plan.faults[fault.index()].family.as_str());
+                let fault = &plan.faults[fault.index()];
+                let is_enabled =
+                    !fault.is_manual() && fault.is_enabled_by(&swarm.families_of(streams));
                 let is_late = is_enabled && firing.due(entry, plan, streams) >= Some(swarm.heal_at);
                 is_late.then(|| {
                     format!("which occurred at {time}, too late for the swarm's `heal_at`")

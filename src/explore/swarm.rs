@@ -11,15 +11,19 @@ use winstorm_scenario::{FaultBudget, HostRef, Occurrence, Plan};
 ///
 /// Removes occurrences whose family this seed does not enable, and occurrences that would begin at
 /// or after `heal_at`. The remaining occurrences are shortened so that they end by `heal_at`.
+/// Manual faults are left unchanged.
 pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: &RngFactory) {
     let Some(swarm) = &plan.swarm else { return };
     let on = swarm.families_of(streams);
     all.retain_mut(|one| {
         let fault = &plan.faults[one.fault.index()];
+        if fault.is_manual() {
+            return true;
+        }
         if one.until.is_some() || !fault.what.is_instantaneous {
             one.until = Some(one.until.unwrap_or(SimTime::MAX).min(swarm.heal_at));
         }
-        one.from < swarm.heal_at && on.contains(&fault.family.as_str())
+        one.from < swarm.heal_at && fault.is_enabled_by(&on)
     });
 }
 
@@ -62,6 +66,9 @@ impl Budgets {
         let Some(swarm) = plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty()) else {
             return true;
         };
+        if plan.faults[next.fault.index()].is_manual() {
+            return true;
+        }
         let until = next.until.unwrap_or(next.from);
         let shares_host = |it: &ActiveFault| it.hosts.iter().any(|host| victims.contains(host));
         let prolonged = self.active.iter().filter(|it| it.until >= next.from && shares_host(it));
@@ -104,8 +111,9 @@ impl Budgets {
         let Some(swarm) = &plan.swarm else { return Vec::new() };
         let struck = || occurrences.iter().filter(|one| one.took_effect());
         let families = swarm.families.iter().map(|family| {
-            let count =
-                struck().filter(|one| plan.faults[one.fault.index()].family == family.name).count();
+            let count = struck()
+                .filter(|one| plan.faults[one.fault.index()].family.as_ref() == Some(&family.name))
+                .count();
             faults::FAMILY.count(&[&family.name], count as f64)
         });
         let budget = (!swarm.budgets.is_empty()).then(|| match swarm.withholds {

@@ -20,8 +20,8 @@ pub struct FaultPlan {
     /// The behavior of the fault.
     pub what: Fault,
     /// The name of the family to which the fault belongs. A swarm uses the name to group related
-    /// faults.
-    pub family: String,
+    /// faults. `None` for a fault that is marked as `manual`.
+    pub family: Option<String>,
     /// The times at which the fault begins or, if it has a trigger, begins to wait.
     pub schedule: FaultSchedule,
     /// The event that the fault waits for, if any. Such a fault occurs at most once.
@@ -37,6 +37,17 @@ pub struct FaultPlan {
 }
 
 impl FaultPlan {
+    /// Returns whether the fault is marked as `manual`, and so is independent of a swarm and of the
+    /// moment `heal`.
+    pub fn is_manual(&self) -> bool {
+        self.family.is_none()
+    }
+
+    /// Returns whether the fault occurs in a run of a swarm that enables `families`.
+    pub fn is_enabled_by(&self, families: &[&str]) -> bool {
+        self.family.as_deref().is_none_or(|family| families.contains(&family))
+    }
+
     /// Returns the hosts that the occurrence `hit` would affect if it began now.
     pub fn victims(&self, hit: &Occurrence, context: &ActionContext<'_>) -> Vec<HostRef> {
         let target = self.what.hosts.as_ref();

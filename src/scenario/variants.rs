@@ -168,6 +168,17 @@ impl VariantChecker<'_> {
         let mut found = self.no_errors.clone();
         check_scenario(self.plugins.vocabulary(), root, self.start, &mut found);
         plan_of(self.plugins, root, Vec::new(), &mut found, self.read_file);
+        found.retain(|error| !is_in_manual_entry(root, error.span));
         found.sorted().into_iter().cloned().collect()
     }
+}
+
+/// Returns whether `span` is in a fault or step that is marked as `manual`. Such an entry may use a
+/// time or a host that a variant does not have.
+fn is_in_manual_entry(root: &Table, span: Span) -> bool {
+    let all = root.items("fault").iter().chain(root.items("step")).map(Item::keys);
+    all.filter(|it| it.is_on("manual")).flat_map(|it| &it.entries).any(|it| {
+        it.key_span.source == span.source
+            && (it.key_span.start..it.node.span.end).contains(&span.start)
+    })
 }

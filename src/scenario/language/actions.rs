@@ -15,6 +15,15 @@ const BACKGROUND: Key = key(
      --each-entry`. Default: an expectation must fail if the entry is removed.",
 );
 
+/// The `manual` key of faults and steps.
+const MANUAL: Key = key(
+    "manual",
+    Switch,
+    "Whether the entry is an experiment on top of the scenario, such as `winstorm view` adds. It is \
+     exempt from a swarm's families, budgets and `heal_at`, does not move the moment `heal`, and is \
+     checked against a variant such as `small` only when that variant is run. Default: `false`.",
+);
+
 /// The `estimated` key of workloads.
 const ESTIMATED: Key = key(
     "estimated",
@@ -106,6 +115,7 @@ const FAULT_KEYS: &[Key] = &[
         "In a swarm, the group of faults that each seed enables or disables together. Default: \
          the fault's kind.",
     ),
+    MANUAL,
 ];
 
 /// The keys of a `[[step]]` entry.
@@ -130,6 +140,7 @@ pub static STEP: Spec = Spec {
                  `when`, `00:00`.",
             ),
             WHEN,
+            MANUAL,
             BACKGROUND,
         ],
     )

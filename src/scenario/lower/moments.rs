@@ -39,12 +39,16 @@ impl PlanBuilder<'_> {
             Moment::At(time) => Some(TimeBounds::at(time)),
             Moment::Step(step) if waits(EntryRef::Step(step)) => None,
             Moment::FaultBegins(f) | Moment::FaultHeals(f) if waits(EntryRef::Fault(f)) => None,
-            Moment::LastHeal if self.plan.faults.iter().any(|it| it.trigger.is_some()) => None,
+            Moment::LastHeal
+                if self.plan.faults.iter().any(|it| it.trigger.is_some() && !it.is_manual()) =>
+            {
+                None
+            }
             Moment::Step(step) => Some(TimeBounds::at(self.plan.steps[step.index()].at)),
             Moment::FaultBegins(f) => Some(begin(fault(f))),
             Moment::FaultHeals(f) => end(fault(f)),
             Moment::LastHeal => {
-                let ends = self.plan.faults.iter().filter_map(end);
+                let ends = self.plan.faults.iter().filter(|it| !it.is_manual()).filter_map(end);
                 ends.reduce(|a, b| TimeBounds {
                     earliest: a.earliest.max(b.earliest),
                     latest: a.latest.max(b.latest),
@@ -85,7 +89,7 @@ impl PlanBuilder<'_> {
             return Some(Moment::At(swarm.heal_at));
         }
         if text == "heal" {
-            let any = self.plan.faults.iter().any(|fault| fault.length().is_some());
+            let any = self.plan.faults.iter().any(|it| it.length().is_some() && !it.is_manual());
             if !any && !self.has_invalid_faults() {
                 let diagnostic = Diagnostic::new(node.span, "no fault in this scenario ever heals");
                 self.out.add(diagnostic.hint("add `lasts` to a fault").based_on(Basis::Faults));

@@ -15,12 +15,15 @@ const HALF: Odds = Odds { numerator: 1, denominator: 2 };
 const ALL: Odds = Odds { numerator: 1, denominator: 1 };
 
 impl PlanBuilder<'_> {
-    /// Returns the family of a fault: its `family` key, or its keyword by default.
-    pub(super) fn family(&mut self, fault: &Table) -> String {
+    /// Returns the family of a fault: its `family` key, or its keyword by default. A manual fault
+    /// has no family.
+    pub(super) fn family(&mut self, fault: &Table) -> Option<String> {
         if let Some(node) = fault.get("family") {
             if self.root.get("swarm").is_none() {
                 let hint = "add [swarm], or remove `family`";
                 self.out.refuse(node.span, "`family` requires a swarm", hint);
+            } else if fault.is_on("manual") {
+                self.out.refuse(node.span, "a manual fault has no family", "remove `family`");
             } else if node.text().is_some_and(|name| slug(name).is_empty()) {
                 let message = "a family name must contain a letter or a digit, because a metric \
                                is named after it";
@@ -28,16 +31,17 @@ impl PlanBuilder<'_> {
             }
         }
         let kind = fault.entries.iter().find(|entry| !FAULT.is_common_key(&entry.key));
-        slug(fault.text("family").or(kind.map(|entry| &*entry.key)).unwrap_or_default())
+        let name = fault.text("family").or(kind.map(|entry| &*entry.key));
+        (!fault.is_on("manual")).then(|| slug(name.unwrap_or_default()))
     }
 
     pub(super) fn swarm(&mut self) {
         let Some(table) = self.root.get("swarm").and_then(Item::table) else { return };
         let odds = table.parse("odds", values::odds).unwrap_or(HALF);
         let mut families: Vec<FaultFamily> = Vec::new();
-        for fault in &self.plan.faults {
-            if families.iter().all(|known| known.name != fault.family) {
-                families.push(FaultFamily { name: fault.family.clone(), odds });
+        for name in self.plan.faults.iter().flat_map(|fault| &fault.family) {
+            if families.iter().all(|known| known.name != *name) {
+                families.push(FaultFamily { name: name.clone(), odds });
             }
         }
         if self.root.items("fault").is_empty() {
@@ -64,7 +68,9 @@ impl PlanBuilder<'_> {
             self.out.refuse(table.span("beyond"), message, "add `budget`");
         }
         let heal_at = self.start(table, "heal_at");
-        for (fault, plan) in (0..).map(FaultRef).zip(&self.plan.faults) {
+        for (fault, plan) in
+            (0..).map(FaultRef).zip(&self.plan.faults).filter(|it| !it.1.is_manual())
+        {
             let begins = self.time_bounds(Moment::FaultBegins(fault)).map(|when| when.earliest);
             if begins.zip(heal_at).is_some_and(|(begins, heal_at)| begins >= heal_at) {
                 let message =
