@@ -30,8 +30,6 @@ use winstorm_scenario::metrics::search::{Reproduction, SearchOutline};
 use winstorm_scenario::{Plugins, load_sweep, parse_interval};
 use winstorm_serve::folder_of;
 
-/// The length of a short outage, unless `--outage` sets it.
-const OUTAGE: SimDuration = SimDuration::from_secs(30);
 /// The name of the scenario file that shows a failure without an added fault.
 const BASELINE_FILE: &str = "findings/no-added-fault.toml";
 
@@ -118,7 +116,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &SearchArguments) -> Result<Exi
         tries_pairs: arguments.depth > 1,
         is_exhaustive: arguments.exhaustive,
         only_single_points: arguments.single_points,
-        outage: arguments.outage.unwrap_or(OUTAGE),
+        outage: arguments.outage.unwrap_or(SearchOptions::OUTAGE),
     };
     let (signals, bar) = (Signals::listen(), progress_bar(1, "running the scenario, {elapsed}"));
     bar.enable_steady_tick(Duration::from_millis(200));

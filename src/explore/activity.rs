@@ -132,8 +132,9 @@ impl Databases {
         self.has_changed |= before != after;
     }
 
-    pub(super) fn is_open_on(&self, host: HostRef) -> bool {
-        self.column_of(host).is_some()
+    /// Returns the hosts that have a database open.
+    pub(super) fn hosts(&self) -> impl Iterator<Item = HostRef> {
+        self.all.iter().filter_map(|it| it.1)
     }
 
     /// Records the current count. If anything has changed since the last call, returns whether the

@@ -3,10 +3,10 @@
 
 use super::activity::{Databases, LookupTallies, count};
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
-use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
+use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, Tally, TimeLane};
 use winstorm_scenario::serving::{is_server, is_silent_change, is_unreachable};
-use winstorm_scenario::{HostRef, HostView, Occurrence, Plan};
+use winstorm_scenario::{CompletedLookup, FailedLookup, HostRef, HostView, Occurrence, Plan};
 use winstorm_sim::HostEventKind::{Down, Moved, Up};
 use winstorm_sim::{HostEvent, HostState, World};
 
@@ -21,6 +21,9 @@ const HOSTS_MAX: usize = 64;
 /// The maximum number of lanes for subnets with failed lookups, and also for the roles that
 /// collectors report.
 const SUBNETS_MAX: usize = 16;
+/// The maximum number of hosts with lanes, and of logged lookups, in a run that records details.
+const DETAILED_HOSTS_MAX: usize = 20_000;
+const LOGGED_LOOKUPS_MAX: usize = 1_000_000;
 
 #[derive(Default)]
 pub(super) struct LaneRecorder {
@@ -29,6 +32,9 @@ pub(super) struct LaneRecorder {
     /// The index of each lane in `resources`, by name.
     resource_indices: SortedMap<String, usize>,
     lookups: LookupTallies,
+    lookup_log: Option<Vec<(SimTime, FailedLookup)>>,
+    /// The hosts whose lanes show that the databases differ.
+    diverged: Vec<HostRef>,
     databases: Databases,
     /// The time resolution of the activity.
     grain: SimDuration,
@@ -38,12 +44,13 @@ pub(super) struct LaneRecorder {
 
 struct HostLane {
     lane: TimeLane,
+    is_in_timeline: bool,
     aspects: SortedMap<&'static str, (LaneTone, String)>,
     answers: SortedMap<&'static str, Tally>,
 }
 
 impl LaneRecorder {
-    pub(crate) fn new(plan: &Plan, occurrences: &[Occurrence]) -> LaneRecorder {
+    pub(crate) fn new(plan: &Plan, occurrences: &[Occurrence], details: bool) -> LaneRecorder {
         let each = if plan.host_count() <= ALL_UP_TO { ALL_UP_TO } else { OF_EACH_ENTRY };
         let servers = plan.host_refs().filter(|host| is_server(&plan.hosts[host.index()]));
         let groups = plan.by_group();
@@ -51,17 +58,22 @@ impl LaneRecorder {
             groups.flat_map(|(first, all)| (first.0..).take(all.len().min(each)).map(HostRef));
         let victims = occurrences.iter().flat_map(|one| one.hosts.iter().copied().take(each));
         let mut hosts = SortedMap::new();
-        for host in servers.chain(firsts).chain(victims) {
-            if hosts.len() < HOSTS_MAX && !plan.hosts[host.index()].computer.is_empty() {
+        let chosen = servers.chain(firsts).chain(victims).map(|host| (host, true));
+        let others = plan.host_refs().take_while(|_| details).map(|host| (host, false));
+        let hosts_max = if details { DETAILED_HOSTS_MAX } else { HOSTS_MAX };
+        for (host, is_chosen) in chosen.chain(others) {
+            if hosts.len() < hosts_max && !plan.hosts[host.index()].computer.is_empty() {
                 let mut lane = TimeLane::new(plan.name_of(host).into(), Some(ActorId(host.0)));
                 lane.set(SimTime::ZERO, LaneTone::Off, "off");
                 let (aspects, answers) = Default::default();
-                hosts.insert(host, HostLane { lane, aspects, answers });
+                let is_in_timeline = is_chosen && hosts.len() < HOSTS_MAX;
+                hosts.entry(host).or_insert(HostLane { lane, is_in_timeline, aspects, answers });
             }
         }
         let grain = SimDuration::from_secs(1 + plan.duration.secs() / 200_000);
         let (lookups, databases) = (LookupTallies::new(plan), Databases::new(plan));
-        LaneRecorder { hosts, lookups, databases, grain, ..LaneRecorder::default() }
+        let lookup_log = details.then(Vec::new);
+        LaneRecorder { hosts, lookups, lookup_log, databases, grain, ..LaneRecorder::default() }
     }
 
     #[inline]
@@ -95,10 +107,13 @@ impl LaneRecorder {
     /// Records the outcome of a lookup. A client's lane shows a failure until its next correct
     /// answer.
     #[inline]
-    pub(crate) fn looked_up(&mut self, lookup: &Lookup) {
+    pub(crate) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
         if self.hosts.is_empty() {
             return;
         }
+        let lookup = &ended.lookup;
+        self.lookup_log.take_if(|log| log.len() == LOGGED_LOOKUPS_MAX);
+        self.lookup_log.iter_mut().for_each(|log| log.push((lookup.ended, ended.into())));
         self.lookups.record(lookup, self.grain);
         let client = HostRef(lookup.client);
         let Some(own) = self.hosts.get_mut(&client) else { return };
@@ -120,8 +135,10 @@ impl LaneRecorder {
             return;
         }
         if let Some(diverged) = self.databases.settle(at, self.grain) {
-            for (&host, own) in &mut self.hosts {
-                let differs = diverged && self.databases.is_open_on(host);
+            let now = self.databases.hosts().filter(|_| diverged).collect();
+            for &host in std::mem::replace(&mut self.diverged, now).iter().chain(&self.diverged) {
+                let own = self.hosts.get_mut(&host).expect("only hosts with lanes open databases");
+                let differs = self.diverged.contains(&host);
                 let state = differs.then(|| (LaneTone::Diverged, "databases differ".into()));
                 if own.set("~database", state) {
                     self.outdated.push(host);
@@ -161,6 +178,7 @@ impl LaneRecorder {
         }
         let (subnets, mut activity) = self.lookups.finish(plan);
         self.databases.finish(&mut activity);
+        activity.lookup_log = self.lookup_log;
         let mut lanes = self.resources;
         for (all, what) in [(roles, "subnet roles"), (subnets, "subnets with failed lookups")] {
             if all.len() > SUBNETS_MAX {
@@ -169,10 +187,10 @@ impl LaneRecorder {
             }
             lanes.extend(all.into_iter().take(SUBNETS_MAX));
         }
-        for HostLane { lane, answers, .. } in self.hosts.into_values() {
+        for HostLane { lane, is_in_timeline, answers, .. } in self.hosts.into_values() {
             let named = |(service, tally)| (service, lane.name.clone(), tally);
             activity.answers.extend(answers.into_iter().map(named));
-            lanes.push(lane);
+            if is_in_timeline { lanes.push(lane) } else { activity.other_lanes.push(lane) }
         }
         (lanes, activity)
     }

@@ -51,17 +51,21 @@ mod wire_watch;
 mod world_builder;
 
 pub use ablation::{AblationResult, EntryDependents, without_each_entry};
-pub use diagnosis::{Diagnosis, DiagnosisError, ExcerptRecorder, explain_impact};
+pub use diagnosis::{
+    Diagnosis, DiagnosisError, ExcerptRecorder, RowFilter, excerpt_around, explain_impact,
+};
 pub use exports::exports;
 pub use fingerprint::{FaultPhase, Fingerprint};
 pub use formatting::{describe_packet, packet_fields};
 pub use guesses::{weigh_guesses, weigh_guesses_with};
 pub use investigation::Investigation;
 pub use name_history::NameHistory;
-pub use pool::{on_threads, threads};
+pub use pool::{catch_panic, in_order, on_threads, threads};
 pub use run::{RunOptions, first_difference, run, run_keeping_world};
 pub use search::{Search, SearchError, SearchOptions};
-pub use shrink::{ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink};
+pub use shrink::{
+    ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, flattened, shrink,
+};
 pub use stall::Stall;
 pub use state::state;
 pub use sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep, sweep_block};

@@ -232,7 +232,7 @@ impl OracleSink for ObserverSink<'_> {
         self.metrics.looked_up(ended, FaultView { occurrences, actions, world: self.world });
         self.timeline.trace(self.at, ActorId(ended.lookup.client), || describe_lookup(ended));
         self.probes.looked_up(ended);
-        self.lanes.looked_up(&ended.lookup);
+        self.lanes.looked_up(ended);
         self.evaluator.looked_up(ended);
         self.investigation.iter_mut().for_each(|it| it.looked_up(ended));
     }

@@ -28,7 +28,7 @@ pub fn on_threads(threads: usize, work: impl Fn() + Sync) {
 /// at the end, still in order.
 ///
 /// If `work` panics, `take` receives an error with the panic message.
-pub(crate) fn in_order<T: Send>(
+pub fn in_order<T: Send>(
     threads: usize,
     count: u64,
     work: impl Fn(u64) -> Option<T> + Sync,
@@ -76,7 +76,7 @@ pub(crate) fn in_order<T: Send>(
 /// # Errors
 ///
 /// Returns the panic message if `run` panics.
-pub(crate) fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
+pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     // No state outlives a run, so a panic cannot expose a partial update.
     catch_unwind(AssertUnwindSafe(run)).map_err(|panic| message(panic.as_ref()))
 }

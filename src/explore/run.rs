@@ -46,6 +46,9 @@ pub struct RunOptions<'a> {
     pub fork: Fork,
     /// Whether to record [`RunResult::lanes`] and [`RunResult::activity`].
     pub lanes: bool,
+    /// Whether [`RunResult::activity`] also lists every lookup and has the lanes of the remaining
+    /// hosts. Requires `lanes`.
+    pub details: bool,
     /// Whether to record [`RunResult::coverage`].
     pub coverage: bool,
     /// A packet capture that receives every frame.
@@ -290,7 +293,7 @@ fn execute<O: Observer>(
     let evaluator = Evaluator::new(plan.clone(), &Moments::new(plan, &occurrences, &step_times));
     let mut observers = RunObservers::new(plan.clone(), &occurrences, evaluator);
     if options.lanes {
-        observers.lanes = LaneRecorder::new(plan, &occurrences);
+        observers.lanes = LaneRecorder::new(plan, &occurrences, options.details);
     }
     observers.investigation =
         options.investigation.as_deref_mut().map(std::mem::take).map(Box::new);

@@ -247,17 +247,28 @@ impl Diagnostics {
             let name = self.location(&warning).name.to_string();
             let places = lines.iter().map(|line| (name.as_str(), *line)).collect();
             warning.notes.extend(other_locations_note((&name, lines[0]), places));
-            let place = self.location(&warning);
-            Note {
-                file: place.name.to_string(),
-                line: place.line as u32,
-                column: place.column as u32,
-                message: warning.message.clone(),
-                hint: warning.hint.clone(),
-                rendered: self.render(Level::WARNING, &warning),
-            }
+            self.locate(Level::WARNING, &warning)
         };
         warnings.into_iter().map(note).collect()
+    }
+
+    /// Returns the errors with their lines and columns, in file order.
+    pub fn errors(&self) -> Vec<Note> {
+        self.sorted().into_iter().map(|error| self.locate(Level::ERROR, error)).collect()
+    }
+
+    fn locate(&self, level: Level<'_>, diagnostic: &Diagnostic) -> Note {
+        let place = self.location(diagnostic);
+        Note {
+            file: place.name.to_string(),
+            line: place.line as u32,
+            column: place.column as u32,
+            length: place.marked as u32,
+            message: diagnostic.message.clone(),
+            hint: diagnostic.hint.clone(),
+            details: diagnostic.notes.clone(),
+            rendered: self.render(level, diagnostic),
+        }
     }
 
     /// Returns `true` if two spans are adjacent list items in the scenario file, separated only by

@@ -126,7 +126,7 @@ pub fn parse(text: &str, diagnostics: &mut Diagnostics) -> Table {
 }
 
 /// Removes a byte order mark and converts CRLF to LF, so that neither affects the plan.
-pub(crate) fn with_unix_lines(text: &str) -> String {
+pub fn with_unix_lines(text: &str) -> String {
     text.strip_prefix('\u{feff}').unwrap_or(text).replace("\r\n", "\n")
 }
 

@@ -124,7 +124,7 @@ pub use investigator::{
 };
 pub use later_windows::LaterWindows;
 pub use limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
-pub use load::{SweepPlan, load, load_file, load_sweep, load_text};
+pub use load::{Loader, SweepPlan, load, load_file, load_sweep, load_text, read_text};
 pub use lower::{PlanBuilder, bundle_members, netbios_uppercase};
 pub use memory::MemoryEstimate;
 pub use memory_use::MemoryUse;
@@ -143,6 +143,7 @@ pub use setup::{
     Cells, EntityKind, ExplainSections, IdleService, KeywordMatch, ReadPass, Reported, Setup,
     WorldBuilder,
 };
+pub use source::FileSource;
 pub use source::ScenarioSource;
 pub use source_paths::{is_replaced, keys_of, path_of};
 pub use step::{EffectCheck, Step, StepPlan};

@@ -10,7 +10,7 @@ use super::lower::ReadFile;
 use super::overrides::apply_options;
 use super::plan::Plan;
 use super::required_plugins::check_required_plugins;
-use super::source::ScenarioSource;
+use super::source::{FileSource, ScenarioSource};
 use super::source_paths::is_replaced;
 use super::variants::VariantChecker;
 use super::vary::{Axis, apply, axes, base, combinations, combined, guess_axes, without_guesses};
@@ -98,6 +98,18 @@ fn load_checked(
 }
 
 impl Plan {
+    /// Returns a loader for other texts in place of this plan's scenario file.
+    pub fn loader(&self) -> Loader {
+        let named = || self.source.texts.sources.scenario.path.clone().into();
+        let path = self.files.first().cloned().unwrap_or_else(named);
+        Loader { plugins: self.plugins().clone(), path, files: self.source.file_source }
+    }
+
+    /// Returns the text of the scenario file, without that of the included files.
+    pub fn own_text(&self) -> &str {
+        &self.source.texts.sources.scenario.text
+    }
+
     /// Loads this plan's scenario again with further `path=value` overrides. No file is read again.
     /// A new override replaces an earlier one of the same path.
     ///
@@ -239,7 +251,7 @@ pub struct SweepPlan {
     pub combinations: Vec<Vec<usize>>,
     /// An empty collection of diagnostics that knows the sources of `base`.
     sources: Diagnostics,
-    folder: PathBuf,
+    loader: Loader,
     base: Table,
     axes: Vec<Axis>,
 }
@@ -274,34 +286,98 @@ pub fn load_text(
     overrides: &[String],
     varied: &[String],
 ) -> Result<SweepPlan, Diagnostics> {
-    if text.len() as u64 > FILE_BYTES_MAX {
-        return Err(unreadable(path, &format!("it exceeds the limit of {FILE_BYTES_MAX} bytes")));
+    let loader = Loader { plugins: plugins.clone(), path: path.into(), files: FileSource::Disk };
+    loader.load(&text, overrides, varied)
+}
+
+/// Loads texts as if they were the content of one scenario file.
+#[derive(Clone)]
+pub struct Loader {
+    /// The plugins that define the language.
+    pub plugins: Plugins,
+    /// The path of the scenario. The file itself is not read, and need not exist.
+    pub path: PathBuf,
+    /// The place from which the other files in the scenario's folder are read.
+    pub files: FileSource,
+}
+
+impl Loader {
+    /// Loads `text`. The other arguments are those of [`load_sweep`].
+    ///
+    /// # Errors
+    ///
+    /// Fails under the same conditions as [`load_sweep`].
+    pub fn load(
+        &self,
+        text: &str,
+        overrides: &[String],
+        varied: &[String],
+    ) -> Result<SweepPlan, Diagnostics> {
+        self.load_listing_files(text, overrides, varied).0
     }
-    let name = path.display().to_string();
-    let folder = path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
-    let files = RefCell::new(vec![path.to_path_buf()]);
-    let recorded = |file: &str| -> Result<PathBuf, String> {
-        let (path, mut files) = (path_inside(&folder, file)?, files.borrow_mut());
-        if !files.contains(&path) {
-            files.push(path.clone());
+
+    /// Like [`Loader::load`], but also returns [`Plan::files`] as far as they are known if the
+    /// scenario has errors.
+    pub fn load_listing_files(
+        &self,
+        text: &str,
+        overrides: &[String],
+        varied: &[String],
+    ) -> (Result<SweepPlan, Diagnostics>, Vec<PathBuf>) {
+        let Loader { plugins, path, .. } = self;
+        let (name, files) = (path.display().to_string(), RefCell::new(vec![path.clone()]));
+        if text.len() as u64 > FILE_BYTES_MAX {
+            let why = format!("it exceeds the limit of {FILE_BYTES_MAX} bytes");
+            return (Err(unreadable(path, &why)), files.take());
         }
-        Ok(path)
-    };
-    let read_file = |file: &str| read_named(&recorded(file)?);
-    let read_included = |file: &str| read_included(&recorded(file)?);
-    let (plan, root, sources) =
-        load_checked(plugins, &name, &text, overrides, varied, &read_file, &read_included)?;
-    let plan = Plan { files: files.into_inner(), ..plan };
-    let axes = axes(plugins.vocabulary(), &root, &mut Diagnostics::default());
-    let combinations = combinations(&axes);
-    Ok(SweepPlan { plan, combinations, sources, base: base(&root), folder, axes })
+        let recorded = |file: &str| -> Result<PathBuf, String> {
+            let (path, mut files) = (self.locate(file)?, files.borrow_mut());
+            if !files.contains(&path) {
+                files.push(path.clone());
+            }
+            Ok(path)
+        };
+        let read_file = |file: &str| self.read(&recorded(file)?);
+        let read_included = |file: &str| match (self.files, recorded(file)?) {
+            (FileSource::Disk, path) => read_included(&path),
+            (FileSource::Embedded(_), path) => Ok((path.clone(), decode(self.read(&path)?)?)),
+        };
+        let loaded =
+            load_checked(plugins, &name, text, overrides, varied, &read_file, &read_included);
+        let loaded = loaded.map(|(mut plan, root, sources)| {
+            plan.files = files.borrow().clone();
+            Arc::make_mut(&mut plan.source).file_source = self.files;
+            let axes = axes(plugins.vocabulary(), &root, &mut Diagnostics::default());
+            let combinations = combinations(&axes);
+            SweepPlan { plan, combinations, sources, base: base(&root), loader: self.clone(), axes }
+        });
+        (loaded, files.take())
+    }
+
+    fn folder(&self) -> &Path {
+        self.path.parent().unwrap_or(Path::new(""))
+    }
+
+    /// Returns the path of `file`, or an error if the file is outside the scenario's folder.
+    fn locate(&self, file: &str) -> Result<PathBuf, String> {
+        match self.files {
+            FileSource::Disk => path_inside(self.folder(), file),
+            FileSource::Embedded(_) => Ok(self.folder().join(confined("", file).ok_or(OUTSIDE)?)),
+        }
+    }
+
+    fn read(&self, path: &Path) -> Result<Vec<u8>, String> {
+        let FileSource::Embedded(all) = self.files else { return read_named(path) };
+        let found = all.iter().find(|(name, _)| Path::new(name) == path);
+        Ok(found.ok_or("a built-in example can read only built-in files")?.1.to_vec())
+    }
 }
 
 impl SweepPlan {
     /// Returns the document with the included files merged in, the overrides applied and the
     /// variations removed. All file names in it are relative to the scenario's folder.
     pub fn document(&self) -> Table {
-        let was_read = |file: &str| self.plan.files.contains(&self.folder.join(file));
+        let was_read = |file: &str| self.plan.files.contains(&self.loader.folder().join(file));
         let mut root = self.base.clone();
         for entry in &mut root.entries {
             rebase_file_names(&mut entry.node, &self.sources.sources, &was_read);
@@ -320,7 +396,7 @@ impl SweepPlan {
     /// Panics if `index` is out of range.
     pub fn combination(&self, index: usize) -> Result<Plan, Diagnostics> {
         let mut diagnostics = self.sources.clone();
-        let read_file = |file: &str| read_named(&path_inside(&self.folder, file)?);
+        let read_file = |file: &str| self.loader.read(&self.loader.locate(file)?);
         let (plugins, comment) = (self.plan.plugins(), self.plan.opening_comment.clone());
         let plan =
             combined(plugins.vocabulary(), &self.base, &self.axes, &self.combinations[index])
@@ -363,8 +439,16 @@ fn unreadable(path: &Path, why: &str) -> Diagnostics {
     diagnostics
 }
 
-fn read_text(path: &Path) -> Result<String, String> {
-    let bytes = read_bytes(path, FILE_BYTES_MAX)?;
+/// Reads the text of a scenario file.
+///
+/// # Errors
+///
+/// Returns the reason if the file is unreadable, too large, or not encoded as UTF-8.
+pub fn read_text(path: &Path) -> Result<String, String> {
+    decode(read_bytes(path, FILE_BYTES_MAX)?)
+}
+
+fn decode(bytes: Vec<u8>) -> Result<String, String> {
     // Detect UTF-16 by its byte order mark, or by the zero byte of an initial ASCII character.
     if let [0xFF, 0xFE, ..] | [0xFE, 0xFF, ..] | [1..=0xFF, 0, ..] | [0, 1..=0xFF, ..] = bytes[..] {
         return Err("the file is encoded as UTF-16; save it as UTF-8".to_string());

@@ -6,6 +6,16 @@ use super::host_templates::HostTemplates;
 use std::sync::OnceLock;
 use winstorm_base::SortedMap;
 
+/// The place from which the files that a scenario refers to are read.
+#[derive(Copy, Clone, Default)]
+pub enum FileSource {
+    /// The file system.
+    #[default]
+    Disk,
+    /// A list of `(path, contents)` in the program. Paths are relative, with `/` as the separator.
+    Embedded(&'static [(&'static str, &'static [u8])]),
+}
+
 /// The document, texts and files from which a plan was built.
 #[derive(Clone, Default)]
 pub struct ScenarioSource {
@@ -17,6 +27,8 @@ pub struct ScenarioSource {
     pub(crate) picks: Vec<String>,
     /// The contents of the files that the scenario refers to.
     pub(crate) files: SortedMap<String, Vec<u8>>,
+    /// The place from which `files` were read.
+    pub(crate) file_source: FileSource,
     /// The index of the `host` table in `root`, which is built when it is first needed.
     pub(crate) templates: OnceLock<HostTemplates>,
 }

@@ -63,14 +63,27 @@ pub(super) struct CausalTrace {
     pub actions: Vec<TracedAction>,
     /// Maps each message's number to the index in `actions` of the action that sent the message.
     message_indices: SortedMap<u64, usize>,
+    /// The current microsecond, and the number of messages that each host has sent in it.
+    sent: (u64, SortedMap<ActorId, u32>),
 }
 
 impl CausalTrace {
     pub(super) fn new(plan: Arc<Plan>, from: SimTime) -> CausalTrace {
         let marked = plan.steps.iter().map(|step| step.at).collect();
-        let (actors, actions, message_indices, size) = Default::default();
+        let (actors, actions, message_indices, size, sent) = Default::default();
         let (until, size_max) = (SimTime::MAX, usize::MAX);
-        CausalTrace { plan, actors, from, until, size_max, size, marked, actions, message_indices }
+        CausalTrace {
+            plan,
+            actors,
+            from,
+            until,
+            size_max,
+            size,
+            marked,
+            actions,
+            message_indices,
+            sent,
+        }
     }
 
     /// Returns the name of `actor`.
@@ -145,14 +158,23 @@ impl CausalTrace {
                         about,
                         transaction,
                         is_routine,
-                        ..
+                        protocol,
                     } = describe_packet(&self.plan, header, payload);
                     let kind =
                         if is_routine { IncidentKind::Routine } else { IncidentKind::Change };
                     let incident = Incident { at, actor: by, kind, description, about };
                     let (taken, lost, trigger) = (Vec::new(), Vec::new(), trigger_of(by));
-                    let message =
-                        Some(MessageDelivery { number, label, transaction, to, taken, lost });
+                    let position = self.next_position(at, by);
+                    let message = Some(MessageDelivery {
+                        number,
+                        position,
+                        protocol,
+                        label,
+                        transaction,
+                        to,
+                        taken,
+                        lost,
+                    });
                     self.message_indices.insert(number, self.actions.len());
                     let (address, suspect) = (*header.destination.ip(), None);
                     let mut subnets = self.plan.subnets.iter().filter(|_| to.is_none());
@@ -178,6 +200,15 @@ impl CausalTrace {
         }
     }
 
+    /// Counts a message of `sender`, and returns its [`MessageDelivery::position`].
+    fn next_position(&mut self, at: SimTime, sender: ActorId) -> u32 {
+        if self.sent.0 != at.0.div_ceil(1000) {
+            self.sent = (at.0.div_ceil(1000), SortedMap::new());
+        }
+        let count = self.sent.1.entry(sender).or_default();
+        std::mem::replace(count, *count + 1)
+    }
+
     /// Returns the record of a message, or `None` if it was sent while tracing was off.
     fn message_mut(&mut self, number: u64) -> Option<&mut MessageDelivery> {
         self.actions[*self.message_indices.get(&number)?].message.as_mut()
@@ -187,6 +218,11 @@ impl CausalTrace {
         let half = self.actions.len() / 2;
         self.from = self.from.max(self.actions[half].incident.at);
         self.actions.extract_if(..half, |it| it.suspect.is_none()).for_each(drop);
+        self.reindex();
+    }
+
+    /// Restores the trace's size and message index after actions have been removed.
+    pub(super) fn reindex(&mut self) {
         self.size = size_of_actions(&self.actions);
         let numbers = self.actions.iter().map(|action| action.message.as_ref().map(|it| it.number));
         self.message_indices = numbers.zip(0..).filter_map(|(n, at)| Some((n?, at))).collect();

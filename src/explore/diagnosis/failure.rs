@@ -56,7 +56,8 @@ pub enum DiagnosisError {
 
 impl<'a> Diagnosis<'a> {
     /// Creates a diagnosis of `failure`, one of the expectations of `result`. Returns `None` if
-    /// that expectation did not fail.
+    /// that expectation did not fail. `failure` may also stand for a lookup that no expectation
+    /// covers. Such a failure is explained without trial runs, so no fix is suggested.
     ///
     /// `stopped` is polled periodically to decide whether to give up.
     pub fn new(
@@ -167,6 +168,8 @@ impl<'a> Diagnosis<'a> {
     /// Returns how many replays may be spent on one kind of trial.
     pub(super) fn trial_runs(&self) -> usize {
         match self.is_quick {
+            // Trials compare verdicts, and a single lookup has none.
+            _ if self.failure_index().is_none() => 0,
             true if self.result.events > QUICK_EVENTS_MAX => 0,
             true => self.runs_within(QUICK_TRIAL_EVENTS),
             false => self.runs_within(TRIAL_EVENTS),

@@ -14,7 +14,9 @@ mod investigate;
 mod reasons;
 mod when;
 mod why;
+mod window;
 
 pub use excerpts::ExcerptRecorder;
 pub use failure::{Diagnosis, DiagnosisError};
 pub use impact::explain_impact;
+pub use window::{RowFilter, excerpt_around};

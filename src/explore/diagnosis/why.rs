@@ -100,7 +100,9 @@ impl Diagnosis<'_> {
         let hosts = self.hosts_involved(&findings, &focus, &trace);
         drop(trace);
         let is_involved = |name: &str| hosts.contains(name) || mentions(&focus.description, name);
-        warnings.extend(Trials::new(self).complete(&mut findings, &is_involved)?);
+        if self.failure_index().is_some() {
+            warnings.extend(Trials::new(self).complete(&mut findings, &is_involved)?);
+        }
         Ok(Explanation {
             failure: self.failure.clone(),
             at,
@@ -330,7 +332,7 @@ impl Diagnosis<'_> {
                     .into(),
             );
         }
-        if all.len() > trials {
+        if all.len() > trials && self.failure_index().is_some() {
             let n = all.len();
             warnings.push(format!(
                 "tested the removal of {trials} of the {n} faults and steps before the failure"

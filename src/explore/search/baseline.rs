@@ -15,9 +15,7 @@ use winstorm_base::SimTime;
 use winstorm_scenario::document::override_value;
 use winstorm_scenario::language::Kind;
 use winstorm_scenario::metrics::search::{AddedFault, Reproduction};
-use winstorm_scenario::{
-    DrawnActions, FaultPlan, FaultSchedule, Plan, Plugins, SweepPlan, Trigger, load_text,
-};
+use winstorm_scenario::{DrawnActions, FaultPlan, FaultSchedule, Loader, Plan, SweepPlan, Trigger};
 
 const FAULT: &str = "fault";
 const ALL_INVARIANTS: &str = r#"{ always = "all invariants hold", invariants_hold = true }"#;
@@ -58,9 +56,8 @@ pub(super) struct Document {
     /// How the scenario differs from the original, as a phrase. Empty if it does not.
     pub description: String,
     scenario: ScenarioNode,
-    plugins: Plugins,
-    /// The path of the original, to which the names of other files are relative.
-    file: PathBuf,
+    /// The loader of the original, to whose path the names of other files are relative.
+    loader: Loader,
     /// The scenario's own faults as inline tables, and the text of all its other keys.
     parts: (Vec<String>, String),
 }
@@ -68,18 +65,14 @@ pub(super) struct Document {
 impl Document {
     /// Returns the scenario `loaded` with `seed`, and with all invariants enabled.
     pub(super) fn of(loaded: &SweepPlan, seed: u64) -> Document {
-        let (plugins, file) = (loaded.plan.plugins().clone(), loaded.plan.files[0].clone());
-        let mut scenario = ScenarioNode::from_document(plugins.vocabulary(), &loaded.document());
+        let loader = loaded.plan.loader();
+        let mut scenario =
+            ScenarioNode::from_document(loader.plugins.vocabulary(), &loaded.document());
         scenario.unset(&["small", "kb"]);
         scenario.get_mut("impact").into_iter().for_each(|impact| impact.unset(&["guess"]));
         scenario.set("seed", NodeForm::Bare(seed.to_string()));
-        let original = Document {
-            description: String::new(),
-            scenario,
-            plugins,
-            file,
-            parts: Default::default(),
-        };
+        let original =
+            Document { description: String::new(), scenario, loader, parts: Default::default() };
         let original = original.changed("", |_| ());
         let checked = original.changed("", |it| append(it, EXPECT, ALL_INVARIANTS));
         let checks_all = |it: &ScenarioNode| {
@@ -121,7 +114,8 @@ impl Document {
             run("", &plan, RunOptions { drawn: Some(&mut drawn), ..polling(progress) })
         })?
         .map_err(SearchError::Internal)?;
-        let last_heal = drawn.faults.iter().map(|it| it.until.unwrap_or(it.from)).max();
+        let own = drawn.faults.iter().filter(|it| !plan.faults[it.fault.index()].is_manual());
+        let last_heal = own.map(|it| it.until.unwrap_or(it.from)).max();
         let heal = plan.swarm.as_ref().map(|it| it.heal_at).or(last_heal).unwrap_or(SimTime::MAX);
         let pinned = original.changed("", |scenario| {
             scenario.unset(&[SWARM]);
@@ -180,8 +174,15 @@ impl Document {
 
     /// Returns the plan of the scenario with the faults `added`, which become its last faults.
     pub(super) fn load(&self, added: &[AddedFault]) -> Result<Plan, SearchError> {
-        let loaded = load_text(&self.plugins, &self.file, self.text(added), &[], &[]);
+        let loaded = self.loader.load(&self.text(added), &[], &[]);
         loaded.map(|it| it.plan).map_err(|errors| SearchError::Internal(errors.to_string()))
+    }
+
+    /// Returns the scenario with the faults `added`.
+    pub(super) fn with_faults(&self, added: &[AddedFault]) -> ScenarioNode {
+        let mut scenario = self.scenario.clone();
+        added.iter().for_each(|added| append(&mut scenario, FAULT, &added.entry));
+        scenario
     }
 
     /// Returns the scenario in which `reproduction` is the only expectation that fails.
@@ -191,12 +192,11 @@ impl Document {
         files: &[PathBuf],
         rename: &mut dyn FnMut(&Path) -> String,
     ) -> ScenarioNode {
-        let mut scenario = self.scenario.clone();
-        reproduction.faults.iter().for_each(|added| append(&mut scenario, FAULT, &added.entry));
+        let mut scenario = self.with_faults(&reproduction.faults);
         if let Some(list) = scenario.index_of(EXPECT) {
             scenario.cut(&Vec::from_iter(reproduction.excused.iter().map(|&index| [list, index])));
         }
-        scenario.rename_files(&self.file, files, rename);
+        scenario.rename_files(&self.loader.path, files, rename);
         scenario
     }
 
@@ -206,12 +206,10 @@ impl Document {
         let (faults, mut rest) =
             (scenario.children_of(FAULT).iter().map(inline).collect(), scenario.clone());
         rest.unset(&[FAULT]);
-        let (plugins, file) = (self.plugins.clone(), self.file.clone());
         Document {
             description: description.into(),
             scenario,
-            plugins,
-            file,
+            loader: self.loader.clone(),
             parts: (faults, toml_of(&rest)),
         }
     }

@@ -50,6 +50,11 @@ pub struct SearchOptions {
     pub outage: SimDuration,
 }
 
+impl SearchOptions {
+    /// The default length of a short outage.
+    pub const OUTAGE: SimDuration = SimDuration::from_secs(30);
+}
+
 /// A search whose jobs are ready to run, on any thread and in any order.
 pub struct Search {
     options: SearchOptions,
@@ -216,6 +221,19 @@ impl Search {
         results.tried.insert(class, 1);
         results.merge(self.judge(job, baseline, &trial, stopped)?);
         Ok(results)
+    }
+
+    /// Returns the text of the scenario that the single-fault job `job` runs. The files that it names
+    /// are relative to the original scenario.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the search has no such job.
+    pub fn job_text(&self, job: u64) -> String {
+        let (class, point) = self.jobs[job as usize];
+        let BaselineRun { document, plan, .. } =
+            &self.baselines[self.outline.classes[class].baseline];
+        pretty_toml_of(&document.with_faults(&[point.added_fault(plan, self.options.outage)]))
     }
 
     /// Returns the other files that the scenario reads.

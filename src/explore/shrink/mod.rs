@@ -21,6 +21,7 @@ mod trial;
 pub(crate) use derandomize::fault_entry;
 pub(crate) use layout::{inline, pretty_toml_of, toml_of};
 pub(crate) use node::{EXPECT, NodeForm, SWARM, ScenarioNode};
+pub use original::flattened;
 pub(crate) use outcome::comment;
 pub use outcome::{ScenarioSize, ShrinkError, ShrunkScenario, TriedChange};
 pub use strategy::{ShrinkOptions, shrink};

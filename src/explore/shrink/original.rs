@@ -2,11 +2,11 @@
 //! that it passes.
 
 use super::candidate::{Counterexample, PropertyKind};
+use super::layout::pretty_toml_of;
 use super::node::ScenarioNode;
 use super::outcome::ShrinkError;
 use super::trial::{ControlRun, Rejection, Trial};
 use crate::fingerprint::Fingerprint;
-use std::path::Path;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::ConditionEvaluation::Metric;
@@ -14,7 +14,7 @@ use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::language::{FAULT, STEP, WORKLOAD};
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
-use winstorm_scenario::{DrawnActions, ExpectKind, Plan, Plugins, SMALL, load_sweep};
+use winstorm_scenario::{DrawnActions, ExpectKind, Plan, SMALL, SweepPlan};
 
 /// The key under which every protocol lists the bugs that can be injected into it.
 const INJECTED_BUGS_KEY: &str = "injected_bugs";
@@ -33,16 +33,23 @@ impl From<Rejection> for ShrinkError {
     }
 }
 
-/// Loads the scenario in `file` and applies `overrides`. The scenario keys `seed`, `small`, `kb`
+/// Returns the text of a scenario that has the same runs as `loaded`, but needs no overrides and has
+/// no variants or comments.
+pub fn flattened(loaded: &SweepPlan) -> String {
+    let vocabulary = loaded.plan.plugins().vocabulary();
+    let mut scenario = ScenarioNode::from_document(vocabulary, &loaded.document());
+    scenario.unset(&["small", "kb"]);
+    pretty_toml_of(&scenario)
+}
+
+/// Loads the scenario of `plan` again with `overrides`. The scenario keys `seed`, `small`, `kb`
 /// and `background` are removed, because shrinking does not need them.
-fn load_with_overrides(
-    plugins: &Plugins,
-    file: &Path,
-    overrides: &[String],
-) -> Result<ScenarioNode, Rejection> {
-    let loaded = load_sweep(plugins, file, overrides, &[])
+fn load_with_overrides(plan: &Plan, overrides: &[String]) -> Result<ScenarioNode, Rejection> {
+    let loaded = plan
+        .loader()
+        .load(plan.own_text(), overrides, &[])
         .map_err(|all| Rejection::Invalid(all.to_string()))?;
-    let mut scenario = ScenarioNode::from_document(plugins.vocabulary(), &loaded.document());
+    let mut scenario = ScenarioNode::from_document(plan.plugins().vocabulary(), &loaded.document());
     scenario.unset(&["seed", "small", "kb"]);
     scenario.change_all(&mut |node| {
         let entries = [FAULT.what, STEP.what, WORKLOAD.what];
@@ -61,8 +68,7 @@ pub(super) fn original(
     result: &RunResult,
     failure: &ExpectationResult,
 ) -> Result<Counterexample, Rejection> {
-    let mut scenario =
-        load_with_overrides(trial.original.plugins(), trial.file, &result.overrides)?;
+    let mut scenario = load_with_overrides(trial.original, &result.overrides)?;
     let rewritten = Arc::new(trial.load(&mut scenario)?);
     let wanted = Counterexample {
         scenario,
@@ -100,9 +106,8 @@ fn property_kind_of(plan: &Plan, failure: &ExpectationResult) -> PropertyKind {
 /// Each item holds a description of the correction and a copy of the scenario in which the
 /// candidate's settings are marked as suspect.
 fn suspects(
-    plugins: &Plugins,
+    plan: &Plan,
     scenario: &ScenarioNode,
-    file: &Path,
     overrides: &[String],
     fix: impl FnOnce() -> Vec<String>,
 ) -> impl Iterator<Item = (String, ScenarioNode)> {
@@ -120,7 +125,7 @@ fn suspects(
     let fixed = fixed.map(move |fix| (FIXED.to_string(), [overrides, &fix].concat()));
     let overridden = without.chain(fixed).filter_map(move |(change, rest)| {
         let mut marked = scenario.clone();
-        marked.contrast(&load_with_overrides(plugins, file, &rest).ok()?);
+        marked.contrast(&load_with_overrides(plan, &rest).ok()?);
         // A control that kept all its original actions, or its duration, would not shrink with the
         // scenario.
         marked.control_overrides.retain(|it| scenario.get(&it.key).is_none());
@@ -143,9 +148,7 @@ pub(super) fn controls_of(
     fix: impl FnOnce() -> Vec<String>,
 ) -> Result<Vec<ControlRun>, Rejection> {
     let mut controls = Vec::new();
-    for (what, scenario) in
-        suspects(trial.original.plugins(), &it.scenario.clone(), trial.file, overrides, fix)
-    {
+    for (what, scenario) in suspects(trial.original, &it.scenario.clone(), overrides, fix) {
         let (marked, control) =
             (Counterexample { scenario, ..it.clone() }, ControlRun::Corrected(what));
         if trial.passes(&marked, &control)? {

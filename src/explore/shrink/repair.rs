@@ -8,32 +8,31 @@ use super::node::{EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
 use std::path::Path;
 use winstorm_scenario::document::{Item, Toml};
 use winstorm_scenario::metrics::Note;
-use winstorm_scenario::{Diagnostics, Plan, Plugins, Span, document, load_text};
+use winstorm_scenario::{Diagnostics, Loader, Plan, Span, document};
 
 /// The maximum number of repair rounds. Each round may reveal new errors.
 const ROUNDS_MAX: usize = 12;
 
-/// Loads `scenario` as if it were the contents of `file`. Nodes for which the loader reports an
+/// Loads `scenario` in place of the original scenario. Nodes for which the loader reports an
 /// error or a new note are removed, and loading is retried. A note is new if it is not in `known`.
 ///
 /// # Errors
 ///
 /// Returns the message of an error that cannot be fixed by removal.
 pub(super) fn load_repaired(
-    plugins: &Plugins,
+    loader: &Loader,
     scenario: &mut ScenarioNode,
-    file: &Path,
     known: &[Note],
 ) -> Result<Plan, String> {
     let expected = scenario.children_of(EXPECT).len();
     let mut why = String::new();
     for _ in 0..ROUNDS_MAX {
         let text = toml_of(scenario);
-        let loaded = load_text(plugins, file, text.clone(), &[], &[]).map(|sweep| sweep.plan);
+        let loaded = loader.load(&text, &[], &[]).map(|sweep| sweep.plan);
         let offsets: Vec<u32> = match &loaded {
             Ok(plan) => {
                 let is_new = |note: &&Note| known.iter().all(|it| it.message != note.message);
-                let own = plan.notes.iter().filter(|note| Path::new(&note.file) == file);
+                let own = plan.notes.iter().filter(|note| Path::new(&note.file) == loader.path);
                 own.filter(is_new).map(|note| offset_of(note, &text)).collect()
             }
             Err(diagnostics) => {

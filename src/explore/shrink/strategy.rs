@@ -23,7 +23,6 @@ use super::trial::{ControlRun, OTHER_SEEDS, Trial};
 use crate::diagnosis::Diagnosis;
 use crate::pool::in_order;
 use std::cell::LazyCell;
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use winstorm_scenario::Plan;
@@ -67,8 +66,8 @@ pub struct ShrinkOptions<'a> {
     pub log: &'a mut dyn FnMut(&TriedChange),
 }
 
-/// Searches for a smaller scenario with the same failure. The path of the scenario file and its
-/// overrides are taken from `result`.
+/// Searches for a smaller scenario with the same failure. The overrides are taken
+/// from `result`.
 ///
 /// # Errors
 ///
@@ -80,10 +79,9 @@ pub fn shrink(
     options: ShrinkOptions<'_>,
 ) -> Result<ShrunkScenario, ShrinkError> {
     let ShrinkOptions { threads, spent, log } = options;
-    let (file, stop_at) = (Path::new(&result.scenario), TIDY_UNTIL);
+    let stop_at = TIDY_UNTIL;
     let (controls, findings, witnesses, runs) = Default::default();
-    let mut trial =
-        Trial { original: plan, file, controls, findings, witnesses, spent, stop_at, runs };
+    let mut trial = Trial { original: plan, controls, findings, witnesses, spent, stop_at, runs };
     let mut first = original(&trial, plan, result, failure)?;
     trial.findings = trial.investigate(&first)?;
     let is_over = || trial.is_over();
@@ -245,7 +243,7 @@ fn finish(search: Shrinker<'_>, first: &Counterexample, mut hidden: Vec<Cause>) 
         passes: trial.controls.iter().map(ControlRun::describe).collect(),
         runs: trial.runs.load(Ordering::Relaxed),
         files: best.plan.files.iter().skip(1).cloned().collect(),
-        origin: (trial.file.to_path_buf(), first.seed),
+        origin: (trial.original.loader().path, first.seed),
         fingerprint: best.fingerprint,
         seeds,
         scenario,

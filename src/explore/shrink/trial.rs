@@ -12,7 +12,6 @@ use super::times::{time_at, time_form};
 use crate::diagnosis::Diagnosis;
 use crate::fingerprint::Fingerprint;
 use crate::run::{RunOptions, run};
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::{SimDuration, SimTime, SortedSet};
@@ -77,8 +76,6 @@ pub(super) enum Rejection {
 pub(super) struct Trial<'a> {
     /// The plan of the original scenario. A smaller scenario is allowed to cause the same warnings.
     pub original: &'a Plan,
-    /// The path of the original scenario file.
-    pub file: &'a Path,
     pub controls: Vec<ControlRun>,
     /// The findings of the investigators in the original scenario.
     pub findings: Findings,
@@ -116,7 +113,7 @@ impl Trial<'_> {
     ///
     /// Returns `Rejection::Invalid` if it cannot be repaired.
     pub(super) fn load(&self, scenario: &mut ScenarioNode) -> Result<Plan, Rejection> {
-        load_repaired(self.original.plugins(), scenario, self.file, &self.original.notes)
+        load_repaired(&self.original.loader(), scenario, &self.original.notes)
             .map_err(Rejection::Invalid)
     }
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use winstorm_base::SimTime;
 use winstorm_base::figures::pluralize;
 
-/// A non-fatal warning about a scenario or a file that it refers to.
+/// A warning or an error about a scenario or a file that it refers to.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Note {
     /// The file name, or the command-line option.
@@ -16,10 +16,15 @@ pub struct Note {
     pub line: u32,
     /// The column in characters, counted from 1.
     pub column: u32,
+    /// The number of characters to underline, at least 1.
+    pub length: u32,
     /// The text of the warning.
     pub message: String,
     /// A suggested fix or an explanation, if any.
     pub hint: Option<String>,
+    /// Further lines, such as the allowed values.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub details: Vec<String>,
     /// The warning as rendered for a terminal, with the source line underlined.
     #[serde(skip)]
     pub rendered: String,

@@ -2,13 +2,15 @@
 //! and message excerpts.
 
 use super::incident::Incident;
+use super::lookups::FailedLookup;
 use serde::{Deserialize, Serialize};
 use winstorm_base::{ActorId, SimTime};
 use winstorm_sim::net::DropCause;
 
 /// The state of a host or resource, which determines the colour of its lane in the timeline. If
 /// several states apply at once, the one declared last in this enum is shown.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum LaneTone {
     /// Running normally.
     On,
@@ -100,6 +102,11 @@ pub struct Activity {
     /// The number of records on which the replicated databases disagree, as `(seconds, records)`.
     /// A stopped server counts with the records that it last had. Empty if not measured.
     pub differing_records: Vec<(f64, f64)>,
+    /// The lanes of the hosts that the timeline leaves out. Empty unless details were requested.
+    pub other_lanes: Vec<TimeLane>,
+    /// Every lookup, whether it failed or not, with the time at which it ended. `None` unless
+    /// details were requested, or if the run has too many lookups.
+    pub lookup_log: Option<Vec<(SimTime, FailedLookup)>>,
     /// Sentences that state what was not recorded because the run is too large.
     pub omissions: Vec<String>,
 }
@@ -180,6 +187,11 @@ pub enum EntryKind {
 pub struct MessageDelivery {
     /// The message's sequence number in the trace.
     pub number: u64,
+    /// The number of messages that the same host sent earlier in the same microsecond, with times
+    /// rounded up. Unlike `number`, this does not depend on when tracing began.
+    pub position: u32,
+    /// The name of the plugin that implements the message's protocol.
+    pub protocol: &'static str,
     /// The short label from [`PacketDescription`](super::PacketDescription).
     pub label: String,
     /// The ID shared by a request, its retransmissions and its response, if any.

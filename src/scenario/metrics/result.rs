@@ -101,7 +101,7 @@ impl RunResult {
             let violation = it.violation.as_mut().map(|it| &mut it.description);
             [&mut it.name, &mut it.detail].into_iter().chain(violation)
         });
-        let lanes = self.lanes.iter_mut().flat_map(|lane| {
+        let lanes = self.lanes.iter_mut().chain(&mut self.activity.other_lanes).flat_map(|lane| {
             lane.spans.iter_mut().map(|(.., label)| label).chain([&mut lane.name])
         });
         let needs = self.impact.iter_mut().flat_map(|impact| &mut impact.needs);
