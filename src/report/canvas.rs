@@ -7,9 +7,7 @@
 
 use super::glyphs::Glyphs;
 use plotters::prelude::*;
-use plotters::style::register_font;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
-use std::sync::Once;
 use winstorm_base::pixels::halve;
 
 /// The supersampling factor: drawn pixels per image pixel, in each direction.
@@ -23,8 +21,6 @@ const LINE_HEIGHT: f64 = 1.24;
 
 /// A stretch of white pixels.
 static BLANK: [u8; 4096] = [0xFF; 4096];
-static FONT: &[u8] = include_bytes!("fonts/DejaVuSans.ttf");
-static REGISTER: Once = Once::new();
 
 /// An RGB colour.
 pub(super) type Colour = RGBColor;
@@ -140,9 +136,17 @@ fn font(size: f64) -> FontDesc<'static> {
     (FAMILY, size * LINE_HEIGHT * f64::from(SUPERSAMPLING)).into_font()
 }
 
+#[cfg(target_family = "wasm")]
 fn register() {
+    unreachable!("`plotters` cannot load a font in WebAssembly, so the playground draws no charts");
+}
+
+#[cfg(not(target_family = "wasm"))]
+fn register() {
+    static FONT: &[u8] = include_bytes!("fonts/DejaVuSans.ttf");
+    static REGISTER: std::sync::Once = std::sync::Once::new();
     REGISTER.call_once(|| {
-        let outcome = register_font(FAMILY, FontStyle::Normal, FONT);
+        let outcome = plotters::style::register_font(FAMILY, FontStyle::Normal, FONT);
         assert!(outcome.is_ok(), "the shipped font file is a font");
     });
 }

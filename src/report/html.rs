@@ -122,11 +122,17 @@ impl Html {
         charts: &[RenderedChart<'_>],
         placement: Placement,
     ) {
-        let placed = charts.iter().filter(|it| it.chart.placement == placement);
-        for (n, RenderedChart { chart, svg, .. }) in placed.enumerate() {
-            if n == 0 {
-                self.heading(heading);
-            }
+        if charts.iter().any(|it| it.chart.placement == placement) {
+            self.heading(heading);
+            self.figures(charts, placement);
+        }
+    }
+
+    /// Appends the charts that have the given placement.
+    pub(crate) fn figures(&mut self, charts: &[RenderedChart<'_>], placement: Placement) {
+        for RenderedChart { chart, svg, .. } in
+            charts.iter().filter(|it| it.chart.placement == placement)
+        {
             // A large diagram is scrolled rather than shrunk until it is unreadable.
             let width = chart.size().0 * 2 / 3;
             self.markup(&format!(

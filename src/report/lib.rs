@@ -56,7 +56,7 @@ pub use folder::{Folder, is_desktop_file, is_results_folder};
 pub use json::json;
 pub use output::{OutputError, PendingFile, remove, render_all, write_all};
 pub use overview::charts;
-pub use page::page;
+pub use page::{data, page};
 pub use perfetto::PerfettoWriter;
 pub use search::{
     EarlyFailure, ReproductionFile, SearchExtras, SearchReport, search_files, search_json,

@@ -160,7 +160,7 @@ fn add_routers_and_links(graph: &mut Graph, plan: &Plan, shown: usize) {
 }
 
 /// Returns the delay of a link and, if it is limited, the bandwidth.
-fn describe_medium(medium: &MediumConfig) -> impl Iterator<Item = String> {
+pub(super) fn describe_medium(medium: &MediumConfig) -> impl Iterator<Item = String> {
     let [low, high] = [medium.delay.0, medium.delay.1].map(|it| duration(it.as_secs_f64()));
     let unit = high.rsplit_once(' ').map_or(String::new(), |(_, unit)| format!(" {unit}"));
     let delay = match low == high {

@@ -102,21 +102,26 @@ pub fn history_text(
             pluralize(omitted as u64, "earlier change")
         );
     }
-    let row = |NameChange { at, host, kind, entry }: &NameChange| {
-        let state = match (kind, entry.expires) {
-            (NameChangeKind::Set, None) => entry.state.clone(),
-            (NameChangeKind::Set, Some(expires)) => format!("{}, until {expires}", entry.state),
-            (NameChangeKind::Removed, _) => "removed".into(),
-            (NameChangeKind::Expired, _) => "expired".into(),
-            (NameChangeKind::HostDown, _) => "unavailable: the host is off".into(),
-            (NameChangeKind::ServiceStopped, _) => "unavailable: the service has stopped".into(),
-        };
+    let row = |change: &NameChange| {
+        let (NameChange { at, host, entry, .. }, state) = (change, state_after(change));
         [&at.to_string(), host, entry.place, &entry.name, &state].map(one_line).to_vec()
     };
     let mut rows = vec![["time", "host", "place", "name", "state"].map(String::from).to_vec()];
     rows.extend(changes[omitted..].iter().map(row));
     aligned_table(&mut out, &rows, style);
     out
+}
+
+/// Describes the state of an entry after a change.
+pub(super) fn state_after(NameChange { kind, entry, .. }: &NameChange) -> String {
+    match (kind, entry.expires) {
+        (NameChangeKind::Set, None) => entry.state.clone(),
+        (NameChangeKind::Set, Some(expires)) => format!("{}, until {expires}", entry.state),
+        (NameChangeKind::Removed, _) => "removed".into(),
+        (NameChangeKind::Expired, _) => "expired".into(),
+        (NameChangeKind::HostDown, _) => "unavailable: the host is off".into(),
+        (NameChangeKind::ServiceStopped, _) => "unavailable: the service has stopped".into(),
+    }
 }
 
 #[derive(Serialize)]

@@ -51,7 +51,7 @@ FLAWS = """() => [
   ...[...document.querySelectorAll("[role=img]")].map((it) =>
     !it.ariaLabel && !it.querySelector("title") && "a picture has no text"),
   ...[...document.querySelectorAll(".row p, .row > time")].map((it) =>
-    it.getBoundingClientRect().left < document.getElementById("lifelines").getBoundingClientRect().right - 1 &&
+    it.getBoundingClientRect().left < document.querySelector(".lifelines").getBoundingClientRect().right - 1 &&
     "text lies across the hosts' lines"),
   ...[...document.querySelectorAll("a[href^='#']")].map((it) =>
     !document.getElementById(it.hash.slice(1)) && `${it.hash} leads nowhere`),

@@ -1,121 +1,113 @@
-//! Draws the timeline lanes of a report page, with faults, steps and failures marked above them.
+//! Serializes what a page draws along its time axis: lanes, markers and the lead chart.
 
-use crate::format::{clock, escape, grouped};
-use crate::html::Html;
-use winstorm_scenario::metrics::{EventOrigin, LaneTone, RunResult, TimeLane};
+use super::messages::{Interner, micros};
+use crate::format::pluralize;
+use serde_json::{Value, json};
+use winstorm_scenario::metrics::{EventOrigin, RunResult, Tally, TimeLane};
 
-/// The maximum number of bars on the page, divided equally among the lanes. If a lane has more
-/// changes than its share, the remainder is drawn as a single bar whose label says how many changes
-/// were omitted.
-const BARS_MAX: usize = 8_000;
-/// The maximum number of faults that are marked above the lanes. The same limit applies separately
-/// to steps.
-const MARKS_MAX: usize = 500;
-const FAULT_ROWS: usize = 6;
-/// The maximum number of bars that a lane's accessible label describes.
-const DESCRIBED_MAX: usize = 12;
+/// The maximum number of faults that are marked. The same limit applies separately to steps.
+pub(super) const MARKS_MAX: usize = 2_000;
+/// The maximum number of bars in the lead chart.
+const BARS_MAX: f64 = 1440.0;
+/// The maximum number of servers with their own color in the lead chart.
+const SERVERS_MAX: usize = 3;
 
-/// The CSS class and the legend text of each tone.
-const TONES: [(LaneTone, &str, &str); 7] = [
-    (LaneTone::Off, "off", "off, or without an owner"),
-    (LaneTone::Booting, "booting", "starting or stopping"),
-    (LaneTone::On, "on", "running"),
-    (LaneTone::Serving, "serving", "serving"),
-    (LaneTone::FailedOver, "failed-over", "failed over"),
-    (LaneTone::Diverged, "diverged", "databases differ"),
-    (LaneTone::Troubled, "in-trouble", "lookups fail, or another problem"),
-];
-
-pub(super) fn lanes(page: &mut Html, result: &RunResult, hosts: usize) {
-    let end = result.sim_time.as_secs_f64().max(1e-9);
-    page.heading("Hosts over time");
-    let legend =
-        TONES.map(|(_, class, text)| format!("<span class=\"chip {class}\">{text}</span>"));
-    page.markup(&format!("<p>{}</p>", legend.join(" ")));
-    page.markup(include_str!("lanes.html").trim_end());
-    page.markup(
-        "<div id=\"lanes\" class=\"wide\" tabindex=\"0\" role=\"group\" aria-label=\"lanes\"><div>",
-    );
-    page.markup("<div class=\"lane\" aria-hidden=\"true\"><b></b><div id=\"axis\"></div></div>");
-    for (name, marks) in marks(result, end).into_iter().filter(|(_, marks)| !marks.is_empty()) {
-        page.markup(&format!("<div class=\"lane\"><b>{name}</b><div>{marks}</div></div>"));
-    }
-    result.lanes.iter().for_each(|one| page.markup(&lane(one, end, BARS_MAX / result.lanes.len())));
-    page.markup("</div></div>");
-    let drawn = result.lanes.iter().filter(|lane| lane.host.is_some()).count();
-    let rest = "hosts are not shown. Lanes are drawn for servers, for hosts that a fault hit, and for \
-                the first few hosts of each group";
-    page.more(hosts, drawn, rest);
-    result.activity.omissions.iter().for_each(|omission| page.paragraph("soft", omission));
-    page.more(result.faults.len(), MARKS_MAX, "faults are not shown");
+/// Converts seconds since the start of the run as [`micros`] converts a time.
+pub(super) fn micros_of(seconds: f64) -> u64 {
+    ((seconds * 1e9).round() as u64).div_ceil(1000)
 }
 
-/// Returns the HTML attributes that position an element at its time span.
-fn placed(class: &str, (from, until): (f64, f64), end: f64, description: &str) -> String {
-    let (left, width, title) =
-        (from / end * 100.0, (until - from) / end * 100.0, escape(description));
-    format!(
-        "class=\"{class}\" style=\"left:{left:.4}%;width:{width:.4}%\" data-at=\"{from}\" \
-         title=\"{}: {title}\"",
-        clock(from)
-    )
-}
-
-fn marks(result: &RunResult, end: f64) -> Vec<(&'static str, String)> {
-    let mark = |class, span, description: &str| {
-        format!("<a href=\"#messages\" {}></a>", placed(class, span, end, description))
-    };
-    let mut rows = vec![(f64::MIN, String::new()); FAULT_ROWS];
-    for fault in result.faults.iter().take(MARKS_MAX) {
-        let (span, title) = ((fault.from, fault.until), fault.title());
-        match rows.iter_mut().find(|(free_from, _)| *free_from <= fault.from) {
-            Some((free_from, row)) => {
-                *free_from = fault.until;
-                let (place, title) = (placed("hit", span, end, &title), escape(&title));
-                *row += &format!("<a href=\"#messages\" {place}><span>{title}</span></a>");
-            }
-            None => rows[FAULT_ROWS - 1].1 += &mark("hit", (fault.from, fault.from), &title),
+/// Returns the lanes, and the list of states to which their spans refer by index.
+///
+/// The lanes of the timeline share `spans_max` spans equally, and so do the other lanes. A lane with
+/// more changes than its share ends in an unknown state.
+pub(super) fn lanes(result: &RunResult, spans_max: usize) -> (Value, Value) {
+    let (mut states, mut lanes) = (Interner::default(), Vec::new());
+    for (all, is_listed) in [(&result.lanes, true), (&result.activity.other_lanes, false)] {
+        for TimeLane { name, host, spans } in all {
+            let (shown, rest) = spans.split_at(spans.len().min(spans_max / all.len()));
+            let shown = shown.iter().map(|(at, tone, text)| (*at, (Some(*tone), text.clone())));
+            let omitted = format!("{} not shown", pluralize(rest.len() as u64, "later change"));
+            let spans = shown.chain(rest.first().map(|first| (first.0, (None, omitted))));
+            let (times, own): (Vec<_>, Vec<_>) =
+                spans.map(|(at, state)| (micros(at), states.intern(state))).unzip();
+            lanes.push(json!({
+                "name": name, "host": host.map(|it| it.0), "listed": is_listed,
+                "times": times, "states": own,
+            }));
         }
     }
-    let at = |seconds: f64| (seconds, seconds);
-    let steps =
-        result.notable.iter().filter(|moment| moment.by == EventOrigin::Step).take(MARKS_MAX);
-    let steps = steps.map(|step| mark("step", at(step.at.as_secs_f64()), &step.what));
-    let failures = result.expectations.iter().filter_map(|one| {
-        Some(mark("broken", at(one.violation.as_ref()?.at.as_secs_f64()), &one.title()))
+    (lanes.into(), json!(states.into_list()))
+}
+
+/// Returns the markers of the faults, steps and failures. The faults come first, in the order of
+/// [`RunResult::faults`].
+pub(super) fn marks(result: &RunResult) -> Value {
+    let faults = result.faults.iter().take(MARKS_MAX).map(|it| {
+        let label = if it.has_default_name { String::new() } else { format!("{}: ", it.name) };
+        ("fault", micros_of(it.from), micros_of(it.until), label + &it.description)
     });
-    let faults =
-        rows.into_iter().enumerate().map(|(n, (_, row))| (if n == 0 { "faults" } else { "" }, row));
-    let others = [("failures", failures.collect()), ("steps", steps.collect())];
-    others.into_iter().chain(faults).collect()
+    let steps = result.notable.iter().filter(|it| it.by == EventOrigin::Step).take(MARKS_MAX);
+    let steps = steps.map(|it| ("step", micros(it.at), micros(it.at), it.what.clone()));
+    let failures = result.expectations.iter().filter_map(|it| {
+        let at = micros(it.violation.as_ref()?.at);
+        Some(("failure", at, at, format!("failed: {}", it.title())))
+    });
+    let mark = |(kind, at, until, title): (&str, u64, u64, String)| json!({ "kind": kind, "at": at, "until": until, "title": title });
+    faults.chain(steps).chain(failures).map(mark).collect()
 }
 
-fn lane(lane: &TimeLane, end: f64, bars_max: usize) -> String {
-    let ends = lane.spans.iter().skip(1).map(|span| span.0.as_secs_f64()).chain([end]);
-    let bar = |class, span, text: &str| {
-        format!("<i {}><span>{}</span></i>", placed(class, span, end, text), escape(text))
+/// Returns the panels of the lead chart, as bars of equal width over the whole run.
+pub(super) fn chart(result: &RunResult) -> Value {
+    let (activity, end) = (&result.activity, result.sim_time.as_secs_f64());
+    let width = (end / BARS_MAX).ceil().max(1.0);
+    let count = (end / width).ceil().max(1.0) as usize;
+    let index = |at: f64| ((at / width) as usize).min(count - 1);
+    let bars = |tally: &Tally, without: &Tally| {
+        let mut bars = vec![0; count];
+        tally.iter().for_each(|&(at, n)| bars[index(at)] += n);
+        without.iter().for_each(|&(at, n)| bars[index(at)] -= n);
+        bars
     };
-    let mut bars = String::new();
-    for ((from, tone, description), until) in lane.spans.iter().zip(ends).take(bars_max) {
-        let (_, class, _) = *TONES.iter().find(|it| it.0 == *tone).expect("every tone has a class");
-        bars += &bar(class, (from.as_secs_f64(), until), description);
+    let mut panels = Vec::new();
+    if !activity.lookups.is_empty() {
+        let layers = [
+            ("failed or wrong", "troubled", bars(&activity.lookups, &activity.correct)),
+            ("slower than 1 s", "slow", bars(&activity.correct, &activity.prompt)),
+            ("within 1 s", "serving", bars(&activity.prompt, &Tally::new())),
+        ];
+        panels.push(json!({ "title": "lookups", "is_count": true, "layers": layers }));
     }
-    if let Some((from, ..)) = lane.spans.get(bars_max) {
-        let more = grouped((lane.spans.len() - bars_max) as u64);
-        let text = format!("{more} more changes are not shown");
-        bars += &bar("", (from.as_secs_f64(), end), &text);
+    // The servers of the busiest service show a failover as it reaches the clients.
+    let total =
+        |tally: &Tally| std::cmp::Reverse(tally.iter().map(|it| u64::from(it.1)).sum::<u64>());
+    let busiest = activity.answers.iter().min_by_key(|it| total(&it.2)).map(|it| it.0);
+    let servers = Vec::from_iter(activity.answers.iter().filter(|it| Some(it.0) == busiest));
+    if let [(service, ..), _, ..] = servers[..] {
+        let (named, rest) = servers.split_at(servers.len().min(SERVERS_MAX));
+        let rest = Tally::from_iter(rest.iter().flat_map(|it| it.2.iter().copied()));
+        let all = named
+            .iter()
+            .map(|it| (&*it.1, &it.2))
+            .chain([("others", &rest)])
+            .filter(|it| !it.1.is_empty());
+        let layers = all
+            .zip(0..)
+            .map(|((name, tally), n)| (name, format!("series-{n}"), bars(tally, &Tally::new())));
+        panels.push(json!({ "title": format!("{service} answers"), "is_count": true, "layers": Vec::from_iter(layers) }));
     }
-    let spans = lane.spans.iter().take(DESCRIBED_MAX);
-    let summary = spans.map(|(from, _, text)| format!("from {} {text}", clock(from.as_secs_f64())));
-    let (name, summary) = (escape(&lane.name), escape(&Vec::from_iter(summary).join("; ")));
-    let (host, label) = match lane.host {
-        Some(host) => {
-            (format!(" data-host=\"{}\"", host.0), format!("<a href=\"#messages\">{name}</a>"))
+    let points = &activity.differing_records;
+    if !points.is_empty() {
+        let mut peaks = vec![0; count];
+        for (&(from, records), until) in
+            points.iter().zip(points[1..].iter().map(|it| it.0).chain([end]))
+        {
+            peaks[index(from)..=index(until)]
+                .iter_mut()
+                .for_each(|it| *it = (records as u32).max(*it));
         }
-        None => (String::new(), name.clone()),
-    };
-    format!(
-        "<div class=\"lane\"{host}><b title=\"{name}\">{label}</b><div role=\"img\" \
-         aria-label=\"{name}: {summary}\">{bars}</div></div>"
-    )
+        let layers = [("on which the servers disagree", "diverged", peaks)];
+        panels.push(json!({ "title": "records", "is_count": false, "layers": layers }));
+    }
+    json!({ "bar": micros_of(width), "panels": panels })
 }

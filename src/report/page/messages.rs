@@ -1,19 +1,22 @@
-//! Serializes the rows of the message diagram, of which `page.js` draws the visible ones.
+//! Serializes the rows of the message diagram, of which the page draws the visible ones.
 
-use crate::command::replay_command;
-use crate::format::{clock, escape, sorted_by_key};
-use crate::html::Html;
+use crate::format::{clock, sorted_by_key};
 use serde_json::{Value, json};
 use winstorm_base::{ActorId, SimTime, SortedMap};
-use winstorm_scenario::metrics::{Excerpt, Incident, IncidentKind, MessageDelivery, RunResult};
+use winstorm_scenario::metrics::{Excerpt, Incident, IncidentKind, MessageDelivery};
 use winstorm_scenario::{HostRef, Plan};
 
 /// An interner that numbers values in order of first appearance. Rows refer to values by number.
 #[derive(Default)]
-struct Interner<T>(SortedMap<T, usize>);
+pub(super) struct Interner<T>(SortedMap<T, usize>);
 
 impl<T: Ord> Interner<T> {
-    fn intern(&mut self, value: T) -> usize {
+    /// Returns the values in the order of their numbers.
+    pub(super) fn into_list(self) -> Vec<T> {
+        sorted_by_key(self.0, |(_, number)| *number).into_iter().map(|(value, _)| value).collect()
+    }
+
+    pub(super) fn intern(&mut self, value: T) -> usize {
         let next = self.0.len();
         *self.0.entry(value).or_insert(next)
     }
@@ -31,19 +34,22 @@ struct DiagramData<'a> {
     micros: u64,
 }
 
-pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
-    let excerpts = result.excerpts.iter().chain(result.why.iter().flat_map(|why| &why.excerpts));
+/// Converts a time to microseconds, the unit of all times on a page. The time is rounded up, so that
+/// the state at the time of an event includes that event.
+pub fn micros(at: SimTime) -> u64 {
+    at.0.div_ceil(1000)
+}
+
+/// Returns the `PackedMessages` of `excerpts`, and the start of the first gap between two of them.
+pub fn messages(excerpts: Vec<&Excerpt>, plan: &Plan) -> (Value, Option<SimTime>) {
     let excerpts = sorted_by_key(excerpts, |excerpt| excerpt.from);
     let (texts, transactions, hosts, rows) = Default::default();
     let mut data = DiagramData { plan, texts, transactions, hosts, rows, micros: 0 };
     // Number 0 stands for no text and for no transaction.
     data.texts.intern(String::new());
     data.transactions.intern(None);
-    let (end, mut covered, mut first_gap) =
-        (SimTime::ZERO + result.sim_time, None::<SimTime>, None);
-    for excerpt in
-        excerpts.into_iter().chain([&Excerpt { from: end, until: end, rows: Vec::new() }])
-    {
+    let (mut covered, mut first_gap) = (None::<SimTime>, None);
+    for excerpt in excerpts {
         if let Some(from) = covered.filter(|&covered| covered < excerpt.from) {
             first_gap.get_or_insert(from);
             let description = format!(
@@ -57,31 +63,16 @@ pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
         new.for_each(|(incident, delivery)| data.add(incident, delivery.as_ref()));
         covered = covered.max(Some(excerpt.until));
     }
-    page.heading("Messages");
-    page.markup(include_str!("messages.html").trim_end());
-    if let Some(from) = first_gap.map(|from| from.since(SimTime::ZERO).secs()) {
-        let stretch = format!("{from}s..{}s", (from + 60).min(result.sim_time.secs()));
-        page.markup(&format!(
-            "<p class=\"soft\">This run is large, so messages were recorded only at its start and \
-             around faults, steps and the first failure. To see any other period, run <code>{} \
-             --messages {stretch} --out DIR</code></p>",
-            escape(&replay_command(result))
-        ));
-    }
-    let texts = sorted_by_key(data.texts.0, |(_, number)| *number);
-    let texts = Vec::from_iter(texts.into_iter().map(|(text, _)| text));
-    let end = result.sim_time.as_secs_f64();
-    let all = json!({ "end": end, "hosts": data.hosts, "texts": texts, "rows": data.rows });
-    // Escape `<`, so that no text can close the script element.
-    let all = all.to_string().replace('<', "\\u003c");
-    page.markup(&format!("<script id=\"data\" type=\"application/json\">{all}</script>"));
+    let mut all = json!({ "hosts": data.hosts, "texts": data.texts.into_list() });
+    all["rows"] = data.rows.into();
+    (all, first_gap)
 }
 
 impl DiagramData<'_> {
     /// Sets the diagram's current time to `at`, and returns the number of microseconds since the
     /// previous row.
     fn step_to(&mut self, at: SimTime) -> u64 {
-        (at.0 / 1000).saturating_sub(std::mem::replace(&mut self.micros, at.0 / 1000))
+        micros(at).saturating_sub(std::mem::replace(&mut self.micros, micros(at)))
     }
 
     /// Adds the actor's host to the diagram and returns its index. Returns -1 if `actor` is `None`
@@ -99,9 +90,9 @@ impl DiagramData<'_> {
     /// Adds a diagram row for `incident`. The row is a JSON array of five items: the microseconds
     /// since the previous row, the host, the kind of incident, its description, and its subject.
     ///
-    /// The row of a message has five more items: its label, its transaction, its destination, a
-    /// list of `[receiver, delay in microseconds]`, and a list of
-    /// `[cause of loss, host that missed it]`.
+    /// The row of a message has seven more items: its label, its transaction, its destination, a
+    /// list of `[receiver, delay in microseconds]`, a list of
+    /// `[cause of loss, host that missed it]`, its protocol, and its [`MessageDelivery::position`].
     fn add(&mut self, incident: &Incident, delivery: Option<&MessageDelivery>) {
         let (step, host) = (self.step_to(incident.at), self.host(Some(incident.actor)));
         let about = incident.about.first().filter(|_| incident.kind < IncidentKind::Step).cloned();
@@ -120,6 +111,10 @@ impl DiagramData<'_> {
             let (label, to) = (self.texts.intern(delivery.label.clone()), self.host(delivery.to));
             let transaction = self.transactions.intern(delivery.transaction);
             row.extend([json!(label), json!(transaction), json!(to), json!(taken), json!(lost)]);
+            row.extend([
+                json!(self.texts.intern(delivery.protocol.into())),
+                json!(delivery.position),
+            ]);
         }
         self.rows.push(row.into());
     }

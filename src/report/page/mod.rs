@@ -1,7 +1,10 @@
 //! Generates `report.html`: the whole run on one page that works offline and follows the system's
-//! light or dark theme. Only zooming and the message diagram need JavaScript.
+//! light or dark theme. The map, the lanes and the message diagram are drawn by the components in
+//! `src/web`, which `winstorm view` uses too.
 
+pub mod data;
 mod lanes;
+mod map;
 mod messages;
 
 use super::causes;
@@ -14,8 +17,9 @@ use super::html::{Html, Markup, td};
 use super::summary::{fault_time, missing, verdict_key, verdict_word};
 use super::timeline::fault_figures;
 use super::{Chart, timeline};
+use winstorm_base::SimTime;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::{Explanation, Metric, Reason, RunResult};
+use winstorm_scenario::metrics::{Excerpt, Explanation, Metric, Reason, RunResult};
 
 /// The maximum number of timeline rows shown on the page. The file `timeline.txt` contains all
 /// rows.
@@ -23,6 +27,12 @@ const ENTRIES_MAX: usize = 500;
 
 /// The maximum number of bytes of the scenario text that are shown.
 const TEXT_MAX: usize = 200_000;
+
+/// The maximum number of state changes in all lanes together.
+const SPANS_MAX: usize = 8_000;
+
+const NEEDS_SCRIPT: &str = "<noscript><p>This diagram needs JavaScript. <code>--trace</code> writes \
+                            the same information as text.</p></noscript>";
 
 /// Renders the report page with `charts` embedded. If `plan` is given, the page also shows the
 /// lanes, messages and scenario text.
@@ -57,11 +67,15 @@ pub(super) fn page_with(
     expectations(&mut page, result);
     if let Some(plan) = plan {
         about(&mut page, plan);
-        page.charts("Network", charts, Placement::Network);
-        lanes::lanes(&mut page, result, plan.host_count());
+        page.heading("Network");
+        page.markup("<div id=\"map\"></div><noscript>");
+        page.figures(charts, Placement::Network);
+        page.markup("</noscript>");
+        page.heading("Hosts over time");
+        page.markup(&format!("<div id=\"lanes\"></div>{NEEDS_SCRIPT}"));
     }
     faults(&mut page, result);
-    plan.iter().for_each(|plan| messages::messages(&mut page, result, plan));
+    plan.iter().for_each(|plan| messages_section(&mut page, result, plan));
     page.charts("Charts", charts, Placement::Charts);
     metrics_section(&mut page, result);
     timeline_section(&mut page, result);
@@ -84,9 +98,33 @@ pub(super) fn page_with(
         page.heading("Scenario file");
         page.lines(&plan.text[..plan.text.floor_char_boundary(TEXT_MAX)]);
         page.more(plan.text.len(), TEXT_MAX, "bytes are in the scenario file");
-        page.markup(concat!("<script>\n", include_str!("page.js"), "</script>"));
+        page.markup(concat!("<style>", include_str!("../generated/report.css"), "</style>"));
+        page.markup(concat!("<script>\n", include_str!("../generated/report.js"), "</script>"));
     }
     page.end()
+}
+
+/// Appends the place of the message diagram, and the data from which the script draws.
+fn messages_section(page: &mut Html, result: &RunResult, plan: &Plan) {
+    let end = SimTime::ZERO + result.sim_time;
+    let last = Excerpt { from: end, until: end, rows: Vec::new() };
+    let excerpts = result.excerpts.iter().chain(result.why.iter().flat_map(|why| &why.excerpts));
+    let (messages, first_gap) = data::messages(excerpts.chain([&last]).collect(), plan);
+    page.heading("Messages");
+    page.markup(&format!("<div id=\"diagram\"></div>{NEEDS_SCRIPT}"));
+    if let Some(from) = first_gap.map(|from| from.since(SimTime::ZERO).secs()) {
+        let stretch = format!("{from}s..{}s", (from + 60).min(result.sim_time.secs()));
+        page.markup(&format!(
+            "<p class=\"soft\">This run is large, so messages were recorded only at its start and \
+             around faults, steps and the first failure. To see any other period, run <code>{} \
+             --messages {stretch} --out DIR</code></p>",
+            escape(&replay_command(result))
+        ));
+    }
+    let all = format!("[{},{messages}]", data::picture(result, plan, SPANS_MAX));
+    // Escape `<`, so that no text can close the script element.
+    let all = all.replace('<', "\\u003c");
+    page.markup(&format!("<script id=\"data\" type=\"application/json\">{all}</script>"));
 }
 
 /// Returns a link to the given time in the message diagram.

@@ -1,6 +1,6 @@
 //! The results of a search so far, their verdict, and the statements that all reports share.
 
-use super::single_points::part;
+use super::single_points::{caveats, conditions, effects, part};
 use crate::command::{command_line, path_argument};
 use crate::coverage::coverage_violations;
 use crate::format::{grouped, pluralize, sorted_by_key};
@@ -142,6 +142,21 @@ impl SearchReport {
         sorted_by_key(&self.results.single_points, |it| (Reverse(it.severity()), it.job))
     }
 
+    /// Returns the part that the finished job `job` takes out for good, and statements of the effects.
+    /// Returns `None` for any other job.
+    pub fn single_point_of(&self, job: u64) -> Option<(String, Vec<String>)> {
+        let point = self.results.single_points.iter().find(|it| it.job == job)?;
+        let mut lines = effects(point, 4, 4);
+        lines.extend(lines.is_empty().then(|| "no effect was observed".into()));
+        lines.extend(point.lookups.is_none().then(|| "lookups: not measured".into()));
+        Some((part(point), lines))
+    }
+
+    /// Returns the conditions under which single points of failure were measured, and the caveats.
+    pub fn single_point_notes(&self) -> Vec<String> {
+        [vec![conditions(self)], caveats(self)].concat()
+    }
+
     pub(super) fn tried(&self, class: usize) -> u64 {
         self.results.tried.get(&class).copied().unwrap_or_default()
     }
@@ -177,7 +192,7 @@ impl SearchReport {
     }
 
     /// Returns the statements that summarize the search, starting with the most important one.
-    pub(super) fn statements(&self) -> Vec<String> {
+    pub fn statements(&self) -> Vec<String> {
         let (results, counts) = (&self.results, self.counts(None));
         let is_permanent = self.has_only_single_points();
         let all = pluralize(
@@ -245,7 +260,7 @@ impl SearchReport {
     }
 
     /// Returns the labeled lines that describe a reproduction: its faults, its failure and its cause.
-    pub(super) fn details(&self, reproduction: &Reproduction) -> Vec<(&'static str, String)> {
+    pub fn details(&self, reproduction: &Reproduction) -> Vec<(&'static str, String)> {
         let baseline =
             self.outline.baselines.get(reproduction.baseline).map(|it| it.description.clone());
         let faults = reproduction.faults.iter().map(|it| ("fault", it.description.clone()));

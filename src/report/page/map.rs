@@ -1,0 +1,169 @@
+//! Serializes the graph of the network map, with similar hosts folded into one box.
+//!
+//! The nodes and their order depend only on the network, never on the faults, so that the page lays
+//! out every run of a network in the same way.
+
+use super::lanes::MARKS_MAX;
+use crate::network::describe_medium;
+use serde::Serialize;
+use serde_json::{Value, json};
+use winstorm_base::{SortedMap, sorted_by_key};
+use winstorm_scenario::metrics::{FaultSpan, RunResult, Topology, mentions};
+use winstorm_scenario::serving::is_server;
+use winstorm_scenario::{HostRef, Plan};
+
+/// The maximum number of subnets on the map.
+pub(super) const SUBNETS_MAX: usize = 250;
+/// The number of boxes for the servers of one subnet, and again for its other hosts, above which
+/// the hosts are folded further.
+const BOXES_MAX: usize = 12;
+/// The largest number of hosts that are not servers on a subnet where each has its own box.
+const UNFOLDED_MAX: usize = 4;
+
+/// A subnet, router, link, box of hosts, cluster, shared disk or cluster group.
+#[derive(Default, Serialize)]
+struct Node {
+    kind: &'static str,
+    name: String,
+    detail: String,
+    /// The index of the subnet or cluster that contains the node.
+    parent: Option<usize>,
+    /// The indices of the other nodes to which the node is connected.
+    joins: Vec<usize>,
+    /// The hosts of a box or cluster, as half-open ranges of host indices.
+    hosts: Vec<[u32; 2]>,
+    /// The name of the lane that has the state of a disk or group.
+    lane: Option<String>,
+    /// The indices in [`RunResult::faults`] of the faults that act on the node.
+    faults: Vec<usize>,
+}
+
+/// Returns the nodes of the map, and the pairs of hosts between which records replicate.
+pub(super) fn map(result: &RunResult, plan: &Plan) -> (Value, Value) {
+    let topologies = Vec::from_iter(plan.plugins().iter().map(|it| (it.reporting.topology)(plan)));
+    let faults = |hits: &dyn Fn(&FaultSpan) -> bool| {
+        let all = result.faults.iter().take(MARKS_MAX).enumerate();
+        Vec::from_iter(all.filter(|(_, it)| !it.had_no_effect && hits(it)).map(|it| it.0))
+    };
+    let mut nodes = network(plan);
+    nodes.extend(host_boxes(plan, &topologies));
+    for Node { kind, name, faults: own, .. } in &mut nodes {
+        *own = faults(&|fault| match (*kind, &fault.description) {
+            // A description lists all the candidates of `one of`, but `hit` only the chosen ones.
+            ("hosts", _) if !fault.hit.is_empty() => mentions(&fault.hit, name),
+            ("hosts", text) => mentions(text, name),
+            (_, text) => mentions(text, kind) && mentions(text, name),
+        });
+    }
+    for cluster in topologies.iter().flat_map(|it| &it.clusters) {
+        let hosts = cluster.nodes.iter().map(|it| HostRef(it.0));
+        let names = Vec::from_iter(hosts.clone().map(|it| plan.name_of(it))).join(", ");
+        let parent = Some(nodes.len());
+        nodes.push(Node { hosts: ranges(hosts), ..node("cluster", &cluster.name, names) });
+        for part in &cluster.parts {
+            let faults = faults(&|it| part.faults.iter().any(|&n| plan.faults[n].label == it.name));
+            let (lane, detail) = (part.lane.clone(), part.detail.clone());
+            nodes.push(Node { parent, lane, faults, ..node(part.kind, &part.name, detail) });
+        }
+    }
+    let flows = topologies.iter().flat_map(|it| &it.flows);
+    (json!(nodes), flows.map(|[from, to]| json!([from.0.0, to.0.0])).collect())
+}
+
+fn node(kind: &'static str, name: &str, detail: String) -> Node {
+    Node { kind, name: name.into(), detail, ..Node::default() }
+}
+
+/// Returns the subnets, routers and links. A subnet stands in for a router that a link implies.
+fn network(plan: &Plan) -> Vec<Node> {
+    let subnets = plan.subnets.iter().take(SUBNETS_MAX);
+    let mut nodes =
+        Vec::from_iter(subnets.map(|it| node("subnet", &it.name, it.prefix.to_string())));
+    let mut routers = Vec::new();
+    for router in &plan.routers {
+        let subnets = router.attached.iter().map(|it| it.0.index());
+        let joins = Vec::from_iter(subnets.filter(|&it| it < SUBNETS_MAX));
+        let is_hidden = joins.is_empty() && !router.attached.is_empty();
+        if is_hidden || router.implied && joins.len() == 1 {
+            routers.push(joins.first().copied());
+        } else {
+            routers.push(Some(nodes.len()));
+            nodes.push(Node { joins, ..node("router", &router.name, String::new()) });
+        }
+    }
+    for link in &plan.links {
+        if let [Some(a), Some(b)] = link.ends.map(|end| routers[end.index()]) {
+            let detail = Vec::from_iter(describe_medium(&link.medium)).join(", ");
+            nodes.push(Node { joins: vec![a, b], ..node("link", &link.name, detail) });
+        }
+    }
+    nodes
+}
+
+/// Returns the boxes of hosts, by subnet, with the servers first.
+fn host_boxes(plan: &Plan, topologies: &[Topology]) -> Vec<Node> {
+    let mut roles: SortedMap<u32, Vec<&str>> = SortedMap::new();
+    for (host, role) in topologies.iter().flat_map(|it| &it.roles) {
+        roles.entry(host.0).or_default().push(role);
+    }
+    let mut sets: SortedMap<(usize, bool), Vec<HostRef>> = SortedMap::new();
+    for (id, host) in plan.host_refs().zip(&plan.hosts).take(plan.host_count()) {
+        let is_client = !is_server(host) && !roles.contains_key(&id.0);
+        sets.entry((host.subnet.index(), is_client)).or_default().push(id);
+    }
+    let mut nodes = Vec::new();
+    for ((subnet, is_client), all) in sets.into_iter().filter(|it| it.0.0 < SUBNETS_MAX) {
+        for (name, hosts) in fold(plan, &all, is_client) {
+            let (first, own) = (hosts[0], roles.get(&hosts[0].0));
+            let own = own.filter(|_| hosts.iter().all(|it| roles.get(&it.0) == own));
+            let detail = match (own, hosts.len()) {
+                (Some(roles), _) => roles.join(", "),
+                (None, 1) => plan.group_of(first).profile.to_string(),
+                (None, _) => String::new(),
+            };
+            let name = if hosts.len() == 1 { plan.name_of(first) } else { name };
+            let adapters = hosts.iter().flat_map(|it| &plan.hosts[it.index()].interfaces);
+            let joins = adapters.map(|it| it.subnet.index());
+            let joins = winstorm_base::unique_in_order(
+                joins.filter(|&it| it < SUBNETS_MAX && it != subnet),
+            );
+            let (parent, hosts) = (Some(subnet), ranges(hosts.into_iter()));
+            nodes.push(Node { parent, joins, hosts, ..node("hosts", name, detail) });
+        }
+    }
+    nodes
+}
+
+/// Divides `hosts` into named boxes, by the finest criterion that gives few enough boxes: the host,
+/// its scenario entry, or its name without a number. As a last resort, the smallest boxes are merged.
+fn fold<'a>(plan: &'a Plan, hosts: &[HostRef], is_client: bool) -> Vec<(&'a str, Vec<HostRef>)> {
+    let by = |name: &dyn Fn(HostRef) -> &'a str| {
+        let mut boxes: SortedMap<&str, Vec<HostRef>> = SortedMap::new();
+        hosts.iter().for_each(|&host| boxes.entry(name(host)).or_default().push(host));
+        sorted_by_key(boxes, |it| it.1[0])
+    };
+    if hosts.len() <= if is_client { UNFOLDED_MAX } else { BOXES_MAX } {
+        return by(&|host| plan.name_of(host));
+    }
+    let entries = by(&|host| &plan.group_of(host).template);
+    if entries.len() <= BOXES_MAX {
+        return entries;
+    }
+    let stems =
+        by(&|host| plan.name_of(host).trim_end_matches(|c: char| c.is_numeric() || c == '-'));
+    let mut boxes = sorted_by_key(stems, |it| std::cmp::Reverse(it.1.len()));
+    if boxes.len() > BOXES_MAX {
+        let rest = sorted_by_key(boxes.drain(BOXES_MAX - 1..).flat_map(|it| it.1), |it| *it);
+        boxes.push((if is_client { "other hosts" } else { "other servers" }, rest));
+    }
+    boxes
+}
+
+fn ranges(hosts: impl Iterator<Item = HostRef>) -> Vec<[u32; 2]> {
+    let mut ranges: Vec<[u32; 2]> = Vec::new();
+    for HostRef(host) in hosts {
+        let first = ranges.pop_if(|last| last[1] == host).map_or(host, |last| last[0]);
+        ranges.push([first, host + 1]);
+    }
+    ranges
+}
