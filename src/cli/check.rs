@@ -1,8 +1,9 @@
 //! `winstorm check`: reports every error in scenario files without running them. With
 //! `--each-entry`, also checks that the expectations are able to fail.
 
-use super::exit::{Exit, print, print_warnings, report_fatal, report_invalid_input};
+use super::exit::{Exit, print, print_json, print_warnings, report_fatal, report_invalid_input};
 use super::memory::{jobs, warn_unless_fits};
+use super::run::SummaryFormat;
 use clap::Args;
 use std::fmt::Write;
 use std::path::PathBuf;
@@ -22,9 +23,15 @@ pub(super) struct CheckArguments {
     /// the scenario's `small` version if it has one.
     #[arg(long)]
     each_entry: bool,
+    /// The output format. JSON lists the errors and warnings of each file, with their positions.
+    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
+    format: SummaryFormat,
 }
 
 pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit, Exit> {
+    if arguments.format == SummaryFormat::Json {
+        return check_as_json(plugins, arguments);
+    }
     let (mut errors, mut bad_files) = (0, 0);
     let mut plans = Vec::new();
     for file in &arguments.files {
@@ -62,6 +69,23 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
         return Err(report_invalid_input(closing_line(errors, bad_files)));
     }
     check_each_entry(&plans)
+}
+
+fn check_as_json(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit, Exit> {
+    if arguments.each_entry {
+        return Err(usage_error!("--each-entry has no JSON output"));
+    }
+    let (mut files, mut exit) = (Vec::new(), Exit::Success);
+    for file in &arguments.files {
+        let loaded = load_file(plugins, file, &[]);
+        match &loaded {
+            Ok(plan) => warn_unless_fits(plan.memory())?,
+            Err(_) => exit = Exit::InvalidInput,
+        }
+        files.push(winstorm_report::data::check(&file.display().to_string(), loaded.as_ref()));
+    }
+    print_json(&serde_json::json!({ "files": files }))?;
+    Ok(exit)
 }
 
 /// Runs each scenario once per workload, fault and step, with that entry removed, and prints which
