@@ -36,6 +36,7 @@
 
 #![warn(missing_docs)]
 
+#[cfg(not(target_family = "wasm"))]
 pub mod cli;
 mod runner;
 

@@ -59,6 +59,11 @@ pub(super) fn warn_unless_fits(need: MemoryEstimate) -> Result<(), Exit> {
     Ok(())
 }
 
+/// Returns the memory that this process may use, in bytes, if it is known.
+pub(super) fn available() -> Result<Option<u64>, Exit> {
+    Ok(capacity()?.map(|it| it.bytes))
+}
+
 fn shortage(need: MemoryEstimate, Capacity { bytes, source }: Capacity) -> String {
     let (part, count) = (need.largest, grouped(need.largest.count));
     let note = match part.count > 1 && part.bytes() >= 1 << 20 {

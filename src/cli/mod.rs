@@ -58,6 +58,7 @@ mod status;
 mod sweep;
 mod trace;
 mod traffic;
+mod view;
 mod when;
 mod why;
 mod wildcards;
@@ -105,6 +106,8 @@ enum Command {
     Explain(explain::ExplainArguments),
     /// Run a scenario, check its expectations and report its metrics.
     Run(run::RunArguments),
+    /// Show a run in a web browser, add faults with a click, and see what changes.
+    View(view::ViewArguments),
     /// Run a scenario with many seeds and settings, and compare the results.
     Sweep(sweep::SweepArguments),
     /// Add single faults to a scenario, one run at a time, to find bugs and single points of failure.
@@ -191,6 +194,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
     let exit = match arguments.command {
         Command::New(arguments) => new::main(plugins, &arguments),
         Command::Run(arguments) => run::main(plugins, &arguments),
+        Command::View(arguments) => view::main(plugins, &arguments),
         Command::Sweep(arguments) => sweep::main(plugins, &arguments),
         Command::Search(arguments) => search::main(plugins, &arguments),
         Command::Chart(arguments) => chart::main(plugins, &arguments),

@@ -5,7 +5,7 @@
 //! affected side and its `harm` to the other side; each must make expectations fail, and not the
 //! same ones.
 //!
-//! `cargo xtask regenerate` writes `docs/gallery.md` from the files and `data/gallery.txt`.
+//! `cargo xtask regenerate` writes `docs/gallery.md` from the files and `gallery.txt`.
 
 use crate::lab;
 use crate::support::assert_no_problems;
@@ -21,7 +21,7 @@ use winstorm_test_support::{generated, sample};
 
 const FOLDER: &str = "scenarios/kb";
 const GALLERY: &str = "docs/gallery.md";
-const SECTIONS: &str = "tests/suite/data/gallery.txt";
+const SECTIONS: &str = "scenarios/kb/gallery.txt";
 /// Maximum number of events per run, so that every file runs quickly.
 const EVENTS_MAX: u64 = 400_000;
 

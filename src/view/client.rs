@@ -1,0 +1,31 @@
+//! The connection over which one request is answered.
+
+use serde_json::{Value, json};
+use std::time::Duration;
+
+/// The answer to a request, or an error message for the user.
+pub(crate) type Answer<T = Value> = Result<T, Box<dyn std::error::Error>>;
+
+/// The page that waits for the answer to a request.
+pub trait Client: Sync {
+    /// Sends one message, an object with a single key. Any number of `progress` and `item` messages
+    /// is followed by one `answer` or `error`.
+    fn send(&self, message: Value);
+
+    /// Returns `true` if the page has canceled the request or has been closed. Long work polls this
+    /// method often.
+    fn is_gone(&self) -> bool;
+
+    /// Returns the real time since the request arrived.
+    fn elapsed(&self) -> Duration;
+}
+
+/// Reports that `done` of `total` units of work are finished.
+pub(crate) fn report_progress(client: &dyn Client, done: u64, total: u64) {
+    client.send(json!({ "progress": [done, total] }));
+}
+
+/// Fails if the request was canceled, in which case the work done for it is incomplete.
+pub(crate) fn ensure_wanted(client: &dyn Client) -> Answer<()> {
+    if client.is_gone() { Err("the request was canceled".into()) } else { Ok(()) }
+}

@@ -1,0 +1,33 @@
+//! The shipped scenarios, which are compiled into the program.
+
+use serde_json::{Value, json};
+use winstorm_scenario::{Diagnostics, document};
+
+/// The path below `scenarios/` and the contents of each file, sorted by path.
+pub(crate) static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/examples.rs"));
+
+/// The sections of the gallery: headings, each followed by the names of its scenarios.
+const GALLERY: &str = include_str!("../../scenarios/kb/gallery.txt");
+
+/// Returns the text of the shipped file `name`.
+pub(crate) fn text(name: &str) -> Option<&'static str> {
+    str::from_utf8(FILES.iter().find(|it| it.0 == name)?.1).ok()
+}
+
+/// Lists the examples by folder, followed by the documented failures by symptom.
+pub(crate) fn list() -> Value {
+    let names =
+        FILES.iter().map(|it| it.0).filter(|it| it.ends_with(".toml") && !it.starts_with("kb/"));
+    let examples = names.filter_map(|name| entry(name, name.split('/').next()?));
+    let sections = GALLERY.split("\n## ").skip(1).filter_map(|it| it.split_once('\n'));
+    let failures = sections.flat_map(|(heading, names)| {
+        names.split_whitespace().filter_map(move |name| entry(&format!("kb/{name}.toml"), heading))
+    });
+    examples.chain(failures).collect()
+}
+
+fn entry(name: &str, section: &str) -> Option<Value> {
+    let root = document::parse(text(name)?, &mut Diagnostics::default());
+    let (title, symptom) = (root.text("title")?, root.inner("kb").text("symptom"));
+    Some(json!({ "name": name, "section": section, "title": title, "symptom": symptom }))
+}

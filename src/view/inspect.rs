@@ -1,0 +1,108 @@
+//! Replays a run to show a host's tables, the history of a name, or the cause of a failure.
+
+use crate::actions::clusters;
+use crate::client::{Answer, Client};
+use serde_json::{Value, json};
+use std::sync::Arc;
+use winstorm_base::{ActorId, SimTime};
+use winstorm_explore::{Diagnosis, NameHistory, RunOptions, run, state};
+use winstorm_registry::{KeyPath, RegKey};
+use winstorm_report::data;
+use winstorm_scenario::metrics::{ExpectationResult, RunResult, StateTable};
+use winstorm_scenario::{HostRef, Plan, data_of};
+use winstorm_sim::World;
+
+/// The maximum number of rows that are sent of one table.
+const ROWS_MAX: usize = 500;
+/// The maximum number of changes that are sent of one history.
+const CHANGES_MAX: usize = 50_000;
+
+/// Returns the tables and registry values of the host `name` at the time `at`, with only the rows
+/// that contain `filter`.
+pub(crate) fn tables(
+    plan: &Arc<Plan>,
+    name: &str,
+    at: SimTime,
+    filter: &str,
+    client: &dyn Client,
+) -> Answer {
+    let host = plan.host(name).ok_or(format!("the scenario has no host `{name}`"))?;
+    let (mut tables, mut registry, filter) = (Vec::new(), None, filter.to_lowercase());
+    let options = RunOptions {
+        // A run that ends at zero would not dispatch the events at that time.
+        until: Some(at.max(SimTime(1))),
+        at_end: Some(&mut |world: &World| {
+            tables = state(plan, world, at, &[host]);
+            registry = registry_values(plan, host, world);
+        }),
+        progress: Some(&mut |_| !client.is_gone()),
+        skips_evaluation: true,
+        ..RunOptions::default()
+    };
+    run("", plan, options)?;
+    let table = |StateTable { head: (title, columns), rows }: &StateTable| {
+        // The first cell of a row is the host.
+        let mut rows = Vec::from_iter(rows.iter().map(|row| &row[1..]));
+        rows.retain(|row| row.iter().any(|it| it.to_lowercase().contains(&filter)));
+        let shown = &rows[..rows.len().min(ROWS_MAX)];
+        json!({ "title": title, "columns": columns, "rows": shown, "count": rows.len() })
+    };
+    let (tables, registry) =
+        (Value::from_iter(tables.iter().map(table)), registry.as_ref().map(table));
+    Ok(json!({ "at": data::micros(at), "tables": tables, "registry": registry }))
+}
+
+/// Lists the values in the registry of a running host, those of checkpointed keys first.
+fn registry_values(plan: &Plan, host: HostRef, world: &World) -> Option<StateTable> {
+    let own = Some(world.host(host.id())).filter(|it| it.is_up() && plan.has_registry(host))?;
+    let keys = clusters(plan)
+        .filter(|it| it.nodes.contains(&ActorId(host.0)))
+        .flat_map(|it| it.registry_keys);
+    let keys = Vec::from_iter(keys.filter_map(|it| Some((KeyPath::parse(&it).ok()?, it))));
+    let mut open: Vec<(KeyPath, &RegKey)> =
+        vec![(KeyPath::root(), own.system()?.registry().root())];
+    let mut rows = Vec::new();
+    while let Some((path, key)) = open.pop() {
+        let checkpoint = keys.iter().find(|it| path.is_within(&it.0)).map_or("", |it| &it.1);
+        for (name, value) in key.values() {
+            rows.push(
+                [plan.name_of(host), path.as_str(), name, &data_of(value), checkpoint]
+                    .map(String::from)
+                    .to_vec(),
+            );
+        }
+        open.extend(key.keys().filter_map(|(name, key)| Some((path.join(name).ok()?, key))));
+    }
+    winstorm_base::sort_by_key(&mut rows, |row| (row[4].is_empty(), row[1].clone()));
+    Some(StateTable { head: ("registry", &["key", "value", "data", "checkpoint"]), rows })
+}
+
+/// Returns the changes to a name, or to a checkpointed registry key, on all hosts.
+pub(crate) fn history(plan: &Arc<Plan>, name: &str, client: &dyn Client) -> Answer {
+    let mut history = NameHistory::new(plan, name, &Vec::from_iter(plan.host_refs()));
+    let options = RunOptions {
+        name_history: Some(&mut history),
+        progress: Some(&mut |_| !client.is_gone()),
+        skips_evaluation: true,
+        ..RunOptions::default()
+    };
+    run("", plan, options)?;
+    let changes = history.finish(SimTime::ZERO + plan.duration);
+    Ok(Value::from_iter([
+        ("changes", changes.iter().take(CHANGES_MAX).map(data::entry_change).collect()),
+        ("cut_at", json!(changes.get(CHANGES_MAX).map(|it| data::micros(it.at)))),
+    ]))
+}
+
+/// Explains a failure of the run `result`.
+pub(crate) fn why(
+    plan: &Arc<Plan>,
+    result: &RunResult,
+    failure: &ExpectationResult,
+    client: &dyn Client,
+) -> Answer {
+    let stopped = || client.is_gone();
+    let diagnosis =
+        Diagnosis::new(plan, result, failure, &stopped).ok_or("this expectation has not failed")?;
+    Ok(data::explanation(result, &diagnosis.why()?))
+}

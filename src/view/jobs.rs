@@ -1,0 +1,197 @@
+//! Sweeps, searches and shrinking, started from the page.
+//!
+//! A job sends each result as an `item` as soon as it is known, so that canceling keeps the finished
+//! ones. An item holds what is needed to open it as a run. The answer is a list of summary sentences.
+
+use crate::client::{Answer, Client, report_progress};
+use serde_json::{Value, json};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use winstorm_base::SortedSet;
+use winstorm_base::figures::{grouped, pluralize};
+use winstorm_explore::{
+    Search, SearchError, SearchOptions, ShrinkError, ShrinkOptions, SweepOptions, TriedChange,
+    begin_sweep, in_order,
+};
+use winstorm_report::SearchReport;
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::{Plan, SweepPlan};
+
+/// The maximum number of runs in a sweep.
+const RUNS_MAX: u64 = 100_000;
+/// The real time after which shrinking stops.
+const SHRINK_BUDGET: Duration = Duration::from_secs(60);
+
+/// Runs the seeds from 1 to `seeds` with every combination in the scenario's `vary` table.
+/// `threads` returns the number of runs of a plan that can execute at once.
+pub(crate) fn sweep(
+    loaded: &SweepPlan,
+    seeds: u64,
+    threads: &dyn Fn(&Plan) -> Answer<usize>,
+    client: &dyn Client,
+) -> Answer {
+    let runs = seeds.saturating_mul(loaded.combinations.len() as u64);
+    if !(1..=RUNS_MAX).contains(&runs) {
+        return Err(format!("a sweep on this page can have 1 to {} runs", grouped(RUNS_MAX)).into());
+    }
+    let mut options = SweepOptions {
+        scenario: &loaded.plan.files[0].display().to_string(),
+        overrides: &[],
+        varied: &[],
+        seeds: 1..=seeds,
+        shard: None,
+        enough: None,
+        coverage: false,
+        threads: 1,
+        stopped: &|| client.is_gone(),
+    };
+    let mut limits = Vec::new();
+    let empty = begin_sweep(loaded, &options, &mut |plan| limits.push(threads(plan)))?;
+    options.threads = Answer::<Vec<_>>::from_iter(limits)?.into_iter().min().unwrap_or(1);
+    let sweep = winstorm_explore::sweep(loaded, &options, empty, |sweep, _| {
+        let row = sweep.rows.last().expect("a run has just finished");
+        let picks = loaded.picks(row.combination as usize);
+        let failures = row.failures.iter().map(|(index, detail)| match index {
+            Some(index) => format!("{}: {detail}", sweep.expectations[*index as usize]),
+            None => detail.clone(),
+        });
+        let verdict =
+            (!row.verdicts.is_empty() || row.verdict != Verdict::Pass).then_some(row.verdict);
+        let title = [&[format!("seed {}", row.seed)], &picks[..]].concat().join(", ");
+        send_item(
+            client,
+            &title,
+            verdict,
+            failures.collect(),
+            json!({ "seed": row.seed.to_string(), "picks": picks }),
+        );
+        report_progress(client, sweep.rows.len() as u64, runs);
+    })?;
+    let style = winstorm_report::Style { colour: false, width: 72 };
+    Ok(json!([winstorm_report::sweep_text(&sweep, &Default::default(), style)]))
+}
+
+/// Tries single faults, or only the permanent failure of each part.
+pub(crate) fn search(
+    loaded: &SweepPlan,
+    only_single_points: bool,
+    threads: usize,
+    client: &dyn Client,
+) -> Answer {
+    let options = SearchOptions {
+        seed: None,
+        tries_pairs: false,
+        is_exhaustive: false,
+        only_single_points,
+        outage: SearchOptions::OUTAGE,
+    };
+    let stopped = || client.is_gone();
+    let search = Search::prepare(loaded, options, &stopped).inspect_err(|error| {
+        if let SearchError::FailsAlready { reproduction, text, .. } = error {
+            let details = vec![reproduction.detail.clone()];
+            send_item(
+                client,
+                &reproduction.violated,
+                Some(Verdict::Fail),
+                details,
+                json!({ "text": text }),
+            );
+        }
+    })?;
+    let mut report = SearchReport::new(
+        String::new(),
+        Vec::new(),
+        search.outline().clone(),
+        search.baseline_results(),
+    );
+    let (jobs, mut sent, mut error) = (report.jobs(), SortedSet::new(), None);
+    let work = |job| (!stopped()).then(|| search.run_job(job, &stopped));
+    in_order(threads, jobs, work, |job, outcome| {
+        match outcome.and_then(|it| it.map_err(|it| it.to_string())) {
+            Ok(results) => report.add(job, results),
+            Err(why) => return error = Some(why),
+        }
+        if let Some((part, effects)) = report.single_point_of(job) {
+            send_item(
+                client,
+                &format!("Permanent failure of {part}"),
+                None,
+                effects,
+                json!({ "text": search.job_text(job) }),
+            );
+        }
+        for file in report.reproductions().into_iter().filter(|it| sent.insert(it.name.clone())) {
+            let text =
+                search.scenario_text(file.reproduction, &mut |it| relative(&loaded.plan, it));
+            let details = report
+                .details(file.reproduction)
+                .into_iter()
+                .map(|(label, text)| format!("{label}: {text}"));
+            let (kind, verdict) =
+                if file.is_impact { ("Impact", None) } else { ("Finding", Some(Verdict::Fail)) };
+            let title = format!("{kind}: {}", file.reproduction.violated);
+            send_item(client, &title, verdict, details.collect(), json!({ "text": text }));
+        }
+        report_progress(client, report.results.jobs, jobs);
+    });
+    error.map_or(Ok(()), Err)?;
+    Ok(json!([report.statements(), report.single_point_notes(), report.outline.notes].concat()))
+}
+
+/// Looks for a smaller scenario with the first failure of `result`.
+pub(crate) fn shrink(
+    plan: &Arc<Plan>,
+    result: &RunResult,
+    threads: usize,
+    client: &dyn Client,
+) -> Answer {
+    let failure =
+        result.first_failure().ok_or("this run does not fail, so there is nothing to shrink")?;
+    let spent = || match client.is_gone() {
+        true => 100,
+        false => (client.elapsed().as_millis() * 100 / SHRINK_BUDGET.as_millis()).min(100) as u32,
+    };
+    let log = &mut |_: &TriedChange| report_progress(client, spent().into(), 100);
+    let shrunk = match winstorm_explore::shrink(
+        plan,
+        result,
+        failure,
+        ShrinkOptions { threads, spent: &spent, log },
+    ) {
+        Err(ShrinkError::NoTime) => {
+            Err("no smaller scenario was found in time; use `winstorm shrink --budget`")?
+        }
+        other => other?,
+    };
+    let details =
+        shrunk.causes.iter().map(|it| it.summary.clone()).chain(shrunk.doubt().map(String::from));
+    let text = shrunk.text(|it| relative(plan, it));
+    send_item(
+        client,
+        &shrunk.after.to_string(),
+        Some(Verdict::Fail),
+        details.collect(),
+        json!({ "text": text }),
+    );
+    let summary = format!("shrunk from {} in {}", shrunk.before, pluralize(shrunk.runs, "run"));
+    Ok(json!([vec![summary], shrunk.warnings].concat()))
+}
+
+fn send_item(
+    client: &dyn Client,
+    title: &str,
+    verdict: Option<Verdict>,
+    details: Vec<String>,
+    open: Value,
+) {
+    client.send(
+        json!({ "item": { "title": title, "verdict": verdict, "details": details, "open": open } }),
+    );
+}
+
+/// Returns the path of `file` relative to the folder of the scenario.
+fn relative(plan: &Plan, file: &Path) -> String {
+    let below = plan.files[0].parent().and_then(|folder| file.strip_prefix(folder).ok());
+    below.unwrap_or(file).display().to_string().replace('\\', "/")
+}

@@ -1,0 +1,26 @@
+//! The back end of `winstorm view` and of the playground.
+//!
+//! The page, whose source is in `src/web`, holds the text of a scenario and sends it with each
+//! request. A [`Session`] answers by running or replaying that text, so a reply depends only on its
+//! request and on the files that the scenario reads. `Server` carries requests over HTTP; the
+//! playground passes them to the same code in WebAssembly.
+//!
+//! This crate depends on no protocol. It is internal to winstorm and promises no stability.
+
+mod actions;
+mod client;
+mod edit;
+mod examples;
+mod folder;
+mod inspect;
+mod jobs;
+mod lookups;
+mod messages;
+#[cfg(not(target_family = "wasm"))]
+mod server;
+mod session;
+
+pub use client::Client;
+#[cfg(not(target_family = "wasm"))]
+pub use server::Server;
+pub use session::{Session, SessionOptions};

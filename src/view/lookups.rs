@@ -1,0 +1,251 @@
+//! Finds which hosts lose which names, in one run or between two runs.
+//!
+//! Each host draws its lookups from its own random stream, so an added fault leaves their start times
+//! alone. Two runs can therefore be compared lookup by lookup.
+
+use crate::client::Answer;
+use serde::Serialize;
+use serde_json::{Value, json};
+use winstorm_base::{SimTime, SortedMap, SortedSet, sort_by_key};
+use winstorm_report::data::micros;
+use winstorm_scenario::metrics::impact::NOTICED_NS;
+use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::metrics::{ExpectationResult, RunResult};
+use winstorm_scenario::{FailedLookup, HostRef, Plan, describe_hosts};
+
+/// The number of rows with one effect above which the hosts of each scenario entry share a row.
+const EXACT_ROWS_MAX: usize = 16;
+/// The maximum number of names that a row lists.
+const NAMES_MAX: usize = 50;
+
+/// What went wrong with a lookup, in the order in which the page lists the effects.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+enum Effect {
+    Failed,
+    WrongAddress,
+    OwnerDown,
+    Slow,
+    ClientDown,
+}
+
+/// The lookups of a run.
+pub(crate) struct Lookups<'a> {
+    plan: &'a Plan,
+    log: &'a [(SimTime, FailedLookup)],
+    /// The indices in `log` for each host name, sorted by the name looked up and then by start time.
+    by_host: SortedMap<&'a str, Vec<usize>>,
+}
+
+/// The lookups of some names by some hosts that have one effect.
+#[derive(Default)]
+struct Row {
+    hosts: SortedSet<HostRef>,
+    names: SortedSet<String>,
+    lookups: Vec<usize>,
+    /// The number of affected pairs of a host and a name, and of those whose last lookup is affected.
+    pairs: usize,
+    unrecovered: usize,
+}
+
+impl<'a> Lookups<'a> {
+    /// Returns `None` if the run had too many lookups to record.
+    pub(crate) fn of(plan: &'a Plan, result: &'a RunResult) -> Option<Lookups<'a>> {
+        let log = result.activity.lookup_log.as_deref()?;
+        let mut all = vec![Vec::new(); plan.hosts.len()];
+        log.iter().enumerate().for_each(|(index, it)| all[it.1.client.index()].push(index));
+        for own in &mut all {
+            sort_by_key(own, |&it| (log[it].1.name, log[it].1.started));
+        }
+        let by_host = plan.hosts.iter().map(|it| &*it.name).zip(all).filter(|it| !it.1.is_empty());
+        Some(Lookups { plan, log, by_host: by_host.collect() })
+    }
+
+    /// Returns the rows of all the lookups that failed or were slow.
+    pub(crate) fn problems(&self) -> Value {
+        self.rows(&|_| true)
+    }
+
+    /// Returns the rows of the lookups that fare worse in this run than in `other`. `unmatched`
+    /// decides on the lookups of a name that the same host never looks up in `other`.
+    pub(crate) fn worse_than(&self, other: &Lookups<'_>, unmatched: bool) -> Value {
+        self.rows(&|index| {
+            let FailedLookup { client, name, started, .. } = self.log[index].1;
+            let all = other.by_host.get(self.plan.name_of(client)).map_or(&[][..], |it| it);
+            let of_name = equal_range(all, name, |it| other.log[it].1.name);
+            // If the lookup has no counterpart, all lookups of the name by that host stand in for it.
+            let same = match equal_range(of_name, started, |it| other.log[it].1.started) {
+                [] => of_name,
+                same => same,
+            };
+            let is_better = |&it: &usize| other.severity(it) < self.severity(index);
+            if same.is_empty() { unmatched } else { same.iter().all(is_better) }
+        })
+    }
+
+    fn effect(&self, index: usize) -> Option<Effect> {
+        effect_of(&self.log[index])
+    }
+
+    fn severity(&self, index: usize) -> u8 {
+        self.effect(index).map_or(0, |it| if it == Effect::Slow { 1 } else { 2 })
+    }
+
+    /// Groups the failed and slow lookups that `is_listed` accepts, by effect, hosts and names.
+    fn rows(&self, is_listed: &dyn Fn(usize) -> bool) -> Value {
+        let mut by_effect: SortedMap<Effect, SortedMap<HostRef, Row>> = SortedMap::new();
+        let is_same_name = |a: &usize, b: &usize| self.log[*a].1.name == self.log[*b].1.name;
+        for pair in self.by_host.values().flat_map(|it| it.chunk_by(is_same_name)) {
+            let (lookup, last) = (&self.log[pair[0]].1, pair[pair.len() - 1]);
+            let mut seen = SortedSet::new();
+            for &index in pair {
+                let Some(effect) = self.effect(index).filter(|_| is_listed(index)) else {
+                    continue;
+                };
+                let row = by_effect.entry(effect).or_default().entry(lookup.client).or_default();
+                row.lookups.push(index);
+                if seen.insert(effect) {
+                    row.names.insert(name_of(lookup, self.plan));
+                    row.pairs += 1;
+                    row.unrecovered += usize::from(self.severity(last) >= self.severity(index));
+                }
+            }
+        }
+        let mut all = Vec::new();
+        for (effect, hosts) in by_effect {
+            let mut rows = merge(&hosts, &|_, row| row.names.iter().map(String::as_str).collect());
+            if rows.len() > EXACT_ROWS_MAX {
+                rows = merge(&hosts, &|host, _| vec![&self.plan.group_of(host).template]);
+            }
+            sort_by_key(&mut rows, |row| std::cmp::Reverse((row.unrecovered, row.pairs)));
+            all.extend(rows.iter().map(|row| self.describe(effect, row)));
+        }
+        all.into()
+    }
+
+    fn describe(&self, effect: Effect, row: &Row) -> Value {
+        let lookups = row.lookups.iter().map(|&it| &self.log[it]);
+        let (until, last) = lookups.clone().max_by_key(|it| it.0).expect("a row has a lookup");
+        let hosts = Vec::from_iter(row.hosts.iter().copied());
+        let (list, entry) =
+            (describe_hosts(self.plan, &hosts), &self.plan.group_of(hosts[0]).template);
+        let is_one_entry = hosts.iter().all(|&it| self.plan.group_of(it).template == *entry);
+        let who = match is_one_entry && list.ends_with("...") {
+            true => format!("{} of {entry}", hosts.len()),
+            false => list,
+        };
+        json!({
+            "effect": effect,
+            "who": who,
+            "hosts": row.hosts.len(),
+            "names": Vec::from_iter(row.names.iter().take(NAMES_MAX)),
+            "name_count": row.names.len(),
+            "pairs": row.pairs,
+            "unrecovered": row.unrecovered,
+            "lookups": row.lookups.len(),
+            "from": lookups.map(|it| micros(it.1.started)).min(),
+            "last": { "host": last.client.0, "at": micros(*until), "name": name_of(last, self.plan) },
+        })
+    }
+}
+
+/// Returns the failed or slow lookup of `name` by `host` that ended at the microsecond `at`, as a
+/// failure that can be diagnosed.
+pub(crate) fn as_failure(
+    plan: &Plan,
+    result: &RunResult,
+    host: HostRef,
+    at: u64,
+    name: &str,
+) -> Answer<ExpectationResult> {
+    let log =
+        result.activity.lookup_log.as_ref().ok_or("the run has too many lookups to record them")?;
+    let mut same = log
+        .iter()
+        .filter(|it| it.1.client == host && micros(it.0) == at && name_of(&it.1, plan) == name);
+    let ((ended, lookup), effect) = same
+        .find_map(|it| Some((it, effect_of(it)?)))
+        .ok_or("the run has no such failed lookup")?;
+    let outcome = match effect {
+        Effect::Failed => "failed",
+        Effect::WrongAddress => "returned a stale or wrong address",
+        Effect::OwnerDown => "was for a host that is down",
+        Effect::Slow => "was slow",
+        Effect::ClientDown => "did not finish because the client is down",
+    };
+    let title = format!("the lookup of {name} by {} {outcome}", plan.name_of(host));
+    let mut failure = ExpectationResult::violated(&title, "", *ended, title.clone());
+    failure.detail =
+        format!("it began at {} and took {}", lookup.started, ended.since(lookup.started));
+    failure
+        .violation
+        .iter_mut()
+        .for_each(|it| (it.invariant, it.lookup) = (None, Some(lookup.clone())));
+    Ok(failure)
+}
+
+/// Returns sentences about what the lookups of a run cannot show.
+pub(crate) fn caveats(plan: &Plan, result: &RunResult) -> Vec<&'static str> {
+    let log = result.activity.lookup_log.as_ref();
+    let mut media =
+        plan.links.iter().map(|it| &it.medium).chain(plan.subnets.iter().map(|it| &it.medium));
+    let is_lossy = log.is_some_and(|it| !it.is_empty()) && media.any(|it| it.loss.numerator > 0);
+    let all = [
+        (
+            is_lossy,
+            "The network loses packets at random, so a few lookups are slow or fail by chance.",
+        ),
+        (log.is_none(), "Not measured: the run has too many lookups to record them."),
+        (log.is_some_and(Vec::is_empty), "Not measured: no host looks up a name in this run."),
+        (
+            plan.workloads.iter().any(|it| it.is_estimated),
+            "The scenario estimates which hosts look up which names.",
+        ),
+        (
+            !plan.impact_guesses.is_empty()
+                || !plan.impact_unread.is_empty()
+                || !plan.impact_caveats.is_empty(),
+            "The scenario's [impact] table lists guesses or limits that this page does not test; `winstorm run` reports them.",
+        ),
+    ];
+    all.into_iter().filter(|it| it.0).map(|it| it.1).collect()
+}
+
+fn effect_of((ended, lookup): &(SimTime, FailedLookup)) -> Option<Effect> {
+    match lookup.result {
+        LookupResult::Right => (ended.since(lookup.started).0 > NOTICED_NS).then_some(Effect::Slow),
+        LookupResult::Failed => Some(Effect::Failed),
+        LookupResult::Stale | LookupResult::Wrong => Some(Effect::WrongAddress),
+        LookupResult::Ghost | LookupResult::RightlyAbsent => Some(Effect::OwnerDown),
+        LookupResult::ClientDown => Some(Effect::ClientDown),
+    }
+}
+
+fn name_of(lookup: &FailedLookup, plan: &Plan) -> String {
+    let mut name = lookup.name.to_string();
+    plan.code_page.decode_escapes(&mut name);
+    name
+}
+
+/// Returns the part of `sorted` whose `key` is `wanted`.
+fn equal_range<K: Ord>(sorted: &[usize], wanted: K, key: impl Fn(usize) -> K) -> &[usize] {
+    let rest = &sorted[sorted.partition_point(|&it| key(it) < wanted)..];
+    &rest[..rest.partition_point(|&it| key(it) == wanted)]
+}
+
+/// Merges the rows of the hosts that have the same `key`.
+fn merge<'a>(
+    hosts: &'a SortedMap<HostRef, Row>,
+    key: &dyn Fn(HostRef, &'a Row) -> Vec<&'a str>,
+) -> Vec<Row> {
+    let mut merged: SortedMap<Vec<&str>, Row> = SortedMap::new();
+    for (&host, row) in hosts {
+        let sum = merged.entry(key(host, row)).or_default();
+        sum.hosts.insert(host);
+        sum.names.extend(row.names.iter().cloned());
+        sum.lookups.extend(&row.lookups);
+        sum.pairs += row.pairs;
+        sum.unrecovered += row.unrecovered;
+    }
+    merged.into_values().collect()
+}

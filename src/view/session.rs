@@ -1,0 +1,320 @@
+//! Decodes the page's requests and dispatches them. `src/web/view/api.ts` declares the answers.
+
+use crate::client::{Answer, Client, ensure_wanted, report_progress};
+use crate::folder::Folder;
+use crate::lookups::Lookups;
+use crate::{actions, edit, examples, inspect, jobs, lookups, messages};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use winstorm_base::{ActorId, SimTime, unique_in_order};
+use winstorm_explore::{RunOptions, catch_panic, flattened};
+use winstorm_report::data;
+use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::{Diagnostics, FileSource, HostRef, Loader, Plan, Plugins, SweepPlan};
+
+/// The number of recent runs that are kept.
+const RUNS_KEPT: usize = 6;
+/// The maximum number of state changes in the lanes of the timeline, and again in all other lanes.
+const SPANS_MAX: usize = 400_000;
+
+/// The settings of a [`Session`].
+#[derive(Default)]
+pub struct SessionOptions {
+    /// The scenario to open first. The page can access the files in its folder and no others. With
+    /// `None`, only the built-in examples are available.
+    pub file: Option<PathBuf>,
+    /// The seed to put into each scenario when it is opened.
+    pub seed: Option<u64>,
+    /// The available memory in bytes, if it is known. A run that would need more is refused.
+    pub memory: Option<u64>,
+}
+
+/// Answers the requests of any number of pages.
+pub struct Session {
+    plugins: Plugins,
+    folder: Option<Folder>,
+    options: SessionOptions,
+    /// The most recently used runs, latest first.
+    runs: Mutex<Vec<Arc<Run>>>,
+}
+
+/// A version of a scenario, which identifies a run.
+#[derive(Clone, PartialEq, Deserialize)]
+struct Source {
+    /// The file name in the session's folder, or the path of an example.
+    name: String,
+    is_example: bool,
+    text: String,
+    /// The [`Folder::generation`] of the files that the text refers to.
+    generation: u64,
+}
+
+struct Run {
+    source: Source,
+    plan: Arc<Plan>,
+    result: RunResult,
+}
+
+/// A request of the page. Times are in microseconds.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Request {
+    Start {},
+    Examples {},
+    Open { name: String, is_example: bool },
+    Poll { name: String },
+    Save { name: String, text: String, revision: Option<String> },
+    Check { source: Source },
+    Append { source: Source, entry: edit::NewEntry },
+    Variant { source: Source, seed: String, picks: Vec<String> },
+    Run { source: Source, previous: Option<Source> },
+    Actions { source: Source, target: actions::Target },
+    Tables { source: Source, host: String, at: u64, filter: String },
+    History { source: Source, name: String },
+    Messages { source: Source, at: u64, looks_back: bool, filter: messages::Filter },
+    Packet { source: Source, host: u32, at: u64, position: usize },
+    Why { source: Source, expectation: usize },
+    WhyLookup { source: Source, host: u32, at: u64, name: String },
+    Sweep { source: Source, seeds: u64 },
+    Search { source: Source, only_single_points: bool },
+    Shrink { source: Source },
+}
+
+impl Session {
+    /// Creates a session whose scenarios can use `plugins`.
+    pub fn new(plugins: Plugins, options: SessionOptions) -> Session {
+        Session {
+            plugins,
+            folder: options.file.clone().map(Folder::of),
+            options,
+            runs: Mutex::default(),
+        }
+    }
+
+    /// Answers one request, a JSON object such as `{"examples": {}}`, by sending messages to `client`.
+    /// An invalid request, a cancellation and a panic all end in an `error` message.
+    pub fn handle(&self, request: &[u8], client: &dyn Client) {
+        let outcome = catch_panic(|| -> Answer {
+            let answer = self.answer(serde_json::from_slice(request)?, client)?;
+            ensure_wanted(client).map(|()| answer)
+        });
+        client.send(match outcome {
+            Ok(Ok(answer)) => Value::from_iter([("answer", answer)]),
+            Ok(Err(error)) => json!({ "error": error.to_string() }),
+            Err(panic) => json!({ "error": format!("internal error in winstorm: {panic}") }),
+        });
+    }
+
+    fn answer(&self, request: Request, client: &dyn Client) -> Answer {
+        let run = |source: Source| self.run(source, client);
+        match request {
+            Request::Start {} => Ok(json!({
+                "file": self.folder.as_ref().map(Folder::first_name),
+                "seed": self.options.seed.map(|it| it.to_string()),
+            })),
+            Request::Examples {} => Ok(examples::list()),
+            Request::Open { name, is_example: true } => {
+                let text = examples::text(&name).ok_or(format!("there is no example {name}"))?;
+                Ok(json!({ "text": text, "revision": null, "generation": 0 }))
+            }
+            Request::Open { name, .. } => {
+                let (text, revision) = self.folder()?.read(&name)?;
+                Ok(
+                    json!({ "text": text, "revision": revision, "generation": self.folder()?.generation() }),
+                )
+            }
+            Request::Poll { name } => {
+                let revision = self.folder()?.read(&name).ok().map(|it| it.1);
+                Ok(json!({ "revision": revision, "generation": self.folder()?.generation() }))
+            }
+            Request::Save { name, text, revision } => {
+                Ok(self.folder()?.save(&name, &text, revision.as_deref())?.into())
+            }
+            Request::Check { source } => {
+                let (file, loaded) = (self.loader(&source)?.path, self.try_load(&source, &[])?);
+                Ok(data::check(&file.display().to_string(), loaded.as_ref().map(|it| &it.plan)))
+            }
+            Request::Append { source, entry } => {
+                let source = Source { text: edit::append(&source.text, &entry)?, ..source };
+                self.load(&source, &[]).map(|_| source.text.into())
+            }
+            Request::Variant { source, seed, picks } => {
+                let text = if picks.is_empty() {
+                    source.text
+                } else {
+                    flattened(&self.load(&source, &picks)?)
+                };
+                Ok(edit::with_seed(&text, &seed)?.into())
+            }
+            Request::Run { source, previous } => {
+                let previous = previous.and_then(|it| run(it).ok());
+                Ok(run(source)?.describe(previous.as_deref()))
+            }
+            Request::Actions { source, target } => {
+                Ok(json!(actions::offered(&run(source)?.plan, &target)?))
+            }
+            Request::Tables { source, host, at, filter } => {
+                let run = run(source)?;
+                inspect::tables(&run.plan, &host, run.time(at), &filter, client)
+            }
+            Request::History { source, name } => {
+                inspect::history(&run(source)?.plan, &name, client)
+            }
+            Request::Messages { source, at, looks_back, filter } => {
+                let run = run(source)?;
+                messages::around((&run.plan, &run.result), run.time(at), looks_back, filter, client)
+            }
+            Request::Packet { source, host, at, position } => {
+                let run = run(source)?;
+                messages::packet(&run.plan, ActorId(host), run.time(at), position, client)
+            }
+            Request::Why { source, expectation } => {
+                let Run { plan, result, .. } = &*run(source)?;
+                let failure = result
+                    .expectations
+                    .get(expectation)
+                    .ok_or("the run has no such expectation")?;
+                inspect::why(plan, result, failure, client)
+            }
+            Request::WhyLookup { source, host, at, name } => {
+                let Run { plan, result, .. } = &*run(source)?;
+                inspect::why(
+                    plan,
+                    result,
+                    &lookups::as_failure(plan, result, HostRef(host), at, &name)?,
+                    client,
+                )
+            }
+            Request::Sweep { source, seeds } => {
+                let loaded = self.load(&source, &[])?;
+                jobs::sweep(&loaded, seeds, &|plan| self.threads(plan), client)
+            }
+            Request::Search { source, only_single_points } => {
+                let loaded = self.load(&source, &[])?;
+                jobs::search(&loaded, only_single_points, self.threads(&loaded.plan)?, client)
+            }
+            Request::Shrink { source } => {
+                let Run { plan, result, .. } = &*run(source)?;
+                jobs::shrink(plan, result, self.threads(plan)?, client)
+            }
+        }
+    }
+
+    fn folder(&self) -> Answer<&Folder> {
+        Ok(self
+            .folder
+            .as_ref()
+            .ok_or("the page was started without a file, so it has no folder")?)
+    }
+
+    fn loader(&self, source: &Source) -> Answer<Loader> {
+        let (path, files) = match source.is_example {
+            true => (source.name.clone().into(), FileSource::Embedded(examples::FILES)),
+            false => (self.folder()?.path(&source.name)?, FileSource::Disk),
+        };
+        Ok(Loader { plugins: self.plugins.clone(), path, files })
+    }
+
+    /// Loads a scenario, and watches the other files that it tries to read.
+    fn try_load(
+        &self,
+        source: &Source,
+        overrides: &[String],
+    ) -> Answer<Result<SweepPlan, Diagnostics>> {
+        let (loaded, files) = self.loader(source)?.load_listing_files(&source.text, overrides, &[]);
+        if !source.is_example {
+            self.folder()?.watch(files.into_iter().skip(1));
+        }
+        Ok(loaded)
+    }
+
+    /// Like [`Session::try_load`], but fails with the first error in the scenario.
+    fn load(&self, source: &Source, overrides: &[String]) -> Answer<SweepPlan> {
+        Ok(self
+            .try_load(source, overrides)?
+            .map_err(|errors| errors.sorted()[0].message.clone())?)
+    }
+
+    /// Returns the number of runs of `plan` that can execute at once, or an error if not even one fits
+    /// in memory.
+    fn threads(&self, plan: &Plan) -> Answer<usize> {
+        let (need, have) = (plan.memory().bytes, self.options.memory.unwrap_or(u64::MAX));
+        if need > have {
+            let [need, have] = [need, have].map(|it| it >> 20);
+            return Err(format!(
+                "a run needs about {need} MB of memory, but only {have} MB are available"
+            )
+            .into());
+        }
+        Ok((have / need).min(winstorm_explore::threads() as u64) as usize)
+    }
+
+    /// Returns the run of `source`, which is executed unless it is among the recent ones.
+    fn run(&self, source: Source, client: &dyn Client) -> Answer<Arc<Run>> {
+        let recent = || self.runs.lock().expect("the list is only searched and reordered");
+        let known = recent().iter().find(|it| it.source == source).cloned();
+        let run = known.map_or_else(|| self.execute(source, client).map(Arc::new), Ok)?;
+        let mut runs = recent();
+        runs.retain(|it| it.source != run.source);
+        runs.insert(0, run.clone());
+        runs.truncate(RUNS_KEPT);
+        Ok(run)
+    }
+
+    fn execute(&self, source: Source, client: &dyn Client) -> Answer<Run> {
+        let (plan, mut reported) = (Arc::new(self.load(&source, &[])?.plan), 0);
+        self.threads(&plan)?;
+        let mut progress = |at: SimTime| {
+            // Report five times per second.
+            if std::mem::replace(&mut reported, client.elapsed().as_millis() / 200) < reported {
+                report_progress(client, at.0, plan.duration.0);
+            }
+            !client.is_gone()
+        };
+        let options = RunOptions {
+            lanes: true,
+            details: true,
+            progress: Some(&mut progress),
+            ..RunOptions::default()
+        };
+        let result = winstorm_explore::run(&source.name, &plan, options)?;
+        ensure_wanted(client)?;
+        Ok(Run { source, plan, result })
+    }
+}
+
+impl Run {
+    /// Converts a time of the page to a time within the run.
+    fn time(&self, micros: u64) -> SimTime {
+        SimTime(micros.saturating_mul(1000).min(self.plan.duration.0))
+    }
+
+    /// Returns all that the page shows without a further request, including the lookups that have
+    /// changed since the run `previous`.
+    fn describe(&self, previous: Option<&Run>) -> Value {
+        let Run { plan, result, .. } = self;
+        let own = Lookups::of(plan, result);
+        let before = previous.and_then(|it| Lookups::of(&it.plan, &it.result));
+        // A name that is no longer looked up has not been regained.
+        let changes = own.as_ref().zip(before).map(|(own, before)| {
+            json!({ "lost": own.worse_than(&before, true), "regained": before.worse_than(own, false) })
+        });
+        let protocols = plan.plugins().iter().filter(|it| !it.reporting.message_kinds.is_empty());
+        let mut run = json!({
+            "about": plan.opening_comment,
+            "change_at": plan.impact_since.map(data::micros),
+            "protocols": Vec::from_iter(protocols.map(|it| it.name)),
+            "registry_keys": unique_in_order(actions::clusters(plan).flat_map(|it| it.registry_keys)),
+            "combinations": plan.vary.iter().map(|it| it.values.len()).product::<usize>(),
+            "has_lookups": result.activity.lookup_log.as_ref().is_some_and(|it| !it.is_empty()),
+            "lookup_problems": own.map_or(json!([]), |it| it.problems()),
+            "lookup_changes": changes,
+            "lookup_caveats": lookups::caveats(plan, result),
+        });
+        run["outcome"] = data::outcome(result);
+        run["picture"] = data::picture(result, plan, SPANS_MAX);
+        run
+    }
+}

@@ -1,0 +1,103 @@
+// The text of the scenario, with its errors underlined. The editor shares the page's undo history.
+import { defaultKeymap } from "@codemirror/commands";
+import { StreamLanguage, syntaxHighlighting } from "@codemirror/language";
+import { toml } from "@codemirror/legacy-modes/mode/toml";
+import { setDiagnostics } from "@codemirror/lint";
+import { EditorView, keymap, lineNumbers } from "@codemirror/view";
+import { classHighlighter } from "@lezer/highlight";
+import { effect } from "@preact/signals";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import type { Note } from "./api";
+import { check, typeText, version } from "./scenario";
+import { Link, List } from "./widgets";
+
+let isReplacing = false;
+
+const editor = new EditorView({
+  extensions: [
+    lineNumbers(),
+    keymap.of(defaultKeymap),
+    StreamLanguage.define(toml),
+    syntaxHighlighting(classHighlighter),
+    EditorView.lineWrapping,
+    EditorView.contentAttributes.of({ "aria-label": "Scenario text" }),
+    EditorView.updateListener.of(
+      (update) => update.docChanged && !isReplacing && typeText(update.state.doc.toString()),
+    ),
+  ],
+});
+
+// Only the part that differs is replaced, and the cursor moves there.
+effect(() => {
+  const [old, text] = [editor.state.doc.toString(), version.value?.text ?? ""];
+  if (old === text) return;
+  let [from, tail] = [0, 0];
+  while (old[from] === text[from]) from++;
+  while (tail < Math.min(old.length, text.length) - from && old.at(-1 - tail) === text.at(-1 - tail)) tail++;
+  isReplacing = true;
+  editor.dispatch({
+    changes: { from, to: old.length - tail, insert: text.slice(from, text.length - tail) },
+    selection: { anchor: from },
+    scrollIntoView: true,
+  });
+  isReplacing = false;
+});
+
+effect(() => {
+  if (check.value?.text !== editor.state.doc.toString()) return;
+  const own = notes().filter((it) => it.isOwn);
+  editor.dispatch(
+    setDiagnostics(
+      editor.state,
+      own.map((it) => ({
+        ...rangeOf(it),
+        severity: it.severity,
+        message: [it.message, ...(it.details ?? [])].join("\n"),
+      })),
+    ),
+  );
+});
+
+function notes() {
+  const { file, errors = [], warnings = [] } = check.value ?? {};
+  return [...errors, ...warnings].map((it, n) => ({
+    ...it,
+    message: it.hint ? `${it.message}; ${it.hint}` : it.message,
+    isOwn: it.file === file,
+    severity: n < errors.length ? ("error" as const) : ("warning" as const),
+  }));
+}
+
+/** Converts a position in characters to one in the UTF-16 units of the editor. */
+function rangeOf({ line, column, length }: Note) {
+  const { from, text } = editor.state.doc.line(Math.min(line, editor.state.doc.lines));
+  const offset = (characters: number) => from + [...text].slice(0, characters).join("").length;
+  return { from: offset(column - 1), to: offset(column - 1 + length) };
+}
+
+export function EditPanel() {
+  const holder = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    holder.current?.append(editor.dom);
+    editor.dispatch({ effects: EditorView.scrollIntoView(editor.state.selection.main.head, { y: "center" }) });
+  }, []);
+  const goTo = (note: Note) => {
+    editor.dispatch({ selection: { anchor: rangeOf(note).from }, scrollIntoView: true });
+    editor.focus();
+  };
+  return (
+    <div class="edit">
+      <div ref={holder} />
+      <List
+        items={notes()}
+        row={(it) => [
+          <>
+            <b class={it.severity === "error" ? "fail" : "inconclusive"}>{it.severity}</b>{" "}
+            {it.isOwn ? <Link onClick={() => goTo(it)}>line {it.line}</Link> : `${it.file}:${it.line}`}: {it.message}
+            <div class="soft">{it.details?.join("; ")}</div>
+          </>,
+        ]}
+      />
+    </div>
+  );
+}

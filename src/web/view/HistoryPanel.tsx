@@ -1,0 +1,106 @@
+// One name on all servers and in all caches, or one checkpointed key on all nodes and on the quorum disk.
+import { useMemo } from "preact/hooks";
+import { clock } from "../shared/format";
+import type { EntryChange } from "./api";
+import type { ShownRun } from "./scenario";
+import { historyName, seek, selectName, time } from "./state";
+import { Events, Field, Link, List, Moment, Name, Notes, Pending, useAnswer } from "./widgets";
+
+/** The number of changes that are listed before the current time. */
+const RECENT = 6;
+
+export function HistoryPanel({ run }: { run: ShownRun }) {
+  return (
+    <>
+      <p class="tools">
+        Name{" "}
+        <Field
+          aria-label="Name or registry key"
+          size={24}
+          placeholder="files, FILES#20 or a registry key"
+          value={historyName.value}
+          onCommit={selectName}
+        />
+        {run.registry_keys.slice(0, 12).map((it) => (
+          <Name key={it} name={it} />
+        ))}
+      </p>
+      {historyName.value ? (
+        <NameHistory key={historyName.value} run={run} name={historyName.value} />
+      ) : (
+        <p class="card">Enter a name, or click one in any table, to follow it through every server and cache.</p>
+      )}
+    </>
+  );
+}
+
+export function NameHistory({ run, name }: { run: ShownRun; name: string }) {
+  const { answer, error, isPending } = useAnswer("history", { source: run.source, name });
+  const entries = useMemo(
+    () => [...Map.groupBy(answer?.changes ?? [], (it) => `${it.host} ${it.place} ${it.name}`).values()],
+    [answer],
+  );
+  if (!answer || isPending) return <Pending error={error} />;
+  const { changes, cut_at } = answer;
+  if (!changes.length) return <p>No host owns, stores or caches {name} in this run.</p>;
+  if (cut_at !== null && time.value >= cut_at)
+    return (
+      <p>
+        {name} has too many changes, so its history ends at <Moment at={cut_at - 1} />.
+      </p>
+    );
+  // An entry that has left a cache is of no further interest.
+  const isCache = (it: EntryChange) => it.place.includes("cache");
+  const now = entries
+    .flatMap((all) => all.findLast((it) => it.at <= time.value) ?? [])
+    .filter((it) => it.exists || !isCache(it));
+  now.sort((a, b) => +isCache(a) - +isCache(b) || a.name.localeCompare(b.name));
+  const ofKey = run.outcome.events.filter(
+    (it) => run.registry_keys.includes(name) && it.what.toLowerCase().includes(name.toLowerCase()),
+  );
+  const losses = ofKey.filter((it) => it.what.startsWith("loses ") && it.at <= time.value);
+  const events = [
+    ...ofKey,
+    ...changes.map(({ at, host, place, name, state }) => ({ at, who: host, what: `${place}: ${name} → ${state}` })),
+  ].sort((a, b) => a.at - b.at);
+  const next = events.findLastIndex((it) => it.at <= time.value) + 1;
+  const [earlier, later] = [events.findLast((it) => it.at < time.value), events[next]];
+  return (
+    <section class="history">
+      <h3>
+        {name} at {clock(time.value)}
+      </h3>
+      <Notes lines={[!now.length && "No host has it at this time."]} />
+      <List
+        items={now}
+        columns={["where", "name", "state", "since"]}
+        row={(it) => [
+          <>
+            <b>{it.host}</b> {it.place}
+          </>,
+          it.name,
+          it.state,
+          <Moment at={it.at} />,
+        ]}
+      />
+      {losses.length > 0 && (
+        <div class="card">
+          <b class="fail">Lost edits, latest first</b>
+          <Events events={losses.reverse()} limit={2} />
+        </div>
+      )}
+      {earlier && (
+        <h4>
+          Latest changes (<Link onClick={() => seek(earlier.at)}>go to the previous one</Link>)
+        </h4>
+      )}
+      <Events events={events.slice(Math.max(0, next - RECENT), next)} />
+      {later && (
+        <h4>
+          Later changes (<Link onClick={() => seek(later.at)}>go to the next one</Link>)
+        </h4>
+      )}
+      <Events events={events.slice(next)} limit={RECENT} />
+    </section>
+  );
+}

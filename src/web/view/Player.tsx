@@ -1,0 +1,127 @@
+// The playback controls, and the packets that move across the map.
+import { Fragment } from "preact";
+import { clock, duration, parseClock, SECOND } from "../shared/format";
+import { center, type Layout, route } from "../shared/layout";
+import { type Host, type Row, sentence } from "../shared/messages";
+import { boxOf, isActive, type Picture } from "../shared/picture";
+import { eventsPerFrame, FRAME, goTo, protocol, skipped, step } from "./playback";
+import { showError } from "./scenario";
+import { currentRows, filterName, isPlaying, seek, select, selection, show, time } from "./state";
+import { assign, Field } from "./widgets";
+
+/** The maximum number of messages that are drawn at once. */
+const PACKETS_MAX = 12;
+
+export function stepOnce(direction: -1 | 1) {
+  isPlaying.value = false;
+  step(direction).catch(showError);
+}
+
+export function Player({ picture }: { picture: Picture }) {
+  const [row, target] = [currentRows.value.at(-1), selection.value?.target];
+  const faults = picture.marks.filter((it) => isActive(picture, it, time.value)).map((it) => `↯ ${it.title}`);
+  const filters: [string | undefined, () => void][] = [
+    [target?.hosts.length ? target.name : "", () => select()],
+    [filterName.value, assign(filterName, "")],
+    [protocol.value, assign(protocol, "")],
+  ];
+  const enterTime = (text: string) => {
+    const at = parseClock(text);
+    if (at === undefined || at > picture.end) showError(new Error(`enter a time from 00:00 to ${clock(picture.end)}`));
+    else seek(at);
+  };
+  const caption = row ? sentence(row) : faults.join(" · ");
+  return (
+    <div class="player">
+      <div class="tools">
+        <button type="button" aria-label="Previous event" title="Previous event (key: ,)" onClick={() => stepOnce(-1)}>
+          ◂ Back
+        </button>
+        <button type="button" class="play" title="Key: p" onClick={assign(isPlaying, !isPlaying.value)}>
+          {isPlaying.value ? "Pause playback" : "Play"}
+        </button>
+        <button type="button" aria-label="Next event" title="Next event (key: .)" onClick={() => stepOnce(1)}>
+          Next ▸
+        </button>
+        <Field aria-label="Time" size={12} value={clock(time.value)} onCommit={enterTime} />
+        <select
+          aria-label="Speed"
+          value={eventsPerFrame.value}
+          onChange={(event) => {
+            eventsPerFrame.value = Number(event.currentTarget.value);
+          }}
+        >
+          {[1, 5, 25, 200].map((it) => (
+            <option key={it} value={it}>
+              {it}×
+            </option>
+          ))}
+        </select>
+        {filters.map(
+          ([name, clear], n) =>
+            name && (
+              <button
+                key={n}
+                type="button"
+                class="filter"
+                title="Remove this filter from playback and messages"
+                onClick={clear}
+              >
+                only {name} ✕
+              </button>
+            ),
+        )}
+      </div>
+      <p class="caption" title={caption} aria-live="polite">
+        {row && skipped.value >= SECOND && <mark>» skipped {duration(skipped.value)} of idle time</mark>} {caption}
+      </p>
+    </div>
+  );
+}
+
+export function Packets({ picture, layout: { places, width, height } }: { picture: Picture; layout: Layout }) {
+  const placeOf = (host?: Host) => host && places[boxOf(picture, host.index)];
+  const open = (row: Row) => {
+    seek(row.at);
+    goTo([row]);
+    show("Messages");
+  };
+  return currentRows.value
+    .filter((it) => it.label)
+    .slice(-PACKETS_MAX)
+    .map((row) => {
+      const from = placeOf(row.host);
+      if (!from) return null;
+      const ends = new Set(
+        [row.to, ...[...row.taken, ...row.lost].map((it) => it.host)].flatMap((it) => placeOf(it) ?? []),
+      );
+      ends.delete(from);
+      const paths = [...ends].map(
+        (to) =>
+          `M${route(places, from, to)
+            .map(center)
+            .map(({ x, y }) => `${x} ${y}`)
+            .join("L")}`,
+      );
+      // A message that reaches no other box only leaves its own.
+      const [main = `M${center(from).x} ${center(from).y}V${from.y - 14}`] = paths;
+      const isLost = row.lost.length > 0 && !row.taken.length;
+      return (
+        <Fragment key={`${row.at} ${row.order}`}>
+          <svg width={width} height={height} aria-hidden="true">
+            <path class={`trail ${isLost ? "lost" : ""}`} d={main + paths.slice(1).join("")} />
+          </svg>
+          <button
+            type="button"
+            class={`packet ${isLost ? "lost" : ""}`}
+            style={`offset-path:path("${main}");animation-duration:${FRAME * 0.8}ms`}
+            title={sentence(row)}
+            onClick={() => open(row)}
+          >
+            {isLost && "✕ "}
+            {row.label}
+          </button>
+        </Fragment>
+      );
+    });
+}

@@ -1,0 +1,60 @@
+// The values in a host's registry, each with a proposed edit, so that an experiment needs no typing.
+import type { Table } from "./api";
+import { act, editedKey, time } from "./state";
+import { Disclosure, List, Name, Notes } from "./widgets";
+
+export function Registry({ host, table }: { host: string; table: Table }) {
+  const checkpointed = table.rows.filter(([, , , checkpoint]) => checkpoint);
+  const row = (cells: string[]) => [<Value key={cells.join()} host={host} cells={cells} />];
+  return (
+    <>
+      {checkpointed.length > 0 && <h3>Checkpointed registry values</h3>}
+      <List items={checkpointed} limit={4} row={row} />
+      <Disclosure summary={checkpointed.length ? "Other registry values" : "Registry values"}>
+        <List items={[[], ...table.rows.slice(checkpointed.length)]} row={row} />
+        <Notes lines={[table.count > table.rows.length && "Use the filter below to find further values."]} />
+      </Disclosure>
+    </>
+  );
+}
+
+/** A form that sets one value. Without `cells`, it also asks for the key and the value's name. */
+function Value({ host, cells: [key, name, data = "0", checkpoint = ""] }: { host: string; cells: string[] }) {
+  const onSubmit = (event: SubmitEvent & { currentTarget: HTMLFormElement }) => {
+    event.preventDefault();
+    const form = new FormData(event.currentTarget);
+    const [path, value, text] = [key ?? form.get("key"), name ?? form.get("value"), String(form.get("data")).trim()];
+    // Anything that does not look like a TOML value is taken as a string.
+    const toml = /^(\d+$|0x[\da-f]+$|["'[{])/i.test(text) ? text : quote(text);
+    const keys = `set_registry = { on = ${quote(host)}, key = ${quote(String(path))}, value = ${quote(String(value))}, data = ${toml} }`;
+    editedKey.value = checkpoint;
+    act(`${host}: Set ${value} to ${toml}`, { kind: "step", keys, at: time.value });
+  };
+  return (
+    <form class="tools" onSubmit={onSubmit}>
+      {key === undefined ? (
+        <>
+          <input name="key" required aria-label="Key" placeholder="Software\Example" size={16} />
+          <input name="value" aria-label="Value name" placeholder="Value name" size={10} />
+        </>
+      ) : (
+        <span class="value">
+          {key === checkpoint ? <Name name={key} /> : key} <b>{name || "(default)"}</b> = {data}
+        </span>
+      )}
+      <button type="submit" aria-label={`Set ${name ?? "the value"} to`}>
+        Set to
+      </button>
+      <input name="data" required aria-label="New data" size={10} defaultValue={proposal(data)} />
+    </form>
+  );
+}
+
+const quote = (text: string) => (/^[^']*\\[^']*$/.test(text) ? `'${text}'` : JSON.stringify(text));
+
+/** Returns data of the same type that is easy to tell from the old data, as TOML. */
+function proposal(data: string) {
+  if (/^\d+$/.test(data)) return String((Number(data) + 1000) % 2 ** 32);
+  if (data.startsWith("hex ")) return `{ hex = "${data.slice(4)} ff" }`;
+  return data.startsWith("[") ? '["edited"]' : '"edited"';
+}

@@ -1,0 +1,93 @@
+// Opens and saves scenarios, and follows changes that other programs make to them.
+import { batch, computed, signal } from "@preact/signals";
+import { ask } from "./api";
+import { commit, generation, notice, showError, version } from "./scenario";
+
+/** The interval at which files are checked for changes, in milliseconds. */
+const POLL_INTERVAL = 500;
+
+/** The text and revision with which each file was last opened or saved. */
+const stored = signal<Record<string, { text: string; revision: string | null }>>({});
+/** The options of the command line. */
+export const launch = signal<{ file: string | null; seed: string | null }>();
+export const isModified = computed(
+  () => !!version.value && stored.value[version.value.file]?.text !== version.value.text,
+);
+/** Whether the file has changed on disk while the page has unsaved changes, or has become unreadable. */
+export const conflict = signal<"changed" | "missing">();
+export const isDisconnected = signal(false);
+
+/** The files that have been saved, to which the seed of the command line no longer applies. */
+const saved = new Set<string>();
+let isSaving = false;
+
+export async function start() {
+  launch.value = await ask("start", {});
+  if (launch.value.file === null) return;
+  await open(launch.value.file, false).catch(showError);
+  for (;;) {
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL));
+    if (!document.hidden)
+      isDisconnected.value = await poll().then(
+        () => false,
+        () => true,
+      );
+  }
+}
+
+export async function open(name: string, is_example: boolean, change = `Open ${name}`) {
+  const file = await ask("open", { name, is_example });
+  const seed = !saved.has(name) && launch.value?.seed;
+  const text = seed ? await ask("variant", { source: { name, is_example, ...file }, seed, picks: [] }) : file.text;
+  batch(() => {
+    stored.value = { ...stored.value, [name]: { text, revision: file.revision } };
+    generation.value = file.generation;
+    conflict.value = undefined;
+    commit({ name, is_example, text, file: name, change });
+  });
+}
+
+export const reload = (file: string) => open(file, false, `${file} has changed on disk`);
+
+/** Saves the current text as `file`, which must be new or unchanged on disk. */
+export async function save(file: string) {
+  const current = version.value;
+  if (!current || isSaving) return;
+  isSaving = true;
+  try {
+    const { text } = current;
+    const revision = await ask("save", {
+      name: file,
+      text,
+      revision: file === current.file ? stored.value[file]?.revision : null,
+    });
+    saved.add(file);
+    stored.value = { ...stored.value, [file]: { text, revision } };
+    conflict.value = undefined;
+    if (file !== current.file && version.value === current) commit({ ...current, file, change: `Save as ${file}` });
+    notice.value = { text: `Saved ${file}.` };
+  } finally {
+    isSaving = false;
+  }
+}
+
+/** Passes the current text to the browser as a download. */
+export function download() {
+  if (!version.value) return;
+  const { text, file, is_example } = version.value;
+  const link = { href: URL.createObjectURL(new Blob([text])), download: file.split("/").at(-1) };
+  Object.assign(document.createElement("a"), link).click();
+  if (is_example) stored.value = { ...stored.value, [file]: { text, revision: null } };
+  notice.value = { text: `Downloaded ${link.download}. Any files that it names must be in the same folder.` };
+}
+
+async function poll() {
+  const [current, known] = [version.value, stored.value];
+  if (!current || current.is_example) return;
+  const found = await ask("poll", { name: current.file });
+  if (isSaving || current !== version.value || known !== stored.value) return;
+  const hasChanged = current.file in known && found.revision !== known[current.file]?.revision;
+  if (hasChanged && found.revision && !isModified.value) return reload(current.file);
+  generation.value = found.generation;
+  conflict.value = hasChanged ? (found.revision ? "changed" : "missing") : undefined;
+}

@@ -1,0 +1,112 @@
+// What the user is looking at: the moment, the selected part or name, and the panel.
+import { batch, computed, effect, signal, untracked } from "@preact/signals";
+import { clamp, MINUTE, SECOND, shortClock } from "../shared/format";
+import type { Row } from "../shared/messages";
+import { boxOf, type HostRanges, type Lane, lanesOf, type MapNode, sizeOf } from "../shared/picture";
+import { ask, type Entry } from "./api";
+import { rewrite, run, type ShownRun, showError } from "./scenario";
+
+export const TABS = ["Result", "Changes", "Inspect", "Messages", "History", "Edit", "Explore"] as const;
+export type Tab = (typeof TABS)[number];
+
+export const tab = signal<Tab>("Result");
+export const time = signal(0);
+/** The time of everything that needs a replay. It stands still while the slider is being dragged. */
+export const settledTime = signal(0);
+/** The messages or events at which playback stands, in order. */
+export const currentRows = signal<Row[]>([]);
+export const isPlaying = signal(false);
+/** The name or registry key whose history is shown. */
+export const historyName = signal("");
+/** The name to which messages and playback are restricted. */
+export const filterName = signal("");
+/** The checkpointed key that the user has last edited. */
+export const editedKey = signal("");
+
+/** The selection is kept by name, so that it carries over to the next run. */
+const selected = signal<{ node: string; host?: string }>();
+const parentOf = (node: MapNode) => run.value?.picture.nodes[node.parent ?? -1]?.name;
+const keyOf = (node: MapNode) => [node.kind, parentOf(node), node.name].join("\n");
+
+/** The selected node, the lanes of its hosts, the one selected host if any, and the target of actions. */
+export const selection = computed(() => {
+  const picture = run.value?.picture;
+  const node = picture?.nodes.find((it) => keyOf(it) === selected.value?.node);
+  if (!picture || !node) return undefined;
+  const members = node.kind === "hosts" ? lanesOf(picture, node) : [];
+  const lane = members.find((it) => sizeOf(node.hosts) === 1 || it.name === selected.value?.host);
+  const hosts: HostRanges = typeof lane?.host === "number" ? [[lane.host, lane.host + 1]] : node.hosts;
+  return {
+    node,
+    members,
+    lane,
+    target: { kind: node.kind, name: (lane ?? node).name, hosts, cluster: parentOf(node) },
+  };
+});
+
+/** Opens a panel and moves the keyboard focus to it. */
+export function show(name: Tab) {
+  tab.value = name;
+  document.getElementById("panel")?.focus();
+}
+
+export function select(node?: MapNode, host?: string) {
+  selected.value = node && { node: keyOf(node), host };
+  if (!node || tab.value === "Messages") return;
+  filterName.value = "";
+  show("Inspect");
+}
+
+export function selectLane({ host, name }: Lane) {
+  const picture = run.value?.picture;
+  select(picture?.nodes[boxOf(picture, host ?? -1)], name);
+}
+
+export function selectName(name: string) {
+  historyName.value = filterName.value = name;
+  select();
+  show("History");
+}
+
+/** Moves to a moment and stops playback. */
+export function seek(at: number, isFinal = true) {
+  batch(() => {
+    time.value = clamp(Math.round(at), 0, run.value?.picture.end ?? 0);
+    if (isFinal) settledTime.value = time.value;
+    currentRows.value = [];
+    isPlaying.value = false;
+  });
+}
+
+/** Adds a fault or step to the scenario, and moves on a little, so that the map shows its effect. */
+export function act(label: string, entry: Entry) {
+  const end = run.value?.picture.end ?? 0;
+  const ahead = Math.min(MINUTE, end / 60, (end - entry.at) / 2, ((entry.lasts ?? Infinity) * SECOND) / 2);
+  rewrite(`${label} at ${shortClock(entry.at)}`, (source) => ask("append", { source, entry })).then(() => {
+    seek(entry.at + (entry.kind === "instant-fault" ? 0 : Math.floor(ahead / SECOND) * SECOND));
+    show("Changes");
+  }, showError);
+}
+
+/** Returns the first failure, or else a round time before the first fault at which the network has probably started. */
+function openingTime({ picture: { marks, end }, change_at }: ShownRun) {
+  const failures = marks.filter((it) => it.kind === "failure" && it.at < end).map((it) => it.at);
+  if (failures.length) return Math.min(...failures);
+  const calm = Math.min(end / 3, ...marks.map((it) => it.at * 0.75).filter((at) => at >= 3 * MINUTE));
+  return change_at ?? calm - (calm % (calm > MINUTE ? MINUTE : SECOND));
+}
+
+let shownSource: ShownRun["source"] | undefined;
+effect(() => {
+  const next = run.value;
+  if (!next || next.source === shownSource) return;
+  const isFirst = !shownSource;
+  shownSource = next.source;
+  untracked(() => {
+    if (next.before) return seek(time.value);
+    seek(openingTime(next));
+    select();
+    historyName.value = filterName.value = editedKey.value = "";
+    if (!isFirst && tab.value !== "Edit") tab.value = "Result";
+  });
+});

@@ -1,0 +1,121 @@
+//! The map, tables, histories, messages and explanations of a run.
+
+use crate::support::*;
+use serde_json::{Value, json};
+use winstorm_test_support::digests::on_two_threads;
+use winstorm_view::{Session, SessionOptions};
+
+#[test]
+fn the_examples_are_the_shipped_scenarios_and_have_their_digests() {
+    let listed = Page::new(None).ask("examples", json!({}));
+    assert_eq!(
+        list(&listed).len(),
+        winstorm_test_support::files_in(&["scenarios"], &[".toml"]).len()
+    );
+    on_two_threads(&[quick_examples(), vec!["client/lmhosts.toml".into()]].concat(), |name| {
+        let page = Page::new(None);
+        let plan = winstorm_test_support::lab::file_plan(
+            &winstorm::plugins(),
+            format!("scenarios/{name}"),
+            &[],
+        );
+        let digest = winstorm_explore::run("", &plan.into(), Default::default()).unwrap().digest;
+        assert_eq!(
+            page.run(&page.example(name))["outcome"]["digest"],
+            format!("{digest:016x}"),
+            "{name}"
+        );
+    });
+}
+
+#[test]
+fn the_map_folds_similar_hosts_knows_the_state_of_each_and_ignores_faults() {
+    let page = Page::new(None);
+    let single = String::from_iter((1..=90).map(|n| format!("host.pc-{n}.on = 'south'\n")));
+    let before = source(&(SITES.to_string() + &single));
+    let after =
+        page.fault(&page.fault(&before, "crash = 'pc-90'", 9, None), "link_down = 'wan'", 10, None);
+    let [before, after] = [before, after].map(|it| page.run(&it)["picture"].take());
+    for picture in [&before, &after] {
+        let names = Vec::from_iter(list(&picture["nodes"]).iter().map(|it| text(&it["name"])));
+        assert_eq!(names, ["north", "south", "wan", "wins", "files", "near", "pc", "far"]);
+    }
+    assert_eq!(
+        [&after["nodes"][2]["faults"], &after["nodes"][2]["joins"]],
+        [&json!([1]), &json!([0, 1])]
+    );
+    let lane = list(&after["lanes"]).iter().find(|it| it["name"] == "pc-90").unwrap();
+    assert_eq!(list(&lane["times"]).last(), Some(&json!(9 * MINUTE)));
+}
+
+#[test]
+fn tables_and_histories_follow_the_time() {
+    let (page, source) = (Page::new(None), source(SITES));
+    let has_files = |at: u64| {
+        let tables = page
+            .ask(
+                "tables",
+                json!({ "source": source, "host": "wins", "at": at, "filter": "files<2" }),
+            )
+            .to_string();
+        assert!(!tables.contains("NEAR"));
+        tables.contains("FILES<20>")
+    };
+    let history = page.ask("history", json!({ "source": source, "name": "FILES<20>" }));
+    let on = |host: &str| list(&history["changes"]).iter().find(|it| it["host"] == host).unwrap();
+    let registered = on("wins")["at"].as_u64().unwrap();
+    assert_eq!([0, registered - 1, registered].map(has_files), [false, false, true]);
+    assert!(text(&on("far-6")["place"]).contains("cache"));
+}
+
+#[test]
+fn excerpts_are_bounded_and_filtered_and_agree_where_they_overlap() {
+    let (page, source) = (Page::new(None), source(&SITES.replace("\"1h\"", "\"12h\"")));
+    let (first, rows) = page.rows(&source, 400 * MINUTE, &json!({}));
+    let until = first["until"].as_u64().unwrap();
+    let (second, next) = page.rows(&source, until, &json!({}));
+    let overlap = |it: &&Row| (second["from"].as_u64().unwrap()..=until).contains(&it.at);
+    assert!((1000..1020).contains(&rows.len()) && rows.iter().filter(overlap).count() >= 300);
+    assert!(rows.iter().filter(overlap).eq(next.iter().filter(overlap)));
+
+    let all = |filter: Value, fits: &dyn Fn(&Row) -> bool| {
+        let rows = page.rows(&source, 0, &filter).1;
+        assert!(rows.len() > 1 && rows.iter().all(fits), "{filter}");
+    };
+    all(json!({ "protocol": "nbt" }), &|it| it.protocol == "nbt");
+    all(json!({ "name": "near#20" }), &|it| it.text.contains("NEAR<20>"));
+    all(json!({ "name": "Near" }), &|it| it.text.contains("NEAR<"));
+    all(json!({ "hosts": [[2, 3]] }), &|it| it.host == 2 || it.host < 2 && it.position.is_some());
+}
+
+#[test]
+fn a_failed_expectation_and_a_failed_lookup_are_explained() {
+    let page = Page::new(None);
+    let source = page.fault(&source(SITES), "link_down = 'wan'", 20, None);
+    let source = page.fault(&source, "pause = 'near'", 2, Some(1));
+    let mut lookup = page.run(&source)["lookup_problems"][0]["last"].take();
+    lookup["source"] = source.clone();
+    for why in [
+        page.ask("why", json!({ "source": source, "expectation": 0 })),
+        page.ask("why_lookup", lookup),
+    ] {
+        assert!(why["causes"].to_string().contains("wan"), "{why}");
+        let faults = list(&why["events"]).iter().filter(|it| it["who"] == "fault");
+        assert!(faults.clone().all(|it| it["at"] == 20 * MINUTE), "{why}");
+    }
+}
+
+#[test]
+fn a_canceled_run_is_not_kept_and_an_oversized_one_is_refused() {
+    let (page, request) = (Page::new(None), json!({ "source": source(SITES) }));
+    assert_eq!(
+        page.messages("run", request.clone(), 0),
+        [json!({ "error": "the request was canceled" })]
+    );
+    assert_eq!(page.ask("run", request.clone())["picture"]["end"], 60 * MINUTE);
+    let small = Page(Session::new(
+        winstorm::plugins(),
+        SessionOptions { memory: Some(1000), ..Default::default() },
+    ));
+    assert!(small.try_ask("run", request).unwrap_err().contains("of memory"));
+}

@@ -1,0 +1,8 @@
+//! Tests of the requests behind `winstorm view`. `tests/page/view.py` tests the page in a browser.
+
+mod actions;
+mod files;
+mod http;
+mod inspection;
+mod jobs;
+mod support;
