@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use xshell::{Shell, cmd};
 
-use crate::ci::conda_path;
+use crate::tools::conda_path;
 
 /// The tools, each with the conda-forge package that is fetched if the tool is not installed.
 const TOOLS: [(&str, &str); 2] = [("mdbook", "mdbook=0.5"), ("lychee", "lychee=0.23")];

@@ -4,7 +4,6 @@
 //! compile. A failed step does not stop the others, so one run reports every failure.
 
 use std::fs::File;
-use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -13,7 +12,8 @@ use xshell::{Shell, cmd};
 
 use self::Action::{Background, Foreground};
 use self::Tier::{Always, Full};
-use crate::{RELEASE_TESTS, layers, release, scenarios, target_dir};
+use crate::tools::conda_path;
+use crate::{RELEASE_TESTS, layers, release, scenarios, target_dir, web};
 
 #[derive(Copy, Clone, PartialEq)]
 enum Tier {
@@ -46,6 +46,7 @@ const STEPS: &[Step] = &[
     step("format", Always, Foreground(|sh| Ok(cmd!(sh, "cargo fmt --all --check").run()?))),
     step("layers", Always, Foreground(layers::check)),
     step("book", Always, Foreground(crate::book::check)),
+    step("web", Always, Foreground(|sh| web::npm(sh, "check"))),
     step("main-job", Always, Foreground(main_job)),
     step("samba-suites", Always, Background(&["tests/samba/suites.sh"])),
     step("samba-browser", Always, Background(&["tests/samba/browser.sh"])),
@@ -61,9 +62,11 @@ const STEPS: &[Step] = &[
     step("faults", Always, Background(&["tests/faults/run.sh"])),
     step("scenarios", Always, Foreground(scenarios::run_twice)),
     step("pages", Always, Foreground(pages)),
+    step("view", Always, Foreground(view)),
     step("tables", Always, Foreground(tables)),
     step("test-release", Always, Foreground(test_release)),
     step("benches", Full, Foreground(benches)),
+    step("playground", Full, Foreground(web::check_playground)),
     step("growth", Full, Foreground(growth)),
     step("sweeps", Full, Foreground(sweeps)),
     step(
@@ -216,6 +219,11 @@ fn pages(sh: &Shell) -> Result<()> {
     Ok(cmd!(sh, "bash tests/page/pages.sh").run()?)
 }
 
+/// Clicks through `winstorm view` in headless Chromium.
+fn view(sh: &Shell) -> Result<()> {
+    Ok(web::browser_script(sh, "view", &crate::winstorm(sh, "release")?).run()?)
+}
+
 /// Runs the queries of `docs/tables.md` in DuckDB and polars.
 fn tables(sh: &Shell) -> Result<()> {
     let winstorm = crate::winstorm(sh, "release")?;
@@ -281,28 +289,6 @@ fn msrv(sh: &Shell) -> Result<()> {
         }
     }
     Ok(())
-}
-
-/// Installs `package` from conda-forge in the target directory, and returns a `PATH` that has it.
-pub(crate) fn conda_path(sh: &Shell, package: &str) -> Result<String> {
-    Ok(format!("{}:{}", conda_prefix(sh, package)?.join("bin").display(), sh.var("PATH")?))
-}
-
-/// Installs the space-separated `packages` from conda-forge in the target directory, and returns
-/// their prefix.
-pub(crate) fn conda_prefix(sh: &Shell, packages: &str) -> Result<PathBuf> {
-    let prefix = target_dir(sh).join("conda").join(packages.replace(['=', ' '], "-"));
-    // The marker file distinguishes a complete installation from an interrupted one.
-    let (done, list) = (prefix.join("installed"), packages.split(' '));
-    if !done.exists() {
-        sh.remove_path(&prefix)?;
-        cmd!(sh, "micromamba create --yes --quiet --prefix {prefix} -c conda-forge {list...}")
-            .ignore_stdout()
-            .run()
-            .with_context(|| format!("install {packages}, or micromamba to fetch it"))?;
-        sh.write_file(done, "")?;
-    }
-    Ok(prefix)
 }
 
 #[cfg(test)]

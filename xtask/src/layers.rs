@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use xshell::{Shell, cmd};
 
 const PROTOCOLS: [&str; 5] = ["netbios", "dhcp", "dns", "browser", "cluster"];
-const PROTOCOL_INDEPENDENT: [&str; 4] = ["sim", "scenario", "explore", "report"];
+const PROTOCOL_INDEPENDENT: [&str; 5] = ["sim", "scenario", "explore", "report", "view"];
 const SIMULATOR: [&str; 2] = ["sim", "scenario"];
 
 /// Checks that no crate depends on a forbidden one, directly or indirectly, and that the files

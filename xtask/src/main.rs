@@ -10,6 +10,8 @@ mod measure;
 mod process;
 mod release;
 mod scenarios;
+mod tools;
+mod web;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -20,6 +22,8 @@ use xshell::{Shell, cmd};
 const USAGE: &str = "\
 usage: cargo xtask ci [--full] [--only STEP,..] [--skip STEP,..] [--list]
        cargo xtask regenerate
+       cargo xtask screenshots
+       cargo xtask playground
        cargo xtask release [--profile NAME] [--max-events N]
        cargo xtask bench [COMMIT] [--only WORKLOAD,..]
        cargo xtask measure [TOPIC [ARGUMENT..]]";
@@ -42,6 +46,10 @@ fn run() -> Result<()> {
     match args[..] {
         ["ci", ref options @ ..] => ci::run(&sh, options),
         ["regenerate"] => regenerate(&sh),
+        ["screenshots"] => {
+            Ok(web::browser_script(&sh, "screenshots", &winstorm(&sh, "release")?).run()?)
+        }
+        ["playground"] => web::build_playground(&sh, &target_dir(&sh).join("playground.html")),
         ["release", ref options @ ..] => release::run(&sh, options),
         ["bench", ref options @ ..] => bench::run(&sh, options),
         ["measure", ref args @ ..] => measure::run(&sh, args),
@@ -55,6 +63,7 @@ fn run() -> Result<()> {
 
 /// Rewrites every generated file.
 fn regenerate(sh: &Shell) -> Result<()> {
+    web::npm(sh, "build")?;
     let _regenerate = sh.push_env("WINSTORM_REGENERATE", "1");
     let tests = || cmd!(sh, "cargo test {RELEASE_TESTS...} --tests");
     let generators = ["--", "generated_", "--include-ignored"];

@@ -30,7 +30,8 @@ topics (see results/README.md):
   rehearsal [SEED..]           predictions and checklists against live Samba, BIND and dnsmasq
   scale                        100,000 and 1,000,000 clients
   search                       the runs that a search needs for each injected bug, and its speed
-  serve [FOLDER]               the throughput of `winstorm serve wins` beside Samba";
+  serve [FOLDER]               the throughput of `winstorm serve wins` beside Samba
+  view                         how soon `winstorm view` responds to a click";
 
 /// Measures the topic that `args` name, or lists the topics.
 pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
@@ -40,7 +41,7 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
             sh.set_var("WINSTORM", winstorm(sh, "dist")?);
             cmd!(sh, "unshare --net python3 tests/measure/admin.py {args...}").run()?;
         }
-        [topic @ ("audit" | "engines" | "page" | "search"), ref args @ ..] => {
+        [topic @ ("audit" | "engines" | "page" | "search" | "view"), ref args @ ..] => {
             let profile = if topic == "audit" { "dist" } else { "release" };
             sh.set_var("WINSTORM", winstorm(sh, profile)?);
             let script = cmd!(sh, "python3 tests/measure/{topic}.py {args...}");

@@ -46,13 +46,14 @@ pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
     cmd!(sh, "strip -o {program} {linux}").run()?;
     cmd!(sh, "x86_64-w64-mingw32-strip -o {exe} {windows}").run()?;
     let package = debian::build(sh, &program, &files)?;
+    crate::web::build_playground(sh, &files.join("playground.html"))?;
 
     let commit = cmd!(sh, "git describe --always --dirty --exclude=*").read().unwrap_or_default();
     println!("winstorm {VERSION}, commit {commit}, profile {profile}");
     println!("{}\n", cmd!(sh, "wine --version").ignore_stderr().read()?);
     {
         let _files = sh.push_dir(&files);
-        let names = ["winstorm", "winstorm.exe", &package];
+        let names = ["winstorm", "winstorm.exe", &package, "playground.html"];
         for name in names {
             println!("{:5.1} MB  {name}", files.join(name).metadata()?.len() as f64 / 1e6);
         }

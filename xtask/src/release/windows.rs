@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use xshell::{Shell, cmd};
 
-use crate::ci::conda_prefix;
+use crate::tools::{conda_cargo, conda_prefix, has_target};
 use crate::{profile_dir, target_dir};
 
 const GNU: &str = "x86_64-pc-windows-gnu";
@@ -22,11 +22,9 @@ pub(super) fn build(sh: &Shell, profile: &str) -> Result<PathBuf> {
         let version = rust_version(sh)?;
         let rust = conda_prefix(sh, &format!("rust={version} rust-src={version}"))
             .with_context(|| format!("alternatively, run `rustup target add {GNU}`"))?;
-        cmd!(sh, "{rust}/bin/cargo build -Zbuild-std=std,panic_unwind")
-            .env("RUSTC", rust.join("bin/rustc"))
+        conda_cargo(sh, &rust)
+            .args(["build", "-Zbuild-std=std,panic_unwind"])
             .env("RUSTC_BOOTSTRAP", "1")
-            // `cargo xtask` points this to its own toolchain, which would replace the sysroot.
-            .env_remove("LD_LIBRARY_PATH")
     };
     let options = ["--locked", "--bin", "winstorm", "--profile", profile, "--target", GNU];
     cargo.args(options).arg("--target-dir").arg(&out).run()?;
@@ -44,11 +42,6 @@ pub(crate) fn check(sh: &Shell) -> Result<()> {
     }
     let check = cmd!(sh, "nice cargo check --locked --bin winstorm --target {target}");
     Ok(check.env("CARGO_ENCODED_RUSTFLAGS", flags).run()?)
-}
-
-fn has_target(sh: &Shell, target: &str) -> bool {
-    let libraries = cmd!(sh, "rustc --print target-libdir --target {target}").read();
-    libraries.is_ok_and(|folder| sh.path_exists(folder))
 }
 
 fn rust_version(sh: &Shell) -> Result<String> {

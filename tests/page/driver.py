@@ -1,0 +1,110 @@
+"""Starts `winstorm view` and drives its page in headless Chromium. WINSTORM names the program."""
+
+import atexit
+import contextlib
+import functools
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+
+from playwright.sync_api import expect, sync_playwright
+
+WINSTORM = os.environ.get("WINSTORM", "target/release/winstorm")
+# A limit for a hung test, in milliseconds. It is not a target for speed.
+PATIENCE = int(os.environ.get("WINSTORM_PATIENCE", 120_000))
+expect.set_options(timeout=PATIENCE)
+
+
+@functools.cache
+def browser():
+    playwright = sync_playwright().start()
+    atexit.register(playwright.stop)
+    return playwright.chromium.launch(executable_path=shutil.which("chromium"))
+
+
+def digest_of(file):
+    """Returns the digest that `winstorm run` prints."""
+    return json.loads(subprocess.run([WINSTORM, "run", file, "--format", "json"], capture_output=True).stdout)["digest"]
+
+
+def factory(folder):
+    """Imports the factory of docs/retire, and returns the scenario's path."""
+    file, exports = pathlib.Path(folder, "factory.toml"), sorted(pathlib.Path("docs/retire").glob("*.txt"))
+    subprocess.run([WINSTORM, "import", *exports, "--out", file], check=True, capture_output=True)
+    return file
+
+
+class View:
+    """The page at `url`. `requests` lists the kinds of request that it has sent, other than polls."""
+
+    def __init__(self, url):
+        self.page = browser().new_page(viewport={"width": 1280, "height": 800})
+        self.page.set_default_timeout(PATIENCE)
+        self.url, self.requests, self.problems = url, [], []
+        self.page.on("pageerror", lambda error: self.problems.append(error.stack))
+        self.page.on("console", lambda it: it.type == "error" and self.problems.append(it.text))
+        self.page.on("request", self.record)
+        self.page.goto(url)
+        self.panel, self.status = self.page.locator("#panel"), self.page.locator(".status")
+        self.verdict = self.page.locator("h1 .verdict")
+
+    def record(self, request):
+        if not request.url.startswith((self.url, "blob:")):
+            self.problems.append(f"the page fetches {request.url}")
+        self.requests += set(json.loads(request.post_data or "{}")) - {"poll"}
+
+    def button(self, name):
+        return self.page.get_by_role("button", name=name, exact=True).first
+
+    def node(self, name):
+        return self.page.locator(f".node[aria-label^={json.dumps(name + ';')}]")
+
+    def tab(self, name):
+        self.page.get_by_role("tab", name=name).click()
+
+    def enter(self, label, text):
+        field = self.page.get_by_role("textbox", name=label, exact=True)
+        field.fill(text)
+        field.press("Enter")
+
+    def settle(self):
+        self.verdict.wait_for()
+        expect(self.page.locator("[aria-busy=true]")).to_have_count(0)
+
+    def act(self, node, action):
+        """Clicks a node and one of its actions, and waits for the changes."""
+        self.node(node).click()
+        self.button(action).click()
+        expect(self.panel.locator("h2")).to_have_text(re.compile(re.escape(f"{node}: {action}")))
+        self.settle()
+
+    def open_example(self, name):
+        self.page.get_by_label("Find a scenario").fill(name)
+        self.page.locator(".examples li button").first.click()
+        expect(self.page.locator(".examples")).to_have_count(0)
+        self.settle()
+
+    def digest(self):
+        self.settle()
+        self.tab("Result")
+        return self.page.inner_text("#digest")
+
+    def close(self):
+        self.page.close()
+        assert not self.problems, self.problems
+
+
+@contextlib.contextmanager
+def served(*arguments):
+    """Yields the View of `winstorm view ARGUMENTS`, whose `server` is the process."""
+    command = [WINSTORM, "view", "--no-open", *arguments]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as server:
+        try:
+            with contextlib.closing(View(server.stdout.readline().strip())) as view:
+                view.server = server
+                yield view
+        finally:
+            server.kill()

@@ -1,0 +1,88 @@
+//! The front end in `src/web`, its tests in a browser, and `playground.html`.
+
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use xshell::{Cmd, Shell, cmd};
+
+use crate::target_dir;
+use crate::tools::{conda_cargo, conda_prefix, has_target};
+
+const WASM: &str = "wasm32-unknown-unknown";
+/// The compiler that is fetched if the installed one lacks the target. conda-forge does not have the
+/// target for every version.
+const CONDA_RUST: &str = "1.96.0";
+
+/// Installs the locked packages and runs a script of `src/web/package.json`.
+pub(crate) fn npm(sh: &Shell, script: &str) -> Result<()> {
+    let _web = sh.push_dir("src/web");
+    cmd!(sh, "npm ci --ignore-scripts --no-audit --no-fund")
+        .run()
+        .context("the front end needs Node.js 20 or later")?;
+    Ok(cmd!(sh, "npm run {script}").run()?)
+}
+
+/// Returns the command that runs a script of `tests/page` against `program` in headless Chromium.
+pub(crate) fn browser_script<'a>(sh: &'a Shell, name: &str, program: &Path) -> Cmd<'a> {
+    cmd!(sh, "python3 -B tests/page/{name}.py")
+        .env("WINSTORM", program)
+        .env("PYTHONPATH", target_dir(sh).join("playwright"))
+}
+
+/// Builds the playground as the file `page`.
+pub(crate) fn build_playground(sh: &Shell, page: &Path) -> Result<()> {
+    let cargo = if has_target(sh, WASM) {
+        cmd!(sh, "cargo")
+    } else {
+        let rust = conda_prefix(sh, &format!("rust={CONDA_RUST} rust-std-{WASM}={CONDA_RUST}"))
+            .with_context(|| format!("alternatively, run `rustup target add {WASM}`"))?;
+        conda_cargo(sh, &rust)
+    };
+    let out = target_dir(sh).join("wasm");
+    cargo
+        .args([
+            "build",
+            "--locked",
+            "--release",
+            "--package",
+            "winstorm-playground",
+            "--target",
+            WASM,
+        ])
+        .env("CARGO_TARGET_DIR", &out)
+        .env("CARGO_PROFILE_RELEASE_STRIP", "true")
+        // The DHCP and DNS codecs depend on `getrandom`, which no run calls.
+        .env("RUSTFLAGS", "--cfg getrandom_backend=\"unsupported\"")
+        .run()?;
+    let module = out.join(WASM).join("release/winstorm_playground.wasm");
+    let packed = cmd!(sh, "gzip -9 --no-name --stdout {module}").output()?.stdout;
+    let module = cmd!(sh, "base64 --wrap=0").stdin(packed).read()?;
+
+    let read = |name: &str| sh.read_file(format!("src/view/generated/{name}"));
+    let (style, script, worker) = (read("view.css")?, read("view.js")?, read("worker.js")?);
+    let policy = "default-src 'none'; script-src 'unsafe-inline' 'wasm-unsafe-eval'; worker-src blob:; \
+                  style-src 'unsafe-inline'; img-src data:";
+    let head = format!(
+        "<meta http-equiv=\"Content-Security-Policy\" content=\"{policy}\">\n<style>{style}</style>"
+    );
+    let scripts = format!(
+        "<script id=\"module\" type=\"text/plain\">{module}</script>\n\
+         <script id=\"worker\" type=\"text/plain\">{worker}</script>\n<script>{script}</script>"
+    );
+    let mut html = sh.read_file("src/view/index.html")?;
+    for (tag, inline) in [
+        (r#"<link rel="stylesheet" href="view.css">"#, head),
+        (r#"<script src="view.js"></script>"#, scripts),
+    ] {
+        ensure!(html.contains(tag), "index.html has no {tag}");
+        html = html.replace(tag, &inline);
+    }
+    Ok(sh.write_file(page, html)?)
+}
+
+/// Builds `playground.html` in the target directory, and compares its runs with those of the program.
+pub(crate) fn check_playground(sh: &Shell) -> Result<()> {
+    let page = target_dir(sh).join("playground.html");
+    build_playground(sh, &page)?;
+    Ok(browser_script(sh, "playground", &crate::winstorm(sh, "release")?).arg(page).run()?)
+}
