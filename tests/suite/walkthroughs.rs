@@ -11,6 +11,9 @@
 //! | `<!-- output -->` | The block is the output of the last command, without the elapsed time. |
 //! | `<!-- output: A; B -->` | The same, but only the paragraphs that start with A or B. |
 //! | `<!-- image: PATH -->` | The image is a copy of the file PATH, after the page's last command. |
+//! | `<!-- screenshot -->` | The image comes from `cargo xtask screenshots`, and is not compared. |
+//!
+//! `winstorm view` does not end by itself, so `check` is run on its file instead.
 //!
 //! The commands take hundreds of runs, so only release builds run them by default. The environment
 //! variable `WINSTORM` names a program to use instead of the one that Cargo built.
@@ -106,6 +109,9 @@ fn check_page(path: &Path, folder: &Path) {
         let marker = std::mem::replace(&mut marker, next_marker);
         let Some(language) = line.strip_prefix("```") else {
             if let Some((_, target)) = line.split_once("](").filter(|_| line.starts_with("![")) {
+                if marker == Some(("screenshot", "")) {
+                    continue;
+                }
                 let Some(("image", source)) = marker else { panic!("no marker checks {line}") };
                 images
                     .push((folder.join(source), path.with_file_name(target.trim_end_matches(')'))));
@@ -127,7 +133,8 @@ fn check_page(path: &Path, folder: &Path) {
                 for line in body.lines() {
                     if let Some(rest) = COMMAND_PREFIXES.iter().find_map(|it| line.strip_prefix(it))
                     {
-                        output = run(folder, rest, code);
+                        let check = rest.strip_prefix("view ").map(|file| format!("check {file}"));
+                        output = run(folder, check.as_deref().unwrap_or(rest), code);
                     }
                 }
             }
