@@ -727,7 +727,8 @@ fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     };
     let doubt = move |seen: &ObservedCluster, view: &View<'_>, within: (SimTime, SimTime)| {
         let longest = seen.longest_outage(group, within).map_or(SimDuration::ZERO, |it| it.0);
-        if is_final(range.holds(longest)) && !longest.is_zero() {
+        let is_too_long = range.at_most.is_some_and(|most| longest > most);
+        if is_too_long || is_final(range.holds(longest)) && !longest.is_zero() {
             return None;
         }
         if !seen.was_online(group, within.1) {
