@@ -240,9 +240,7 @@ impl Driver {
             if event.payload & !kind::INDEX == kind::BEGIN {
                 self.occurrences[index].cut_off = cut_off;
             }
-        }
-        if event.payload & !kind::INDEX == kind::STEP {
-            self.note_repairs(now);
+            self.note_repairs(now, event.payload & !kind::INDEX == kind::STEP, world);
         }
         while let Some(host) = self.action_state.delayed_boots.pop() {
             self.attribute_delayed_effect(host, true, now, world);
@@ -258,15 +256,17 @@ impl Driver {
         }
     }
 
-    /// Records the end of each outage without `lasts` whose hosts a step has powered on again.
-    fn note_repairs(&mut self, now: SimTime) {
+    /// Records the end of each outage without `lasts` whose hosts a step has powered on again, and
+    /// of each pause without `lasts` whose hosts have been stopped or restarted.
+    fn note_repairs(&mut self, now: SimTime, is_step: bool, world: &World) {
         self.forget_ended_stops(now);
         for &index in &self.stopping {
             let it = &mut self.occurrences[index];
-            if it.prevents_boot
-                && it.until.or(it.repaired_at).is_none()
-                && !it.hosts.iter().any(|&host| self.action_state.is_down_indefinitely(host))
-            {
+            let is_held = |&host: &HostRef| match it.prevents_boot {
+                true => !is_step || self.action_state.is_down_indefinitely(host),
+                false => self.action_state.is_paused_or_will_be(host, world),
+            };
+            if it.until.or(it.repaired_at).is_none() && !it.hosts.iter().any(is_held) {
                 it.repaired_at = Some(now);
             }
         }

@@ -343,6 +343,11 @@ impl ActionState {
         self.stopped.contains(&host) || world.host(host.id()).state() == HostState::Paused
     }
 
+    /// Returns whether `host` is paused, or will be as soon as it comes up.
+    pub fn is_paused_or_will_be(&self, host: HostRef, world: &World) -> bool {
+        world.host(host.id()).state() == HostState::Paused || self.to_pause.contains(&host)
+    }
+
     /// Returns `true` if a fault that never ends keeps `host` from booting.
     pub fn is_down_indefinitely(&self, host: HostRef) -> bool {
         self.held.contains_key(&(host, DOWN, INDEFINITE))
