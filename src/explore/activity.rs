@@ -3,7 +3,7 @@
 
 use super::run_metrics::{SLOW_AFTER, window_of};
 use winstorm_base::figures::{grouped, pluralize};
-use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, sorted_by_key};
+use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet, sorted_by_key};
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
 use winstorm_scenario::metrics::{Activity, LaneTone, Tally, TimeLane};
 use winstorm_scenario::{HostRef, Plan};
@@ -75,19 +75,41 @@ impl LookupTallies {
 #[derive(Default)]
 pub(super) struct Databases {
     is_enabled: bool,
-    /// Each database that has been opened, with the host that has it open now.
-    all: Vec<(ActorId, Option<HostRef>)>,
+    /// Each database that has been opened.
+    all: Vec<Database>,
     /// For each key, the value in each database. A missing value is 0.
     records: SortedMap<u64, Vec<u64>>,
-    /// The number of records that differ among all databases, and among the open databases.
-    differing: [u64; 2],
+    /// The number of records that differ among all databases.
+    differing: u64,
+    /// The replication group of each database that has partners. A group consists of the databases
+    /// that replicate with each other, directly or not, and is identified by one of them.
+    groups: SortedMap<ActorId, ActorId>,
+    /// The number of records that differ among the open databases of each group.
+    differing_in: SortedMap<ActorId, u64>,
     has_changed: bool,
     points: Vec<(f64, f64)>,
 }
 
+struct Database {
+    id: ActorId,
+    group: Option<ActorId>,
+    /// The host that has the database open now.
+    host: Option<HostRef>,
+}
+
 impl Databases {
     pub(super) fn new(plan: &Plan) -> Databases {
-        Databases { is_enabled: plan.hosts.len() <= COMPARED_HOSTS_MAX, ..Databases::default() }
+        let mut groups = SortedMap::new();
+        for flow in plan.plugins().iter().flat_map(|it| (it.reporting.topology)(plan).flows) {
+            let [kept, merged] =
+                flow.map(|(database, _)| *groups.entry(database).or_insert(database));
+            groups.values_mut().filter(|it| **it == merged).for_each(|it| *it = kept);
+        }
+        Databases {
+            is_enabled: plan.hosts.len() <= COMPARED_HOSTS_MAX,
+            groups,
+            ..Databases::default()
+        }
     }
 
     /// Replaces the records of `database`, which `host` has opened.
@@ -97,13 +119,14 @@ impl Databases {
         database: ActorId,
         records: &mut dyn Iterator<Item = (u64, u64)>,
     ) {
-        let known = self.all.iter().position(|it| it.0 == database);
+        let known = self.all.iter().position(|it| it.id == database);
         let column = known.unwrap_or(self.all.len());
-        self.all.extend(known.is_none().then_some((database, None)));
+        let group = self.groups.get(&database).copied();
+        self.all.extend(known.is_none().then_some(Database { id: database, group, host: None }));
         if !self.is_enabled {
             return;
         }
-        self.all[column].1 = Some(host);
+        self.all[column].host = Some(host);
         let width = self.all.len();
         for row in self.records.values_mut() {
             row.resize(width, 0);
@@ -117,7 +140,7 @@ impl Databases {
 
     pub(super) fn close(&mut self, host: HostRef) {
         if let Some(column) = self.column_of(host) {
-            self.all[column].1 = None;
+            self.all[column].host = None;
             self.recount();
         }
     }
@@ -125,26 +148,28 @@ impl Databases {
     pub(super) fn set(&mut self, host: HostRef, key: u64, value: u64) {
         let Some(column) = self.column_of(host) else { return };
         let row = self.records.entry(key).or_insert_with(|| vec![0; self.all.len()]);
-        let before = differences(row, &self.all);
+        let group = self.all[column].group;
+        let count = |row: &[u64]| [differs(row.iter()), differs_in(row, &self.all, group)];
+        let before = count(row);
         row[column] = value;
-        let after = differences(row, &self.all);
-        self.differing = [0, 1].map(|i| self.differing[i] + after[i] - before[i]);
+        let after = count(row);
+        self.differing = self.differing + after[0] - before[0];
+        if let Some(own) = group.and_then(|it| self.differing_in.get_mut(&it)) {
+            *own = *own + after[1] - before[1];
+        }
         self.has_changed |= before != after;
     }
 
-    /// Returns the hosts that have a database open.
-    pub(super) fn hosts(&self) -> impl Iterator<Item = HostRef> {
-        self.all.iter().filter_map(|it| it.1)
-    }
-
-    /// Records the current count. If anything has changed since the last call, returns whether the
-    /// open databases differ.
-    pub(super) fn settle(&mut self, at: SimTime, grain: SimDuration) -> Option<bool> {
+    /// Records the current count. If anything has changed since the last call, returns the hosts of the
+    /// groups whose open databases differ.
+    pub(super) fn settle(&mut self, at: SimTime, grain: SimDuration) -> Option<Vec<HostRef>> {
         std::mem::take(&mut self.has_changed).then(|| {
             let at = at.as_secs_f64();
             let close = self.points.pop_if(|last| at - last.0 < grain.as_secs_f64());
-            self.points.push((close.map_or(at, |last| last.0), self.differing[0] as f64));
-            self.differing[1] > 0
+            self.points.push((close.map_or(at, |last| last.0), self.differing as f64));
+            let is_diverged =
+                |it: &&Database| it.group.is_some_and(|group| self.differing_in[&group] > 0);
+            self.all.iter().filter(is_diverged).filter_map(|it| it.host).collect()
         })
     }
 
@@ -163,25 +188,34 @@ impl Databases {
     }
 
     fn column_of(&self, host: HostRef) -> Option<usize> {
-        self.all.iter().position(|it| it.1 == Some(host))
+        self.all.iter().position(|it| it.host == Some(host))
     }
 
     fn recount(&mut self) {
-        let rows = self.records.values().map(|row| differences(row, &self.all));
-        self.differing = rows.fold([0, 0], |sum, row| [sum[0] + row[0], sum[1] + row[1]]);
+        let rows = || self.records.values();
+        self.differing = rows().map(|row| differs(row.iter())).sum();
+        let groups = SortedSet::from_iter(self.all.iter().filter_map(|it| it.group));
+        let count =
+            |&group| (group, rows().map(|row| differs_in(row, &self.all, Some(group))).sum());
+        self.differing_in = groups.iter().map(count).collect();
         self.has_changed = true;
     }
 }
 
-/// Returns 1 or 0 for whether the values in `row` differ among all databases, and among the open
-/// databases.
-fn differences(row: &[u64], databases: &[(ActorId, Option<HostRef>)]) -> [u64; 2] {
-    [true, false].map(|with_closed| {
-        let counted = row.iter().zip(databases).filter(|(_, it)| with_closed || it.1.is_some());
-        let mut values = counted.map(|(value, _)| value);
-        let first = values.next();
-        u64::from(values.any(|value| Some(value) != first))
-    })
+/// Returns 1 if `values` are not all equal, and 0 otherwise.
+fn differs<'a>(mut values: impl Iterator<Item = &'a u64>) -> u64 {
+    let first = values.next();
+    u64::from(values.any(|value| Some(value) != first))
+}
+
+/// Like [`differs`], for the values in `row` of the open databases of `group`.
+fn differs_in(row: &[u64], databases: &[Database], group: Option<ActorId>) -> u64 {
+    differs(
+        row.iter()
+            .zip(databases)
+            .filter(|(_, it)| it.group == group && it.host.is_some())
+            .map(|it| it.0),
+    )
 }
 
 #[cfg(test)]
@@ -190,7 +224,8 @@ mod tests {
 
     /// Opens two databases that differ in one record, stops one, and brings the other in line.
     fn compare(is_enabled: bool) -> (Vec<Option<bool>>, Activity) {
-        let mut databases = Databases { is_enabled, ..Databases::default() };
+        let groups = [0, 1].map(|it| (ActorId(it), ActorId(0))).into_iter().collect();
+        let mut databases = Databases { is_enabled, groups, ..Databases::default() };
         let grain = SimDuration::from_secs(1);
         let at = |secs| SimTime::ZERO + SimDuration::from_secs(secs);
         databases.open(HostRef(0), ActorId(0), &mut [(1, 10), (2, 20)].into_iter());
@@ -202,7 +237,7 @@ mod tests {
         diverged.push(databases.settle(at(3), grain));
         let mut activity = Activity::default();
         databases.finish(&mut activity);
-        (diverged, activity)
+        (diverged.into_iter().map(|it| it.map(|hosts| !hosts.is_empty())).collect(), activity)
     }
 
     #[test]

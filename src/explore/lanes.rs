@@ -120,7 +120,7 @@ impl LaneRecorder {
         let failure = match lookup.answer {
             LookupResult::Right => None,
             LookupResult::Failed => Some("lookup failed"),
-            LookupResult::Stale | LookupResult::Wrong => Some("lookup returned a wrong address"),
+            LookupResult::Stale | LookupResult::Wrong => Some("wrong address returned"),
             LookupResult::Ghost | LookupResult::RightlyAbsent | LookupResult::ClientDown => return,
         };
         if own.set("lookups", failure.map(|text| (LaneTone::Troubled, text.into()))) {
@@ -134,8 +134,7 @@ impl LaneRecorder {
         if self.hosts.is_empty() {
             return;
         }
-        if let Some(diverged) = self.databases.settle(at, self.grain) {
-            let now = self.databases.hosts().filter(|_| diverged).collect();
+        if let Some(now) = self.databases.settle(at, self.grain) {
             for &host in std::mem::replace(&mut self.diverged, now).iter().chain(&self.diverged) {
                 let own = self.hosts.get_mut(&host).expect("only hosts with lanes open databases");
                 let differs = self.diverged.contains(&host);

@@ -149,7 +149,15 @@ pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn 
             out.open_database(ActorId(server.0), &mut records);
         }
         Some(WinsProtocolEvent::Down) => {
-            out.set_host_state("wins", None);
+            // A clustered server stops on one node whenever it moves to another.
+            let is_alone = view
+                .plan
+                .server_on(view.me)
+                .is_some_and(|it| view.plan.server_hosts(&it).len() == 1);
+            out.set_host_state(
+                "wins",
+                is_alone.then(|| (LaneTone::Troubled, "WINS stopped".into())),
+            );
             out.close_database();
         }
         Some(&WinsProtocolEvent::Record { name, .. }) => {
