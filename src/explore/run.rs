@@ -25,7 +25,7 @@ use winstorm_scenario::{DrawnActions, EntryRef, HostRef, Occurrence, Plan, StepR
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
-use winstorm_sim::{World, kernel, kind, trace};
+use winstorm_sim::{HostEventKind, World, kernel, kind, trace};
 
 /// The options of a single run.
 #[derive(Default)]
@@ -66,7 +66,7 @@ pub struct RunOptions<'a> {
     /// An investigation that observes the run and receives the findings.
     pub investigation: Option<&'a mut Investigation>,
     /// Whether to leave the metrics, verdicts and timeline out of the result, because the run is
-    /// repeated only for an investigation.
+    /// repeated only for an investigation, a trace or its final state.
     pub skips_evaluation: bool,
 }
 
@@ -328,6 +328,11 @@ fn execute<O: Observer>(
             } else if let Some(history) = &mut options.name_history {
                 state.world.called_hosts.get_or_insert_default();
                 kernel.run_some(at, BATCH, &mut RunWithHistory { state: &mut state, history })
+            } else if options.skips_evaluation
+                && options.tracers.is_empty()
+                && options.investigation.is_none()
+            {
+                kernel.run_some(at, BATCH, &mut UnobservedRun(&mut state))
             } else if options.tracers.is_empty() {
                 kernel.run_observed(at, BATCH, &mut state, observer)
             } else {
@@ -487,6 +492,23 @@ fn remove_zero_milliseconds(text: &mut String) {
     };
     for at in Vec::from_iter(text.rmatch_indices(".000").filter(is_whole_second).map(|it| it.0)) {
         text.replace_range(at..at + 4, "");
+    }
+}
+
+/// A run of which only the final world is wanted, so that no observer needs to see its events.
+struct UnobservedRun<'a>(&'a mut RunState);
+
+impl kernel::Actors for UnobservedRun<'_> {
+    fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
+        let RunState { world, driver, observers } = &mut *self.0;
+        if let Some(event) = world.on_event(event, kernel).filter(|&it| !driver.suppresses(it)) {
+            driver.on_event(event, world, kernel, &mut observers.timeline);
+        }
+        for up in world.events.iter().filter(|it| matches!(it.kind, HostEventKind::Up)) {
+            driver.action_state.host_came_up(HostRef(up.host.0));
+        }
+        driver.apply_delayed_pauses(world, kernel);
+        world.events.clear();
     }
 }
 
