@@ -286,6 +286,14 @@ pub(crate) fn apply(
         put(vocabulary, &mut changed, key, *key_span, node.clone())?;
     }
     remove_gaps(&mut changed);
+    // A variant that replaces all faults or steps keeps those that were added on top of the scenario.
+    let paths = variant.set.iter().map(|it| &it.key).chain(variant.removed.iter().map(|it| &it.0));
+    for key in ["fault", "step"].into_iter().filter(|key| paths.clone().any(|it| it == key)) {
+        for manual in root.items(key).iter().filter(|it| it.keys().is_on("manual")) {
+            let list = changed.or_insert(key, manual.span, Toml::List(Vec::new()));
+            list.value = Toml::List([list.items(), std::slice::from_ref(manual)].concat());
+        }
+    }
     Ok(changed)
 }
 

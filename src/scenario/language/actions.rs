@@ -20,8 +20,9 @@ const MANUAL: Key = key(
     "manual",
     Switch,
     "Whether the entry is an experiment on top of the scenario, such as `winstorm view` adds. It is \
-     exempt from a swarm's families, budgets and `heal_at`, does not move the moment `heal`, and is \
-     checked against a variant such as `small` only when that variant is run. Default: `false`.",
+     exempt from a swarm's families, budgets and `heal_at`, and does not move the moment `heal`. \
+     Variants such as those in `vary` and `small` keep it, and check it only when they are run. \
+     Default: `false`.",
 );
 
 /// The `estimated` key of workloads.
