@@ -127,6 +127,7 @@ impl Timeline {
             from: o.from.as_secs_f64(),
             until: o.until.or(o.repaired_at).unwrap_or(last).min(end).as_secs_f64(),
             hit,
+            hosts: o.hosts.clone(),
             had_no_effect: o.no_effect_reason.is_some(),
             effective_from: o.effective_from,
             ..FaultSpan::default()

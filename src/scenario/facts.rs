@@ -7,6 +7,7 @@ use super::target::HostTarget;
 use super::types::HostRef;
 use std::any::Any;
 use winstorm_registry::KeyPath;
+use winstorm_sim::net::{Carrier, SubnetId};
 
 /// A collection of facts of arbitrary types.
 #[derive(Default)]
@@ -60,3 +61,15 @@ pub struct PropagationDelay(pub winstorm_base::SimDuration);
 /// marker with [`WorldPlan::set_part_of_group`](super::WorldPlan::set_part_of_group).
 #[derive(Debug)]
 pub struct NeedsFixedAddress;
+
+/// Records a part of the network on which a fault acts, so that the map can mark it. The hosts in
+/// [`Fault::hosts`](crate::Fault::hosts) need not be recorded.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum AffectedPart {
+    /// The network connections of these hosts.
+    Hosts(Vec<HostRef>),
+    /// A whole subnet.
+    Subnet(SubnetId),
+    /// A link or a router.
+    Carrier(Carrier),
+}

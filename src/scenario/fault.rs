@@ -133,6 +133,13 @@ pub struct Fault {
 type NoEffectCheck = Box<dyn Fn(&[HostRef], &World) -> Option<&'static str> + Send + Sync>;
 
 impl Fault {
+    /// Adds each of `facts` to [`Fault::facts`].
+    #[must_use]
+    pub fn with_facts<T: std::any::Any + Send + Sync>(mut self, facts: Vec<T>) -> Fault {
+        facts.into_iter().for_each(|fact| self.facts.add(fact));
+        self
+    }
+
     /// Creates a fault with no target hosts. `begin` starts an occurrence and returns the action
     /// that undoes it.
     pub fn new(

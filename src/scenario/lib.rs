@@ -109,8 +109,8 @@ pub use explain::{
     value_name,
 };
 pub use facts::{
-    Boots, DependsOnHistory, Edits, Facts, Moves, NamesWanted, NeedsFixedAddress, PerformsLookups,
-    PropagationDelay, RelaysRequests,
+    AffectedPart, Boots, DependsOnHistory, Edits, Facts, Moves, NamesWanted, NeedsFixedAddress,
+    PerformsLookups, PropagationDelay, RelaysRequests,
 };
 pub use failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerState};
 pub use failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};

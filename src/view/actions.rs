@@ -4,7 +4,7 @@ use crate::client::Answer;
 use serde::Deserialize;
 use winstorm_scenario::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::EntryKind::{self, Fault, Step};
-use winstorm_scenario::metrics::{OfferedAction, TopologyCluster};
+use winstorm_scenario::metrics::{HostComposite, OfferedAction};
 use winstorm_scenario::serving::is_server;
 use winstorm_scenario::{HostRef, Plan};
 
@@ -23,8 +23,8 @@ pub(crate) struct Target {
 }
 
 /// Returns the clusters that the plugins report.
-pub(crate) fn clusters(plan: &Plan) -> impl Iterator<Item = TopologyCluster> {
-    plan.plugins().iter().flat_map(|it| (it.reporting.topology)(plan).clusters)
+pub(crate) fn clusters(plan: &Plan) -> impl Iterator<Item = HostComposite> {
+    plan.plugins().iter().flat_map(|it| (it.reporting.topology)(plan).composites)
 }
 
 /// Returns the actions on `target`, the most common first.
@@ -75,6 +75,15 @@ fn on_hosts(plan: &Plan, hosts: &[HostRef]) -> Answer<Vec<OfferedAction>> {
         plain("Shut down", Step, "shut_down"),
         plain("Power on", Step, "boot"),
     ];
+    for service in plan
+        .plugins()
+        .setups()
+        .filter_map(|it| it.process_name(plan, first))
+        .filter(|_| hosts.len() == 1)
+    {
+        let keys = format!("service_crash = {{ on = {on}, service = {} }}", quoted(service));
+        all.push(action(&format!("Crash the {service} service"), Fault, keys));
+    }
     if hosts.iter().all(|it| is_server(&plan.hosts[it.index()])) {
         all.extend([
             plain("Fill the disk", Fault, "full_disk"),

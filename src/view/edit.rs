@@ -67,21 +67,26 @@ pub(crate) fn append(text: &str, entry: &NewEntry) -> Answer<String> {
     Ok(text)
 }
 
-/// Returns `text` with its `seed` key set. A new key goes below the opening comment.
+/// Returns `text` with its `seed` key set.
 pub(crate) fn with_seed(text: &str, seed: &str) -> Answer<String> {
     let number = seed.trim().parse::<i64>().ok().filter(|it| *it >= 0);
     let seed = number.ok_or(format!("the seed must be a number from 0 to {}", i64::MAX))?;
-    // A text with syntax errors gets the seed too, so that it has it once they are corrected.
+    Ok(with_key(text, "seed", &seed.to_string()))
+}
+
+/// Returns `text` with a top-level key set to the TOML `value`. A new key follows the opening comment.
+pub(crate) fn with_key(text: &str, key: &str, value: &str) -> String {
+    // A text with syntax errors gets the key too, so that it has it once they are corrected.
     let (root, mut text) = (document::parse(text, &mut Diagnostics::default()), text.to_string());
-    if let Some(old) = root.get("seed") {
-        text.replace_range(old.span.start as usize..old.span.end as usize, &seed.to_string());
+    if let Some(old) = root.get(key) {
+        text.replace_range(old.span.start as usize..old.span.end as usize, value);
     } else {
         let is_comment = |line: &&str| line.trim_start().starts_with('#') || line.trim().is_empty();
         let head =
             text.split_inclusive('\n').take_while(is_comment).filter(|it| it.ends_with('\n'));
-        text.insert_str(head.map(str::len).sum(), &format!("seed = {seed}\n"));
+        text.insert_str(head.map(str::len).sum(), &format!("{key} = {value}\n"));
     }
-    Ok(text)
+    text
 }
 
 fn parse(text: &str) -> Answer<Table> {

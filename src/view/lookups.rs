@@ -24,8 +24,8 @@ const NAMES_MAX: usize = 50;
 enum Effect {
     Failed,
     WrongAddress,
-    OwnerDown,
     Slow,
+    OwnerDown,
     ClientDown,
 }
 
@@ -66,21 +66,50 @@ impl<'a> Lookups<'a> {
         self.rows(&|_| true)
     }
 
-    /// Returns the rows of the lookups that fare worse in this run than in `other`. `unmatched`
-    /// decides on the lookups of a name that the same host never looks up in `other`.
-    pub(crate) fn worse_than(&self, other: &Lookups<'_>, unmatched: bool) -> Value {
+    /// Returns the rows of the lookups that have a new problem since the run `before`.
+    pub(crate) fn lost_since(&self, before: &Lookups<'_>) -> Value {
         self.rows(&|index| {
-            let FailedLookup { client, name, started, .. } = self.log[index].1;
-            let all = other.by_host.get(self.plan.name_of(client)).map_or(&[][..], |it| it);
-            let of_name = equal_range(all, name, |it| other.log[it].1.name);
+            let all = self.same_pair_in(before, index);
             // If the lookup has no counterpart, all lookups of the name by that host stand in for it.
-            let same = match equal_range(of_name, started, |it| other.log[it].1.started) {
-                [] => of_name,
+            let same = match equal_range(all, self.started(index), |it| before.started(it)) {
+                [] => all,
                 same => same,
             };
-            let is_better = |&it: &usize| other.severity(it) < self.severity(index);
-            if same.is_empty() { unmatched } else { same.iter().all(is_better) }
+            same.iter().all(|&it| {
+                before.effect(it) != self.effect(index)
+                    && before.severity(it) <= self.severity(index)
+            })
         })
+    }
+
+    /// Returns the rows of the lookups that fare better in the run `after`.
+    pub(crate) fn regained_in(&self, after: &Lookups<'_>) -> Value {
+        self.rows(&|index| {
+            // A name that is no longer looked up has not been regained. The counterpart must therefore
+            // begin before the host's next lookup of the name in this run.
+            let (own, other, from) = (
+                self.same_pair_in(self, index),
+                self.same_pair_in(after, index),
+                self.started(index),
+            );
+            let next = own.get(own.partition_point(|&it| self.started(it) <= from));
+            let until = next.map_or(SimTime::MAX, |&it| self.started(it));
+            let [first, end] =
+                [from, until].map(|at| other.partition_point(|&it| after.started(it) < at));
+            first < end
+                && other[first..end].iter().all(|&it| after.severity(it) < self.severity(index))
+        })
+    }
+
+    /// Returns the lookups in `run` that have the same host and name as this run's lookup `index`.
+    fn same_pair_in<'r>(&self, run: &'r Lookups<'_>, index: usize) -> &'r [usize] {
+        let FailedLookup { client, name, .. } = self.log[index].1;
+        let all = run.by_host.get(self.plan.name_of(client)).map_or(&[][..], |it| it);
+        equal_range(all, name, |it| run.log[it].1.name)
+    }
+
+    fn started(&self, index: usize) -> SimTime {
+        self.log[index].1.started
     }
 
     fn effect(&self, index: usize) -> Option<Effect> {
@@ -185,7 +214,7 @@ pub(crate) fn as_failure(
 }
 
 /// Returns sentences about what the lookups of a run cannot show.
-pub(crate) fn caveats(plan: &Plan, result: &RunResult) -> Vec<&'static str> {
+pub(crate) fn caveats(plan: &Plan, result: &RunResult) -> Vec<String> {
     let log = result.activity.lookup_log.as_ref();
     let mut media =
         plan.links.iter().map(|it| &it.medium).chain(plan.subnets.iter().map(|it| &it.medium));
@@ -196,19 +225,22 @@ pub(crate) fn caveats(plan: &Plan, result: &RunResult) -> Vec<&'static str> {
             "The network loses packets at random, so a few lookups are slow or fail by chance.",
         ),
         (log.is_none(), "Not measured: the run has too many lookups to record them."),
-        (log.is_some_and(Vec::is_empty), "Not measured: no host looks up a name in this run."),
+        (
+            log.is_some_and(Vec::is_empty),
+            "Not measured: no workload or step looks up a name in this run.",
+        ),
         (
             plan.workloads.iter().any(|it| it.is_estimated),
             "The scenario estimates which hosts look up which names.",
         ),
         (
-            !plan.impact_guesses.is_empty()
-                || !plan.impact_unread.is_empty()
-                || !plan.impact_caveats.is_empty(),
-            "The scenario's [impact] table lists guesses or limits that this page does not test; `winstorm run` reports them.",
+            !plan.impact_guesses.is_empty(),
+            "Some settings are guesses, and other values for them were not tried.",
         ),
     ];
-    all.into_iter().filter(|it| it.0).map(|it| it.1).collect()
+    let unread = plan.impact_unread.iter().map(|it| format!("Not checked: {}.", it.what));
+    let stated = plan.impact_caveats.iter().map(|it| format!("Warning: {it}.")).chain(unread);
+    all.into_iter().filter(|it| it.0).map(|it| it.1.into()).chain(stated).collect()
 }
 
 fn effect_of((ended, lookup): &(SimTime, FailedLookup)) -> Option<Effect> {

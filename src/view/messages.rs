@@ -10,7 +10,9 @@ use winstorm_explore::{
 };
 use winstorm_report::data;
 use winstorm_scenario::document::quoted;
-use winstorm_scenario::metrics::{EntryKind, Incident, IncidentKind, MessageDelivery, RunResult};
+use winstorm_scenario::metrics::{
+    EntryKind, Incident, IncidentKind, MessageDelivery, RunResult, mentions,
+};
 use winstorm_scenario::{HostRef, Plan};
 use winstorm_sim::net::PacketEvent;
 
@@ -25,7 +27,7 @@ pub(crate) struct Filter {
     protocol: String,
     /// The senders or receivers, as half-open ranges of host indices.
     hosts: Vec<[u32; 2]>,
-    /// A name, with or without its NetBIOS suffix or DNS domain, or a registry key.
+    /// A name, with or without its NetBIOS suffix or DNS domain, a registry key, or a kind of message.
     name: String,
     /// Whether heartbeats and acknowledgments that arrive are listed.
     routine: bool,
@@ -51,7 +53,9 @@ impl Filter {
                 && (self.protocol.is_empty()
                     || message.is_some_and(|it| it.protocol == self.protocol))
                 && (self.hosts.is_empty() || receivers.chain([incident.actor]).any(is_chosen))
-                && (self.name.is_empty() || incident.about.iter().any(is_name))
+                && (self.name.is_empty()
+                    || incident.about.iter().any(is_name)
+                    || message.is_some_and(|it| mentions(&it.label.to_lowercase(), &self.name)))
     }
 }
 

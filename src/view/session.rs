@@ -69,6 +69,7 @@ enum Request {
     Check { source: Source },
     Append { source: Source, entry: edit::NewEntry },
     Variant { source: Source, seed: String, picks: Vec<String> },
+    Extend { source: Source },
     Run { source: Source, previous: Option<Source> },
     Actions { source: Source, target: actions::Target },
     Tables { source: Source, host: String, at: u64, filter: String },
@@ -147,6 +148,15 @@ impl Session {
                     flattened(&self.load(&source, &picks)?)
                 };
                 Ok(edit::with_seed(&text, &seed)?.into())
+            }
+            Request::Extend { source } => {
+                let duration = self.load(&source, &[])?.plan.duration * 2;
+                Ok(edit::with_key(
+                    &source.text,
+                    "duration",
+                    &format!("{:?}", duration.to_exact_string()),
+                )
+                .into())
             }
             Request::Run { source, previous } => {
                 let previous = previous.and_then(|it| run(it).ok());
@@ -297,17 +307,19 @@ impl Run {
         let Run { plan, result, .. } = self;
         let own = Lookups::of(plan, result);
         let before = previous.and_then(|it| Lookups::of(&it.plan, &it.result));
-        // A name that is no longer looked up has not been regained.
         let changes = own.as_ref().zip(before).map(|(own, before)| {
-            json!({ "lost": own.worse_than(&before, true), "regained": before.worse_than(own, false) })
+            json!({ "lost": own.lost_since(&before), "regained": before.regained_in(own) })
         });
+        let settings =
+            plan.vary.iter().map(|it| Vec::from_iter(it.values.iter().map(|it| &it.pick)));
         let protocols = plan.plugins().iter().filter(|it| !it.reporting.message_kinds.is_empty());
         let mut run = json!({
             "about": plan.opening_comment,
             "change_at": plan.impact_since.map(data::micros),
             "protocols": Vec::from_iter(protocols.map(|it| it.name)),
             "registry_keys": unique_in_order(actions::clusters(plan).flat_map(|it| it.registry_keys)),
-            "combinations": plan.vary.iter().map(|it| it.values.len()).product::<usize>(),
+            "settings": Vec::from_iter(settings),
+            "symptom": plan.kb.as_ref().map(|it| &it.symptom),
             "has_lookups": result.activity.lookup_log.as_ref().is_some_and(|it| !it.is_empty()),
             "lookup_problems": own.map_or(json!([]), |it| it.problems()),
             "lookup_changes": changes,

@@ -30,6 +30,7 @@ def measure(title, file, server):
         slider = view.page.get_by_role("slider")
         seek = lambda share, events, text: slider.evaluate(TIMED, {"share": share, "events": events, "text": text})
         frames = [seek(n / 50, ["input"], "") for n in range(50)]
+        seek(0.5, ["input", "change"], "")
         for n in range(ROUNDS):
             view.node(server).click()
             view.settle()

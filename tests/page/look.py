@@ -59,6 +59,7 @@ FLAWS = """() => [
 
 
 def follow_a_lookup(page):
+    assert "outage" in page.inner_text(".row.chosen"), "the diagram opens at the fault"
     page.locator(".follow").first.focus()
     page.keyboard.press("Enter")
     story = ""
@@ -73,7 +74,7 @@ def follow_a_lookup(page):
     near = page.locator(".row").count()
     page.keyboard.type("---")
     assert page.locator(".row").count() > 10 * near, "zooming out shows more"
-    assert not page.evaluate(OVERLAPS)
+    assert not page.evaluate(OVERLAPS), page.evaluate(OVERLAPS)
     page.add_style_tag(content="h1 + p { margin-top: -2rem }")
     assert page.evaluate(OVERLAPS), "an injected overlap is detected"
 

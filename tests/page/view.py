@@ -183,7 +183,7 @@ class Tests(unittest.TestCase):
             view.panel.locator(".job td", has_text=result).first.get_by_role("button").click()
             expect(view.page.locator("#digest")).not_to_have_text(before)
             expect(view.verdict).to_have_text("FAIL")
-        expect(view.page.locator("header")).to_contain_text("-shrink-1.toml (unsaved)")
+        expect(view.page.locator("header")).to_contain_text("-shrink-2.toml (unsaved)")
         view = self.view(self.file)
         view.tab("Explore")
         view.button("Search").click()
@@ -213,6 +213,45 @@ class Tests(unittest.TestCase):
         view.page.close()
         wait_until_idle(view.server)
 
+    def test_an_old_result_does_not_replace_newer_text(self):
+        view = self.view(self.file)
+        view.tab("Explore")
+        view.button("Sweep").click()
+        view.button("seed 2").click()
+        expect(view.page.locator("header")).to_contain_text("office.toml (unsaved)")
+        view.act("files", "Crash")
+        view.tab("Explore")
+        view.button("seed 3").click()
+        expect(view.page.locator("header")).to_contain_text("office-sweep-1.toml")
+        view.button("Save").click()
+        expect(view.status).to_contain_text("Saved")
+        self.assertEqual(self.file.read_text(), TWO_HOSTS)
+        may_close = view.page.evaluate("() => dispatchEvent(new Event('beforeunload', { cancelable: true }))")
+        self.assertFalse(may_close, "the crash in office.toml is not saved")
+
+    def test_a_longer_run_shows_expired_leases_and_a_plan_opens(self):
+        view = self.view(factory(self.folder))
+        view.act("dc-1", "Cut power")
+        view.button("Run twice as long").click()
+        expect(view.panel).to_contain_text("client-{1..12}, panel-{1..3} cannot resolve")
+        for _ in range(2):
+            view.button("Undo").click()
+        expect(view.page.get_by_label("Time", exact=True)).to_have_value("02:00:00.000")
+        view.digest()
+        view.panel.get_by_text("Open an alternative").click()
+        view.panel.get_by_text("=without-wins-b").click()
+        expect(view.panel).to_contain_text("press-1 cannot resolve")
+
+    def test_replication_partners_have_their_own_graph(self):
+        view = self.view("scenarios/wins/topologies/hub-and-spoke.toml")
+        view.button("Fit to window").click()
+        expect(view.node("wins-6")).to_be_in_viewport()
+        photograph(view, "sites")
+        view.button("Replication").click()
+        expect(view.page.locator(".node")).to_have_count(6)
+        expect(view.page.locator(".flow")).to_have_count(10)
+        photograph(view, "replication")
+
     def test_markup_in_names_is_shown_as_text(self):
         text = TWO_HOSTS.replace("two hosts", "<s>two").replace("the client finds", "<s>finds")
         self.file.write_text(text + '[[fault]]\nlabel = "<s>cut"\nat = "4min"\ncrash = "files"\n')
@@ -232,7 +271,7 @@ class Tests(unittest.TestCase):
         view.button("Cut power").click()
         expect(view.panel.locator("h2")).to_contain_text("east-2499: Cut power")
         view.page.get_by_role("slider").press("End")
-        expect(view.node("east-{1..2500}")).to_contain_text("✕ 1: off")
+        expect(view.node("east-{1..2500}")).to_contain_text("✕ 1 × off")
         self.assertLess(view.page.locator("*").count(), 2000)
         photograph(view, "storm")
 

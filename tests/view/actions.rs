@@ -27,6 +27,13 @@ fn a_fault_shows_who_loses_which_names_and_undoing_it_shows_who_regains_them() {
     assert_eq!(summary(&changes(&before, &cut)["regained"]), lost);
     assert_eq!(changes(&cut, &cut), json!({ "lost": [], "regained": [] }));
 
+    // A host that no longer asks regains nothing, and a different problem is a new one.
+    let off = page
+        .append(&cut, &json!({ "kind": "step", "keys": "shut_down = 'far-1'", "at": 19 * MINUTE }));
+    assert_eq!(changes(&off, &cut)["regained"], json!([]));
+    let both = page.fault(&cut, "crash = 'files'", 40, None);
+    assert_eq!(summary(&changes(&both, &cut)["lost"]), ["owner-down 7 FILES<20> unrecovered"]);
+
     // Damage that both runs have is not a change, but further damage to the same hosts is.
     let once = page.fault(&before, "link_down = 'wan'", 10, Some(15));
     let twice = page.fault(&once, "link_down = 'wan'", 35, Some(15));
@@ -127,4 +134,27 @@ fn dropping_a_message_loses_exactly_that_one() {
         }
         assert!(dropped >= 3);
     }
+}
+
+#[test]
+fn a_variant_that_replaces_the_steps_keeps_a_manual_one() {
+    let (page, plan) =
+        (Page::new(None), "vary.plan.off.step = [{ at = '9min', stop_wins = 'wins' }]");
+    let step = json!({ "kind": "step", "keys": "shut_down = 'near'", "at": 20 * MINUTE });
+    let source = page.append(&source(&format!("{SITES}{plan}")), &step);
+    let text =
+        page.ask("variant", json!({ "source": source, "seed": "1", "picks": ["vary.plan=off"] }));
+    let run = page.run(&with_text(&source, &text));
+    assert_eq!(list(&run["picture"]["marks"]).iter().filter(|it| it["kind"] == "step").count(), 2);
+}
+
+#[test]
+fn a_group_that_stays_offline_exceeds_the_limit_on_its_downtime() {
+    let (page, cluster) =
+        (Page::new(None), source(include_str!("../../src/cli/templates/cluster.toml")));
+    let off = page.append(
+        &cluster,
+        &json!({ "kind": "step", "keys": "offline_group = 'files'", "at": 21 * MINUTE }),
+    );
+    assert_eq!(page.run(&off)["outcome"]["expectations"][0]["verdict"], "fail");
 }

@@ -19,7 +19,9 @@ fn the_examples_are_the_shipped_scenarios_and_have_their_digests() {
             format!("scenarios/{name}"),
             &[],
         );
-        let digest = winstorm_explore::run("", &plan.into(), Default::default()).unwrap().digest;
+        // The tables come from such a run without observers.
+        let options = winstorm_explore::RunOptions { skips_evaluation: true, ..Default::default() };
+        let digest = winstorm_explore::run("", &plan.into(), options).unwrap().digest;
         assert_eq!(
             page.run(&page.example(name))["outcome"]["digest"],
             format!("{digest:016x}"),
@@ -65,6 +67,10 @@ fn tables_and_histories_follow_the_time() {
     let on = |host: &str| list(&history["changes"]).iter().find(|it| it["host"] == host).unwrap();
     let registered = on("wins")["at"].as_u64().unwrap();
     assert_eq!([0, registered - 1, registered].map(has_files), [false, false, true]);
+    let paused = page.fault(&source, "pause = 'near'", 0, None);
+    let tables = page
+        .ask("tables", json!({ "source": paused, "host": "near", "at": 9 * MINUTE, "filter": "" }));
+    assert_eq!(tables["tables"][0]["rows"][0][0], "paused", "the pause waits for the boot");
     assert!(text(&on("far-6")["place"]).contains("cache"));
 }
 
@@ -118,4 +124,37 @@ fn a_canceled_run_is_not_kept_and_an_oversized_one_is_refused() {
         SessionOptions { memory: Some(1000), ..Default::default() },
     ));
     assert!(small.try_ask("run", request).unwrap_err().contains("of memory"));
+}
+
+#[test]
+fn a_fault_marks_the_parts_that_it_acts_on_while_it_does() {
+    let (page, sites) = (Page::new(None), source(SITES));
+    for (keys, expected) in [
+        ("loss = { on = 'far-3', odds = '100%' }", "far-{1..6}"),
+        ("pause = '*'", "wins files near far-{1..6}"),
+        ("partition = ['near', 'south']", "south near"),
+        ("loss = { on = 'wan', odds = '5%' }", "wan"),
+    ] {
+        let run = page.run(&page.fault(&sites, keys, 9, None));
+        let marked = list(&run["picture"]["nodes"]).iter().filter(|it| it["faults"] == json!([0]));
+        assert_eq!(Vec::from_iter(marked.map(|it| text(&it["name"]))).join(" "), expected);
+    }
+    let restarted =
+        page.fault(&page.fault(&sites, "pause = 'near'", 9, None), "crash = 'near'", 20, Some(1));
+    assert_eq!(page.run(&restarted)["picture"]["marks"][0]["until"], 20 * MINUTE);
+}
+
+#[test]
+fn only_partners_disagree_and_a_stopped_service_is_a_problem() {
+    let page = Page::new(None);
+    let apart = format!("{SITES}host.other = {{ on = 'south', wins = {{}} }}");
+    let states = |source: &Value| page.run(source)["picture"]["states"].to_string();
+    assert!(!states(&source(&apart)).contains("diverged"));
+    let partners = apart
+        .replace("wins = true", "wins.partners = ['other']")
+        .replace("{}", "{ partners = ['wins'] }");
+    assert!(states(&source(&partners)).contains("diverged"));
+    let crash =
+        page.fault(&source(SITES), "service_crash = { on = 'wins', service = 'WINS' }", 9, None);
+    assert!(states(&crash).contains(r#"["troubled","WINS stopped"]"#));
 }

@@ -262,8 +262,8 @@ fn disks(
     let description = format!("{} {description}", describe_disks(builder, cluster, &disks));
     // A shared disk belongs to no host, so its holds are counted at the first node.
     let first = *builder.plan.cluster(cluster).hosts.first()?;
-    let affected = disks.clone();
-    let mut built = Fault::new(description, move |_, context| {
+    let affected = disks.iter().map(|&disk| AffectedDisk(cluster, disk)).collect();
+    let built = Fault::new(description, move |_, context| {
         let disks = disks.clone();
         let set_all = move |begins, context: &mut ActionContext<'_>| {
             for disk in &disks {
@@ -281,6 +281,5 @@ fn disks(
         set_all(true, context);
         Undo::by(move |_, context| set_all(false, context))
     });
-    affected.into_iter().for_each(|disk| built.facts.add(AffectedDisk(cluster, disk)));
-    Some(built)
+    Some(built.with_facts(affected))
 }

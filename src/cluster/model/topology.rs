@@ -11,7 +11,7 @@ use winstorm_registry::KeyPath;
 use winstorm_scenario::Plan;
 use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::{
-    ClusterPart, EntryKind, OfferedAction, Topology, TopologyCluster,
+    CompositePart, EntryKind, HostComposite, OfferedAction, Topology,
 };
 
 /// The factor by which the offered fault slows down a disk.
@@ -27,7 +27,8 @@ pub(super) fn topology(plan: &Plan) -> Topology {
         let disks = (0..cluster.config.disks.len() as u16).map(|it| disk(plan, id, DiskId(it)));
         let groups =
             (0..cluster.config.groups.len() as u16).map(|it| group(plan, cluster, GroupId(it)));
-        topology.clusters.push(TopologyCluster {
+        topology.composites.push(HostComposite {
+            kind: "cluster",
             name: cluster.name.clone(),
             nodes,
             parts: disks.chain(groups).collect(),
@@ -60,7 +61,7 @@ pub(super) fn display_name(plan: &Plan, cluster: &ClusterPlan, name: String) -> 
     if plan.clusters().len() > 1 { format!("{name} of {}", cluster.name) } else { name }
 }
 
-fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> ClusterPart {
+fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> CompositePart {
     let cluster = plan.cluster(of);
     let (config, disk) = (&cluster.config, &cluster.config.disks[usize::from(id.0)]);
     let name = reference(plan, cluster, &disk.name);
@@ -84,7 +85,7 @@ fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> ClusterPart {
         plan.faults[index].what.facts.of::<AffectedDisk>().any(|it| *it == AffectedDisk(of, id))
     };
     let quorum = if config.quorum_disk() == Some(id) { ", quorum" } else { "" };
-    ClusterPart {
+    CompositePart {
         kind: "disk",
         name: disk.name.clone(),
         detail: format!("{}:{quorum}", disk.letter),
@@ -94,7 +95,7 @@ fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> ClusterPart {
     }
 }
 
-fn group(plan: &Plan, cluster: &ClusterPlan, id: GroupId) -> ClusterPart {
+fn group(plan: &Plan, cluster: &ClusterPlan, id: GroupId) -> CompositePart {
     let group = group_key(&cluster.config.groups[usize::from(id.0)].name);
     let name = reference(plan, cluster, group);
     let step =
@@ -108,7 +109,7 @@ fn group(plan: &Plan, cluster: &ClusterPlan, id: GroupId) -> ClusterPart {
         actions.push(step(&format!("Move to {node}"), keys));
     }
     let resources = cluster.config.resources.iter().filter(|it| it.group == id);
-    ClusterPart {
+    CompositePart {
         kind: "group",
         name: group.into(),
         detail: Vec::from_iter(resources.map(|it| it.name.as_str())).join(", "),

@@ -7,10 +7,11 @@ use super::lanes::MARKS_MAX;
 use crate::network::describe_medium;
 use serde::Serialize;
 use serde_json::{Value, json};
-use winstorm_base::{SortedMap, sorted_by_key};
-use winstorm_scenario::metrics::{FaultSpan, RunResult, Topology, mentions};
+use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
+use winstorm_scenario::metrics::{RunResult, Topology};
 use winstorm_scenario::serving::is_server;
-use winstorm_scenario::{HostRef, Plan};
+use winstorm_scenario::{AffectedPart, HostRef, Plan};
+use winstorm_sim::net::{Carrier, LinkId, RouterId, SubnetId};
 
 /// The maximum number of subnets on the map.
 pub(super) const SUBNETS_MAX: usize = 250;
@@ -36,35 +37,49 @@ struct Node {
     lane: Option<String>,
     /// The indices in [`RunResult::faults`] of the faults that act on the node.
     faults: Vec<usize>,
+    /// The subnet, router or link that the node shows.
+    #[serde(skip)]
+    part: Option<AffectedPart>,
 }
 
 /// Returns the nodes of the map, and the pairs of hosts between which records replicate.
 pub(super) fn map(result: &RunResult, plan: &Plan) -> (Value, Value) {
     let topologies = Vec::from_iter(plan.plugins().iter().map(|it| (it.reporting.topology)(plan)));
-    let faults = |hits: &dyn Fn(&FaultSpan) -> bool| {
-        let all = result.faults.iter().take(MARKS_MAX).enumerate();
-        Vec::from_iter(all.filter(|(_, it)| !it.had_no_effect && hits(it)).map(|it| it.0))
-    };
     let mut nodes = network(plan);
     nodes.extend(host_boxes(plan, &topologies));
-    for Node { kind, name, faults: own, .. } in &mut nodes {
-        *own = faults(&|fault| match (*kind, &fault.description) {
-            // A description lists all the candidates of `one of`, but `hit` only the chosen ones.
-            ("hosts", _) if !fault.hit.is_empty() => mentions(&fault.hit, name),
-            ("hosts", text) => mentions(text, name),
-            (_, text) => mentions(text, kind) && mentions(text, name),
-        });
+    let mut box_of = vec![None; plan.hosts.len()];
+    for (index, node) in nodes.iter().enumerate() {
+        node.hosts
+            .iter()
+            .for_each(|&[first, end]| box_of[first as usize..end as usize].fill(Some(index)));
     }
-    for cluster in topologies.iter().flat_map(|it| &it.clusters) {
-        let hosts = cluster.nodes.iter().map(|it| HostRef(it.0));
+    let boxes =
+        |hosts: &[HostRef]| Vec::from_iter(hosts.iter().filter_map(|it| box_of[it.index()]));
+    // The nodes on which each fault of the plan acts whenever it occurs.
+    let mut affected = Vec::from_iter(plan.faults.iter().map(|fault| {
+        SortedSet::from_iter(fault.what.facts.of().flat_map(|part| match part {
+            AffectedPart::Hosts(hosts) => boxes(hosts),
+            _ => Vec::from_iter(nodes.iter().position(|it| it.part.as_ref() == Some(part))),
+        }))
+    }));
+    for whole in topologies.iter().flat_map(|it| &it.composites) {
+        let hosts = whole.nodes.iter().map(|it| HostRef(it.0));
         let names = Vec::from_iter(hosts.clone().map(|it| plan.name_of(it))).join(", ");
         let parent = Some(nodes.len());
-        nodes.push(Node { hosts: ranges(hosts), ..node("cluster", &cluster.name, names) });
-        for part in &cluster.parts {
-            let faults = faults(&|it| part.faults.iter().any(|&n| plan.faults[n].label == it.name));
+        nodes.push(Node { hosts: ranges(hosts), ..node(whole.kind, &whole.name, names) });
+        for part in &whole.parts {
+            part.faults.iter().for_each(|&fault| _ = affected[fault].insert(nodes.len()));
             let (lane, detail) = (part.lane.clone(), part.detail.clone());
-            nodes.push(Node { parent, lane, faults, ..node(part.kind, &part.name, detail) });
+            nodes.push(Node { parent, lane, ..node(part.kind, &part.name, detail) });
         }
+    }
+    let affected = SortedMap::from_iter(plan.faults.iter().map(|it| &it.label).zip(affected));
+    for (index, span) in
+        result.faults.iter().take(MARKS_MAX).enumerate().filter(|it| !it.1.had_no_effect)
+    {
+        let mut all = affected.get(&span.name).cloned().unwrap_or_default();
+        all.extend(boxes(&span.hosts));
+        all.iter().for_each(|&node| nodes[node].faults.push(index));
     }
     let flows = topologies.iter().flat_map(|it| &it.flows);
     (json!(nodes), flows.map(|[from, to]| json!([from.0.0, to.0.0])).collect())
@@ -77,10 +92,12 @@ fn node(kind: &'static str, name: &str, detail: String) -> Node {
 /// Returns the subnets, routers and links. A subnet stands in for a router that a link implies.
 fn network(plan: &Plan) -> Vec<Node> {
     let subnets = plan.subnets.iter().take(SUBNETS_MAX);
-    let mut nodes =
-        Vec::from_iter(subnets.map(|it| node("subnet", &it.name, it.prefix.to_string())));
+    let mut nodes = Vec::from_iter(subnets.zip(0..).map(|(it, id)| Node {
+        part: Some(AffectedPart::Subnet(SubnetId(id))),
+        ..node("subnet", &it.name, it.prefix.to_string())
+    }));
     let mut routers = Vec::new();
-    for router in &plan.routers {
+    for (router, id) in plan.routers.iter().zip(0..) {
         let subnets = router.attached.iter().map(|it| it.0.index());
         let joins = Vec::from_iter(subnets.filter(|&it| it < SUBNETS_MAX));
         let is_hidden = joins.is_empty() && !router.attached.is_empty();
@@ -88,13 +105,15 @@ fn network(plan: &Plan) -> Vec<Node> {
             routers.push(joins.first().copied());
         } else {
             routers.push(Some(nodes.len()));
-            nodes.push(Node { joins, ..node("router", &router.name, String::new()) });
+            let part = Some(AffectedPart::Carrier(Carrier::Router(RouterId(id))));
+            nodes.push(Node { joins, part, ..node("router", &router.name, String::new()) });
         }
     }
-    for link in &plan.links {
+    for (link, id) in plan.links.iter().zip(0..) {
         if let [Some(a), Some(b)] = link.ends.map(|end| routers[end.index()]) {
             let detail = Vec::from_iter(describe_medium(&link.medium)).join(", ");
-            nodes.push(Node { joins: vec![a, b], ..node("link", &link.name, detail) });
+            let part = Some(AffectedPart::Carrier(Carrier::Link(LinkId(id))));
+            nodes.push(Node { joins: vec![a, b], part, ..node("link", &link.name, detail) });
         }
     }
     nodes
@@ -117,6 +136,9 @@ fn host_boxes(plan: &Plan, topologies: &[Topology]) -> Vec<Node> {
             let (first, own) = (hosts[0], roles.get(&hosts[0].0));
             let own = own.filter(|_| hosts.iter().all(|it| roles.get(&it.0) == own));
             let detail = match (own, hosts.len()) {
+                (Some(roles), 1) => {
+                    format!("{}, {}", roles.join(", "), plan.group_of(first).profile)
+                }
                 (Some(roles), _) => roles.join(", "),
                 (None, 1) => plan.group_of(first).profile.to_string(),
                 (None, _) => String::new(),

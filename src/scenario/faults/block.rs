@@ -53,10 +53,11 @@ fn block(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Fault> {
             &format!(" to port {}", Vec::from_iter(ports.iter().map(u16::to_string)).join(" or "));
     }
     description += &format!(" do not reach {}", to.describe(&describer));
-    let (from, to) = (from.as_ref().map(Side::members), to.members());
+    let (parts, from, to) = (to.parts(), from.as_ref().map(Side::members), to.members());
     let filter = PacketFilter { from, to, ports, only_broadcasts };
-    Some(Fault::new(description, move |hit, context| {
+    let fault = Fault::new(description, move |hit, context| {
         hit.add_rule("", RuleEffect::Block(filter.clone()), context);
         Undo::NOTHING
-    }))
+    });
+    Some(fault.with_facts(parts))
 }

@@ -2,6 +2,7 @@
 //! subnets, or to and from some hosts.
 
 use super::*;
+use crate::AffectedPart;
 use crate::diagnose::{Diagnostic, nearest};
 use winstorm_base::{ActorId, Odds};
 use winstorm_sim::net::{BurstLoss, Impairment, RuleScope};
@@ -89,12 +90,19 @@ struct Effect {
 fn impaired(builder: &mut PlanBuilder<'_>, table: &Table, how: Option<Effect>) -> Option<Fault> {
     let (scopes, on) = scopes(builder, table.get("on")?)?;
     let Effect { impairment, subject, fate } = how?;
-    Some(Fault::new(format!("{subject} on {on} {fate}"), move |hit, context| {
+    let parts = Vec::from_iter(scopes.iter().filter_map(|scope| match *scope {
+        RuleScope::Link(link) => Some(AffectedPart::Carrier(Carrier::Link(link))),
+        RuleScope::Subnet(subnet) => Some(AffectedPart::Subnet(subnet)),
+        RuleScope::Host(host) => Some(AffectedPart::Hosts(vec![HostRef(host.0)])),
+        _ => None,
+    }));
+    let fault = Fault::new(format!("{subject} on {on} {fate}"), move |hit, context| {
         for &scope in &scopes {
             hit.add_rule("", RuleEffect::Impair { scope, impairment }, context);
         }
         Undo::NOTHING
-    }))
+    });
+    Some(fault.with_facts(parts))
 }
 
 /// Creates a fault that affects datagrams at random, with the probability given by the key `odds`

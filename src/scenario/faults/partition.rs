@@ -1,6 +1,7 @@
 //! The `partition` fault: nothing passes between two sides, in both directions or in one.
 
 use super::*;
+use crate::AffectedPart;
 use crate::document::Toml;
 use winstorm_base::ActorId;
 use winstorm_sim::net::{SideMembers, SubnetId};
@@ -65,11 +66,13 @@ fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
     };
     let describer = builder.describer();
     let description = format!("{} {arrow} {}", from.describe(&describer), to.describe(&describer));
-    Some(Fault::new(description, move |hit, context| {
+    let parts = [from.parts(), to.parts()].concat();
+    let fault = Fault::new(description, move |hit, context| {
         let (from, to) = (from.members(), to.members());
         hit.add_rule("", RuleEffect::Partition { from, to, both_ways: !one_way }, context);
         Undo::NOTHING
-    }))
+    });
+    Some(fault.with_facts(parts))
 }
 
 impl Side {
@@ -96,6 +99,11 @@ impl Side {
         let hosts = (!self.hosts.is_empty()).then(|| describer.hosts(&self.hosts));
         let subnets = self.subnets.iter().map(|&subnet| describer.subnet(subnet));
         subnets.chain(hosts).collect::<Vec<_>>().join(" and ")
+    }
+
+    pub(super) fn parts(&self) -> Vec<AffectedPart> {
+        let subnets = self.subnets.iter().copied().map(AffectedPart::Subnet);
+        subnets.chain([AffectedPart::Hosts(self.hosts.clone())]).collect()
     }
 
     pub(super) fn members(&self) -> SideMembers {

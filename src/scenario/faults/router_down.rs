@@ -1,6 +1,7 @@
 //! The `router_down` fault: a router forwards nothing.
 
 use super::*;
+use crate::AffectedPart;
 use winstorm_sim::net::RouterId;
 
 pub(super) const ROUTER_DOWN: Keyword<Fault> = keyword(
@@ -11,11 +12,16 @@ pub(super) const ROUTER_DOWN: Keyword<Fault> = keyword(
         let names = routers.iter().map(|&router| &*builder.plan.routers[router as usize].name);
         let names = Vec::from_iter(names);
         let description = format!("router {} is down", names.join(", "));
-        Some(Fault::new(description, move |hit, context| {
+        let parts = routers
+            .iter()
+            .map(|&it| AffectedPart::Carrier(Carrier::Router(RouterId(it))))
+            .collect();
+        let fault = Fault::new(description, move |hit, context| {
             for &router in &routers {
                 hit.take_down(Carrier::Router(RouterId(router)), context);
             }
             Undo::NOTHING
-        }))
+        });
+        Some(fault.with_facts(parts))
     },
 );

@@ -1,6 +1,7 @@
 //! The `switch_down` fault: the hosts on a switch can reach no other host, including each other.
 
 use super::*;
+use crate::AffectedPart;
 use crate::FailureDomainKind;
 use winstorm_base::{ActorId, SortedSet};
 use winstorm_sim::net::{SideMembers, SubnetId};
@@ -26,12 +27,15 @@ pub(super) const SWITCH_DOWN: Keyword<Fault> = keyword(
             builder.report_error(entry.node.span, "expected at least one switch");
         }
         let subnets = (0..builder.plan.subnets.len() as u32).map(SubnetId).collect();
+        let parts = vec![AffectedPart::Hosts(hosts.iter().map(|it| HostRef(it.0)).collect())];
         let from = SideMembers { hosts, ..SideMembers::default() };
         let to = SideMembers { subnets, ..SideMembers::default() };
         let effect = RuleEffect::Partition { from, to, both_ways: true };
-        Some(Fault::new(format!("switch {} is down", names.join(", ")), move |hit, context| {
-            hit.add_rule("", effect.clone(), context);
-            Undo::NOTHING
-        }))
+        let fault =
+            Fault::new(format!("switch {} is down", names.join(", ")), move |hit, context| {
+                hit.add_rule("", effect.clone(), context);
+                Undo::NOTHING
+            });
+        Some(fault.with_facts(parts))
     },
 );

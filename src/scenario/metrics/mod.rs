@@ -47,8 +47,8 @@ pub use outcomes::{
 };
 pub use packet_fields::PacketFields;
 pub use picture::{
-    Activity, ClusterPart, EntryKind, Excerpt, LaneMarker, LaneTone, MessageDelivery,
-    OfferedAction, Tally, TimeLane, Topology, TopologyCluster,
+    Activity, CompositePart, EntryKind, Excerpt, HostComposite, LaneMarker, LaneTone,
+    MessageDelivery, OfferedAction, Tally, TimeLane, Topology,
 };
 pub use result::RunResult;
 pub use setting_labels::axis_label;

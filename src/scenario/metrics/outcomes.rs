@@ -200,6 +200,9 @@ pub struct FaultSpan {
     /// The hosts actually affected, as text such as `node-2`. Empty for faults that do
     /// not target hosts.
     pub hit: String,
+    /// The hosts that `hit` describes.
+    #[serde(skip)]
+    pub hosts: Vec<crate::types::HostRef>,
     /// Whether the fault had no effect; `hit` then gives the reason.
     #[serde(skip)]
     pub had_no_effect: bool,

@@ -18,7 +18,7 @@ pub enum LaneTone {
     Serving,
     /// Moved from its original server or owner to a different one.
     FailedOver,
-    /// Serving from a database that differs from that of another running server.
+    /// Serving from a database that differs among the running servers that replicate it.
     Diverged,
     /// Running, but unable to do its work.
     Troubled,
@@ -121,19 +121,21 @@ pub struct Topology {
     /// The pairs of servers between which data is replicated, as `[source, destination]`. Each
     /// server is given by its host and its name.
     pub flows: Vec<[(ActorId, String); 2]>,
-    /// The clusters, in the order of the plan.
-    pub clusters: Vec<TopologyCluster>,
+    /// The entities that consist of several hosts, in the order of the plan.
+    pub composites: Vec<HostComposite>,
 }
 
-/// A cluster in a network diagram, as configured at the start of the run.
+/// A cluster or a similar entity in a network diagram, as configured at the start of the run.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct TopologyCluster {
+pub struct HostComposite {
+    /// The kind of entity. The map knows `cluster`.
+    pub kind: &'static str,
     /// The cluster's name in the scenario.
     pub name: String,
     /// The hosts of the nodes, in order of node number.
     pub nodes: Vec<ActorId>,
     /// The shared disks, followed by the groups.
-    pub parts: Vec<ClusterPart>,
+    pub parts: Vec<CompositePart>,
     /// The checkpointed keys, relative to HKLM, such as `Software\Inventory`. Includes the keys that
     /// resource types imply and those that `add_checkpoint` steps add.
     pub registry_keys: Vec<String>,
@@ -141,7 +143,7 @@ pub struct TopologyCluster {
 
 /// A shared disk or a group of a cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ClusterPart {
+pub struct CompositePart {
     /// Either `disk` or `group`.
     pub kind: &'static str,
     /// The part's name in the scenario, without that of its cluster.
@@ -166,7 +168,7 @@ pub struct OfferedAction {
     pub label: String,
     /// The kind of scenario entry in which `keys` belongs.
     pub kind: EntryKind,
-    /// One line of TOML, such as `offline_group = "stock"`. The entry also needs an `at`.
+    /// The keyword and its value as one line of TOML, such as `offline_group = "stock"`.
     pub keys: String,
 }
 

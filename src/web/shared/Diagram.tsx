@@ -133,20 +133,21 @@ function columnsOf(rows: Row[]) {
   return { titles, xOf: (host: Host) => ((titles.indexOf(titleOf(host)) + 0.5) * 100) / titles.length };
 }
 
-/** Draws a dot on the host's line and, for a message, an arrow to each receiver. */
+/** Draws a dot on the host's line and, for a message, an arrow to each receiver. A ring marks a broadcast. */
 function Arrows({ row, from, xOf }: { row: Row; from: number; xOf(host: Host): number }) {
   const end = (host = row.to) => (host ? xOf(host) : from);
   const ends = new Map(row.taken.map((it) => [end(it.host), ""]));
   for (const { host } of row.lost) ends.set(end(host), "lost");
-  if (row.label && !ends.size) ends.set(end(), "open");
+  if (row.to && !ends.size) ends.set(end(), "open");
   return (
     <div class="track">
       <i class="dot" style={`left:${from}%`} />
+      {row.label && !row.to && <i class="broadcast" style={`left:${from}%`} />}
       {[...ends].map(([to, style]) => (
         <i
           key={to}
           class={`arrow ${style} ${to < from ? "left" : ""}`}
-          style={`left:${Math.min(from, to)}%;width:${to === from ? "18px" : `${Math.abs(to - from)}%`}`}
+          style={`left:${Math.min(from, to)}%;width:${to === from ? "8px" : `${Math.abs(to - from)}%`}`}
         />
       ))}
     </div>

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import { clamp, clock, DAY, duration, grouped, MINUTE, SECOND, shortClock } from "./format";
-import { type ChartPanel, type Lane, type Mark, type Picture, symbolOf, UNKNOWN } from "./picture";
+import { type ChartPanel, describeState, type Lane, type Mark, type Picture, UNKNOWN } from "./picture";
 import { useSize } from "./size";
 
 /** The intervals of ticks and of the slider's steps, in seconds. */
@@ -80,7 +80,7 @@ export function Lanes({ picture, at, selected, onSeek, onSelect }: Props) {
     const offset = ((event.clientX - axis.current.getBoundingClientRect().left) / width) * length;
     onSeek(period.from + Math.floor(clamp(Math.round(offset / step) * step, 0, length)), event.type === "pointerup");
   };
-  const labelLength = ((picture.end > DAY ? 90 : 66) / (width || 1)) * length;
+  const labelLength = ((picture.end > DAY ? 90 : 62) / (width || 1)) * length;
   const tick = Math.max(roundUp(labelLength), SECOND);
   const ticks = [];
   for (
@@ -122,6 +122,7 @@ export function Lanes({ picture, at, selected, onSeek, onSelect }: Props) {
             step={step}
             value={at}
             onInput={(event) => onSeek(event.currentTarget.valueAsNumber, false)}
+            onPointerUp={(event) => onSeek(event.currentTarget.valueAsNumber, true)}
             onChange={(event) => onSeek(event.currentTarget.valueAsNumber, true)}
           />
         </div>
@@ -200,7 +201,7 @@ function Bars({ picture, lane, period }: { picture: Picture; lane: Lane; period:
         style={placed(period, from, until)}
         title={`${clock(from)} ${state[1]}`}
       >
-        {visible > 10 * grain && `${symbolOf(state)} ${state[1]}`}
+        {visible > 10 * grain && describeState(state)}
       </i>
     );
   });

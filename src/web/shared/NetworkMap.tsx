@@ -1,10 +1,21 @@
 // The network map, with the state of every part at one moment.
 import type { ComponentChildren } from "preact";
-import { useMemo } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { grouped, plural } from "./format";
-import { arrow, cable, isCarrier, isRow, joined, type Layout, layOut, type Place, type Rect } from "./layout";
 import {
-  boxOf,
+  cable,
+  isCarrier,
+  isRow,
+  joined,
+  type Layout,
+  layOut,
+  layOutPartners,
+  type Place,
+  partners,
+  type Rect,
+} from "./layout";
+import {
+  clausesOf,
   isActive,
   type Lane,
   lanesOf,
@@ -21,6 +32,8 @@ import { useSize } from "./size";
 
 /** The number of lines below the name in a box. */
 const LINES = 3;
+/** The share of the window's height to which a large map can be reduced. */
+const WINDOW_SHARE = 0.52;
 
 interface Props {
   picture: Picture;
@@ -37,12 +50,23 @@ const position = ({ x, y, width, height }: Rect) => `left:${x}px;top:${y}px;widt
 
 export function NetworkMap({ picture, at, selected, onSelect, overlay }: Props) {
   const { ref, width } = useSize();
-  const layout = useMemo(() => layOut(picture.nodes, width), [picture, width]);
+  const [mode, setMode] = useState("Network");
+  const hasGraph = useMemo(() => new Set(partners(picture).flat()).size > 2, [picture]);
+  const [network, showsGraph] = [
+    useMemo(() => layOut(picture, width), [picture, width]),
+    hasGraph && mode === "Replication",
+  ];
+  const layout = useMemo(
+    () => (showsGraph ? layOutPartners(picture, width) : network),
+    [picture, width, network, showsGraph],
+  );
+  const fitting = Math.min(1, (innerHeight * WINDOW_SHARE) / network.height);
+  const modes = [...(fitting < 0.85 ? ["Fit to window"] : []), ...(hasGraph ? ["Replication"] : [])];
   const lanes = useMemo(
     () => new Map(picture.nodes.map((it) => [it, isRow(it) ? [] : lanesOf(picture, it)])),
     [picture],
   );
-  const edges = useMemo(() => <Edges picture={picture} layout={layout} />, [picture, layout]);
+  const edges = useMemo(() => <Edges layout={layout} selected={selected} />, [layout, selected]);
   const groups = picture.nodes
     .filter((it) => it.kind === "group")
     .map((node) => {
@@ -56,7 +80,12 @@ export function NetworkMap({ picture, at, selected, onSelect, overlay }: Props) 
     const [tone, lines] = describe(picture, node, lanes.get(node) ?? [], at, owned);
     const title = node.kind === "hosts" ? node.name : `${node.kind} ${node.name}`;
     const label = [
-      ...new Set([title, node.detail, ...lines.map((it) => it[1]), ...faults.map((it) => it.title)]),
+      ...new Set([
+        title,
+        node.detail,
+        ...lines.map((it) => it[1]).filter((it) => !node.detail.includes(it)),
+        ...faults.map((it) => it.title),
+      ]),
     ].filter(Boolean);
     return (
       <button
@@ -83,9 +112,23 @@ export function NetworkMap({ picture, at, selected, onSelect, overlay }: Props) 
   };
   return (
     <div ref={ref} class="map">
-      <div style={`width:${layout.width}px;height:${layout.height}px`}>
+      {modes.length > 0 && (
+        <p class="modes">
+          {["Network", ...modes].map((it) => (
+            <button
+              key={it}
+              type="button"
+              aria-pressed={it === (modes.includes(mode) ? mode : "Network")}
+              onClick={() => setMode(it)}
+            >
+              {it}
+            </button>
+          ))}
+        </p>
+      )}
+      <div style={`width:${layout.width}px;height:${layout.height}px;zoom:${mode === "Fit to window" ? fitting : 1}`}>
         {layout.places
-          .filter((it) => isRow(it.node))
+          .filter((it) => it.width && isRow(it.node))
           .map((it) => (
             <div key={it.y} class={`band is-${it.node.kind}`} style={position(it)} />
           ))}
@@ -95,7 +138,10 @@ export function NetworkMap({ picture, at, selected, onSelect, overlay }: Props) 
             also {it.node.name}
           </div>
         ))}
-        {layout.places.toSorted((a, b) => a.y - b.y || a.x - b.x).map(button)}
+        {layout.places
+          .filter((it) => it.width)
+          .sort((a, b) => a.y - b.y || a.x - b.x)
+          .map(button)}
         {overlay?.(layout)}
       </div>
     </div>
@@ -118,21 +164,18 @@ export function Legend() {
   );
 }
 
-function Edges({ picture, layout: { places, width, height } }: { picture: Picture; layout: Layout }) {
-  const cables = places
-    .filter((it) => isCarrier(it.node))
-    .flatMap((from) => joined(places, from).map((to) => cable(places, from, to)));
-  const arrows = picture.flows.flatMap((flow) => {
-    const [from, to] = flow.map((host) => places[boxOf(picture, host)]);
-    return from && to && from !== to ? arrow(from, to) : [];
-  });
+function Edges({ layout: { places, arrows, width, height }, selected }: { layout: Layout; selected?: MapNode }) {
+  const carriers = places.filter((it) => it.width && isCarrier(it.node));
+  const cables = (all: Place[]) =>
+    all.flatMap((from) => joined(places, from).map((to) => cable(places, from, to))).join("");
   return (
     <svg width={width} height={height} aria-hidden="true">
       <marker id="arrowhead" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="6" markerHeight="6" orient="auto">
         <path d="M0 0L8 4L0 8Z" />
       </marker>
-      <path class="cable" d={cables.join("")} />
-      {[...new Set(arrows)].map((path) => (
+      <path class="cable" d={cables(carriers)} />
+      <path class="cable selected" d={cables(carriers.filter((it) => it.node === selected))} />
+      {arrows.map((path) => (
         <path key={path} class="flow" d={path} marker-end="url(#arrowhead)" />
       ))}
     </svg>
@@ -161,15 +204,17 @@ function describe(
           [null, tone ? text.replace(/.*, on /, "on ") : ""],
         ],
       ];
-    const clauses = text
-      .split(", ")
-      .map((it, n) => (n && !it.includes("master browser") ? it : `${symbol([tone, it])} ${it}`));
+    const clauses = clausesOf([tone, text]).map((it, n) =>
+      n && !it.includes("master browser") ? it : `${symbol([tone, it])} ${it}`,
+    );
     const lines = [...clauses, ...(owned.length ? [`◆ ${owned.join(", ")}`] : [])].map((it): Line => [null, it]);
-    return [tone, lines.length < LINES ? [["detail", node.detail], ...lines] : lines];
+    // A server's roles and version share the remaining lines.
+    const details = lines.length === 1 && node.kind === "hosts" ? node.detail.split(/, (?!.*,)/) : [node.detail];
+    return [tone, lines.length < LINES ? [...details.map((it): Line => ["detail", it]), ...lines] : lines];
   }
   const rank = ([tone]: State) => (tone ? Object.keys(TONES).indexOf(tone) : Infinity);
   const counts = [...Map.groupBy(lanes, (lane) => stateAt(picture, lane, at))].sort((a, b) => rank(a[0]) - rank(b[0]));
-  const lines = counts.map(([state, all]): Line => [state[0], `${symbol(state)} ${grouped(all.length)}: ${state[1]}`]);
+  const lines = counts.map(([state, all]): Line => [state[0], `${symbol(state)} ${grouped(all.length)} × ${state[1]}`]);
   if (lanes.length < size) lines.push([null, `? ${grouped(size - lanes.length)} not recorded`]);
   return ["folded", lines.length < LINES ? [["detail", plural(size, "host")], ...lines] : lines];
 }

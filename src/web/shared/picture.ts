@@ -92,3 +92,11 @@ export function stateAt(picture: Picture, lane: Lane, at: number): State {
 
 export const isActive = (picture: Picture, mark: Mark, at: number) =>
   mark.kind === "fault" && mark.at <= at && (at < mark.until || mark.until === picture.end);
+
+/** Splits a description into its clauses. Those that explain an alarming symbol come first. */
+export function clausesOf([tone, text]: State) {
+  const isNormal = (clause: string) => tone !== "serving" && /^serving |^cluster member|browser$/.test(clause);
+  return text.split(", ").sort((a, b) => +isNormal(a) - +isNormal(b));
+}
+
+export const describeState = (state: State) => `${symbolOf(state)} ${clausesOf(state).join(", ")}`;

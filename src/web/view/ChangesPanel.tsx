@@ -1,11 +1,14 @@
 // The differences between the run and the one before it.
-import type { Metric, Outcome, TimedEvent } from "./api";
+import { shortClock } from "../shared/format";
+import { ask, type Metric, type Outcome, type TimedEvent } from "./api";
 import { NameHistory } from "./HistoryPanel";
 import { LookupRows } from "./LookupRows";
-import { ExpectationRow } from "./ResultPanel";
-import type { ShownRun } from "./scenario";
+import { ExpectationRow, metricText } from "./ResultPanel";
+import { rewrite, type ShownRun, showError } from "./scenario";
 import { editedKey } from "./state";
-import { Disclosure, Events, List, Notes, VerdictWord } from "./widgets";
+import { Disclosure, Events, Link, List, Notes, VerdictWord } from "./widgets";
+
+const extend = () => rewrite("Run twice as long", (source) => ask("extend", { source })).catch(showError);
 
 export function ChangesPanel({ run }: { run: ShownRun }) {
   const { before, outcome: after, lookup_changes: lookups, source } = run;
@@ -50,6 +53,13 @@ export function ChangesPanel({ run }: { run: ShownRun }) {
       {editedKey.value && <NameHistory run={run} name={editedKey.value} />}
       <h3>Who lost which names</h3>
       <LookupRows rows={lookups?.lost ?? []} source={source} />
+      {run.has_lookups &&
+        run.picture.marks.some((it) => it.kind === "step" || (it.kind === "fault" && it.until === run.picture.end)) && (
+          <p>
+            The run ends at {shortClock(run.picture.end)}. Leases and registrations that expire later can hide further
+            losses. <Link onClick={extend}>Run twice as long</Link>
+          </p>
+        )}
       <Notes
         lines={[
           run.has_lookups &&
@@ -87,8 +97,9 @@ export function ChangesPanel({ run }: { run: ShownRun }) {
 }
 
 function MetricChanges({ before, after }: { before: Outcome; after: Outcome }) {
-  const text = (it?: Metric) => it?.text ?? "not measured";
-  const changed = pair(before.metrics, after.metrics, (it) => it.name).filter(([a, b]) => text(a) !== text(b));
+  const changed = pair(before.metrics, after.metrics, (it) => it.name).filter(
+    ([a, b]) => metricText(a) !== metricText(b),
+  );
   const rank = (both: (Metric | undefined)[]) =>
     (both.some((it) => it?.is_key) ? 0 : 2) + (both.every(Boolean) ? 0 : 1);
   const trend = (a?: Metric, b?: Metric) => {
@@ -103,7 +114,7 @@ function MetricChanges({ before, after }: { before: Outcome; after: Outcome }) {
         items={changed.sort((a, b) => rank(a) - rank(b))}
         limit={8}
         columns={["metric", "before", "now", ""]}
-        row={([a, b]) => [(b ?? a)?.title, text(a), text(b), trend(a, b)]}
+        row={([a, b]) => [(b ?? a)?.title, metricText(a), metricText(b), trend(a, b)]}
       />
     </>
   );

@@ -2,7 +2,8 @@
 import { signal } from "@preact/signals";
 import { plural } from "../shared/format";
 import { ask, type Item, type Options } from "./api";
-import { commit, type ShownRun, showError } from "./scenario";
+import { openVariant } from "./files";
+import { type ShownRun, showError } from "./scenario";
 import { show } from "./state";
 import { Disclosure, Link, List, Notes, store, VerdictWord } from "./widgets";
 
@@ -49,15 +50,6 @@ async function start(kind: Job["kind"], origin: ShownRun, request: (options: Opt
   redraw();
 }
 
-async function open({ kind, origin: { source, file }, items }: Job, item: Item) {
-  const text = "text" in item.open ? item.open.text : await ask("variant", { source, ...item.open });
-  // A generated text lacks the user's comments, so it must not be saved over the original.
-  const isGenerated = "text" in item.open || item.open.picks.length > 0;
-  const name = isGenerated ? `${file.replace(/\.toml$/, "")}-${kind}-${items.indexOf(item) + 1}.toml` : file;
-  commit({ ...source, text, file: name, change: `Open ${item.title}` });
-  show("Result");
-}
-
 export function ExplorePanel({ run }: { run: ShownRun }) {
   const { source } = run;
   const search = (only_single_points: boolean) =>
@@ -75,7 +67,11 @@ export function ExplorePanel({ run }: { run: ShownRun }) {
           <label>
             seeds 1 to <input type="number" required min={1} max={100000} value={seeds.value} onInput={store(seeds)} />
           </label>
-          {run.combinations > 1 && `with each of the ${run.combinations} settings in [vary]`}
+          {run.settings.length > 0 &&
+            `with ${plural(
+              run.settings.reduce((count, it) => count * it.length, 1),
+              "setting",
+            )} from [vary]`}
         </form>
         <p class="tools">
           <button type="button" onClick={() => search(true)}>
@@ -145,7 +141,7 @@ function Results({ job }: { job: Job }) {
         row={(it) => [
           <>
             {it.verdict && <VerdictWord verdict={it.verdict} />}{" "}
-            <Link onClick={() => open(job, it).catch(showError)}>{it.title}</Link>
+            <Link onClick={() => openVariant(origin, kind, it).then(() => show("Result"), showError)}>{it.title}</Link>
             <Notes lines={it.details} />
           </>,
         ]}

@@ -9,6 +9,9 @@ import { Events, Field, Link, List, Moment, Name, Notes, Pending, useAnswer } fr
 /** The number of changes that are listed before the current time. */
 const RECENT = 6;
 
+/** A note such as "the key is missing" ends when values appear, which are listed themselves. */
+const isEndOfNote = (it: EntryChange) => it.name === "(note)" && it.state === "removed";
+
 export function HistoryPanel({ run }: { run: ShownRun }) {
   return (
     <>
@@ -53,7 +56,7 @@ export function NameHistory({ run, name }: { run: ShownRun; name: string }) {
   const isCache = (it: EntryChange) => it.place.includes("cache");
   const now = entries
     .flatMap((all) => all.findLast((it) => it.at <= time.value) ?? [])
-    .filter((it) => it.exists || !isCache(it));
+    .filter((it) => it.exists || !(isCache(it) || isEndOfNote(it)));
   now.sort((a, b) => +isCache(a) - +isCache(b) || a.name.localeCompare(b.name));
   const ofKey = run.outcome.events.filter(
     (it) => run.registry_keys.includes(name) && it.what.toLowerCase().includes(name.toLowerCase()),
@@ -61,7 +64,9 @@ export function NameHistory({ run, name }: { run: ShownRun; name: string }) {
   const losses = ofKey.filter((it) => it.what.startsWith("loses ") && it.at <= time.value);
   const events = [
     ...ofKey,
-    ...changes.map(({ at, host, place, name, state }) => ({ at, who: host, what: `${place}: ${name} → ${state}` })),
+    ...changes
+      .filter((it) => !isEndOfNote(it))
+      .map(({ at, host, place, name, state }) => ({ at, who: host, what: `${place}: ${name} → ${state}` })),
   ].sort((a, b) => a.at - b.at);
   const next = events.findLastIndex((it) => it.at <= time.value) + 1;
   const [earlier, later] = [events.findLast((it) => it.at < time.value), events[next]];
@@ -91,13 +96,13 @@ export function NameHistory({ run, name }: { run: ShownRun; name: string }) {
       )}
       {earlier && (
         <h4>
-          Latest changes (<Link onClick={() => seek(earlier.at)}>go to the previous one</Link>)
+          Up to this time (<Link onClick={() => seek(earlier.at)}>go to the previous change</Link>)
         </h4>
       )}
       <Events events={events.slice(Math.max(0, next - RECENT), next)} />
       {later && (
         <h4>
-          Later changes (<Link onClick={() => seek(later.at)}>go to the next one</Link>)
+          After this time (<Link onClick={() => seek(later.at)}>go to the next change</Link>)
         </h4>
       )}
       <Events events={events.slice(next)} limit={RECENT} />

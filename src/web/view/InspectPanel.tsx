@@ -1,8 +1,8 @@
 // The selected part of the map: the actions on it and, for a host, its tables at the current moment.
 import { signal, useSignal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
-import { clock, grouped, plural } from "../shared/format";
-import { boxOf, lanesOf, sizeOf, stateAt, symbolOf } from "../shared/picture";
+import { clock, grouped, plural, SECOND } from "../shared/format";
+import { boxOf, describeState, lanesOf, sizeOf, stateAt } from "../shared/picture";
 import type { Action, Requests, Source, Table } from "./api";
 import { Registry } from "./Registry";
 import type { ShownRun } from "./scenario";
@@ -35,7 +35,8 @@ export function InspectPanel({ run }: { run: ShownRun }) {
       <p class="soft">
         {[
           node.detail,
-          state && `${symbolOf(state)} ${state[1]}`,
+          state && describeState(state),
+          node.joins.length && `connected to ${node.joins.map((it) => picture.nodes[it]?.name).join(", ")}`,
           partners.length && `replicates from ${partners.join(", ")}`,
           sizeOf(target.hosts) > 1 && `actions affect all ${plural(sizeOf(target.hosts), "host")}`,
         ]
@@ -48,12 +49,12 @@ export function InspectPanel({ run }: { run: ShownRun }) {
           </>
         )}
       </p>
-      <Actions source={source} target={target} title={title} />
+      <Actions source={source} target={target} title={title} end={picture.end} />
       {isOfCluster && run.registry_keys.length > 0 && (
         <>
           <h3>Checkpointed registry keys</h3>
           <List items={run.registry_keys} row={(it) => [<Name name={it} />]} />
-          <p class="soft">To edit a value, click a node on the map.</p>
+          <p class="soft">To edit a value, click the node that owns its group (◆).</p>
         </>
       )}
       {lane ? <Tables source={source} host={lane.name} /> : members.length > 0 && <Members run={run} />}
@@ -61,9 +62,11 @@ export function InspectPanel({ run }: { run: ShownRun }) {
   );
 }
 
-function Actions({ source, target, title }: Requests["actions"][0] & { title: string }) {
+function Actions({ source, target, title, end }: Requests["actions"][0] & { title: string; end: number }) {
   const { answer, error } = useAnswer("actions", { source, target });
   if (!answer) return <Pending error={error} />;
+  // A fault that would outlast the run needs no duration.
+  const seconds = time.value + Number(lasts.value) * SECOND < end ? Number(lasts.value) : 0;
   const button = ({ label, kind, keys }: Action) => (
     <button
       key={label}
@@ -74,7 +77,7 @@ function Actions({ source, target, title }: Requests["actions"][0] & { title: st
           kind,
           keys,
           at: time.value,
-          lasts: (kind === "fault" && Number(lasts.value)) || undefined,
+          lasts: (kind === "fault" && seconds) || undefined,
         })
       }
     >
@@ -124,10 +127,7 @@ function Members({ run: { picture } }: { run: ShownRun }) {
       <List
         items={sorted.filter((it) => it.name.toLowerCase().includes(filter.value.toLowerCase()))}
         limit={15}
-        row={({ name, state }) => [
-          <Link onClick={() => select(node, name)}>{name}</Link>,
-          `${symbolOf(state)} ${state[1]}`,
-        ]}
+        row={({ name, state }) => [<Link onClick={() => select(node, name)}>{name}</Link>, describeState(state)]}
       />
     </>
   );

@@ -12,7 +12,7 @@ const SAMPLE = 4;
 const EFFECTS: Record<LookupRow["effect"], [string, string]> = {
   failed: ["cannot resolve", "can now resolve"],
   "wrong-address": ["got a stale or wrong address for", "can now get the right address for"],
-  "owner-down": ["cannot reach the stopped owner of", "can now reach the owner of"],
+  "owner-down": ["cannot reach a host that is down:", "can now reach"],
   slow: ["waited more than 1 s for", "no longer waited for"],
   "client-down": ["went down and could not look up", "stayed up and could look up"],
 };

@@ -21,8 +21,8 @@ export function MessagesPanel({ run }: { run: ShownRun }) {
           ))}
         </select>
         <Field
-          aria-label="Only this name"
-          placeholder="only this name"
+          aria-label="Only this name or kind of message"
+          placeholder="name or kind"
           size={12}
           value={filterName.value}
           onCommit={(text) => {

@@ -2,7 +2,7 @@
 import { Fragment } from "preact";
 import { clock, duration, parseClock, SECOND } from "../shared/format";
 import { center, type Layout, route } from "../shared/layout";
-import { type Host, type Row, sentence } from "../shared/messages";
+import { delivery, type Host, type Row, sentence } from "../shared/messages";
 import { boxOf, isActive, type Picture } from "../shared/picture";
 import { eventsPerFrame, FRAME, goTo, protocol, skipped, step } from "./playback";
 import { showError } from "./scenario";
@@ -30,7 +30,7 @@ export function Player({ picture }: { picture: Picture }) {
     if (at === undefined || at > picture.end) showError(new Error(`enter a time from 00:00 to ${clock(picture.end)}`));
     else seek(at);
   };
-  const caption = row ? sentence(row) : faults.join(" · ");
+  const caption = row ? `${sentence(row)}. ${row.lost.length ? delivery(row) : ""}` : faults.join(" · ");
   return (
     <div class="player">
       <div class="tools">
@@ -80,7 +80,7 @@ export function Player({ picture }: { picture: Picture }) {
 }
 
 export function Packets({ picture, layout: { places, width, height } }: { picture: Picture; layout: Layout }) {
-  const placeOf = (host?: Host) => host && places[boxOf(picture, host.index)];
+  const placeOf = (host?: Host) => [places[boxOf(picture, host?.index ?? -1)]].find((it) => it?.width);
   const open = (row: Row) => {
     seek(row.at);
     goTo([row]);
@@ -104,7 +104,7 @@ export function Packets({ picture, layout: { places, width, height } }: { pictur
             .join("L")}`,
       );
       // A message that reaches no other box only leaves its own.
-      const [main = `M${center(from).x} ${center(from).y}V${from.y - 14}`] = paths;
+      const [main = `M${center(from).x} ${center(from).y}h60`] = paths;
       const isLost = row.lost.length > 0 && !row.taken.length;
       return (
         <Fragment key={`${row.at} ${row.order}`}>

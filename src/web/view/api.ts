@@ -82,8 +82,10 @@ export interface Run {
   change_at: number | null;
   protocols: string[];
   registry_keys: string[];
-  /** The number of combinations in the scenario's `vary` table. */
-  combinations: number;
+  /** For each setting in the scenario's `vary` table, the overrides that select its values. */
+  settings: string[][];
+  /** The symptom, if the scenario reproduces a documented failure. */
+  symptom: string | null;
   /** Whether any lookups were recorded. */
   has_lookups: boolean;
   lookup_problems: LookupRow[];
@@ -180,6 +182,7 @@ export interface Requests {
   check: [Of, Check];
   append: [Of<{ entry: Entry }>, text: string];
   variant: [Of<{ seed: string; picks: string[] }>, text: string];
+  extend: [Of, text: string];
   run: [Of<{ previous?: Source }>, Run];
   actions: [Of<{ target: { kind: string; name: string; hosts: HostRanges; cluster?: string } }>, Action[]];
   tables: [Of<{ host: string; at: number; filter: string }>, { at: number; tables: Table[]; registry: Table | null }];

@@ -1,7 +1,7 @@
 // Opens and saves scenarios, and follows changes that other programs make to them.
 import { batch, computed, signal } from "@preact/signals";
-import { ask } from "./api";
-import { commit, generation, notice, showError, version } from "./scenario";
+import { ask, type Item } from "./api";
+import { commit, generation, history, notice, type ShownRun, showError, version } from "./scenario";
 
 /** The interval at which files are checked for changes, in milliseconds. */
 const POLL_INTERVAL = 500;
@@ -13,6 +13,13 @@ export const launch = signal<{ file: string | null; seed: string | null }>();
 export const isModified = computed(
   () => !!version.value && stored.value[version.value.file]?.text !== version.value.text,
 );
+/** Whether closing the page would lose the latest version of any file that the user has changed. */
+export const hasUnsavedWork = computed(() => {
+  const { versions, index } = history.value;
+  const isKept = (text?: string) => Object.values(stored.value).some((it) => it.text === text);
+  const files = [...Map.groupBy(versions.slice(0, index + 1), (it) => it.file).values()];
+  return isModified.value || files.some((all) => all.length > 1 && !isKept(all.at(-1)?.text));
+});
 /** Whether the file has changed on disk while the page has unsaved changes, or has become unreadable. */
 export const conflict = signal<"changed" | "missing">();
 export const isDisconnected = signal(false);
@@ -20,6 +27,8 @@ export const isDisconnected = signal(false);
 /** The files that have been saved, to which the seed of the command line no longer applies. */
 const saved = new Set<string>();
 let isSaving = false;
+/** The number of variations that have been given a file name of their own. */
+let variants = 0;
 
 export async function start() {
   launch.value = await ask("start", {});
@@ -47,6 +56,22 @@ export async function open(name: string, is_example: boolean, change = `Open ${n
   });
 }
 
+/** Opens a variation of the scenario of `origin`. `kind` becomes part of the name of a new file. */
+export async function openVariant(
+  { source, file }: ShownRun,
+  kind: string,
+  { title, open }: Pick<Item, "title" | "open">,
+) {
+  const text = "text" in open ? open.text : await ask("variant", { source, ...open });
+  // Only a new seed for the latest text may be saved over the file. Any other text lacks comments or later edits.
+  const { versions, index } = history.value;
+  const withoutSeed = (text = "") => text.replace(/^seed = \d+\n/m, "");
+  const isLatest =
+    withoutSeed(versions.slice(0, index + 1).findLast((it) => it.file === file)?.text) === withoutSeed(text);
+  const name = isLatest ? file : `${file.replace(/\.toml$/, "")}-${kind}-${++variants}.toml`;
+  commit({ ...source, text, file: name, change: `Open ${title}` });
+}
+
 export const reload = (file: string) => open(file, false, `${file} has changed on disk`);
 
 /** Saves the current text as `file`, which must be new or unchanged on disk. */
@@ -59,7 +84,7 @@ export async function save(file: string) {
     const revision = await ask("save", {
       name: file,
       text,
-      revision: file === current.file ? stored.value[file]?.revision : null,
+      revision: file === current.file && conflict.value !== "missing" ? stored.value[file]?.revision : null,
     });
     saved.add(file);
     stored.value = { ...stored.value, [file]: { text, revision } };

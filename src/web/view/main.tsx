@@ -8,7 +8,7 @@ import { ChangesPanel } from "./ChangesPanel";
 import { EditPanel } from "./EditPanel";
 import { Examples, showsExamples } from "./Examples";
 import { ExplorePanel } from "./ExplorePanel";
-import { isModified, launch, start } from "./files";
+import { hasUnsavedWork, launch, start } from "./files";
 import { Header, Status, saveOrDownload } from "./Header";
 import { HistoryPanel } from "./HistoryPanel";
 import { InspectPanel } from "./InspectPanel";
@@ -144,9 +144,11 @@ addEventListener("keydown", (event) => {
   const keys: typeof KEYS = event.ctrlKey || event.metaKey ? { ...undoKeys, s: saveOrDownload } : plainKeys;
   if (!keys[key] || event.altKey) return;
   event.preventDefault();
+  // Undoing redraws the panel, which would drop the focus.
+  if (key in undoKeys && tab.value === "Changes" && target.closest("#panel")) show("Changes");
   keys[key]();
 });
-addEventListener("beforeunload", (event) => isModified.value && event.preventDefault());
+addEventListener("beforeunload", (event) => hasUnsavedWork.value && event.preventDefault());
 
 tab.subscribe(() => document.getElementById("panel")?.scrollTo(0, 0));
 effect(() => {

@@ -17,6 +17,8 @@ export interface Version {
   file: string;
   /** The change that led to this version. */
   change: string;
+  /** For a version that an action has made, the times to show after undoing and after doing it. */
+  times?: [number, number];
 }
 
 export interface ShownRun extends Run {
@@ -27,7 +29,12 @@ export interface ShownRun extends Run {
   before?: Run["outcome"];
 }
 
-export const history = signal({ versions: [] as Version[], index: -1, change: "" });
+export const history = signal({
+  versions: [] as Version[],
+  index: -1,
+  change: "",
+  time: undefined as number | undefined,
+});
 export const version = computed(() => history.value.versions[history.value.index]);
 export const generation = signal(0);
 /** The latest run that has completed. It stays while the text has errors. */
@@ -53,34 +60,39 @@ export const sourceOf = ({ name, is_example, text }: Version): Source => ({
   generation: generation.peek(),
 });
 
-/** Makes `next` the current version, in place of the current one if `replaces` is set. */
-export function commit(next: Version, replaces = false) {
+/** Makes `content` the current version, in place of the current one if `replaces` is set. */
+export function commit(
+  content: Version,
+  { replaces = false, times }: { replaces?: boolean; times?: Version["times"] } = {},
+) {
+  const next = { ...content, times };
   const { versions, index } = history.value;
   const kept = versions.slice(0, replaces ? index : index + 1);
-  history.value = { versions: [...kept, next], index: kept.length, change: next.change };
+  history.value = { versions: [...kept, next], index: kept.length, change: next.change, time: next.times?.[1] };
   notice.value = undefined;
 }
 
 export function typeText(text: string) {
   const continues = history.value.change === TYPING && Date.now() - lastTyped < UNDO_PAUSE;
   lastTyped = Date.now();
-  if (version.value) commit({ ...version.value, text, change: TYPING }, continues);
+  if (version.value) commit({ ...version.value, text, change: TYPING }, { replaces: continues });
 }
 
 /** Replaces the current text with the result of `edit`. */
-export async function rewrite(change: string, edit: (source: Source) => Promise<string>) {
+export async function rewrite(change: string, edit: (source: Source) => Promise<string>, times?: Version["times"]) {
   const current = version.value;
   if (!current) return;
   const text = await edit(sourceOf(current));
   if (version.value !== current) throw new Error(`"${change}" was not applied, because the text changed meanwhile`);
-  commit({ ...current, text, change });
+  commit({ ...current, text, change }, { times });
 }
 
 /** Undoes (-1) or redoes (1) one change. */
 export function travel(step: -1 | 1) {
   const { versions, index } = history.value;
   const change = step < 0 ? `Undo: ${versions[index]?.change}` : `Redo: ${versions[index + 1]?.change}`;
-  if (versions[index + step]) history.value = { versions, index: index + step, change };
+  const time = step < 0 ? versions[index]?.times?.[0] : versions[index + 1]?.times?.[1];
+  if (versions[index + step]) history.value = { versions, index: index + step, change, time };
   notice.value = undefined;
 }
 

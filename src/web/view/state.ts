@@ -4,14 +4,14 @@ import { clamp, MINUTE, SECOND, shortClock } from "../shared/format";
 import type { Row } from "../shared/messages";
 import { boxOf, type HostRanges, type Lane, lanesOf, type MapNode, sizeOf } from "../shared/picture";
 import { ask, type Entry } from "./api";
-import { rewrite, run, type ShownRun, showError } from "./scenario";
+import { history, rewrite, run, type ShownRun, showError } from "./scenario";
 
 export const TABS = ["Result", "Changes", "Inspect", "Messages", "History", "Edit", "Explore"] as const;
 export type Tab = (typeof TABS)[number];
 
 export const tab = signal<Tab>("Result");
 export const time = signal(0);
-/** The time of everything that needs a replay. It stands still while the slider is being dragged. */
+/** The time of everything that needs a replay. It does not change while the slider is being dragged. */
 export const settledTime = signal(0);
 /** The messages or events at which playback stands, in order. */
 export const currentRows = signal<Row[]>([]);
@@ -82,11 +82,14 @@ export function seek(at: number, isFinal = true) {
 export function act(label: string, entry: Entry) {
   const end = run.value?.picture.end ?? 0;
   const ahead = Math.min(MINUTE, end / 60, (end - entry.at) / 2, ((entry.lasts ?? Infinity) * SECOND) / 2);
-  rewrite(`${label} at ${shortClock(entry.at)}`, (source) => ask("append", { source, entry })).then(() => {
-    seek(entry.at + (entry.kind === "instant-fault" ? 0 : Math.floor(ahead / SECOND) * SECOND));
-    show("Changes");
-  }, showError);
+  const after = entry.at + (entry.kind === "instant-fault" ? 0 : Math.floor(ahead / SECOND) * SECOND);
+  rewrite(`${label} at ${shortClock(entry.at)}`, (source) => ask("append", { source, entry }), [entry.at, after]).then(
+    () => show("Changes"),
+    showError,
+  );
 }
+
+history.subscribe(({ time }) => time !== undefined && seek(time));
 
 /** Returns the first failure, or else a round time before the first fault at which the network has probably started. */
 function openingTime({ picture: { marks, end }, change_at }: ShownRun) {

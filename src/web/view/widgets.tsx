@@ -42,12 +42,13 @@ export const Pending = ({ error }: { error?: string }) =>
     </p>
   );
 
+/** Paragraphs of secondary text, in which backticks enclose code. */
 export const Notes = ({ lines }: { lines: (string | false)[] }) =>
   lines.map(
     (it) =>
       it && (
         <p key={it} class="soft">
-          {it}
+          {it.split("`").map((part, n) => (n % 2 ? <code key={n}>{part}</code> : part))}
         </p>
       ),
   );
@@ -80,7 +81,9 @@ interface ListProps<T> {
 
 /** A table that shows its first rows, and more on request. */
 export function List<T>({ items, limit = 10, columns, row }: ListProps<T>) {
-  const [shown, setShown] = useState(limit);
+  const [wanted, setShown] = useState(limit);
+  // A few remaining rows are not worth a click.
+  const shown = items.length <= wanted * 1.5 ? items.length : wanted;
   return (
     items.length > 0 && (
       <div class="wide">

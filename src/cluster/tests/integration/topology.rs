@@ -2,7 +2,7 @@
 
 use crate::lab;
 use winstorm_cluster::model::CLUSTER;
-use winstorm_scenario::metrics::{EntryKind, TopologyCluster};
+use winstorm_scenario::metrics::{EntryKind, HostComposite};
 
 /// Returns the text of a scenario in `scenarios/cluster`.
 pub(crate) fn shipped(name: &str) -> String {
@@ -10,8 +10,8 @@ pub(crate) fn shipped(name: &str) -> String {
     std::fs::read_to_string(path).expect("the scenario exists")
 }
 
-fn clusters(text: &str) -> Vec<TopologyCluster> {
-    (CLUSTER.reporting.topology)(&lab::plan(text)).clusters
+fn clusters(text: &str) -> Vec<HostComposite> {
+    (CLUSTER.reporting.topology)(&lab::plan(text)).composites
 }
 
 #[test]
