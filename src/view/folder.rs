@@ -71,6 +71,9 @@ impl Folder {
     pub(crate) fn save(&self, name: &str, text: &str, revision: Option<&str>) -> Answer<String> {
         let (path, _guard) = (self.path(name)?, self.saving.lock());
         let saved = match revision {
+            None if path.exists() => {
+                Err(io::Error::other("the file exists; save under another name"))
+            }
             None => create(&path, text, None).map(|()| revision_of(text)),
             Some(revision) => replace(&path, text, revision),
         };

@@ -18,7 +18,7 @@ const EXACT_ROWS_MAX: usize = 16;
 /// The maximum number of names that a row lists.
 const NAMES_MAX: usize = 50;
 
-/// What went wrong with a lookup, in the order in which the page lists the effects.
+/// The kinds of problem that a lookup can have, in the order in which the page lists the effects.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 enum Effect {
@@ -70,9 +70,10 @@ impl<'a> Lookups<'a> {
     pub(crate) fn lost_since(&self, before: &Lookups<'_>) -> Value {
         self.rows(&|index| {
             let all = self.same_pair_in(before, index);
-            // If the lookup has no counterpart, all lookups of the name by that host stand in for it.
+            // If the lookup has no counterpart, the lookups before and after that time stand in for it.
+            let next = all.partition_point(|&it| before.started(it) < self.started(index));
             let same = match equal_range(all, self.started(index), |it| before.started(it)) {
-                [] => all,
+                [] => &all[next.saturating_sub(1)..all.len().min(next + 1)],
                 same => same,
             };
             same.iter().all(|&it| {
@@ -85,19 +86,11 @@ impl<'a> Lookups<'a> {
     /// Returns the rows of the lookups that fare better in the run `after`.
     pub(crate) fn regained_in(&self, after: &Lookups<'_>) -> Value {
         self.rows(&|index| {
-            // A name that is no longer looked up has not been regained. The counterpart must therefore
-            // begin before the host's next lookup of the name in this run.
-            let (own, other, from) = (
-                self.same_pair_in(self, index),
-                self.same_pair_in(after, index),
-                self.started(index),
-            );
-            let next = own.get(own.partition_point(|&it| self.started(it) <= from));
-            let until = next.map_or(SimTime::MAX, |&it| self.started(it));
-            let [first, end] =
-                [from, until].map(|at| other.partition_point(|&it| after.started(it) < at));
-            first < end
-                && other[first..end].iter().all(|&it| after.severity(it) < self.severity(index))
+            // A lookup without a counterpart shows nothing, because the host may have stopped asking.
+            let same = equal_range(self.same_pair_in(after, index), self.started(index), |it| {
+                after.started(it)
+            });
+            !same.is_empty() && same.iter().all(|&it| after.severity(it) < self.severity(index))
         })
     }
 

@@ -271,7 +271,7 @@ class Tests(unittest.TestCase):
         view.button("Cut power").click()
         expect(view.panel.locator("h2")).to_contain_text("east-2499: Cut power")
         view.page.get_by_role("slider").press("End")
-        expect(view.node("east-{1..2500}")).to_contain_text("✕ 1 × off")
+        expect(view.node("east-{1..2500}")).to_contain_text("✕ 1 off")
         self.assertLess(view.page.locator("*").count(), 2000)
         photograph(view, "storm")
 

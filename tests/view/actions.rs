@@ -39,6 +39,16 @@ fn a_fault_shows_who_loses_which_names_and_undoing_it_shows_who_regains_them() {
     let twice = page.fault(&once, "link_down = 'wan'", 35, Some(15));
     let row = &changes(&twice, &once)["lost"][0];
     assert!(row["from"].as_u64() > Some(34 * MINUTE) && row["unrecovered"] == 0, "{row}");
+
+    // Lookups without a counterpart are neither hidden by an earlier failure nor counted as regained.
+    let late = page.append(
+        &once,
+        &json!({ "kind": "fault", "keys": "link_down = 'wan'", "at": 60 * MINUTE - 1 }),
+    );
+    let longer = with_text(&late, &page.ask("extend", json!({ "source": late })));
+    assert_eq!(summary(&changes(&longer, &late)["lost"]), [lost[0]]);
+    let shifted = source(&text(&once["text"]).replace("every = \"1min", "every = \"3min"));
+    assert_eq!(changes(&shifted, &once)["regained"], json!([]));
 }
 
 #[test]

@@ -132,6 +132,7 @@ fn a_fault_marks_the_parts_that_it_acts_on_while_it_does() {
     for (keys, expected) in [
         ("loss = { on = 'far-3', odds = '100%' }", "far-{1..6}"),
         ("pause = '*'", "wins files near far-{1..6}"),
+        ("drop_message = { from = 'near', to = 'wins' }", "wins near"),
         ("partition = ['near', 'south']", "south near"),
         ("loss = { on = 'wan', odds = '5%' }", "wan"),
     ] {

@@ -58,7 +58,7 @@ pub fn outcome(result: &RunResult) -> Value {
         "title": title_of(result),
         "seed": result.seed.to_string(),
         "digest": format!("{:016x}", result.digest),
-        "verdict": (!result.expectations.is_empty()).then(|| result.verdict()),
+        "verdict": (!result.is_impact_only()).then(|| result.verdict()),
         "expectations": Value::from_iter(expectations),
         "metrics": Value::from_iter(result.metrics.iter().map(|it| metric(result, it))),
         "events": Value::from_iter(events),

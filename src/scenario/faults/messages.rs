@@ -6,7 +6,7 @@ use crate::grammar::{Key, Kind::*, Spec, key, required_key, spec};
 use crate::keyword::{Keyword, table_keyword};
 use crate::language::{MESSAGE_KEYS, POSITION};
 use crate::trigger::{AwaitedEvent, Trigger, ordinal};
-use crate::{Fault, PlanBuilder, Undo, values};
+use crate::{AffectedPart, Fault, HostRef, PlanBuilder, Undo, values};
 use std::sync::Arc;
 use winstorm_sim::net::{MessageEffect, MessageRule, PacketHeader, RuleEffect};
 
@@ -81,6 +81,8 @@ fn fault(
         intercepts: true,
         description: messages,
     });
+    let ends = selector.ends.from.iter().chain(&selector.ends.to).flatten();
+    let parts = vec![AffectedPart::Hosts(ends.map(|it| HostRef(it.0)).collect())];
     let fault = Fault::new(description, move |hit, context| {
         let (kind, kind_of) = (selector.kind, context.state.message_kind.clone());
         let content = move |header: &PacketHeader, payload: &[u8]| {
@@ -91,5 +93,5 @@ fn fault(
         hit.add_rule("", RuleEffect::Messages(rule), context);
         Undo::NOTHING
     });
-    Some(Fault { is_instantaneous: trigger.is_some(), trigger, ..fault })
+    Some(Fault { is_instantaneous: trigger.is_some(), trigger, ..fault.with_facts(parts) })
 }

@@ -1,7 +1,7 @@
 // The network map, with the state of every part at one moment.
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { grouped, plural } from "./format";
+import { clamp, grouped, plural } from "./format";
 import {
   cable,
   isCarrier,
@@ -34,6 +34,7 @@ import { useSize } from "./size";
 const LINES = 3;
 /** The share of the window's height to which a large map can be reduced. */
 const WINDOW_SHARE = 0.52;
+const SCALE_MIN = 0.45;
 
 interface Props {
   picture: Picture;
@@ -60,7 +61,7 @@ export function NetworkMap({ picture, at, selected, onSelect, overlay }: Props) 
     () => (showsGraph ? layOutPartners(picture, width) : network),
     [picture, width, network, showsGraph],
   );
-  const fitting = Math.min(1, (innerHeight * WINDOW_SHARE) / network.height);
+  const fitting = clamp((innerHeight * WINDOW_SHARE) / network.height, SCALE_MIN, 1);
   const modes = [...(fitting < 0.85 ? ["Fit to window"] : []), ...(hasGraph ? ["Replication"] : [])];
   const lanes = useMemo(
     () => new Map(picture.nodes.map((it) => [it, isRow(it) ? [] : lanesOf(picture, it)])),
@@ -214,7 +215,7 @@ function describe(
   }
   const rank = ([tone]: State) => (tone ? Object.keys(TONES).indexOf(tone) : Infinity);
   const counts = [...Map.groupBy(lanes, (lane) => stateAt(picture, lane, at))].sort((a, b) => rank(a[0]) - rank(b[0]));
-  const lines = counts.map(([state, all]): Line => [state[0], `${symbol(state)} ${grouped(all.length)} × ${state[1]}`]);
+  const lines = counts.map(([state, all]): Line => [state[0], `${symbol(state)} ${grouped(all.length)} ${state[1]}`]);
   if (lanes.length < size) lines.push([null, `? ${grouped(size - lanes.length)} not recorded`]);
   return ["folded", lines.length < LINES ? [["detail", plural(size, "host")], ...lines] : lines];
 }

@@ -28,7 +28,7 @@ export function ChangesPanel({ run }: { run: ShownRun }) {
           ...after.warnings.filter((it) => !before.warnings.includes(it)),
         ]}
       />
-      {(before.verdict || after.verdict) && (
+      {before.expectations.length + after.expectations.length > 0 && (
         <h3>
           Verdict:{" "}
           {before.verdict === after.verdict ? (

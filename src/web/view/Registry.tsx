@@ -24,8 +24,8 @@ function Value({ host, cells: [key, name, data = "0", checkpoint = ""] }: { host
     event.preventDefault();
     const form = new FormData(event.currentTarget);
     const [path, value, text] = [key ?? form.get("key"), name ?? form.get("value"), String(form.get("data")).trim()];
-    // Anything that does not look like a TOML value is taken as a string.
-    const toml = /^(\d+$|0x[\da-f]+$|["'[{])/i.test(text) ? text : quote(text);
+    // A string stays a string, and so does any other input that does not look like a TOML value.
+    const toml = !data.startsWith('"') && /^(\d+$|0x[\da-f]+$|["'[]|{.*=)/i.test(text) ? text : quote(text);
     const keys = `set_registry = { on = ${quote(host)}, key = ${quote(String(path))}, value = ${quote(String(value))}, data = ${toml} }`;
     editedKey.value = checkpoint;
     act(`${host}: Set ${value} to ${toml}`, { kind: "step", keys, at: time.value });
@@ -52,9 +52,9 @@ function Value({ host, cells: [key, name, data = "0", checkpoint = ""] }: { host
 
 const quote = (text: string) => (/^[^']*\\[^']*$/.test(text) ? `'${text}'` : JSON.stringify(text));
 
-/** Returns data of the same type that is easy to tell from the old data, as TOML. */
+/** Returns data of the same type that is easy to tell from the old data. */
 function proposal(data: string) {
   if (/^\d+$/.test(data)) return String((Number(data) + 1000) % 2 ** 32);
   if (data.startsWith("hex ")) return `{ hex = "${data.slice(4)} ff" }`;
-  return data.startsWith("[") ? '["edited"]' : '"edited"';
+  return data.startsWith("[") ? '["edited"]' : "edited";
 }

@@ -41,7 +41,7 @@ export interface Outcome {
   title: string;
   seed: string;
   digest: string;
-  /** Null if the scenario has no expectations. */
+  /** Null if the scenario only analyzes the impact of a change. */
   verdict: Verdict | null;
   expectations: Expectation[];
   metrics: Metric[];
