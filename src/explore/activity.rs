@@ -2,8 +2,9 @@
 //! Only runs that record lanes do this work.
 
 use super::run_metrics::{SLOW_AFTER, window_of};
+use std::net::Ipv4Addr;
 use winstorm_base::figures::{grouped, pluralize};
-use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet, sorted_by_key};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, sorted_by_key};
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
 use winstorm_scenario::metrics::{Activity, LaneTone, Tally, TimeLane};
 use winstorm_scenario::{HostRef, Plan};
@@ -81,48 +82,38 @@ pub(super) struct Databases {
     records: SortedMap<u64, Vec<u64>>,
     /// The number of records that differ among all databases.
     differing: u64,
-    /// The replication group of each database that has partners. A group consists of the databases
-    /// that replicate with each other, directly or not, and is identified by one of them.
-    groups: SortedMap<ActorId, ActorId>,
     /// The number of records that differ among the open databases of each group.
-    differing_in: SortedMap<ActorId, u64>,
+    differing_in: SortedMap<Ipv4Addr, u64>,
     has_changed: bool,
     points: Vec<(f64, f64)>,
 }
 
 struct Database {
-    id: ActorId,
-    group: Option<ActorId>,
+    address: Ipv4Addr,
+    partners: Vec<Ipv4Addr>,
+    /// The replication group, which consists of the databases that replicate with each other,
+    /// directly or not, and is identified by one of them. `None` for a database without partners.
+    group: Option<Ipv4Addr>,
     /// The host that has the database open now.
     host: Option<HostRef>,
 }
 
 impl Databases {
     pub(super) fn new(plan: &Plan) -> Databases {
-        let mut groups = SortedMap::new();
-        for flow in plan.plugins().iter().flat_map(|it| (it.reporting.topology)(plan).flows) {
-            let [kept, merged] =
-                flow.map(|(database, _)| *groups.entry(database).or_insert(database));
-            groups.values_mut().filter(|it| **it == merged).for_each(|it| *it = kept);
-        }
-        Databases {
-            is_enabled: plan.hosts.len() <= COMPARED_HOSTS_MAX,
-            groups,
-            ..Databases::default()
-        }
+        Databases { is_enabled: plan.hosts.len() <= COMPARED_HOSTS_MAX, ..Databases::default() }
     }
 
-    /// Replaces the records of `database`, which `host` has opened.
+    /// Replaces the records of the database at `address`, which `host` has opened.
     pub(super) fn open(
         &mut self,
         host: HostRef,
-        database: ActorId,
+        address: Ipv4Addr,
         records: &mut dyn Iterator<Item = (u64, u64)>,
     ) {
-        let known = self.all.iter().position(|it| it.id == database);
+        let known = self.all.iter().position(|it| it.address == address);
         let column = known.unwrap_or(self.all.len());
-        let group = self.groups.get(&database).copied();
-        self.all.extend(known.is_none().then_some(Database { id: database, group, host: None }));
+        let new = Database { address, partners: Vec::new(), group: None, host: None };
+        self.all.extend(known.is_none().then_some(new));
         if !self.is_enabled {
             return;
         }
@@ -145,6 +136,13 @@ impl Databases {
         }
     }
 
+    pub(super) fn set_partners(&mut self, host: HostRef, partners: Vec<Ipv4Addr>) {
+        if let Some(column) = self.column_of(host).filter(|&it| self.all[it].partners != partners) {
+            self.all[column].partners = partners;
+            self.recount();
+        }
+    }
+
     pub(super) fn set(&mut self, host: HostRef, key: u64, value: u64) {
         let Some(column) = self.column_of(host) else { return };
         let row = self.records.entry(key).or_insert_with(|| vec![0; self.all.len()]);
@@ -162,7 +160,7 @@ impl Databases {
 
     /// Records the current count. If anything has changed since the last call, returns the hosts of the
     /// groups whose open databases differ.
-    pub(super) fn settle(&mut self, at: SimTime, grain: SimDuration) -> Option<Vec<HostRef>> {
+    pub(super) fn settle(&mut self, at: SimTime, grain: SimDuration) -> Option<SortedSet<HostRef>> {
         std::mem::take(&mut self.has_changed).then(|| {
             let at = at.as_secs_f64();
             let close = self.points.pop_if(|last| at - last.0 < grain.as_secs_f64());
@@ -191,7 +189,19 @@ impl Databases {
         self.all.iter().position(|it| it.host == Some(host))
     }
 
+    fn regroup(&mut self) {
+        let mut groups = SortedMap::new();
+        for pair in self.all.iter().flat_map(|it| it.partners.iter().map(|&to| [it.address, to])) {
+            let [kept, merged] = pair.map(|address| *groups.entry(address).or_insert(address));
+            if kept != merged {
+                groups.values_mut().filter(|it| **it == merged).for_each(|it| *it = kept);
+            }
+        }
+        self.all.iter_mut().for_each(|it| it.group = groups.get(&it.address).copied());
+    }
+
     fn recount(&mut self) {
+        self.regroup();
         let rows = || self.records.values();
         self.differing = rows().map(|row| differs(row.iter())).sum();
         let groups = SortedSet::from_iter(self.all.iter().filter_map(|it| it.group));
@@ -209,7 +219,7 @@ fn differs<'a>(mut values: impl Iterator<Item = &'a u64>) -> u64 {
 }
 
 /// Like [`differs`], for the values in `row` of the open databases of `group`.
-fn differs_in(row: &[u64], databases: &[Database], group: Option<ActorId>) -> u64 {
+fn differs_in(row: &[u64], databases: &[Database], group: Option<Ipv4Addr>) -> u64 {
     differs(
         row.iter()
             .zip(databases)
@@ -224,12 +234,13 @@ mod tests {
 
     /// Opens two databases that differ in one record, stops one, and brings the other in line.
     fn compare(is_enabled: bool) -> (Vec<Option<bool>>, Activity) {
-        let groups = [0, 1].map(|it| (ActorId(it), ActorId(0))).into_iter().collect();
-        let mut databases = Databases { is_enabled, groups, ..Databases::default() };
+        let [first, second] = [1, 2].map(Ipv4Addr::from_bits);
+        let mut databases = Databases { is_enabled, ..Databases::default() };
         let grain = SimDuration::from_secs(1);
         let at = |secs| SimTime::ZERO + SimDuration::from_secs(secs);
-        databases.open(HostRef(0), ActorId(0), &mut [(1, 10), (2, 20)].into_iter());
-        databases.open(HostRef(1), ActorId(1), &mut [(1, 10)].into_iter());
+        databases.open(HostRef(0), first, &mut [(1, 10), (2, 20)].into_iter());
+        databases.open(HostRef(1), second, &mut [(1, 10)].into_iter());
+        databases.set_partners(HostRef(1), vec![first]);
         let mut diverged = vec![databases.settle(at(1), grain)];
         databases.close(HostRef(0));
         diverged.push(databases.settle(at(2), grain));

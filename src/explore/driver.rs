@@ -257,16 +257,18 @@ impl Driver {
     }
 
     /// Records the end of each outage without `lasts` whose hosts a step has powered on again, and
-    /// of each pause without `lasts` whose hosts have been stopped or restarted.
+    /// of each pause whose hosts have been stopped or restarted.
     fn note_repairs(&mut self, now: SimTime, is_step: bool, world: &World) {
         self.forget_ended_stops(now);
         for &index in &self.stopping {
             let it = &mut self.occurrences[index];
             let is_held = |&host: &HostRef| match it.prevents_boot {
-                true => !is_step || self.action_state.is_down_indefinitely(host),
+                true => {
+                    it.until.is_some() || !is_step || self.action_state.is_down_indefinitely(host)
+                }
                 false => self.action_state.is_paused_or_will_be(host, world),
             };
-            if it.until.or(it.repaired_at).is_none() && !it.hosts.iter().any(is_held) {
+            if !it.hosts.iter().any(is_held) {
                 it.repaired_at = Some(now);
             }
         }
@@ -275,7 +277,7 @@ impl Driver {
     fn forget_ended_stops(&mut self, now: SimTime) {
         self.stopping.retain(|&index| {
             let it = &self.occurrences[index];
-            it.until.or(it.repaired_at).is_none_or(|end| now < end)
+            it.repaired_at.or(it.until).is_none_or(|end| now < end)
         });
     }
 

@@ -2,7 +2,8 @@
 //! The same events provide the data for the overview chart.
 
 use super::activity::{Databases, LookupTallies, count};
-use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
+use std::net::Ipv4Addr;
+use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, Tally, TimeLane};
 use winstorm_scenario::serving::{is_server, is_silent_change, is_unreachable};
@@ -34,7 +35,7 @@ pub(super) struct LaneRecorder {
     lookups: LookupTallies,
     lookup_log: Option<Vec<(SimTime, FailedLookup)>>,
     /// The hosts whose lanes show that the databases differ.
-    diverged: Vec<HostRef>,
+    diverged: SortedSet<HostRef>,
     databases: Databases,
     /// The time resolution of the activity.
     grain: SimDuration,
@@ -250,8 +251,12 @@ impl LaneMarker for LaneUpdate<'_> {
         count(self.own.answers.entry(service).or_default(), self.at, self.grain);
     }
 
-    fn open_database(&mut self, database: ActorId, records: &mut dyn Iterator<Item = (u64, u64)>) {
-        self.databases.open(self.me, database, records);
+    fn open_database(&mut self, address: Ipv4Addr, records: &mut dyn Iterator<Item = (u64, u64)>) {
+        self.databases.open(self.me, address, records);
+    }
+
+    fn set_partners(&mut self, partners: Vec<Ipv4Addr>) {
+        self.databases.set_partners(self.me, partners);
     }
 
     fn close_database(&mut self) {

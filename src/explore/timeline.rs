@@ -125,7 +125,7 @@ impl Timeline {
             description: if is_implied { action.clone() } else { format!("{action} ({hit})") },
             has_default_name: !fault.has_own_label,
             from: o.from.as_secs_f64(),
-            until: o.until.or(o.repaired_at).unwrap_or(last).min(end).as_secs_f64(),
+            until: o.repaired_at.or(o.until).unwrap_or(last).min(end).as_secs_f64(),
             hit,
             hosts: o.hosts.clone(),
             had_no_effect: o.no_effect_reason.is_some(),

@@ -178,7 +178,7 @@ impl Plan {
         keeps: impl Fn(&str) -> bool,
         overrides: &[String],
     ) -> Result<Plan, Diagnostics> {
-        let ScenarioSource { texts, picks, files, .. } = &*self.source;
+        let ScenarioSource { texts, picks, files, file_source, .. } = &*self.source;
         let texts = &texts.sources;
         let read_file = |file: &str| files.get(file).cloned().ok_or_else(not_read);
         let read_included = |file: &str| {
@@ -189,8 +189,10 @@ impl Plan {
         let kept = texts.overrides.iter().chain(picks).filter(|old| keeps(old));
         let overrides = Vec::from_iter(kept.chain(overrides).cloned());
         let (path, text) = (&texts.scenario.path, &texts.scenario.text);
-        load_checked(self.plugins(), path, text, &overrides, &[], &read_file, &read_included)
-            .map(|(plan, ..)| plan)
+        let (mut plan, ..) =
+            load_checked(self.plugins(), path, text, &overrides, &[], &read_file, &read_included)?;
+        Arc::make_mut(&mut plan.source).file_source = *file_source;
+        Ok(plan)
     }
 }
 
@@ -410,6 +412,7 @@ impl SweepPlan {
                         texts,
                         picks: self.picks(index),
                         files,
+                        file_source: self.loader.files,
                         ..Default::default()
                     };
                     Plan { source: Arc::new(source), ..plan }

@@ -60,8 +60,8 @@ pub struct Occurrence {
     pub stops_hosts: bool,
     /// Whether the occurrence slows down the processors of its hosts.
     pub(super) slows_hosts: bool,
-    /// For an occurrence without an end, the time at which a step had powered all its hosts on, or
-    /// at which the last of the hosts that it paused was stopped or restarted.
+    /// The time at which the occurrence ended early: a step had powered on all hosts of an outage
+    /// without an end, or the last of the paused hosts was stopped or restarted.
     pub repaired_at: Option<SimTime>,
     /// The time at which the occurrence took effect, if that was after its start.
     pub effective_from: Option<SimTime>,

@@ -140,9 +140,12 @@ fn a_fault_marks_the_parts_that_it_acts_on_while_it_does() {
         let marked = list(&run["picture"]["nodes"]).iter().filter(|it| it["faults"] == json!([0]));
         assert_eq!(Vec::from_iter(marked.map(|it| text(&it["name"]))).join(" "), expected);
     }
-    let restarted =
-        page.fault(&page.fault(&sites, "pause = 'near'", 9, None), "crash = 'near'", 20, Some(1));
-    assert_eq!(page.run(&restarted)["picture"]["marks"][0]["until"], 20 * MINUTE);
+    for lasts in [None, Some(30)] {
+        let paused = page.fault(&sites, "pause = 'near'", 9, lasts);
+        let run = page.run(&page.fault(&paused, "crash = 'near'", 20, Some(1)));
+        assert_eq!(run["picture"]["marks"][0]["until"], 20 * MINUTE);
+        assert_eq!(run["picture"]["marks"][1]["until"], 21 * MINUTE);
+    }
 }
 
 #[test]
@@ -155,6 +158,10 @@ fn only_partners_disagree_and_a_stopped_service_is_a_problem() {
         .replace("wins = true", "wins.partners = ['other']")
         .replace("{}", "{ partners = ['wins'] }");
     assert!(states(&source(&partners)).contains("diverged"));
+    let joined = format!(
+        "{apart}\nstep = [{{ at = '9min', set_partners = {{ server = 'other', partners = ['wins'] }} }}]"
+    );
+    assert!(states(&source(&joined)).contains("diverged"));
     let crash =
         page.fault(&source(SITES), "service_crash = { on = 'wins', service = 'WINS' }", 9, None);
     assert!(states(&crash).contains(r#"["troubled","WINS stopped"]"#));

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 use winstorm_view::{Client, Session, SessionOptions};
 
-/// One minute in the page's unit of time.
+/// A minute in microseconds, which are the page's unit of time.
 pub(crate) const MINUTE: u64 = 60_000_000;
 
 /// Two sites with one WINS server. `near` can find `files` by broadcast, and `far-*` cannot.

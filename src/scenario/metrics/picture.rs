@@ -4,6 +4,7 @@
 use super::incident::Incident;
 use super::lookups::FailedLookup;
 use serde::{Deserialize, Serialize};
+use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_sim::net::DropCause;
 
@@ -71,11 +72,14 @@ pub trait LaneMarker {
     /// `DNS`.
     fn count_answer(&mut self, service: &'static str);
 
-    /// Reports that the host has opened the replicated database `database`. A database is identified
-    /// by one host, even if it moves between the nodes of a cluster.
+    /// Reports that the host has opened a replicated database. A database is identified by the
+    /// `address` at which its partners reach it, even if it moves between the nodes of a cluster.
     ///
     /// `records` yields a hash of the key and a nonzero hash of the value of each record.
-    fn open_database(&mut self, database: ActorId, records: &mut dyn Iterator<Item = (u64, u64)>);
+    fn open_database(&mut self, address: Ipv4Addr, records: &mut dyn Iterator<Item = (u64, u64)>);
+
+    /// Reports the current replication partners of the host's open database.
+    fn set_partners(&mut self, partners: Vec<Ipv4Addr>);
 
     /// Reports that the host has closed its replicated database.
     fn close_database(&mut self);

@@ -288,7 +288,7 @@ impl Case<'_, '_> {
         let index = self.zone_of(server, name).expect("only a zone asks WINS");
         let (zone, who) = (&self.server(server).config.zones[index].name, self.name(server));
         let was_found = self.history.found_in_wins.contains(&(server, name.clone()));
-        let asks = if was_found { "got it from WINS" } else { "asks WINS for it" };
+        let asks = if was_found { "got it from WINS earlier" } else { "asks WINS for it" };
         let label = name.first_label().as_str().to_uppercase();
         (index, format!("The zone {zone} on {who} has no record of {label} and {asks}."))
     }

@@ -146,7 +146,7 @@ pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn 
             let mut records = names.unsorted().filter_map(|record| {
                 Some((hash_bytes(record.name.as_bytes()), RecordView::of(&record).fingerprint()?))
             });
-            out.open_database(ActorId(server.0), &mut records);
+            out.open_database(view.plan.server_address(server), &mut records);
         }
         Some(WinsProtocolEvent::Down) => {
             // A clustered server stops on one node whenever it moves to another.
@@ -175,7 +175,14 @@ pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn 
             }
             out.set_record(hash_bytes(name.as_bytes()), value);
         }
-        Some(WinsProtocolEvent::Observed(Observation::Answered { .. })) => out.count_answer("WINS"),
-        _ => {}
+        Some(WinsProtocolEvent::Observed(Observation::Answered { .. })) => {
+            return out.count_answer("WINS");
+        }
+        Some(WinsProtocolEvent::Observed(_)) => {}
+        _ => return,
+    }
+    // Steps, registry edits and automatic discovery change the partners during a run.
+    if let Some(wins) = view.host().wins() {
+        out.set_partners(wins.replication().partners().iter().map(|it| it.address).collect());
     }
 }
