@@ -15,7 +15,8 @@ use crate::target_dir;
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The required programs, each with the Debian packages that provide it.
-const TOOLS: [(&str, &str); 6] = [
+const TOOLS: [(&str, &str); 7] = [
+    ("curl", "curl"),
     ("dpkg-shlibdeps", "dpkg-dev"),
     ("script", "bsdutils"),
     ("strip", "binutils"),

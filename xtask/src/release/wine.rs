@@ -4,6 +4,7 @@
 //! Wine cannot show everything: it does not report closed UDP ports, and it does not deliver
 //! Ctrl-Break to a handler. PowerShell is not tested either.
 
+use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -69,11 +70,11 @@ pub(super) fn test(sh: &Shell, exe: &Path, work: &Path, events_max: u64) -> Resu
             println!("skipped  {command} (needs a network)");
             continue;
         }
-        let output = paste(sh, &command, ANY_VERDICT);
+        let output = try_command(sh, &command);
         let suggested = output.as_deref().map(suggested_commands).unwrap_or_default();
         report(&command, output.map(drop));
         for command in suggested {
-            report(&format!("  {command}"), paste(sh, &command, ANY_VERDICT).map(drop));
+            report(&format!("  {command}"), try_command(sh, &command).map(drop));
         }
     }
     // This stops only the server of the private WINEPREFIX.
@@ -118,6 +119,21 @@ fn paste(sh: &Shell, line: &str, accepted: &[i32]) -> Result<String> {
     let is_accepted = output.status.code().is_some_and(|code| accepted.contains(&code));
     ensure!(is_accepted, "{line}\n{text}{}", output.status);
     Ok(text)
+}
+
+/// Runs a documented command, and returns its output. `view` runs until it is stopped, so it must
+/// serve its page instead.
+fn try_command(sh: &Shell, line: &str) -> Result<String> {
+    let Some(arguments) = line.strip_prefix("winstorm view").map(str::split_whitespace) else {
+        return paste(sh, line, ANY_VERDICT);
+    };
+    let mut view = Command::from(cmd!(sh, "wine winstorm.exe view --no-open {arguments...}"));
+    let mut server = view.stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
+    let url = server.stdout.take().and_then(|it| BufReader::new(it).lines().next()?.ok());
+    let page = cmd!(sh, "curl --silent --fail --max-time 60 --noproxy 127.0.0.1 {url...}").read();
+    server.kill().and_then(|()| server.wait())?;
+    ensure!(page?.contains("view.js"), "the page lacks its script");
+    Ok(String::new())
 }
 
 /// Runs `line`, which must exit with `code` and print `wanted`.
