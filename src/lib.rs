@@ -64,8 +64,8 @@ pub mod sim {
     };
     pub use winstorm_sim::{
         Adapter, Addressees, Host, HostContext, HostEvent, HostEventKind, HostId, HostNotice,
-        HostState, LogEntry, ProtocolEvent, Received, Service, ServicePlacement, StopKind,
-        Subscription, Topic, TopicReader, World,
+        HostState, LogEntry, ObservedPacket, PacketStage, ProtocolEvent, Received, Service,
+        ServicePlacement, StopKind, Subscription, Topic, TopicReader, World,
     };
 }
 
@@ -127,8 +127,8 @@ pub mod metrics {
     pub use winstorm_scenario::metrics::lookups::LookupResult;
     pub use winstorm_scenario::metrics::{
         Caption, Collector, Counts, Heading, Histogram, IncidentKind, LaneMarker, LaneTone, Metric,
-        NameEntries, NameEntry, PacketDescription, PacketFields, PlaceUpdate, Rank, Readings,
-        Series, StateTableHeader, StateTables,
+        NameEntries, NameEntry, PacketDescription, PacketFields, PlaceUpdate, ProgramIdentity,
+        Rank, Readings, Series, StateTableHeader, StateTables,
     };
     pub use winstorm_scenario::{Annotation, EventFormatter, NameReader};
 }
@@ -149,6 +149,7 @@ pub fn plugins() -> Plugins {
         &winstorm_browser::model::mailslots::MAILSLOTS,
         &winstorm_browser::model::BROWSERS,
         &winstorm_dns::model::DNS,
+        &winstorm_external::EXTERNAL,
     ])
     .expect("the built-in plugins do not conflict")
 }

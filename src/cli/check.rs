@@ -22,7 +22,7 @@ pub(super) struct CheckArguments {
     /// expectation depends on an entry and the entry has no `background` key to explain why. Uses
     /// the scenario's `small` version if it has one.
     #[arg(long)]
-    each_entry: bool,
+    pub each_entry: bool,
     /// The output format. JSON lists the errors and warnings of each file, with their positions.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     format: SummaryFormat,
@@ -53,6 +53,9 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
                 .join(", ");
                 if !plan.vary.is_empty() {
                     counts += &format!(", {} to sweep", pluralize(settings as u64, "setting"));
+                }
+                if plan.has_programs() {
+                    counts += "; runs only with --allow-programs";
                 }
                 print(&format!("ok  {}  ({counts})\n", file.display()))?;
                 print_warnings(&plan.notes);

@@ -63,7 +63,7 @@ mod when;
 mod why;
 mod wildcards;
 
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{Arg, ArgAction, CommandFactory, FromArgMatches, Parser, Subcommand};
 use exit::{CODES, Exit};
 use std::borrow::Cow;
 use std::ffi::OsString;
@@ -78,11 +78,18 @@ const ABOUT: &str = "winstorm simulates Windows name resolution (Windows Interne
                      clients experience when servers and networks fail. It also helps you to \
                      inspect a real WINS network, and to plan its retirement.";
 
+/// The option without which no scenario can run an external program.
+const ALLOW_PROGRAMS: &str = "allow-programs";
+/// The commands that can run a scenario, and therefore take that option.
+const RUNNING_COMMANDS: &[&str] =
+    &["check", "run", "view", "sweep", "search", "why", "diff", "when", "show", "shrink", "retire"];
+
 #[derive(Parser, Debug)]
 #[command(
     name = "winstorm",
     version,
     about = ABOUT,
+    mut_subcommands = add_permission,
     after_help = format!(
         "Start with:\n  {}\n  {}\n\n{CODES}",
         command_line("new", &["failover".into()]),
@@ -178,8 +185,8 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Ok(words) => words,
         Err(exit) => return exit.into(),
     };
-    let arguments = match Arguments::try_parse_from(words) {
-        Ok(arguments) => arguments,
+    let matches = match Arguments::command().try_get_matches_from(words) {
+        Ok(matches) => matches,
         Err(error) => {
             // clap also reports `--help` and `--version` as errors, but they exit successfully.
             let exit = if error.use_stderr() { Exit::InvalidInput } else { Exit::Success };
@@ -191,6 +198,20 @@ pub fn main(plugins: &Plugins) -> ExitCode {
             return exit.into();
         }
     };
+    let arguments =
+        Arguments::from_arg_matches(&matches).expect("the arguments have been validated");
+    let running = matches.subcommand().filter(|it| RUNNING_COMMANDS.contains(&it.0));
+    let is_allowed = running.is_some_and(|it| it.1.get_flag(ALLOW_PROGRAMS));
+    if is_allowed {
+        winstorm_report::set_repeated_option(&format!("--{ALLOW_PROGRAMS}"), RUNNING_COMMANDS);
+    }
+    // Inspecting a scenario starts no program, so users can do it before they trust the file.
+    let only_inspects = matches!(
+        arguments.command,
+        Command::Explain(_) | Command::Check(check::CheckArguments { each_entry: false, .. })
+    );
+    let plugins =
+        &if is_allowed || only_inspects { plugins.allowing_programs() } else { plugins.clone() };
     let exit = match arguments.command {
         Command::New(arguments) => new::main(plugins, &arguments),
         Command::Run(arguments) => run::main(plugins, &arguments),
@@ -225,6 +246,14 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Command::Manpages(arguments) => generate::manpages(Arguments::command(), &arguments),
     };
     exit.unwrap_or_else(|early| early).into()
+}
+
+/// Adds `--allow-programs` to a command that can run a scenario.
+fn add_permission(command: clap::Command) -> clap::Command {
+    let option = Arg::new(ALLOW_PROGRAMS).long(ALLOW_PROGRAMS).action(ArgAction::SetTrue).help(
+        "Let the scenario run external programs, such as Samba. They can read and change all your files",
+    );
+    if RUNNING_COMMANDS.contains(&command.get_name()) { command.arg(option) } else { command }
 }
 
 /// Returns the name under which the program was started, without its folder and `.exe`.

@@ -139,8 +139,9 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         written.map_err(report_fatal)
     };
 
-    // Dropping a million hosts takes seconds. Do so only if further runs need the memory.
-    let mut world = ManuallyDrop::new(Some(world));
+    // Dropping a million hosts takes seconds. Do so only if further runs need the memory, or to
+    // end external programs.
+    let mut world = ManuallyDrop::new(Some(world).filter(|_| !plan.has_programs()));
     let stopped = || signals.received().is_some();
     if result.impact.is_some() {
         signals

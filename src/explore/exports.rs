@@ -24,8 +24,14 @@ pub fn exports(plan: &Arc<Plan>, world: &World, asked: &[HostRef]) -> Vec<(Strin
             files.extend(registry.reg_file(&KeyPath::root()).map(|bytes| (name, bytes)));
         }
     }
-    for (folder, name, bytes) in oracles.iter().flat_map(|oracle| oracle.exports(world)) {
-        files.push((format!("{folder}/{}", file_name(&name)), bytes));
+    let mut taken = winstorm_base::SortedSet::new();
+    for (path, bytes) in oracles.iter().flat_map(|oracle| oracle.exports(world)) {
+        let mut name = Vec::from_iter(path.iter().map(|it| file_name(it))).join("/");
+        // Two paths may differ only in characters that were replaced.
+        while !taken.insert(name.clone()) {
+            name.push('~');
+        }
+        files.push((name, bytes));
     }
     files
 }

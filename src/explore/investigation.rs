@@ -43,7 +43,11 @@ impl Investigation {
     pub(super) fn new(plan: &Arc<Plan>, select: Option<LookupSelector>) -> Investigation {
         let investigators =
             plan.plugins().iter().filter_map(|it| (it.reporting.investigator)(plan));
-        Investigation { investigators: investigators.collect(), select, ..Investigation::default() }
+        Investigation {
+            investigators: winstorm_base::sorted_by_key(investigators, |it| !it.is_asked_first()),
+            select,
+            ..Investigation::default()
+        }
     }
 
     /// Returns `true` if any investigator can find the cause of a violated invariant.

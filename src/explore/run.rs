@@ -25,7 +25,7 @@ use winstorm_scenario::{DrawnActions, EntryRef, HostRef, Occurrence, Plan, StepR
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
-use winstorm_sim::{HostEventKind, World, kernel, kind, trace};
+use winstorm_sim::{Halt, HostEventKind, World, kernel, kind, trace};
 
 /// The options of a single run.
 #[derive(Default)]
@@ -123,11 +123,12 @@ impl kernel::Actors for RunState {
 }
 
 impl RunState {
-    /// Dispatches at most [`BATCH`] events up to `end`, and shows each to `monitor`. Returns their
+    /// Dispatches at most `batch` events up to `end`, and shows each to `monitor`. Returns their
     /// number, or `None` if the monitor has ended the run.
     fn run_watched(
         &mut self,
         end: SimTime,
+        batch: u64,
         kernel: &mut Kernel,
         monitor: &mut dyn EventMonitor,
     ) -> Option<u64> {
@@ -137,13 +138,13 @@ impl RunState {
                 self.0 = Some(*dispatched);
             }
         }
-        for count in 0..BATCH {
+        for count in 0..batch {
             let mut latest = Latest(None);
             kernel.run_observed(end, 1, self, &mut latest);
             let Some(dispatched) = latest.0 else { return Some(count) };
             monitor.after_event(&dispatched, &self.world, &self.observers).then_some(())?;
         }
-        Some(BATCH)
+        Some(batch)
     }
 }
 
@@ -315,36 +316,48 @@ fn execute<O: Observer>(
     let (mut at, mut events_by_time) = (SimTime::ZERO, Vec::new());
     let (mut stalls, mut proceeds) = (StallDetector::default(), true);
     let mut progress = |at| options.progress.as_mut().is_none_or(|progress| progress(at));
+    // An external program can end the run at any event.
+    let batch = if plan.has_programs() { 1 } else { BATCH };
     while proceeds && at < end {
         fork_guard = fork_guard.or_else(|| streams.activate_fork(at));
         at = (at + step).min(if fork_guard.is_some() { end } else { end.min(fork.at) });
         while proceeds {
             let events = if let Some(monitor) = &mut monitor {
-                let Some(events) = state.run_watched(at, &mut kernel, &mut **monitor) else {
+                let Some(events) = state.run_watched(at, batch, &mut kernel, &mut **monitor) else {
                     (at, proceeds) = (kernel.now(), false);
                     break;
                 };
                 events
             } else if let Some(history) = &mut options.name_history {
                 state.world.called_hosts.get_or_insert_default();
-                kernel.run_some(at, BATCH, &mut RunWithHistory { state: &mut state, history })
+                kernel.run_some(at, batch, &mut RunWithHistory { state: &mut state, history })
             } else if options.skips_evaluation
                 && options.tracers.is_empty()
                 && options.investigation.is_none()
             {
-                kernel.run_some(at, BATCH, &mut UnobservedRun(&mut state))
+                kernel.run_some(at, batch, &mut UnobservedRun(&mut state))
             } else if options.tracers.is_empty() {
-                kernel.run_observed(at, BATCH, &mut state, observer)
+                kernel.run_observed(at, batch, &mut state, observer)
             } else {
                 let (tracers, names) = (&mut options.tracers[..], &actor_names[..]);
-                kernel.run_some(at, BATCH, &mut TracedRun { state: &mut state, tracers, names })
+                kernel.run_some(at, batch, &mut TracedRun { state: &mut state, tracers, names })
             };
-            if events < BATCH {
+            match &state.world.halt {
+                Some(Halt::Error(why)) => return Err(RunError::Program(why.clone())),
+                Some(Halt::Failed) => {
+                    (at, proceeds) = (kernel.now(), false);
+                    break;
+                }
+                None => {}
+            }
+            if events < batch {
                 proceeds = progress(at);
                 break;
             }
             let packets = state.world.net.packets_live();
-            if let Some(stall) = stalls.check(&kernel, &actor_names, plan.hosts.len(), packets) {
+            if (batch == BATCH || kernel.events_dispatched().is_multiple_of(BATCH))
+                && let Some(stall) = stalls.check(&kernel, &actor_names, plan.hosts.len(), packets)
+            {
                 return Err(RunError::Stalled(stall));
             }
             // A run that stopped among its last events would appear to be complete.
@@ -385,8 +398,8 @@ fn execute<O: Observer>(
         events: kernel.events_dispatched(),
         events_by_time,
         step_times,
-        missing: end.since(at),
-        ends_early: at < planned,
+        missing: if world.halt.is_some() { SimDuration::ZERO } else { end.since(at) },
+        ends_early: if world.halt.is_some() { end } else { at } < planned,
         coverage: world.shared().map(Coverage::take_from).unwrap_or_default(),
         host_digests: actor_names.into_iter().zip(digests).collect(),
         ..evaluated
@@ -456,6 +469,7 @@ fn evaluate(
     RunResult {
         catalogue: plan.plugins().catalogue().clone(),
         title: plan.title.clone(),
+        programs: plan.program_identities(),
         epoch_unix_s: plan.epoch_unix_s,
         sim_time: end.since(SimTime::ZERO),
         expectations,

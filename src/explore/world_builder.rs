@@ -4,7 +4,9 @@ use super::stall::Stall;
 use thiserror::Error;
 use winstorm_base::RngFactory;
 use winstorm_registry::Registry;
-use winstorm_scenario::{HostPlan, HostRef, LinkPlan, Plan, PlanActors, RouterPlan, WorldBuilder};
+use winstorm_scenario::{
+    HostPlan, HostRef, LinkPlan, ObservesPackets, Plan, PlanActors, RouterPlan, WorldBuilder,
+};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Network, TopologyError};
 use winstorm_sim::queue::Merged;
@@ -15,7 +17,7 @@ use winstorm_wire::NameError;
 const SPARSE_HOSTS_MAX: usize = 32;
 
 /// An error that prevents a run from finishing. The loader has validated the plan, so any error but
-/// a stall indicates a bug in winstorm.
+/// a stall or a failure to run a program indicates a bug in winstorm.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum RunError {
     /// The network rejected a subnet, router, link or host.
@@ -32,6 +34,9 @@ pub enum RunError {
     /// The run made no progress in simulated time.
     #[error("{0}")]
     Stalled(Stall),
+    /// The real machine cannot run an external program.
+    #[error("{0}")]
+    Program(String),
 }
 
 /// A world that is ready to run, with its kernel.
@@ -79,6 +84,8 @@ pub(super) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, Run
     let operator = actor(&mut kernel, "operator".into());
     net.start(&mut kernel);
     let mut world = World::new(net, streams.clone());
+    world.emits_packets =
+        plan.expects.iter().any(|it| it.condition.facts.of::<ObservesPackets>().next().is_some());
     for host in &plan.hosts {
         world.add_host(host_spec(plan, host, streams), &mut kernel).map_err(failed(&host.name))?;
     }

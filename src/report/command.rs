@@ -10,6 +10,13 @@ use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// The name of the program, if it is not `winstorm`. The name affects no run.
 static PROGRAM: OnceLock<String> = OnceLock::new();
+/// An option of the running command that suggested commands repeat, and the commands that take it.
+static REPEATED: OnceLock<(String, &[&str])> = OnceLock::new();
+
+/// Makes [`command_line`] add `option` to the commands named in `verbs`. Only the first call has an effect.
+pub fn set_repeated_option(option: &str, verbs: &'static [&'static str]) {
+    REPEATED.get_or_init(|| (option.into(), verbs));
+}
 
 /// Sets the program name with which suggested commands start. Only the first call has an effect.
 pub fn set_program_name(name: &str) {
@@ -19,7 +26,9 @@ pub fn set_program_name(name: &str) {
 /// Returns the command line that runs the subcommand `verb` of this program with `arguments`.
 pub fn command_line(verb: &str, arguments: &[String]) -> String {
     let program = PROGRAM.get().map_or("winstorm", String::as_str);
-    Shell::NATIVE.command_line(program, &[&[verb.to_string()], arguments].concat())
+    let option = REPEATED.get().filter(|it| it.1.contains(&verb)).map(|it| it.0.clone());
+    Shell::NATIVE
+        .command_line(program, &[&[verb.to_string()], arguments, option.as_slice()].concat())
 }
 
 /// Joins `words` with spaces, quoting them as needed.

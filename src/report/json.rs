@@ -11,8 +11,8 @@ use super::timeline::{TimelineEntry, entries};
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 use winstorm_scenario::metrics::{
-    ExpectationResult, FaultSpan, Findings, Metric, Note, PacketsHit, Reason, RunResult,
-    SwarmResult, Verdict,
+    ExpectationResult, FaultSpan, Findings, Metric, Note, PacketsHit, ProgramIdentity, Reason,
+    RunResult, SwarmResult, Verdict,
 };
 
 #[derive(Serialize)]
@@ -20,6 +20,8 @@ struct RunSummary<'a> {
     scenario: &'a str,
     seed: u64,
     digest: String,
+    #[serde(skip_serializing_if = "<[ProgramIdentity]>::is_empty")]
+    programs: &'a [ProgramIdentity],
     verdict: Verdict,
     events: u64,
     sim_time_ns: u64,
@@ -113,6 +115,7 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         scenario: &result.scenario,
         seed: result.seed,
         digest: format!("{:016x}", result.digest),
+        programs: &result.programs,
         verdict: result.verdict(),
         events: result.events,
         sim_time_ns: result.sim_time.nanos(),

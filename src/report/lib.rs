@@ -46,7 +46,7 @@ mod timeline;
 pub use chart::Chart;
 pub use command::{
     command_line, failure_command, path_argument, search_command, seed_sweep_command,
-    set_program_name, share_command, shell_line, sweep_command,
+    set_program_name, set_repeated_option, share_command, shell_line, sweep_command,
 };
 pub use coverage::{
     coverage_files, coverage_json, coverage_summary, coverage_text, coverage_violations,

@@ -72,6 +72,12 @@ fn render(result: &RunResult, extras: &SummaryExtras, limits: Limits, style: Sty
     if let Some(swarm) = &result.swarm {
         out.push_str(&format!("      {}\n", hanging(&swarm.describe(), 6, style.width)));
     }
+    out.extend(
+        result
+            .programs
+            .iter()
+            .map(|it| format!("      {}\n", hanging(&it.to_string(), 6, style.width))),
+    );
     expectations(&mut out, result, limits, style);
     if let Some(why) = &result.why {
         let title = hanging(&format!("why: {}", why.failure.title()), 5, style.width);

@@ -73,3 +73,6 @@ pub enum AffectedPart {
     /// A link or a router.
     Carrier(Carrier),
 }
+
+/// Declares that a condition needs [`ObservedPacket`](winstorm_sim::ObservedPacket) events.
+pub struct ObservesPackets;

@@ -36,6 +36,12 @@ pub trait InvariantChecker {
 
     /// Tells the checker that simulated time has advanced to `now` with no further events.
     fn time_passed(&mut self, _now: SimTime, _run: &mut InvariantContext<'_>) {}
+
+    /// Returns whether anything in the run so far could have violated one of the checker's invariants.
+    /// An expectation is inconclusive if this is `false` for all of its invariants.
+    fn has_checked(&self, _invariant: Invariant) -> bool {
+        true
+    }
 }
 
 /// An invariant checker's view of the run.

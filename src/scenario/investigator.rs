@@ -39,6 +39,11 @@ pub trait Investigator {
         false
     }
 
+    /// Returns `true` if questions go to this investigator before those of earlier plugins.
+    fn is_asked_first(&self) -> bool {
+        false
+    }
+
     /// Answers `question` by reporting to `inquiry`, or does nothing if the question has a type or
     /// subject that this protocol does not know.
     fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>);

@@ -23,8 +23,8 @@ use super::workload::{Probe, Workload};
 use crate::metrics::catalogue::InvariantGroup;
 use crate::metrics::definition::MetricDefinition;
 use crate::metrics::{
-    Caption, Collector, Heading, LaneMarker, PacketDescription, PacketFields, Rank, StateTables,
-    Topology,
+    Caption, Collector, Heading, LaneMarker, PacketDescription, PacketFields, ProgramIdentity,
+    Rank, StateTables, Topology,
 };
 use std::sync::Arc;
 use winstorm_base::StateMachine;
@@ -128,6 +128,9 @@ pub struct Instrumentation {
     pub builtin_invariants: Option<BuiltinInvariants>,
     /// The invariants that are checked only if the scenario requests them.
     pub invariant_sets: &'static [InvariantSet],
+    /// Like `invariant_sets`, for checkers that need [`ObservedPacket`](winstorm_sim::ObservedPacket)
+    /// events. `invariants_hold = true` includes them only if the scenario has external programs.
+    pub packet_invariant_sets: &'static [InvariantSet],
     /// The state machines whose coverage the plugin records.
     pub state_machines: &'static [&'static StateMachine],
 }
@@ -140,6 +143,7 @@ impl Instrumentation {
         metrics: &[],
         builtin_invariants: None,
         invariant_sets: &[],
+        packet_invariant_sets: &[],
         state_machines: &[],
     };
 }
@@ -177,6 +181,8 @@ pub struct Reporting {
     pub topology: fn(&Plan) -> Topology,
     /// Returns the guesses that the plugin makes about the hosts of a plan.
     pub assumptions: fn(&Plan) -> Vec<Assumption>,
+    /// Identifies the external programs that the plugin runs for a plan.
+    pub programs: fn(&Plan) -> Vec<ProgramIdentity>,
 }
 
 impl Reporting {
@@ -197,6 +203,7 @@ impl Reporting {
         lane: |_, _, _| (),
         topology: |_| Topology::default(),
         assumptions: |_| Vec::new(),
+        programs: |_| Vec::new(),
     };
 }
 

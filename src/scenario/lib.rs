@@ -110,7 +110,7 @@ pub use explain::{
 };
 pub use facts::{
     AffectedPart, Boots, DependsOnHistory, Edits, Facts, Moves, NamesWanted, NeedsFixedAddress,
-    PerformsLookups, PropagationDelay, RelaysRequests,
+    ObservesPackets, PerformsLookups, PropagationDelay, RelaysRequests,
 };
 pub use failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerState};
 pub use failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};
@@ -149,7 +149,7 @@ pub use source_paths::{is_replaced, keys_of, path_of};
 pub use step::{EffectCheck, Step, StepPlan};
 pub use world_plan::{
     Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,
-    SubnetPlan, WorldPlan,
+    RunsProgram, SubnetPlan, WorldPlan,
 };
 
 pub use action_context::{

@@ -59,8 +59,9 @@ pub trait Oracle: Any {
         false
     }
 
-    /// Returns additional output files for other tools, as (folder, name, contents).
-    fn exports(&self, _world: &World) -> Vec<(&'static str, String, Vec<u8>)> {
+    /// Returns additional output files for other tools, each as the components of its path
+    /// and its contents.
+    fn exports(&self, _world: &World) -> Vec<(Vec<String>, Vec<u8>)> {
         Vec::new()
     }
 }

@@ -60,7 +60,13 @@ impl Plugins {
         catalogue.state_machines =
             list.iter().flat_map(|it| it.instrumentation.state_machines).copied().collect();
         let vocabulary = Arc::new(vocabulary);
-        Ok(Plugins { list: list.into(), standard: list.len(), vocabulary, catalogue })
+        Ok(Plugins {
+            list: list.into(),
+            standard: list.len(),
+            allows_programs: false,
+            vocabulary,
+            catalogue,
+        })
     }
 
     /// Returns this list with a third-party plugin appended. A scenario that uses the plugin's keys
@@ -71,7 +77,7 @@ impl Plugins {
     /// Fails under the same conditions as [`Plugins::new`].
     pub fn with(&self, plugin: &'static Plugin) -> Result<Plugins, PluginError> {
         let longer = Plugins::new(&[&self.list[..], &[plugin]].concat())?;
-        Ok(Plugins { standard: self.standard, ..longer })
+        Ok(Plugins { standard: self.standard, allows_programs: self.allows_programs, ..longer })
     }
 }
 
@@ -127,7 +133,12 @@ fn check_plugins(list: &[&'static Plugin], vocabulary: &Vocabulary) -> Result<()
 
     let invariants = |i: usize| {
         let own = &list[i].instrumentation;
-        let optional = own.invariant_sets.iter().flat_map(|set| set.invariants).map(|it| it.name);
+        let optional = own
+            .invariant_sets
+            .iter()
+            .chain(own.packet_invariant_sets)
+            .flat_map(|set| set.invariants)
+            .map(|it| it.name);
         let builtin = own.builtin_invariants.iter().flat_map(|it| it.group.names).copied();
         optional.chain(builtin).collect()
     };

@@ -5,6 +5,7 @@
 
 use crate::grammar::Vocabulary;
 use crate::keyword::{Keyword, KeywordSelector, Plugin};
+use crate::metrics::ProgramIdentity;
 use crate::metrics::catalogue::Catalogue;
 use crate::plan::Plan;
 use crate::setup::Setup;
@@ -17,6 +18,7 @@ pub struct Plugins {
     /// The number of plugins at the start of `list` that a scenario may use without naming them in
     /// its `plugins` key.
     pub(crate) standard: usize,
+    pub(crate) allows_programs: bool,
     pub(crate) vocabulary: Arc<Vocabulary>,
     pub(crate) catalogue: Catalogue,
 }
@@ -25,6 +27,19 @@ impl Plugins {
     /// Returns the plugins that were appended by [`Plugins::with`].
     pub(crate) fn third_party(&self) -> &[&'static Plugin] {
         &self.list[self.standard..]
+    }
+
+    /// Returns the same plugins, with permission to load scenarios that run external programs.
+    ///
+    /// Such a scenario can run any command as the current user. Nothing in a scenario can grant this
+    /// permission.
+    pub fn allowing_programs(&self) -> Plugins {
+        Plugins { allows_programs: true, ..self.clone() }
+    }
+
+    /// Returns whether scenarios may run external programs; see [`Plugins::allowing_programs`].
+    pub fn allows_programs(&self) -> bool {
+        self.allows_programs
     }
 
     /// Iterates over the plugins in order. The iterator does not borrow the list.
@@ -72,5 +87,10 @@ impl Plan {
     /// Panics if the plan was not produced by the loader.
     pub fn plugins(&self) -> &Plugins {
         self.parts.of().first().expect("the loader attaches the plugins to every plan")
+    }
+
+    /// Identifies the external programs of this plan. The first call runs them to get their versions.
+    pub fn program_identities(&self) -> Vec<ProgramIdentity> {
+        self.plugins().iter().flat_map(|it| (it.reporting.programs)(self)).collect()
     }
 }

@@ -288,6 +288,10 @@ pub struct ClockPlan {
     pub drift_ppb: (i64, i64),
 }
 
+/// Marks a group of hosts that runs an external program instead of simulated services.
+#[derive(Debug)]
+pub struct RunsProgram;
+
 impl WorldPlan {
     /// Returns the host called `name`, if any.
     pub fn host(&self, name: &str) -> Option<HostRef> {
@@ -341,6 +345,23 @@ impl WorldPlan {
         let all = self.parts.of_mut();
         all.resize_with(self.groups.len(), || None);
         all[self.hosts[host.index()].group.index()] = Some(part);
+    }
+
+    /// Removes the part of type `T` from the group of `host`, if the group has one.
+    pub fn remove_part_of_group<T: PlanPart>(&mut self, host: HostRef) {
+        if self.part_of_group::<T>(host).is_some() {
+            self.parts.of_mut::<Option<T>>()[self.hosts[host.index()].group.index()] = None;
+        }
+    }
+
+    /// Returns whether `host` runs an external program.
+    pub fn runs_program(&self, host: HostRef) -> bool {
+        self.part_of_group::<RunsProgram>(host).is_some()
+    }
+
+    /// Returns whether any host runs an external program.
+    pub fn has_programs(&self) -> bool {
+        !self.parts.of::<Option<RunsProgram>>().is_empty()
     }
 
     /// Returns whether `host` has anything installed that requires a registry.

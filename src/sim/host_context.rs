@@ -3,8 +3,8 @@
 
 use super::disk::Drive;
 use super::hardware::Hardware;
-use super::host_event::{HostEventKind, ProtocolEvent};
-use super::host_state::{HostId, HostState};
+use super::host_event::{HostEventKind, PacketStage, ProtocolEvent};
+use super::host_state::{Halt, HostId, HostState};
 use super::kernel::Kernel;
 use super::ports::{Sniffer, Subscription, Topic};
 use super::service::{Received, ServicePlacement};
@@ -209,6 +209,12 @@ impl HostContext<'_> {
         self.world.pending.push_back((self.h, PendingNotification::Stopped));
     }
 
+    /// Ends the run after the current event. Only runs with external programs check for this request.
+    #[doc(hidden)]
+    pub fn halt(&mut self, why: Halt) {
+        self.world.halt.get_or_insert(why);
+    }
+
     /// Cleans up after the service's process has exited. The service's TCP streams are detached
     /// from the service, and its work in the processor queues is discarded.
     pub fn end_work(&mut self) {
@@ -347,7 +353,12 @@ impl HostContext<'_> {
 
     /// Returns `true` if a broadcast reaches the given interface of the host.
     pub fn reaches(&mut self, received: &Received<'_>, interface: InterfaceId) -> bool {
-        self.world.net.receives_broadcast(received.packet, interface, self.sched.now())
+        let arrives =
+            self.world.net.receives_broadcast(received.packet, interface, self.sched.now());
+        if self.world.emits_packets && arrives {
+            self.world.emit_arrival(self.h, received.packet, PacketStage::Received, self.sched);
+        }
+        arrives
     }
 
     /// Returns `true` if a broadcast reaches any adapter that the host's services are bound to.
@@ -358,9 +369,13 @@ impl HostContext<'_> {
     fn receiving_interface(&mut self, received: &Received<'_>) -> Option<InterfaceId> {
         let (net, host, now) = (&mut self.world.net, &self.world.hosts[self.h], self.sched.now());
         let more = host.system.iter().flat_map(|system| &system.bound).copied();
-        std::iter::once(host.interface)
-            .chain(more)
-            .find(|&interface| net.receives_broadcast(received.packet, interface, now))
+        let mut all = std::iter::once(host.interface).chain(more);
+        let found =
+            all.find(|&interface| net.receives_broadcast(received.packet, interface, now))?;
+        if self.world.emits_packets {
+            self.world.emit_arrival(self.h, received.packet, PacketStage::Received, self.sched);
+        }
+        Some(found)
     }
 
     /// Starts (`wants` is `true`) or stops sniffing the broadcasts to `port` on the subnet `on`.

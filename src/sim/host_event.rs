@@ -3,6 +3,7 @@
 
 use super::host_state::{HostId, StopKind};
 use super::shared::BusViolation;
+use crate::net::{PacketHeader, Transport};
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
@@ -85,6 +86,42 @@ pub trait ProtocolEvent: Any + Debug + Send {
     /// investigators and to no other observer.
     fn is_for_investigators(&self) -> bool {
         false
+    }
+}
+
+/// The event emitted when a host sends a packet or receives a datagram, if
+/// [`World::emits_packets`](super::World::emits_packets) is set.
+#[derive(Clone, Debug)]
+pub struct ObservedPacket {
+    /// What the host has done with the packet.
+    pub stage: PacketStage,
+    /// The addresses, ports and transport protocol.
+    pub header: PacketHeader,
+    /// The UDP or TCP payload.
+    pub payload: Vec<u8>,
+}
+
+/// The point at which an [`ObservedPacket`] was seen.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum PacketStage {
+    /// The host has sent the packet.
+    Sent,
+    /// The datagram has reached a service. A broadcast can be reported more than once for a host.
+    Received,
+    /// The unicast datagram has reached a port on which no service listens.
+    Unclaimed,
+}
+
+impl ObservedPacket {
+    /// Returns `true` for a UDP datagram, and `false` for a TCP segment.
+    pub fn is_udp(&self) -> bool {
+        self.header.transport == Transport::Udp
+    }
+}
+
+impl ProtocolEvent for ObservedPacket {
+    fn is_routine(&self) -> bool {
+        true
     }
 }
 

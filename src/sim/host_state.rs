@@ -55,3 +55,12 @@ impl StopKind {
         }
     }
 }
+
+/// The reason why an external program has ended a run early.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Halt {
+    /// The program has failed. The run is evaluated up to this point.
+    Failed,
+    /// The real machine cannot run the program, for the given reason. The run has no result.
+    Error(String),
+}

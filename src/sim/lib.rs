@@ -65,9 +65,10 @@ pub use hardware::{Hardware, HardwareSpec};
 pub use host::{Host, PARKED_MAX};
 pub use host_context::{Adapter, HostContext};
 pub use host_event::{
-    DiskRestored, DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ProtocolEvent,
+    DiskRestored, DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ObservedPacket,
+    PacketStage, ProtocolEvent,
 };
-pub use host_state::{HostId, HostState, StopKind};
+pub use host_state::{Halt, HostId, HostState, StopKind};
 pub use ports::{Addressees, Subscription, Topic, TopicReader};
 pub use service::{HostNotice, Received, Service, ServicePlacement, ServiceProcess};
 pub use service_control::ServiceControlEvent;

@@ -9,8 +9,8 @@ use super::cpu::CpuWork;
 use super::hardware::{Hardware, HardwareSpec, QueuedPacket};
 use super::host::{Host, PARKED_MAX, ServiceSlot};
 use super::host_context::{Adapter, HostContext};
-use super::host_event::{HostEventKind, HostEvents};
-use super::host_state::{HostId, HostState};
+use super::host_event::{HostEventKind, HostEvents, ObservedPacket, PacketStage};
+use super::host_state::{Halt, HostId, HostState};
 use super::kernel::Kernel;
 use super::kind;
 use super::ports::{Ports, Sniffer, TopicReader};
@@ -84,6 +84,10 @@ pub struct World {
     /// If set, receives a host each time one of its services runs, and so may change its state.
     /// Also receives a host when its shared bus or its shared folders are accessed.
     pub called_hosts: Option<Vec<HostId>>,
+    /// Whether hosts emit an [`ObservedPacket`] for what they send and receive.
+    pub emits_packets: bool,
+    /// The first request of an external program to end the run.
+    pub halt: Option<Halt>,
     pub(super) hosts: Vec<Host>,
     pub(super) buses: Vec<AttachedBus>,
     pub(super) rng_factory: RngFactory,
@@ -118,6 +122,8 @@ impl World {
             net,
             events: HostEvents::default(),
             called_hosts: None,
+            emits_packets: false,
+            halt: None,
             hosts: Vec::new(),
             buses: Vec::new(),
             rng_factory: streams,
@@ -530,6 +536,14 @@ impl World {
         match header.transport {
             Transport::Udp => {
                 let slot = host.slot_for_datagram(header.destination.port(), view.payload);
+                if self.emits_packets {
+                    self.emit_arrival(
+                        h,
+                        packet,
+                        slot.map_or(PacketStage::Unclaimed, |_| PacketStage::Received),
+                        sched,
+                    );
+                }
                 let deliver =
                     |slot| self.deliver_datagram(h, slot, packet, sched, Service::on_datagram)?;
                 match slot.and_then(deliver) {
@@ -638,8 +652,36 @@ impl World {
         payload: &[u8],
         sched: &mut Kernel,
     ) {
+        if self.emits_packets {
+            self.emit_departure(from, *header, payload, sched);
+        }
         let sent = self.net.send(from, header, payload, sched);
         debug_assert!(sent.is_ok(), "a service sent an oversized packet: {sent:?}");
+    }
+
+    #[cold]
+    fn emit_departure(
+        &mut self,
+        from: InterfaceId,
+        header: PacketHeader,
+        payload: &[u8],
+        sched: &Kernel,
+    ) {
+        let packet = ObservedPacket { stage: PacketStage::Sent, header, payload: payload.into() };
+        self.events.emit(sched.now(), HostId(self.net.interface(from).2.0), packet);
+    }
+
+    #[cold]
+    pub(super) fn emit_arrival(
+        &mut self,
+        h: usize,
+        packet: PacketHandle,
+        stage: PacketStage,
+        sched: &Kernel,
+    ) {
+        let view = self.net.packet(packet);
+        let packet = ObservedPacket { stage, header: view.header, payload: view.payload.into() };
+        self.events.emit(sched.now(), HostId(h as u32), packet);
     }
 }
 

@@ -39,7 +39,8 @@ fn scenario(change: impl Fn(String) -> String) -> (tempfile::TempDir, PathBuf) {
 /// Returns the shipped scenarios that can run; a sample of the smaller ones in a debug build.
 fn shipped() -> Vec<String> {
     let all = files_in(&["scenarios"], &[".toml"]).into_iter().map(|path| relative(&path, ""));
-    let all = all.filter(|name| name != crate::lab::REFUSED);
+    let all =
+        all.filter(|name| name != crate::lab::REFUSED && !name.starts_with(crate::lab::PROGRAMS));
     sample(all.filter(|name| FULL_SIZE || name != crate::lab::MILLION))
 }
 

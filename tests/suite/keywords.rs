@@ -11,6 +11,7 @@ const PAGE: &str = "docs/reference.md";
 /// The tests that run scenarios and check the results. Tests of error messages do not count.
 const RUN: &[&str] = &[
     include_str!("../../src/browser/tests/integration/browsers.rs"),
+    include_str!("../../scenarios/programs/nmbd-election.toml"),
     include_str!("cluster_reports.rs"),
     include_str!("data/cluster_reports_base.toml"),
     include_str!("data/fault_effects_unfinished_commit.toml"),

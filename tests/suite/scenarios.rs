@@ -119,6 +119,8 @@ fn generated_digests_of_all_scenarios_are_reproduced_and_expectations_hold() {
         let plugins = winstorm::plugins();
         let listed =
             plugins.catalogue().metrics().filter(|definition| !recorded.contains(definition.name));
+        // tests/programs checks the metrics of external programs.
+        let listed = listed.filter(|definition| !definition.name.starts_with("program."));
         wrong.extend(listed.map(|definition| format!("no scenario records {}", definition.name)));
     }
     wrong.extend(compare(&outcomes, |(name, until, _)| {

@@ -48,6 +48,7 @@ fn finished(result: RunResult) -> FinishedRun {
 /// Returns an empty sweep over the given values of `x`.
 pub(crate) fn over(values: &[&str]) -> Sweep {
     let combination = |value: &&str| Combination {
+        programs: Vec::new(),
         scenario: "a.toml".into(),
         plan: Some(1),
         version: env!("CARGO_PKG_VERSION").into(),

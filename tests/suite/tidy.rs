@@ -101,7 +101,7 @@ fn unix_only_code_is_guarded_and_has_an_alternative() {
     const UNIX_ONLY: [&str; 4] =
         ["cli/admin.rs", "serve/backups.rs", "serve/control/socket.rs", "serve/hook.rs"];
     for (file, text) in sources("src") {
-        if UNIX_ONLY.contains(&file.as_str()) {
+        if UNIX_ONLY.contains(&file.as_str()) || file.starts_with("external/linux/") {
             continue;
         }
         let has_alternative = text.contains("#[cfg(windows)]") || text.contains("#[cfg(not(");

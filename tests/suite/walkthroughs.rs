@@ -27,11 +27,13 @@ use tempfile::TempDir;
 use winstorm_test_support::generated;
 
 const COMMAND_PREFIXES: [&str; 2] = ["winstorm ", "cargo run --release -- "];
+/// The one chapter of the tutorial that needs more than winstorm.
+const PROGRAM_CHAPTER: &str = "docs/tutorial/9-own-server.md";
 
 /// Returns a temporary folder with the files of the checkout that pages refer to.
 fn checkout() -> TempDir {
     let folder = temp_dir();
-    for path in files_in(&["scenarios", "docs/retire"], &[""]) {
+    for path in files_in(&["scenarios", "docs/retire", "examples/python-name-server"], &[""]) {
         let copy = folder.path().join(&path);
         fs::create_dir_all(copy.parent().expect("a parent")).expect("the folder is writable");
         fs::copy(path, copy).expect("the folder is writable");
@@ -164,7 +166,15 @@ fn generated_readme_shows_what_its_commands_print() {
 #[test]
 #[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
 fn generated_tutorial_works_in_an_empty_folder() {
-    check_pages(&files_in(&["docs/tutorial"], &[".md"]), &temp_dir());
+    let mut pages = files_in(&["docs/tutorial"], &[".md"]);
+    pages.retain(|page| page != Path::new(PROGRAM_CHAPTER));
+    check_pages(&pages, &temp_dir());
+}
+
+#[test]
+#[ignore = "needs Python on Linux"]
+fn generated_chapter_on_programs_works_in_a_checkout() {
+    check_pages(&[PROGRAM_CHAPTER.into()], &checkout());
 }
 
 #[test]

@@ -14,6 +14,8 @@ pub const REFUSED: &str = "scenarios/cluster/nt40-refuses-wins.toml";
 /// The directory of shrunk counterexamples, some of which must fail; `tests/suite/regressions.rs`
 /// runs them.
 pub const REGRESSIONS: &str = "scenarios/regressions";
+/// The folder of the scenarios that need external programs, and have no pinned digests.
+pub const PROGRAMS: &str = "scenarios/programs";
 
 /// A scenario too large for an unoptimized build even to load. `tests/suite/scale.rs` runs it
 /// scaled down, and CI at full size.
@@ -23,7 +25,9 @@ pub const MILLION: &str = "scenarios/storms/million.toml";
 /// directory must be the workspace root, as it is for the tests of the root package.
 pub fn shipped_scenarios() -> Vec<PathBuf> {
     let mut found = crate::files_in(&["scenarios"], &[".toml"]);
-    found.retain(|path| !path.starts_with(REGRESSIONS) && path != Path::new(MILLION));
+    found.retain(|path| {
+        !path.starts_with(REGRESSIONS) && !path.starts_with(PROGRAMS) && path != Path::new(MILLION)
+    });
 
     found
 }

@@ -10,7 +10,10 @@ fn the_examples_are_the_shipped_scenarios_and_have_their_digests() {
     let listed = Page::new(None).ask("examples", json!({}));
     assert_eq!(
         list(&listed).len(),
-        winstorm_test_support::files_in(&["scenarios"], &[".toml"]).len()
+        winstorm_test_support::files_in(&["scenarios"], &[".toml"])
+            .iter()
+            .filter(|it| !it.starts_with(winstorm_test_support::lab::PROGRAMS))
+            .count()
     );
     on_two_threads(&[quick_examples(), vec!["client/lmhosts.toml".into()]].concat(), |name| {
         let page = Page::new(None);

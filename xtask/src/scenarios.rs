@@ -12,6 +12,10 @@ pub(crate) const MAIN_JOB: &str = "scenarios/wins/primary-failover.toml";
 pub(crate) const MILLION: &str = "scenarios/storms/million.toml";
 /// The scenario that demonstrates a configuration error.
 const REFUSED: &str = "scenarios/cluster/nt40-refuses-wins.toml";
+/// The folder of the scenarios with external programs, whose digests depend on the programs' builds.
+const PROGRAMS: &str = "scenarios/programs/";
+/// A scenario with external programs that takes minutes.
+const UPTIME: &str = "scenarios/programs/nmbd-uptime-wraps.toml";
 
 /// Runs every scenario twice, and compares its digest with the one in `tests/digests.txt`.
 pub(crate) fn run_twice(sh: &Shell) -> Result<()> {
@@ -31,6 +35,9 @@ pub(crate) fn run_twice(sh: &Shell) -> Result<()> {
             "{scenario}: the digest {digest} is not the one in tests/digests.txt"
         );
         println!("pass {scenario} {digest}");
+    }
+    for scenario in sh.read_dir(PROGRAMS)?.iter().filter(|it| !it.ends_with(UPTIME)) {
+        cmd!(sh, "{winstorm} run {scenario} --twice --allow-programs").run()?;
     }
     Ok(())
 }
@@ -99,7 +106,11 @@ pub(crate) fn book_sweeps(sh: &Shell, save: bool) -> Result<Vec<String>> {
 /// Lists the scenarios that must pass. Regressions are left to the tests, because some must fail.
 fn shipped(sh: &Shell) -> Result<Vec<String>> {
     let all = cmd!(sh, "find scenarios -name '*.toml'").read()?;
-    let must_pass = |path: &&str| *path != REFUSED && !path.starts_with("scenarios/regressions/");
+    let must_pass = |path: &&str| {
+        *path != REFUSED
+            && !path.starts_with("scenarios/regressions/")
+            && !path.starts_with(PROGRAMS)
+    };
     let mut paths: Vec<String> = all.lines().filter(must_pass).map(String::from).collect();
     paths.sort();
     Ok(paths)

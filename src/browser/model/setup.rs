@@ -55,6 +55,11 @@ impl Setup for BrowserSetup {
         for host in Vec::from_iter(builder.plan.browsers()) {
             plan_names(&mut builder.plan, host);
         }
+        for host in
+            Vec::from_iter(builder.plan.browsers().filter(|&it| builder.plan.runs_program(it)))
+        {
+            builder.plan.remove_part_of_group::<Arc<BrowserPlan>>(host);
+        }
     }
 
     fn is_used_by(&self, plan: &Plan) -> bool {

@@ -121,6 +121,7 @@ pub static CLUSTER: Plugin = Plugin {
         lane: oracle::lane,
         topology: topology::topology,
         assumptions: plan::assumptions,
+        ..Reporting::EMPTY
     },
     ..Plugin::named("cluster")
 };

@@ -96,7 +96,10 @@ pub(super) fn check(builder: &mut PlanBuilder<'_>) {
     diagnostics.extend(cluster_mismatches(&builder.plan));
     let mut warnings = overlapping_ranges(&builder.plan);
     warnings.extend(unused_reservations(&builder.plan));
-    warnings.extend(unserved_subnets(&builder.plan, &targets));
+    // An external program may serve any subnet.
+    if !builder.plan.has_programs() {
+        warnings.extend(unserved_subnets(&builder.plan, &targets));
+    }
     warnings.extend(relay_port_conflicts(&builder.plan));
     warnings.extend(ineffective_settings(&builder.plan, &targets));
     diagnostics.into_iter().for_each(|diagnostic| builder.out.add(diagnostic));
@@ -230,7 +233,7 @@ fn relays_to_non_servers(
     for (_, relay) in facts::<RelayFact>(plan) {
         for &server in &relay.servers {
             let Some(host) = targets[&server] else { continue };
-            if !servers.contains_key(&host) {
+            if !servers.contains_key(&host) && !plan.runs_program(host) {
                 let name = plan.name_of(host);
                 let diagnostic =
                     Diagnostic::new(relay.span, format!("`{name}` is not a DHCP server"));

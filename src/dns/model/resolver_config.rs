@@ -24,8 +24,9 @@ pub(super) fn dns_name(builder: &mut PlanBuilder<'_>, text: &str, span: Span) ->
 /// rather than an error, because a scenario may want a server that never answers.
 pub(super) fn dns_addresses(builder: &mut PlanBuilder<'_>, nodes: &[Item]) -> Vec<Ipv4Addr> {
     for node in nodes {
+        let host = node.text().and_then(|name| builder.hosts_by_name.get(name).copied());
         let entry =
-            node.text().and_then(|name| builder.entry_of(*builder.hosts_by_name.get(name)?));
+            host.filter(|&it| !builder.plan.runs_program(it)).and_then(|it| builder.entry_of(it));
         if let Some(entry) = entry.filter(|entry| entry.node.keys().get("dns_server").is_none()) {
             let message = format!("`{}` has no `dns_server`, so it never responds", entry.key);
             builder.out.warn(Diagnostic::new(node.span, message));

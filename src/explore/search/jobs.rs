@@ -101,7 +101,9 @@ impl Search {
         stopped: Stopped<'_>,
     ) -> Result<Search, SearchError> {
         let Plan { title, duration, files, expects, .. } = &loaded.plan;
-        let (seed, mut notes) = (options.seed.unwrap_or(loaded.plan.seed), Vec::new());
+        let seed = options.seed.unwrap_or(loaded.plan.seed);
+        let mut notes =
+            Vec::from_iter(loaded.plan.program_identities().iter().map(ToString::to_string));
         if loaded.plan.triggers().count() + 1 + usize::from(options.tries_pairs)
             > Trigger::COUNT_MAX
         {

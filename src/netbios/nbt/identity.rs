@@ -68,7 +68,7 @@ impl NamedService {
 
 /// A name a host claims at start-up.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) struct StartupName {
+pub struct StartupName {
     pub name: NetbiosName,
     /// Whether the name is unique or a group.
     pub kind: NameUse,
@@ -132,7 +132,7 @@ impl Identity {
     /// Returns the names claimed at startup, in the order in which their services start (Q139608,
     /// Q137423): workstation, messenger, server, browser, Netlogon, local master, extra services,
     /// and the user.
-    pub(crate) fn startup_names(&self) -> Vec<StartupName> {
+    pub fn startup_names(&self) -> Vec<StartupName> {
         use NameUse::{Group, Unique};
         let mut names: Vec<StartupName> = Vec::with_capacity(8 + self.extra.len());
         let mut service = 0u8;

@@ -10,7 +10,7 @@ use super::injected_bugs::NbtInjectedBug;
 use super::name_table::{LocalName, NamePhase, TTL_FOREVER};
 use super::profile::ReturnRule;
 use super::servers::FailbackState;
-use super::types::{NameState, NbtOut, NbtOutput, Registrar};
+use super::types::{NameState, NameUse, NbtOut, NbtOutput, Registrar};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::name_service::compose::Claim;
@@ -20,6 +20,13 @@ use winstorm_wire::name_service::{NodeType, PORT, Rcode, compose};
 const EVENT_DUPLICATE: u16 = 4319;
 
 impl NbtClient {
+    /// Returns whether the name at `index` is claimed with a multihomed registration. nmbd uses one
+    /// for every unique name, even with a single address (measured on Samba 4.17).
+    pub(super) fn registers_as_multihomed(&self, index: usize) -> bool {
+        !self.addresses_of(index).1.is_empty()
+            || self.config.profile.daemon.is_some() && self.names[index].kind == NameUse::Unique
+    }
+
     /// Schedules an immediate claim for the name at `index`.
     pub(super) fn schedule_claim(&mut self, index: usize, now: SimTime) {
         let held = &mut self.names[index];
@@ -116,7 +123,7 @@ impl NbtClient {
         held.tries += 1;
         held.timer = now + held.retry_policy().wait_after(held.tries, profile);
         let held = &self.names[index];
-        let multihomed = !self.addresses_of(index).1.is_empty();
+        let multihomed = self.registers_as_multihomed(index);
         let write = match held.phase {
             NamePhase::Release | NamePhase::ReleaseBroadcast => release,
             NamePhase::Overwrite => compose::overwrite,

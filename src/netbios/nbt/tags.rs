@@ -101,8 +101,8 @@ impl NbtClient {
         let write = match phase {
             NamePhase::Release => release,
             NamePhase::Refresh | NamePhase::Probe => compose::refresh,
-            _ if more.is_empty() => compose::registration,
-            _ => compose::multihomed_registration,
+            _ if self.registers_as_multihomed(index) => compose::multihomed_registration,
+            _ => compose::registration,
         };
         let (addresses, own) = ([&[first], more].concat(), self.with_tag_of(own, 0).next());
         let servers = ServerSet::from_iter(self.first_of_each_tag().filter(|&it| Some(it) != own));

@@ -59,6 +59,7 @@ pub(super) fn page_with(
     let verdict = Some(result.verdict()).filter(|_| !result.is_impact_only());
     let mut page = Html::begin(verdict, title_of(result), &facts, missing(result));
     result.swarm.iter().for_each(|swarm| page.paragraph("soft", &swarm.describe()));
+    result.programs.iter().for_each(|program| page.paragraph("soft", &program.to_string()));
     result.warnings.iter().for_each(|warning| page.paragraph("soft", warning));
     result.why.iter().for_each(|why| cause(&mut page, result, why));
     page.links_here();

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::{Combination, CommonFaults, Sweep};
-use winstorm_scenario::metrics::{Catalogue, FaultSpan, Verdict};
+use winstorm_scenario::metrics::{Catalogue, FaultSpan, ProgramIdentity, Verdict};
 
 #[derive(Serialize)]
 struct SweepSummary<'a> {
@@ -87,6 +87,8 @@ pub(crate) struct CombinationJson {
     /// The digest of the plan, written as sixteen hexadecimal digits.
     plan: Option<String>,
     version: String,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    programs: Vec<ProgramIdentity>,
     values: Vec<String>,
     overrides: Vec<String>,
     changes: Vec<String>,
@@ -382,6 +384,7 @@ impl CombinationJson {
             scenario: c.scenario.clone(),
             plan: c.plan.map(|digest| format!("{digest:016x}")),
             version: c.version.clone(),
+            programs: c.programs.clone(),
             values: c.values.clone(),
             overrides: c.overrides.clone(),
             changes: c.changes.clone(),
@@ -401,6 +404,7 @@ impl CombinationJson {
             scenario: self.scenario,
             plan: self.plan.and_then(|digest| u64::from_str_radix(&digest, 16).ok()),
             version: self.version,
+            programs: self.programs,
             values: self.values,
             overrides: self.overrides,
             changes: self.changes,

@@ -83,7 +83,17 @@ fn tables_of(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
 fn plain_combination(duration: SimDuration) -> Combination {
     let (scenario, values, overrides, changes) = Default::default();
     let (version, faults) = (VERSION.to_string(), CommonFaults::Unknown);
-    Combination { scenario, plan: None, version, values, overrides, changes, duration, faults }
+    Combination {
+        scenario,
+        plan: None,
+        version,
+        programs: Vec::new(),
+        values,
+        overrides,
+        changes,
+        duration,
+        faults,
+    }
 }
 
 /// Returns a sweep of one plain combination with `runs`, whose seeds count from 1.
@@ -102,7 +112,12 @@ fn sweep_of(runs: Vec<RunResult>, duration: SimDuration) -> Sweep {
 /// Converts a run to a sweep over its single seed.
 fn whole_run(result: &RunResult) -> Sweep {
     let (scenario, overrides) = (result.scenario.clone(), result.overrides.clone());
-    let combination = Combination { scenario, overrides, ..plain_combination(result.sim_time) };
+    let combination = Combination {
+        scenario,
+        overrides,
+        programs: result.programs.clone(),
+        ..plain_combination(result.sim_time)
+    };
     let titles: Vec<String> = result.expectations.iter().map(ExpectationResult::title).collect();
     let expectations = distinct(titles.iter().map(String::as_str));
     let seeds = result.seed..=result.seed;

@@ -51,7 +51,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             "invariants_hold",
             Either(&[Switch, List(&Text)]),
             "Checks that no invariant is violated: `true` checks all invariants, and an array \
-             checks the named ones.",
+             checks the named ones. The name `packets` stands for the invariants that need only \
+             packets, which `true` includes only if a host has a `program`.",
         ),
         "Servers and clients keep their guarantees, whatever fails around them. See docs/invariants.md \
          for the invariants.",

@@ -4,7 +4,7 @@ use crate::document::{Entry, Item, Toml};
 use crate::metrics::{ExpectationResult, Violation};
 use crate::{
     Condition, ConditionEvaluation, IntervalCondition, Invariant, InvariantChecker,
-    InvariantContext, InvariantSet, Oracle, OracleSink, Plan, PlanBuilder, View,
+    InvariantContext, InvariantSet, ObservesPackets, Oracle, OracleSink, Plan, PlanBuilder, View,
 };
 use std::sync::Arc;
 use winstorm_base::SimTime;
@@ -19,19 +19,34 @@ const VIOLATIONS_MAX: usize = 100_000;
 /// The invariants that a `invariants_hold` condition needs to have checked during the run.
 struct RequestedInvariants(Vec<Invariant>);
 
+/// The name that stands for all packet invariants.
+const PACKETS: &str = "packets";
+
+fn packet_sets(plan: &Plan) -> impl Iterator<Item = &'static InvariantSet> + use<> {
+    plan.plugins().iter().flat_map(|plugin| plugin.instrumentation.packet_invariant_sets)
+}
+
 fn invariant_sets(plan: &Plan) -> impl Iterator<Item = &'static InvariantSet> + use<> {
-    plan.plugins().iter().flat_map(|plugin| plugin.instrumentation.invariant_sets)
+    plan.plugins()
+        .iter()
+        .flat_map(|plugin| plugin.instrumentation.invariant_sets)
+        .chain(packet_sets(plan))
 }
 
 pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
     let applicable = invariant_sets(&builder.plan).filter(|set| (set.apply_to)(&builder.plan));
     let applicable: Vec<Invariant> = applicable.flat_map(|set| set.invariants).copied().collect();
+    let of_packets = packet_sets(&builder.plan).flat_map(|set| set.invariants).copied();
+    let of_packets = Vec::from_iter(of_packets.filter(|it| applicable.contains(it)));
     let rules = match entry.node.value {
-        Toml::Switch(_) => applicable,
+        Toml::Switch(_) if builder.plan.has_programs() => applicable,
+        Toml::Switch(_) => applicable.into_iter().filter(|it| !of_packets.contains(it)).collect(),
         _ => {
-            let named =
-                entry.node.items().iter().map(|item| invariant_named(builder, item, &applicable));
-            named.collect::<Vec<_>>().into_iter().collect::<Option<_>>()?
+            let named = entry.node.items().iter().map(|item| match item.text() {
+                Some(PACKETS) => Some(of_packets.clone()),
+                _ => invariant_named(builder, item, &applicable).map(|it| vec![it]),
+            });
+            Vec::from_iter(named).into_iter().collect::<Option<Vec<_>>>()?.concat()
         }
     };
     let description = match &rules[..] {
@@ -43,15 +58,22 @@ pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> O
         [only] => format!("{} (invariant {})", only.description, only.name),
         several => format!("these invariants hold: {}", names_of(several)),
     };
-    let (evaluated, reported) = (rules.clone(), rules.clone());
+    let (evaluated, checked, reported) = (rules.clone(), rules.clone(), rules.clone());
     let interval = IntervalCondition {
         evaluate: Box::new(move |view, within| match first_violation(&evaluated, view, within) {
             Some(Found { rule, at, what }) => {
                 (false, format!("{} violated at {at}: {what}", rule.name))
             }
-            None => (true, format!("no violations from {} to {}", within.0, within.1)),
+            None => {
+                let idle = names_of(&unchecked(&evaluated, view));
+                let note = if idle.is_empty() { "" } else { "; no packet tested " };
+                (true, format!("no violations from {} to {}{note}{idle}", within.0, within.1))
+            }
         }),
-        inconclusive_reason: Box::new(|_, _| None),
+        inconclusive_reason: Box::new(move |view, _| {
+            (unchecked(&checked, view) == checked)
+                .then_some("no packet of the run put these invariants to the test")
+        }),
         is_final: Box::new(|holds| !holds),
     };
     let mut condition =
@@ -65,7 +87,19 @@ pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> O
             lookup: None,
         })
     }));
+    if rules.iter().any(|it| of_packets.contains(it)) {
+        condition.facts.add(ObservesPackets);
+    }
     Some(condition.with_fact(RequestedInvariants(rules)))
+}
+
+/// Returns those of `rules` that nothing in the run could have violated.
+fn unchecked(rules: &[Invariant], view: &View<'_>) -> Vec<Invariant> {
+    let checkers = view.seen::<InvariantOracle>().into_iter().flat_map(|it| &it.checkers);
+    let is_idle = |rule: &Invariant| {
+        checkers.clone().any(|(own, it)| own.contains(rule) && !it.has_checked(*rule))
+    };
+    rules.iter().copied().filter(is_idle).collect()
 }
 
 fn invariant_named(
@@ -115,7 +149,7 @@ struct Found {
 struct InvariantOracle {
     plan: Arc<Plan>,
     requested: Vec<Invariant>,
-    checkers: Vec<Box<dyn InvariantChecker>>,
+    checkers: Vec<(&'static [Invariant], Box<dyn InvariantChecker>)>,
     violations: Vec<Found>,
 }
 
@@ -125,7 +159,7 @@ pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
         facts.flat_map(|RequestedInvariants(rules)| rules).copied().collect();
     let needed = invariant_sets(plan)
         .filter(|set| set.invariants.iter().any(|rule| requested.contains(rule)));
-    let checkers: Vec<_> = needed.map(|set| (set.new_checker)()).collect();
+    let checkers: Vec<_> = needed.map(|set| (set.invariants, (set.new_checker)())).collect();
     let oracle =
         InvariantOracle { plan: plan.clone(), requested, checkers, violations: Vec::new() };
     (!oracle.checkers.is_empty()).then(|| Box::new(oracle) as _)
@@ -143,7 +177,7 @@ impl InvariantOracle {
             }
         };
         let mut run = InvariantContext { plan: &self.plan, world, report_violation };
-        self.checkers.iter_mut().for_each(|checker| call(&mut **checker, &mut run));
+        self.checkers.iter_mut().for_each(|(_, checker)| call(&mut **checker, &mut run));
     }
 }
 

@@ -63,6 +63,14 @@ fn unused_disk_warning(
     hosts: &HostTarget,
     builder: &PlanBuilder<'_>,
 ) -> Option<(String, &'static str)> {
+    if let Some(&host) = hosts.hosts.iter().find(|&&it| builder.plan.runs_program(it)) {
+        let name = builder.plan.name_of(host);
+        let message = format!("this fault has no effect on the external program of `{name}`");
+        return Some((
+            message,
+            "the files of a program are affected only by `power_cut`, `wipe` and `restore`",
+        ));
+    }
     let is_idle =
         |host| !builder.plan.has_registry(host) && !builder.plan.hosts[host.index()].has_server;
     hosts.hosts.iter().copied().all(is_idle).then(|| {

@@ -22,7 +22,9 @@ pub(super) const SLOW_HOST: Keyword<Fault> = table_keyword(
         let candidates = hosts.hosts.clone();
         builder.warn_no_effect_if(move |builder| {
             let plan = &builder.plan;
-            let host = candidates.iter().find(|host| !plan.hosts[host.index()].has_server)?;
+            let host = candidates
+                .iter()
+                .find(|host| !plan.hosts[host.index()].has_server || plan.runs_program(**host))?;
             let name = plan.name_of(*host);
             let message =
                 format!("this fault has no effect on `{name}`, which uses no processor time");

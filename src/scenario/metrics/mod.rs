@@ -43,7 +43,7 @@ pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
 pub use incident::{Incident, IncidentKind, PacketDescription, mentions};
 pub use outcomes::{
     EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
-    PacketsHit, Reason, SwarmResult, Verdict, Violation,
+    PacketsHit, ProgramIdentity, Reason, SwarmResult, Verdict, Violation,
 };
 pub use packet_fields::PacketFields;
 pub use picture::{

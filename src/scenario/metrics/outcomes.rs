@@ -7,6 +7,24 @@ use serde::{Deserialize, Serialize};
 use winstorm_base::SimTime;
 use winstorm_base::figures::pluralize;
 
+/// The build of an external program. A run repeats only with the same builds.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ProgramIdentity {
+    /// The file name of the executable or script.
+    pub name: String,
+    /// The version that the program reports, or `None` if it was not asked or did not answer.
+    pub version: Option<String>,
+    /// The SHA-256 hash of the file, in hexadecimal.
+    pub sha256: String,
+}
+
+impl std::fmt::Display for ProgramIdentity {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let version = self.version.as_deref().unwrap_or("version unknown");
+        write!(f, "program {}: {version}, SHA-256 {:.16}", self.name, self.sha256)
+    }
+}
+
 /// A warning or an error about a scenario or a file that it refers to.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Note {

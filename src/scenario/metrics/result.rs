@@ -6,8 +6,8 @@ use super::cause::FailureCause;
 use super::coverage::Coverage;
 use super::impact::Impact;
 use super::outcomes::{
-    ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note, SwarmResult,
-    Verdict,
+    ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
+    ProgramIdentity, SwarmResult, Verdict,
 };
 use super::picture::{Activity, Excerpt, TimeLane};
 use super::values::{Histogram, Metric, Series};
@@ -30,6 +30,8 @@ pub struct RunResult {
     pub overrides: Vec<String>,
     /// The digest over every dispatched event.
     pub digest: u64,
+    /// The external programs that took part.
+    pub programs: Vec<ProgramIdentity>,
     /// The number of events dispatched.
     pub events: u64,
     /// The number of events dispatched by the end of each of a few hundred slices of the run.

@@ -73,6 +73,8 @@ pub struct Combination {
     pub plan: Option<u64>,
     /// The version of winstorm that ran the combination.
     pub version: String,
+    /// The external programs that take part.
+    pub programs: Vec<super::ProgramIdentity>,
     /// The value on each axis.
     pub values: Vec<String>,
     /// All overrides, as `path=value`.
@@ -567,6 +569,7 @@ pub(super) mod tests {
             scenario: "a.toml".into(),
             plan: Some(7),
             version: "1".into(),
+            programs: Vec::new(),
             values: vec![value.into()],
             overrides: vec![format!("vary.design={value}")],
             changes: vec!["without host.a".into()],

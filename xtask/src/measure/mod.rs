@@ -24,6 +24,8 @@ topics (see results/README.md):
   failure                      the cost of a large run that fails, beside one that passes
   import [RECORDS]             an import from a live WINS server
   kernel | net | wins [ARG..]  the benchmark of that name
+  models                       the models of Samba against the real programs
+  programs [twice]             the cost of external programs, or whether 20 seeds repeat
   page                         what --out costs, and how soon the page opens
   injected-bugs [BUG..]        how well injected bugs are found, shrunk and explained
   real-traffic FOLDER          our codecs and profiles against a folder of captures
@@ -41,7 +43,10 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
             sh.set_var("WINSTORM", winstorm(sh, "dist")?);
             cmd!(sh, "unshare --net python3 tests/measure/admin.py {args...}").run()?;
         }
-        [topic @ ("audit" | "engines" | "page" | "search" | "view"), ref args @ ..] => {
+        [
+            topic @ ("audit" | "engines" | "models" | "page" | "programs" | "search" | "view"),
+            ref args @ ..,
+        ] => {
             let profile = if topic == "audit" { "dist" } else { "release" };
             sh.set_var("WINSTORM", winstorm(sh, profile)?);
             let script = cmd!(sh, "python3 tests/measure/{topic}.py {args...}");

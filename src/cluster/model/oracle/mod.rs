@@ -177,9 +177,9 @@ impl Oracle for ClusterOracle {
         self.nodes[host.index()].is_some()
     }
 
-    fn exports(&self, world: &World) -> Vec<(&'static str, String, Vec<u8>)> {
+    fn exports(&self, world: &World) -> Vec<(Vec<String>, Vec<u8>)> {
         let files = (0..self.sites.len()).flat_map(|n| exports::checkpoints(&self.plan, world, n));
-        files.map(|(name, bytes)| ("checkpoints", name, bytes)).collect()
+        files.map(|(name, bytes)| (vec!["checkpoints".into(), name], bytes)).collect()
     }
 }
 

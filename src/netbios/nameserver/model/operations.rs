@@ -5,6 +5,7 @@ use super::{AddressSlot, NetbiosNameService, WinsPart};
 use crate::nameserver::{NbtInstall, WinsInstall, wins_keys};
 use crate::nbt::model::NbtProtocolEvent;
 use crate::nbt::{NameUse, NbtClient, NbtInput, Role};
+use crate::wins::model::DatabaseEdited;
 use crate::wins::{OperatorAction, WinsInput, WinsServer};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -184,6 +185,15 @@ impl NetbiosWorldExt for World {
                 };
                 self.edit_registry(id, change, sched);
             }
+        }
+        let is_routine = matches!(
+            action,
+            OperatorAction::PullNow { .. }
+                | OperatorAction::PushNow { .. }
+                | OperatorAction::Scavenge { .. }
+        );
+        if self.emits_packets && !is_routine {
+            with_names(self, id, sched, |_, cx| cx.emit_event(DatabaseEdited));
         }
         with_names(self, id, sched, |names, cx| names.handle_wins(WinsInput::Operator(action), cx));
     }

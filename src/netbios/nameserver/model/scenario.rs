@@ -332,7 +332,7 @@ impl Setup for NameSetup {
     fn install(&self, builder: &mut WorldBuilder<'_>) -> Result<(), NameError> {
         let plan = builder.plan;
         open_ports(builder.world);
-        for (first, hosts) in plan.by_group() {
+        for (first, hosts) in plan.by_group().filter(|it| !plan.runs_program(it.0)) {
             let shared = plan.nbt_of(first).map(shared_client);
             for (host, own) in (first.0..).map(HostRef).zip(hosts) {
                 let nbt =

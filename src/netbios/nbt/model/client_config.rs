@@ -284,7 +284,11 @@ pub(crate) fn scope_of_name(builder: &mut PlanBuilder<'_>, table: &Table) -> (Sc
 pub fn needs_netbt(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) {
     if builder.plan.nbt_of(host).is_none() {
         let name = builder.plan.hosts[host.index()].name.clone();
-        builder.report_error(span, format!("NetBIOS over TCP/IP is disabled on host `{name}`"));
+        let message = match builder.plan.runs_program(host) {
+            true => format!("host `{name}` runs an external program instead of a simulated client"),
+            false => format!("NetBIOS over TCP/IP is disabled on host `{name}`"),
+        };
+        builder.report_error(span, message);
     }
 }
 

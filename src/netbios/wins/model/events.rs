@@ -32,6 +32,13 @@ pub enum WinsProtocolEvent {
     Committed,
 }
 
+/// The event emitted when an operator edits the records or the partners of a server, if the run
+/// observes packets.
+#[derive(Debug)]
+pub struct DatabaseEdited;
+
+impl ProtocolEvent for DatabaseEdited {}
+
 impl ProtocolEvent for WinsProtocolEvent {
     fn is_routine(&self) -> bool {
         match self {

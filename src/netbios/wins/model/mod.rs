@@ -26,7 +26,7 @@ use winstorm_scenario::metrics::{Caption, Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
 pub(crate) use events::FingerprintTracker;
-pub use events::WinsProtocolEvent;
+pub use events::{DatabaseEdited, WinsProtocolEvent};
 pub(crate) use metrics::NameKnown;
 pub(crate) use steps::Operation;
 use steps::RecordChanged;

@@ -104,6 +104,16 @@ fn require_wins(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) -> boo
         return true;
     }
     let name = builder.plan.name_of(host);
+    if builder.plan.runs_program(host) {
+        let message =
+            format!("winstorm cannot access the database of the external program on `{name}`");
+        builder.out.refuse(
+            span,
+            message,
+            "judge a program by lookups, `invariants_hold` or `program_logged`",
+        );
+        return false;
+    }
     let message = format!("host `{name}` does not run WINS");
     let servers: Vec<String> =
         builder.plan.wins_servers().map(|h| builder.plan.server_name(h)).collect();
@@ -124,7 +134,7 @@ pub(crate) fn check_server(
     span: Span,
 ) {
     let name = builder.plan.hosts[server.index()].name.clone();
-    if builder.plan.wins_of(server).is_none() {
+    if builder.plan.wins_of(server).is_none() && !builder.plan.runs_program(server) {
         let note = "each of a client's servers must be a host with `wins`, or an IP address";
         let diagnostic =
             Diagnostic::new(span, format!("host `{name}` does not run WINS")).note(note);

@@ -282,7 +282,9 @@ impl Connection {
             return ConnectionFate::Alive;
         }
         if segment.has(RST) && segment.has(ACK) {
-            if self.retries >= self.config.connect_retransmissions {
+            if self.retries >= self.config.connect_retransmissions
+                || self.config.refused_retry.is_zero()
+            {
                 self.report_event(StreamEvent::Refused, out);
                 return ConnectionFate::Gone;
             }

@@ -63,7 +63,7 @@ pub struct TcpConfig {
     /// The number of duplicate acknowledgements that trigger a fast retransmit: `TcpMaxDupAcks`.
     pub duplicate_acks: u32,
     /// The time to wait before retrying a connection attempt that the peer refused. The attempt is
-    /// retried up to `connect_retransmissions` times (Q175523).
+    /// retried up to `connect_retransmissions` times (Q175523), or never if this time is zero.
     pub refused_retry: SimDuration,
     /// The maximum time for which an acknowledgement waits to be piggybacked on data. Every second
     /// segment is acknowledged immediately.

@@ -346,6 +346,9 @@ impl<'a, 'i> Case<'a, 'i> {
         consequence: &str,
     ) -> bool {
         let (who, own) = (self.name(host), self.server_label(address));
+        if host_at(address, self.world).is_some_and(|it| self.plan.runs_program(it)) {
+            return self.ask(&self.unreachable(host, address, since), consequence);
+        }
         let Some(server) = self.server_at(address) else {
             let there = self.describe([address]);
             let summary = format!(

@@ -1,0 +1,99 @@
+//! Checks that DHCP servers lease an address to one client at a time (RFC 2131 section 1.6).
+
+use crate::plan::describe;
+use std::net::Ipv4Addr;
+use winstorm_base::{SimDuration, SimTime, SortedMap, WallTime};
+use winstorm_dhcp::{DhcpMessage, HardwareAddress, MessageType, OptionCode, SERVER_PORT};
+use winstorm_scenario::{HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet};
+use winstorm_sim::{HostEvent, HostId, ObservedPacket, PacketStage};
+
+const LEASED_ONCE: Invariant = Invariant {
+    name: "address-leased-once",
+    description: "no DHCP server acknowledges an address that another client still has a lease for",
+};
+
+/// The time by which a lease may end early, because servers count whole seconds from the request.
+const TOLERANCE: SimDuration = SimDuration::from_secs(5);
+
+pub(super) const SET: InvariantSet = InvariantSet {
+    invariants: &[LEASED_ONCE],
+    apply_to: |plan| plan.has_programs() || plan.hosts.iter().any(|it| it.obtains_address),
+    new_checker: || Box::<LeaseChecker>::default(),
+};
+
+#[derive(Default)]
+struct LeaseChecker {
+    leases: SortedMap<Ipv4Addr, Lease>,
+    /// The host that uses each hardware address, and the address of its latest lease.
+    clients: SortedMap<HardwareAddress, (HostId, Option<Ipv4Addr>)>,
+    has_checked: bool,
+}
+
+struct Lease {
+    client: HostId,
+    server: HostId,
+    granted: SimTime,
+    /// The end of the lease on the server's clock.
+    ends: WallTime,
+}
+
+impl InvariantChecker for LeaseChecker {
+    fn on_event(
+        &mut self,
+        &HostEvent { at, host, kind }: &HostEvent<'_>,
+        run: &mut InvariantContext<'_>,
+    ) {
+        if let Some(since) = kind.disk_lost_since() {
+            self.leases.retain(|_, it| it.server != host || it.granted < since);
+        }
+        let packet = kind.protocol_event::<ObservedPacket>();
+        let packet = packet.filter(|it| {
+            it.stage == PacketStage::Sent && it.is_udp() && it.header.has_port(SERVER_PORT)
+        });
+        let Some(message) = packet.and_then(|it| DhcpMessage::decode(&it.payload).ok()) else {
+            return;
+        };
+        let (client, address) = self.clients.entry(message.hardware).or_insert((host, None));
+        let seconds = message
+            .options
+            .number(OptionCode::AddressLeaseTime)
+            .filter(|_| message.kind == MessageType::Ack);
+        let ends_lease = matches!(
+            message.kind,
+            MessageType::Discover | MessageType::Release | MessageType::Decline | MessageType::Nak
+        );
+        let is_relayed = !message.relay.is_unspecified()
+            && run.world.adapters(host).any(|it| it.2 == message.relay);
+        if is_relayed || seconds.is_none() && !ends_lease {
+            return;
+        }
+        if let Some(old) =
+            address.take().filter(|it| self.leases.get(it).is_some_and(|it| it.client == *client))
+        {
+            self.leases.remove(&old);
+        }
+        let Some(seconds) = seconds else { return };
+        let wall = |server| run.world.host(server).wall(at);
+        let ends = wall(host) + SimDuration::from_secs(seconds.into());
+        (*address, self.has_checked) = (Some(message.yours), true);
+        let old = self
+            .leases
+            .insert(message.yours, Lease { client: *client, server: host, granted: at, ends });
+        if let Some(old) = old.filter(|it| wall(it.server) + TOLERANCE < it.ends) {
+            let found = format!(
+                "{} leases {} to {}, although {} has had it from {} since {}",
+                describe(run.plan, HostRef(host.0)),
+                message.yours,
+                run.name_of(*client),
+                run.name_of(old.client),
+                run.name_of(old.server),
+                old.granted
+            );
+            (run.report_violation)(LEASED_ONCE, at, found);
+        }
+    }
+
+    fn has_checked(&self, _: Invariant) -> bool {
+        self.has_checked
+    }
+}

@@ -1,0 +1,113 @@
+//! Checks that two master browsers that hear each other settle which one remains.
+
+use crate::plan::describe;
+use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_browser::wire::browse::{BrowseFrame, peek_frame};
+use winstorm_browser::wire::datagram::PORT;
+use winstorm_scenario::{
+    HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, host_at,
+};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, ObservedPacket, PacketStage};
+use winstorm_wire::NetbiosName;
+
+const ONE_MASTER: Invariant = Invariant {
+    name: "one-announced-master",
+    description: "two hosts on a subnet do not keep announcing themselves as master browser once one has heard the other",
+};
+
+/// The time that two masters have to begin an election.
+const SETTLED_AFTER: SimDuration = SimDuration::from_mins(1);
+
+pub(super) const SET: InvariantSet = InvariantSet {
+    invariants: &[ONE_MASTER],
+    apply_to: |_| true,
+    new_checker: || Box::<MasterChecker>::default(),
+};
+
+#[derive(Default)]
+struct MasterChecker {
+    /// The hosts that have announced themselves as master of a workgroup since their last election.
+    masters: SortedMap<(HostId, NetbiosName), Master>,
+    has_checked: bool,
+}
+
+struct Master {
+    since: SimTime,
+    latest_announcement: SimTime,
+    /// The other masters whose announcements the host has received, each with the first such time.
+    heard: SortedMap<HostId, SimTime>,
+}
+
+impl InvariantChecker for MasterChecker {
+    fn on_event(
+        &mut self,
+        &HostEvent { at, host, kind }: &HostEvent<'_>,
+        run: &mut InvariantContext<'_>,
+    ) {
+        if matches!(kind, HostEventKind::Down(_) | HostEventKind::Moved) {
+            self.forget(host);
+        }
+        let packet = kind
+            .protocol_event::<ObservedPacket>()
+            .filter(|it| it.is_udp() && it.header.has_port(PORT));
+        let Some((packet, (group, frame))) =
+            packet.and_then(|it| Some((it, peek_frame(&it.payload)?)))
+        else {
+            return;
+        };
+        // A host that stops announces a server type of 0.
+        let is_master =
+            matches!(&frame, BrowseFrame::LocalMasterAnnouncement(it) if it.server_type.0 != 0);
+        match packet.stage {
+            PacketStage::Sent if is_master => self.on_announcement(host, group, at, run),
+            PacketStage::Sent if matches!(frame, BrowseFrame::RequestElection(_)) => {
+                self.forget(host)
+            }
+            PacketStage::Received if is_master => {
+                let sender =
+                    host_at(*packet.header.source.ip(), run.world).filter(|it| it.id() != host);
+                if let Some((own, sender)) = self.masters.get_mut(&(host, group)).zip(sender) {
+                    own.heard.entry(sender.id()).or_insert(at);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn has_checked(&self, _: Invariant) -> bool {
+        self.has_checked
+    }
+}
+
+impl MasterChecker {
+    fn forget(&mut self, host: HostId) {
+        self.masters.retain(|key, _| key.0 != host);
+        self.masters.values_mut().for_each(|it| _ = it.heard.remove(&host));
+    }
+
+    fn on_announcement(
+        &mut self,
+        host: HostId,
+        group: NetbiosName,
+        at: SimTime,
+        run: &mut InvariantContext<'_>,
+    ) {
+        let new = Master { since: at, latest_announcement: at, heard: SortedMap::new() };
+        self.masters.entry((host, group)).or_insert(new).latest_announcement = at;
+        self.has_checked = true;
+        for (&other, &heard) in &self.masters[&(host, group)].heard {
+            let rival = self.masters.get(&(other, group));
+            if rival.is_some_and(|it| {
+                it.since <= heard && it.latest_announcement > heard + SETTLED_AFTER
+            }) {
+                let [own, other] = [host, other].map(|it| describe(run.plan, HostRef(it.0)));
+                let found = format!(
+                    "{own} and {other} both still announce themselves as master browser of {}, although the first \
+                     heard the second at {heard}",
+                    group.text()
+                );
+                (run.report_violation)(ONE_MASTER, at, found);
+            }
+        }
+    }
+}

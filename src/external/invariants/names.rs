@@ -1,0 +1,437 @@
+//! Checks that WINS servers keep the promises of their responses (RFC 1002 section 5.1.4).
+//!
+//! A positive registration response promises that the server answers for the name until its time to
+//! live (TTL) ends. The promise ends early if the holder releases the name or fails a challenge, if the
+//! server demands the name back, or if an operator or the loss of a disk changes the database. Only
+//! unique names are checked.
+
+use crate::events::ProgramEvent;
+use crate::plan::{describe, program_of};
+use std::net::Ipv4Addr;
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, WallTime};
+use winstorm_netbios::wins::model::plan::WinsPlanExt;
+use winstorm_netbios::wins::model::{DatabaseEdited, WinsProtocolEvent};
+use winstorm_scenario::{
+    HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, Plan, host_at,
+};
+use winstorm_sim::{HostEvent, HostEventKind, ObservedPacket, PacketStage};
+use winstorm_wire::name_service::{NamePacket, Opcode, PORT, Rcode, TYPE_NBSTAT};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+
+const GRANTED: Invariant = Invariant {
+    name: "granted-name-answered",
+    description: "a WINS server still answers for a name that it granted before a restart",
+};
+const RELEASED: Invariant = Invariant {
+    name: "released-name-unanswered",
+    description: "a WINS server does not answer for a name after confirming its release",
+};
+const HOLDER: Invariant = Invariant {
+    name: "live-holder-keeps-name",
+    description: "a WINS server does not take a name from a running holder that has not failed a challenge",
+};
+const CONVERGE: Invariant = Invariant {
+    name: "partners-converge",
+    description: "a WINS server answers for its partner's names after five pull intervals without a fault",
+};
+
+/// The number of pull intervals that partners have to converge. Windows skips three after failures.
+const INTERVALS_TO_CONVERGE: u64 = 5;
+/// The time within which a holder must answer a challenge, which is the shortest wait of any server.
+const CHALLENGE_WAIT: SimDuration = SimDuration::from_millis(500);
+/// The time by which a name may expire early, because servers count whole seconds from the request.
+const TOLERANCE: SimDuration = SimDuration::from_secs(5);
+
+pub(super) const SET: InvariantSet = InvariantSet {
+    invariants: &[GRANTED, RELEASED, HOLDER, CONVERGE],
+    apply_to: |plan| plan.host_refs().any(|host| is_wins_server(plan, host)),
+    new_checker: || Box::<NameChecker>::default(),
+};
+
+/// Returns whether `host` runs a simulated or external WINS server.
+pub(crate) fn is_wins_server(plan: &Plan, host: HostRef) -> bool {
+    plan.server_on(host).is_some()
+        || program_of(plan, host).is_some_and(|it| it.wins_partners.is_some())
+}
+
+/// The fields of a unicast name service packet that matter for its meaning.
+pub(crate) struct NameMessage {
+    pub key: (NetbiosName, ScopeId),
+    /// The operation. All kinds of registration and refresh are [`Opcode::Registration`].
+    pub opcode: Opcode,
+    /// The result, or `None` for a request.
+    pub result: Option<Rcode>,
+    pub addresses: Vec<Ipv4Addr>,
+    id: u16,
+    is_group: bool,
+    is_recursive: bool,
+    ttl: u32,
+}
+
+impl NameMessage {
+    pub(crate) fn of(packet: &ObservedPacket) -> Option<NameMessage> {
+        let payload =
+            (packet.is_udp() && packet.header.has_port(PORT)).then_some(&packet.payload)?;
+        let packet = NamePacket::decode(payload).ok().filter(|it| !it.flags.broadcast())?;
+        let ((name, scope), record) =
+            (packet.name()?, packet.answer.as_ref().or(packet.additional.as_ref()));
+        let kind = packet.question.as_ref().map(|it| it.rr_type).or(record.map(|it| it.rr_type));
+        let entries = || record.into_iter().flat_map(|it| it.entries());
+        (kind != Some(TYPE_NBSTAT)).then(|| NameMessage {
+            key: (*name, scope.clone()),
+            opcode: match packet.opcode() {
+                Opcode::Refresh | Opcode::RefreshAlternate | Opcode::MultihomedRegistration => {
+                    Opcode::Registration
+                }
+                other => other,
+            },
+            result: packet.flags.is_response().then(|| packet.flags.rcode()),
+            addresses: entries().map(|it| it.address).collect(),
+            is_group: entries().any(|it| it.flags.is_group()),
+            id: packet.id,
+            is_recursive: packet.flags.recursion_desired(),
+            ttl: record.map_or(0, |it| it.ttl),
+        })
+    }
+}
+
+#[derive(Default)]
+struct NameChecker {
+    names: SortedMap<(NetbiosName, ScopeId), Name>,
+    servers: SortedMap<HostRef, Server>,
+    /// The time at which each host last stopped or changed its address.
+    interrupted: SortedMap<HostRef, SimTime>,
+    /// The last time at which the network had a fault.
+    disturbed: SimTime,
+    /// Whether an operator has edited a database or changed the partners of a server.
+    is_edited: bool,
+    /// The sender and ID of each query that was meant for the name table of a server's own host.
+    direct_queries: SortedSet<(Ipv4Addr, u16)>,
+    checked: SortedSet<&'static str>,
+}
+
+#[derive(Default)]
+struct Server {
+    started: SimTime,
+    /// The time since which the server has been running without a pause, or [`SimTime::MAX`].
+    running_since: SimTime,
+    /// The highest reading of the server's clock.
+    clock: WallTime,
+}
+
+#[derive(Default)]
+struct Name {
+    /// The latest grant to each address.
+    grants: SortedMap<Ipv4Addr, Grant>,
+    /// The servers that have ever granted the name.
+    granters: SortedSet<HostRef>,
+    /// The server that has confirmed the release by each address, and the time of the confirmation.
+    releases: SortedMap<Ipv4Addr, (HostRef, SimTime)>,
+    /// The addresses whose latest request to any server was a release.
+    releasing: SortedSet<Ipv4Addr>,
+}
+
+struct Grant {
+    server: HostRef,
+    holder: Option<HostRef>,
+    /// The time of the first of the uninterrupted grants by this server.
+    since: SimTime,
+    /// The time of the latest grant.
+    renewed: SimTime,
+    /// The last time at which the server showed that it had the name.
+    confirmed: SimTime,
+    expires: WallTime,
+    /// The time of the latest challenge, unless the holder has answered it.
+    challenged: Option<SimTime>,
+    /// Whether another server has granted the name to this address too, and so may own the record.
+    is_shared: bool,
+    /// Whether another running host has held the name at the same time. A server that has rejected a
+    /// replica for that reason does not pull it again.
+    had_rival: bool,
+}
+
+impl InvariantChecker for NameChecker {
+    fn on_event(
+        &mut self,
+        &HostEvent { at, host, kind }: &HostEvent<'_>,
+        run: &mut InvariantContext<'_>,
+    ) {
+        let host = HostRef(host.0);
+        if matches!(kind, HostEventKind::Down(_) | HostEventKind::Moved) {
+            self.interrupted.insert(host, at);
+        }
+        if run.world.net.has_faults(at) {
+            self.disturbed = at;
+        }
+        if !is_wins_server(run.plan, host) {
+            return;
+        }
+        // The nodes of a cluster count as one server.
+        let server = run.plan.server_on(host).unwrap_or(host);
+        let own = self.servers.entry(server).or_default();
+        own.clock = own.clock.max(run.world.host(host.id()).wall(at));
+        match (kind, kind.protocol_event(), kind.protocol_event()) {
+            (_, Some(WinsProtocolEvent::Up), _) | (.., Some(ProgramEvent::Started)) => {
+                (own.started, own.running_since) = (at, at)
+            }
+            (HostEventKind::Paused(false), ..) => own.running_since = at,
+            (HostEventKind::Paused(true) | HostEventKind::Down(_), ..)
+            | (_, Some(WinsProtocolEvent::Down), _)
+            | (.., Some(ProgramEvent::Ended)) => own.running_since = SimTime::MAX,
+            _ => {}
+        }
+        if kind.protocol_event::<DatabaseEdited>().is_some() || kind.disk_lost_since().is_some() {
+            self.is_edited = true;
+            self.names.values_mut().for_each(|it| (it.grants, it.releases) = Default::default());
+        }
+        if let Some(packet) = kind.protocol_event::<ObservedPacket>()
+            && let Some(message) =
+                NameMessage::of(packet).filter(|it| it.key.0.suffix() != Suffix::LOCAL_MASTER)
+        {
+            match packet.stage {
+                PacketStage::Sent => {
+                    self.on_sent(server, &message, *packet.header.destination.ip(), at, run)
+                }
+                PacketStage::Received => self.on_received(&message, *packet.header.source.ip(), at),
+                PacketStage::Unclaimed => {}
+            }
+        }
+    }
+
+    fn has_checked(&self, invariant: Invariant) -> bool {
+        self.checked.contains(invariant.name)
+    }
+}
+
+impl NameChecker {
+    fn on_received(&mut self, message: &NameMessage, from: Ipv4Addr, at: SimTime) {
+        match (message.opcode, message.result, message.is_recursive) {
+            (Opcode::Query, None, true) => _ = self.direct_queries.remove(&(from, message.id)),
+            (Opcode::Query, None, false) => _ = self.direct_queries.insert((from, message.id)),
+            _ => {}
+        }
+        let Some(name) = self.names.get_mut(&message.key) else { return };
+        match (message.opcode, message.result, message.addresses.first()) {
+            (Opcode::Release, None, Some(&address)) => _ = name.releasing.insert(address),
+            (Opcode::Registration, None, Some(address)) => {
+                name.releases.remove(address);
+                if name.releasing.remove(address) {
+                    name.grants.remove(address);
+                }
+            }
+            (Opcode::Query, Some(Rcode::Ok), _) => {
+                name.grants
+                    .entry(from)
+                    .and_modify(|it| _ = it.challenged.take_if(|it| at < *it + CHALLENGE_WAIT));
+            }
+            _ => {}
+        }
+    }
+
+    fn on_sent(
+        &mut self,
+        server: HostRef,
+        message: &NameMessage,
+        to: Ipv4Addr,
+        at: SimTime,
+        run: &mut InvariantContext<'_>,
+    ) {
+        let name = self.names.entry(message.key.clone()).or_default();
+        name.grants.retain(|_, it| self.servers[&it.server].clock + TOLERANCE < it.expires);
+        match (message.opcode, message.result, message.addresses.first()) {
+            (Opcode::Query, None, _) => {
+                _ = name.grants.entry(to).and_modify(|it| it.challenged = Some(at))
+            }
+            (Opcode::Query, Some(Rcode::Ok | Rcode::NameError), _)
+                if !self.direct_queries.contains(&(to, message.id)) =>
+            {
+                self.on_answer(server, message, at, run);
+            }
+            (Opcode::Registration, Some(Rcode::Ok), Some(&address)) if !message.is_group => {
+                self.on_grant(server, message, address, at, run);
+            }
+            (Opcode::Release, None, _)
+            | (Opcode::Registration, Some(Rcode::Active | Rcode::Conflict), _) => {
+                name.grants.remove(&to);
+            }
+            // A partner that has granted the name too may bring it back.
+            (Opcode::Release, Some(Rcode::Ok), _)
+                if name.releasing.contains(&to)
+                    && name.grants.contains_key(&to)
+                    && name.granters.iter().eq([&server]) =>
+            {
+                name.releases.insert(to, (server, at));
+            }
+            _ => {}
+        }
+    }
+
+    fn on_grant(
+        &mut self,
+        server: HostRef,
+        message: &NameMessage,
+        address: Ipv4Addr,
+        at: SimTime,
+        run: &mut InvariantContext<'_>,
+    ) {
+        let holder = host_at(address, run.world);
+        let action = format!("grants {} to {address}", message.key.0);
+        self.check_grants(server, message, &action, at, run);
+        let name = self.names.entry(message.key.clone()).or_default();
+        let old = name.grants.remove(&address);
+        let is_shared = name.granters.iter().any(|&it| it != server)
+            && old.as_ref().is_none_or(|it| it.is_shared || it.server != server);
+        let is_running = |it: Ipv4Addr| {
+            host_at(it, run.world).is_some_and(|it| run.world.host(it.id()).is_running())
+        };
+        let mut had_rival = old.as_ref().is_some_and(|it| it.had_rival);
+        for (_, rival) in
+            name.grants.iter_mut().filter(|it| is_running(*it.0) && !name.releasing.contains(it.0))
+        {
+            (rival.had_rival, had_rival) = (true, true);
+        }
+        let since = old
+            .filter(|it| it.server == server && it.challenged.is_none())
+            .map_or(at, |it| it.since);
+        // A TTL of 0 means "forever" (RFC 1001 section 15.1.3.2), but no server keeps that promise.
+        let expires =
+            run.world.host(server.id()).wall(at) + SimDuration::from_secs(message.ttl.into());
+        name.grants.insert(
+            address,
+            Grant {
+                server,
+                holder,
+                since,
+                renewed: at,
+                confirmed: at,
+                expires,
+                challenged: None,
+                is_shared,
+                had_rival,
+            },
+        );
+        name.releases.remove(&address);
+        name.granters.insert(server);
+    }
+
+    fn on_answer(
+        &mut self,
+        server: HostRef,
+        message: &NameMessage,
+        at: SimTime,
+        run: &mut InvariantContext<'_>,
+    ) {
+        let (who, what) = (describe(run.plan, server), message.key.0);
+        let action = match message.addresses.first().filter(|_| message.result == Some(Rcode::Ok)) {
+            Some(address) => format!("answers a query for {what} with {address}"),
+            None => format!("answers that {what} is unknown"),
+        };
+        self.check_grants(server, message, &action, at, run);
+        let (name, own) = (&self.names[&message.key], &self.servers[&server]);
+        for (address, &(_, released)) in name.releases.iter().filter(|it| it.1.0 == server) {
+            self.checked.insert(RELEASED.name);
+            if message.result == Some(Rcode::Ok) && message.addresses.contains(address) {
+                let restart = if own.started > released {
+                    format!(", before its restart at {}", own.started)
+                } else {
+                    String::new()
+                };
+                let found = format!(
+                    "{who} {action}, although it confirmed the release at {released}{restart}"
+                );
+                (run.report_violation)(RELEASED, at, found);
+            }
+        }
+        // Partners may disagree about a name that several hosts hold.
+        let mut held = name.grants.iter().filter(|it| !name.releasing.contains(it.0));
+        if let (Some((address, grant)), None) = (held.next(), held.next())
+            && let Some(interval) = pull_interval(run.plan, server, grant.server)
+            && grant.challenged.is_none()
+            && !grant.had_rival
+            && !self.is_edited
+        {
+            let source = &self.servers[&grant.server];
+            let quiet_since =
+                grant.since.max(self.disturbed).max(own.running_since).max(source.running_since);
+            // If the partner itself may have lost the name, another invariant is at stake.
+            if at.0.saturating_sub(quiet_since.0) / INTERVALS_TO_CONVERGE >= interval.0
+                && grant.confirmed >= source.started
+            {
+                self.checked.insert(CONVERGE.name);
+                if !message.addresses.contains(address) {
+                    let partner = run.plan.name_of(grant.server);
+                    let found = format!(
+                        "{who} {action}, although its partner {partner} granted it to {address} at {}",
+                        grant.since
+                    );
+                    (run.report_violation)(CONVERGE, at, found);
+                }
+            }
+        }
+    }
+
+    /// Checks the server's earlier grants against a response, which `action` describes.
+    fn check_grants(
+        &mut self,
+        server: HostRef,
+        message: &NameMessage,
+        action: &str,
+        at: SimTime,
+        run: &mut InvariantContext<'_>,
+    ) {
+        let (Name { grants, releasing, .. }, started) =
+            (self.names.entry(message.key.clone()).or_default(), self.servers[&server].started);
+        let (is_query, is_contested) = (message.opcode == Opcode::Query, grants.len() > 1);
+        grants.retain(|address, grant| {
+            if grant.server != server || releasing.contains(address) {
+                return true;
+            }
+            let is_holder =
+                |it: &Ipv4Addr| grant.holder.is_some() && host_at(*it, run.world) == grant.holder;
+            let is_live = is_holder(address)
+                && grant.holder.is_some_and(|it| {
+                    run.world.host(it.id()).is_running()
+                        && self.interrupted.get(&it).is_none_or(|&it| it <= grant.renewed)
+                });
+            let is_excused = grant.challenged.is_some() || grant.is_shared && is_contested;
+            let invariant = match grant.confirmed < started {
+                _ if is_excused => None,
+                true if is_live || is_query && !is_contested => Some(GRANTED),
+                _ => is_live.then_some(HOLDER),
+            };
+            if message.addresses.iter().any(|it| it == address || is_holder(it)) {
+                self.checked.extend(invariant.filter(|_| is_query).map(|it| it.name));
+                // A refresh can create the record anew.
+                grant.since = if !is_query && grant.confirmed < started { at } else { grant.since };
+                grant.confirmed = at;
+                return message.addresses.contains(address);
+            }
+            if let Some(invariant) = invariant {
+                let holder =
+                    grant.holder.map_or(address.to_string(), |it| run.plan.name_of(it).into());
+                let rest = match invariant {
+                    GRANTED => format!("before its restart at {started}"),
+                    _ => "which is running and has not failed a challenge".into(),
+                };
+                let who = describe(run.plan, server);
+                let found = format!(
+                    "{who} {action}, although at {} it granted the name to {holder}, {rest}",
+                    grant.renewed
+                );
+                self.checked.insert(invariant.name);
+                (run.report_violation)(invariant, at, found);
+            }
+            false
+        });
+    }
+}
+
+/// Returns the interval at which `server` pulls from `partner`, if it does so regularly.
+fn pull_interval(plan: &Plan, server: HostRef, partner: HostRef) -> Option<SimDuration> {
+    match program_of(plan, server) {
+        Some(program) => Some(program.wins_partners.as_ref()?.iter().find(|it| it.0 == partner)?.1),
+        None => {
+            plan.wins_of(server)?.pull_from.iter().find(|it| it.host == partner)?.settings.interval
+        }
+    }
+}

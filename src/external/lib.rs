@@ -1,0 +1,65 @@
+//! Runs external programs, such as Samba and dnsmasq, on simulated hosts.
+//!
+//! A program either runs unmodified, with its system calls intercepted, or exchanges lines of JSON with
+//! the simulator. In both cases simulated time stands still while the program runs. The crate also has
+//! the invariants that need only packets, and therefore apply to any implementation of a protocol.
+//!
+//! Programs run only on Linux on x86-64. The scenario keys and the invariants exist on every platform.
+//! See `docs/programs.md`.
+//!
+//! This crate is internal to winstorm and promises no stability.
+
+// Most of a program's plan is used only to run it.
+#![cfg_attr(
+    not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")),
+    allow(dead_code)
+)]
+
+mod events;
+mod invariants;
+mod investigator;
+mod keywords;
+#[cfg_attr(
+    not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")),
+    path = "unsupported.rs"
+)]
+mod linux;
+mod observers;
+mod plan;
+mod presets;
+mod setup;
+
+use winstorm_scenario::metrics::Heading;
+use winstorm_scenario::metrics::catalogue::InvariantGroup;
+use winstorm_scenario::{BuiltinInvariants, Instrumentation, Keywords, Plugin, Reporting};
+
+/// The plugin. It must follow the plugins whose services a program replaces.
+pub static EXTERNAL: Plugin = Plugin {
+    keywords: Keywords { conditions: &[keywords::PROGRAM_LOGGED], ..Keywords::EMPTY },
+    setup: Some(&setup::ProgramSetup),
+    instrumentation: Instrumentation {
+        oracle: observers::oracle,
+        collector: observers::collector,
+        metrics: &[(Heading::NETWORK, observers::METRICS)],
+        builtin_invariants: Some(BuiltinInvariants {
+            group: InvariantGroup {
+                title: observers::INVARIANT_TITLE,
+                names: &[observers::INVARIANT],
+                violations: &observers::FAILURES,
+            },
+            apply_to: |plan| plan.has_programs(),
+        }),
+        packet_invariant_sets: invariants::SETS,
+        ..Instrumentation::EMPTY
+    },
+    reporting: Reporting {
+        investigator: investigator::investigator,
+        state: observers::state,
+        lane: observers::lane,
+        topology: setup::topology,
+        assumptions: setup::assumptions,
+        programs: setup::identities,
+        ..Reporting::EMPTY
+    },
+    ..Plugin::named("external")
+};

@@ -1,0 +1,304 @@
+//! The temporary folder of a host, and the model of what its disk has stored.
+//!
+//! | path | content |
+//! | --- | --- |
+//! | `disk` | the files that survive a reboot; the program's working directory |
+//! | `run` | the generated configuration, sockets and caches; emptied at every boot |
+//! | `output` | what the program has printed |
+//!
+//! Writes cannot be followed, because Samba maps its databases into memory. Instead, a flush copies
+//! files into an image, and a power cut replaces the folder `disk` with that image.
+
+use super::supervision::{Cleanup, Failure};
+use nix::sys::statvfs::{FsFlags, statvfs};
+use std::fs::{self, File, Metadata, Permissions};
+use std::io::{self, Read};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::time::{Duration, SystemTime};
+use winstorm_base::SortedMap;
+
+/// The modification time, in seconds since 1970, that marks an initial file as unchanged.
+const UNCHANGED: i64 = 1;
+/// The maximum total size of a program's output.
+const OUTPUT_BYTES_MAX: u64 = 32 << 20;
+const LINE_CHARS_MAX: usize = 1000;
+
+/// The contents of a disk, by relative path. A folder precedes its entries.
+pub(super) type Image = SortedMap<PathBuf, Entry>;
+
+type Contents = Rc<Vec<u8>>;
+
+#[derive(Clone)]
+pub(super) enum Entry {
+    Folder(Permissions),
+    File(Permissions, Contents),
+    Link(PathBuf),
+}
+
+pub(super) struct Folder {
+    root: PathBuf,
+    /// The placeholders that describe the host, each with its value.
+    pub placeholders: Vec<(&'static str, String)>,
+    initial: Image,
+    /// The contents that survive a power cut.
+    durable: Image,
+    /// The durable contents by inode, which follow a file when it is renamed. Keeping the file open
+    /// prevents the reuse of its inode.
+    by_inode: SortedMap<u64, (File, Contents)>,
+    /// The files that were opened with `O_SYNC` or `O_DSYNC`, by inode.
+    synchronous: SortedMap<u64, File>,
+    output: io::Take<File>,
+    unfinished_line: Vec<u8>,
+    _removal: Cleanup,
+}
+
+impl Folder {
+    /// Creates a folder whose disk has `files`, and a copy of the folder `copied`.
+    pub(super) fn create(files: &[(String, Vec<u8>)], copied: Option<&Path>) -> io::Result<Folder> {
+        let root =
+            nix::unistd::mkdtemp(&temporary_folder().canonicalize()?.join("winstorm-XXXXXX"))?;
+        let _removal = Cleanup::new(
+            r#"rm -rf "$1" || { chmod -R u+rwx "$1"; rm -rf "$1"; }"#,
+            root.as_os_str(),
+        )?;
+        let mut initial = Image::new();
+        if let Some((parent, name)) = copied.and_then(|it| it.parent().zip(it.file_name())) {
+            scan(parent, name.as_ref(), &mut initial, &mut |path, _| {
+                Ok(fs::read(parent.join(path))?.into())
+            })?;
+        }
+        let executable = Permissions::from_mode(0o755);
+        initial.extend(
+            files.iter().map(|it| {
+                (it.0.clone().into(), Entry::File(executable.clone(), it.1.clone().into()))
+            }),
+        );
+        let output = File::create_new(root.join("output"))?.take(OUTPUT_BYTES_MAX);
+        let (placeholders, durable, by_inode, synchronous, unfinished_line) = Default::default();
+        let mut folder = Folder {
+            root,
+            placeholders,
+            initial,
+            durable,
+            by_inode,
+            synchronous,
+            output,
+            unfinished_line,
+            _removal,
+        };
+        folder.restore(&folder.initial.clone()).map(|()| folder)
+    }
+
+    pub(super) fn root(&self) -> &Path {
+        &self.root
+    }
+
+    pub(super) fn disk(&self) -> PathBuf {
+        self.root.join("disk")
+    }
+
+    pub(super) fn run(&self) -> PathBuf {
+        self.root.join("run")
+    }
+
+    /// Replaces the placeholders in `text`.
+    pub(super) fn expand(&self, text: &str) -> String {
+        self.paths()
+            .iter()
+            .chain(&self.placeholders)
+            .fold(text.into(), |text, (name, value)| text.replace(name, value))
+    }
+
+    /// Returns the host's own version of `path`, if that is a file in `/etc` which the host has.
+    pub(super) fn replacement(&self, path: &Path) -> Option<PathBuf> {
+        let name = path.strip_prefix("/etc").ok()?;
+        [self.disk(), self.run()]
+            .map(|it| it.join("etc").join(name))
+            .into_iter()
+            .find(|it| it.is_file())
+    }
+
+    /// Makes the contents of the file with the inode `only`, or of all files, durable. As in a journaling file system,
+    /// the names of all files become durable too.
+    pub(super) fn flush(&mut self, only: Option<u64>) -> io::Result<()> {
+        let (disk, mut image, mut before) =
+            (self.disk(), Image::new(), std::mem::take(&mut self.by_inode));
+        scan(&disk, Path::new(""), &mut image, &mut |path, file| {
+            if let Some(bytes) = contents(&self.initial, path).filter(|_| file.mtime() == UNCHANGED)
+            {
+                return Ok(bytes);
+            }
+            let (handle, mut bytes) = match before.remove(&file.ino()) {
+                Some(known) => known,
+                // A file that replaces another one without a flush leaves the old contents.
+                None => (
+                    File::open(disk.join(path))?,
+                    contents(&self.durable, path).unwrap_or_default(),
+                ),
+            };
+            if only.is_none_or(|it| it == file.ino()) || self.synchronous.contains_key(&file.ino())
+            {
+                bytes = fs::read(disk.join(path))?.into();
+            }
+            self.by_inode.insert(file.ino(), (handle, bytes.clone()));
+            Ok(bytes)
+        })?;
+        self.synchronous.retain(|_, it| it.metadata().is_ok_and(|it| it.nlink() > 0));
+        self.durable = image;
+        Ok(())
+    }
+
+    /// Makes every write to `file` durable.
+    pub(super) fn write_through(&mut self, file: File) -> io::Result<()> {
+        self.synchronous.insert(file.metadata()?.ino(), file);
+        Ok(())
+    }
+
+    /// Discards what has not been flushed.
+    pub(super) fn cut_power(&mut self) -> io::Result<()> {
+        let synchronous = self.synchronous.keys().next().copied();
+        if synchronous.is_some() {
+            self.flush(synchronous)?;
+        }
+        self.restore(&self.durable.clone())
+    }
+
+    /// Returns the current contents of the disk, flushed or not.
+    pub(super) fn image(&self) -> io::Result<Image> {
+        let (disk, mut image) = (self.disk(), Image::new());
+        scan(&disk, Path::new(""), &mut image, &mut |path, _| {
+            Ok(fs::read(disk.join(path))?.into())
+        })?;
+        Ok(image)
+    }
+
+    pub(super) fn restore(&mut self, image: &Image) -> io::Result<()> {
+        empty(&self.disk())?;
+        for (name, entry) in image {
+            let path = self.disk().join(name);
+            fs::create_dir_all(path.parent().expect("the path is on the disk"))?;
+            match entry {
+                Entry::Link(target) => symlink(target, path)?,
+                Entry::Folder(permissions) => {
+                    fs::create_dir_all(&path)?;
+                    fs::set_permissions(path, Permissions::from_mode(permissions.mode() | 0o700))?;
+                }
+                Entry::File(permissions, bytes) => {
+                    fs::write(&path, &**bytes)?;
+                    if self.is_initial(name, bytes) {
+                        File::open(&path)?.set_modified(
+                            SystemTime::UNIX_EPOCH + Duration::from_secs(UNCHANGED as u64),
+                        )?;
+                    }
+                    fs::set_permissions(path, permissions.clone())?;
+                }
+            }
+        }
+        self.flush(None)
+    }
+
+    /// Returns the files of the disk that the program has created or changed.
+    pub(super) fn written_files(&self) -> io::Result<Vec<(PathBuf, Vec<u8>)>> {
+        let written = |(path, entry): (PathBuf, _)| match entry {
+            Entry::File(_, bytes) if !self.is_initial(&path, &bytes) => {
+                Some((Path::new("disk").join(path), bytes.to_vec()))
+            }
+            _ => None,
+        };
+        Ok(self.image()?.into_iter().filter_map(written).collect())
+    }
+
+    pub(super) fn open_output(&self) -> io::Result<File> {
+        File::options().append(true).open(self.root.join("output"))
+    }
+
+    /// Returns the lines that have been printed since the last call, without blank ones. If `has_ended`,
+    /// the last line need not be complete.
+    pub(super) fn read_output(&mut self, has_ended: bool) -> Result<Vec<String>, Failure> {
+        let bytes = &mut self.unfinished_line;
+        if self.output.read_to_end(bytes)? == 0 && !has_ended {
+            return Ok(Vec::new());
+        } else if self.output.limit() == 0 {
+            return Err(Failure::Program(format!("printed over {} MiB", OUTPUT_BYTES_MAX >> 20)));
+        } else if bytes.contains(&0) {
+            return Err(Failure::Program("printed binary data instead of text".into()));
+        }
+        let end = bytes.iter().rposition(|&it| has_ended || it == b'\n').map_or(0, |it| it + 1);
+        let text = String::from_utf8_lossy(bytes.drain(..end).as_slice()).into_owned();
+        // The folder has another name in each run.
+        let text = self.paths().iter().fold(text, |text, (name, path)| text.replace(path, name));
+        Ok(text.lines().map(printable).filter(|it| it.contains(char::is_alphanumeric)).collect())
+    }
+
+    fn paths(&self) -> [(&'static str, String); 2] {
+        [("{dir}", self.disk()), ("{run}", self.run())].map(|it| (it.0, it.1.display().to_string()))
+    }
+
+    fn is_initial(&self, path: &Path, bytes: &Contents) -> bool {
+        contents(&self.initial, path).is_some_and(|it| Rc::ptr_eq(&it, bytes) || it == *bytes)
+    }
+}
+
+/// Returns `TMPDIR`, or else a folder in memory if it has room, because Samba rewrites its files often.
+fn temporary_folder() -> PathBuf {
+    const MEMORY: &str = "/dev/shm";
+    let is_suitable = statvfs(MEMORY).is_ok_and(|it| {
+        it.blocks_available() * it.fragment_size() >= 2 << 30
+            && !it.flags().intersects(FsFlags::ST_NOEXEC | FsFlags::ST_RDONLY)
+    });
+    if is_suitable && std::env::var_os("TMPDIR").is_none() {
+        MEMORY.into()
+    } else {
+        std::env::temp_dir()
+    }
+}
+
+/// Shortens a line of output, and replaces its control characters.
+pub(super) fn printable(line: &str) -> String {
+    line.trim()
+        .chars()
+        .take(LINE_CHARS_MAX)
+        .map(|it| if it.is_control() { ' ' } else { it })
+        .collect()
+}
+
+/// Creates the folder `path`, or removes its contents.
+pub(super) fn empty(path: &Path) -> io::Result<()> {
+    if path.exists() {
+        fs::remove_dir_all(path)?;
+    }
+    fs::create_dir(path)?;
+    fs::set_permissions(path, Permissions::from_mode(0o755))
+}
+
+fn contents(image: &Image, path: &Path) -> Option<Contents> {
+    if let Entry::File(_, bytes) = image.get(path)? { Some(bytes.clone()) } else { None }
+}
+
+/// Adds what is below `base/folder` to `image`, with paths relative to `base`. `read` supplies the
+/// contents of each file. Sockets and devices are left out.
+fn scan(
+    base: &Path,
+    folder: &Path,
+    image: &mut Image,
+    read: &mut dyn FnMut(&Path, &Metadata) -> io::Result<Contents>,
+) -> io::Result<()> {
+    for found in fs::read_dir(base.join(folder))? {
+        let found = found?;
+        let (path, metadata) = (folder.join(found.file_name()), found.metadata()?);
+        let entry = if metadata.is_dir() {
+            scan(base, &path, image, read)?;
+            Entry::Folder(metadata.permissions())
+        } else if metadata.is_file() {
+            Entry::File(metadata.permissions(), read(&path, &metadata)?)
+        } else if metadata.is_symlink() {
+            Entry::Link(fs::read_link(found.path())?)
+        } else {
+            continue;
+        };
+        image.insert(path, entry);
+    }
+    Ok(())
+}

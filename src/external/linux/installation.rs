@@ -1,0 +1,90 @@
+//! Finds what is installed on the real machine, and runs the commands that need no simulated host.
+
+use super::folder::Folder;
+use super::supervision::Failure;
+use super::trace::{Interface, System};
+use crate::plan::{Executable, ProgramPlan};
+use data_encoding::HEXLOWER;
+use sha2::{Digest, Sha256};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::{env, fs};
+use winstorm_base::{Now, RngFactory, SimDuration, SimTime, WallTime};
+use winstorm_scenario::EPOCH_UNIX_S;
+
+/// The folders of system programs. An ordinary user's `PATH` lacks some of them.
+const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+/// Finds `command` among the `files` of a host, at its absolute path, or in `PATH`.
+pub(crate) fn find_executable(command: &str, files: &[(String, Vec<u8>)]) -> Option<Executable> {
+    let found = |path, bytes: &[u8]| {
+        Some(Executable { path, sha256: HEXLOWER.encode(&Sha256::digest(bytes)) })
+    };
+    if let Some((path, bytes)) = files.iter().find(|it| it.0 == command.trim_start_matches("./")) {
+        return found(path.into(), bytes);
+    }
+    let search = env::var_os("PATH").unwrap_or_default();
+    let folders = env::split_paths(&search).chain(env::split_paths(SYSTEM_PATH));
+    let is_executable =
+        |it: &Path| it.metadata().is_ok_and(|it| it.is_file() && it.mode() & 0o111 != 0);
+    let path =
+        folders.map(|it| it.join(command)).find(|it| it.is_absolute() && is_executable(it))?;
+    let bytes = fs::read(&path).ok()?;
+    found(path, &bytes)
+}
+
+/// Returns the `private` folder of the provisioned Samba domain, or else the place for a new domain.
+pub(crate) fn find_domain() -> Result<PathBuf, PathBuf> {
+    let usual = || env::home_dir().unwrap_or_default().join(".cache/winstorm/samba-domain");
+    let domain = env::var_os("WINSTORM_SAMBA_DOMAIN").map_or_else(usual, PathBuf::from);
+    let private = domain.join("private");
+    fs::File::open(private.join("sam.ldb")).map(|_| private).or(Err(domain))
+}
+
+/// Returns the first line that the program prints when it is asked for its version.
+pub(crate) fn version(program: &ProgramPlan) -> Option<String> {
+    let option = program.version_option.clone()?;
+    let mut folder = Folder::create(&program.files, None).ok()?;
+    let command = command(program, &program.executable, &[option], &folder).ok()?;
+    run_to_end(command, program, &mut folder).ok()?;
+    let line = folder.read_output(true).ok()?.into_iter().next()?;
+    line.split("Copyright").next().map(|it| it.trim().into())
+}
+
+/// Returns the command that starts `executable` in `folder`, with its output directed to the log.
+pub(super) fn command(
+    program: &ProgramPlan,
+    executable: &Executable,
+    arguments: &[String],
+    folder: &Folder,
+) -> Result<Command, Failure> {
+    let mut command = Command::new(folder.disk().join(&executable.path));
+    // The launchers of interpreters need the user's environment.
+    if !program.uses_json_lines {
+        command.env_clear().env("PATH", SYSTEM_PATH).env("HOME", folder.disk());
+    }
+    command.envs([("TZ", "UTC0"), ("PYTHONHASHSEED", "0"), ("PYTHONUNBUFFERED", "1")]);
+    command.envs(program.environment.iter().map(|(name, value)| (name, folder.expand(value))));
+    command.args(arguments.iter().map(|it| folder.expand(it))).current_dir(folder.disk());
+    command.stdin(Stdio::null()).stdout(folder.open_output()?).stderr(folder.open_output()?);
+    Ok(command)
+}
+
+/// Runs a command that ends without waiting. The command has no network.
+pub(super) fn run_to_end(
+    command: Command,
+    program: &ProgramPlan,
+    folder: &mut Folder,
+) -> Result<(), Failure> {
+    let name = command.get_program().display().to_string();
+    let (interfaces, rng) = (vec![Interface::LOOPBACK], RngFactory::new(0).stream("command"));
+    let mut system =
+        System::start(command, "localhost", interfaces, folder, rng, program.turn_limit)?;
+    let wall = WallTime(SimDuration::from_secs(EPOCH_UNIX_S).0);
+    system.run(Now { time: SimTime::ZERO, wall }, folder)?;
+    match system.status.is_some_and(|it| it.success()) {
+        true => Ok(()),
+        false => Err(Failure::Program(format!("cannot start, because {name} failed"))),
+    }
+}

@@ -1,0 +1,433 @@
+//! The service that runs a program on a simulated host, and applies the host's faults to it.
+
+use super::folder::{Folder, Image, empty};
+use super::installation::{command, run_to_end};
+use super::json_lines::LineProgram;
+use super::supervision::Failure;
+use super::trace::{Datagram, Interface, System};
+use crate::events::{Logs, ProgramEvent};
+use crate::plan::{ProgramPlan, SERVICE, program_of};
+use serde_json::json;
+use std::any::Any;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::{fmt, fs, io};
+use winstorm_base::{ActorId, CpuWork, Now, SimDuration, SimTime, SortedSet, WallTime};
+use winstorm_scenario::{HostRef, WorldBuilder};
+use winstorm_sim::net::{Station, StreamEvent, SubnetId, TcpConfig, TcpStreamId};
+use winstorm_sim::{
+    Halt, Host, HostContext, Received, Service, ServiceControlEvent, ServiceProcess, StopKind,
+};
+
+/// The interval at which unflushed writes reach the disk (`dirty_expire_centisecs` of Linux).
+const WRITE_BACK: SimDuration = SimDuration::from_secs(30);
+/// The time between `SIGTERM` and `SIGKILL` in a shutdown (the default of systemd).
+const STOP_TIMEOUT: SimDuration = SimDuration::from_secs(90);
+/// The maximum number of turns at one instant of simulated time.
+const SIMULTANEOUS_TURNS_MAX: u32 = 100_000;
+
+/// The defaults of Linux; see tcp(7).
+const TCP: TcpConfig = TcpConfig {
+    initial_rto: SimDuration::from_secs(1),
+    rto_min: SimDuration::from_millis(200),
+    rto_max: SimDuration::from_secs(120),
+    connect_retransmissions: 6,
+    data_retransmissions: 15,
+    refused_retry: SimDuration::ZERO,
+    delayed_ack: SimDuration::from_millis(40),
+    time_wait: SimDuration::from_secs(60),
+    window: 64_240,
+    ..TcpConfig::NT40
+};
+
+/// The files that keep the real machine's resolver settings from a program.
+const RESOLVER_FILES: [(&str, &str); 3] = [
+    ("etc/hosts", "127.0.0.1 localhost\n{address} {host}\n"),
+    ("etc/resolv.conf", ""),
+    ("etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files {dns}\n"),
+];
+
+pub(crate) fn install(builder: &mut WorldBuilder<'_>, host: HostRef) {
+    let program = program_of(builder.plan, host).expect("the host has a program").clone();
+    let own = &builder.plan.hosts[host.index()];
+    // nmbd counts whole seconds, and hosts whose seconds begin together tie in elections.
+    let mut rng = builder.world.rng_factory().stream(&format!("host/{}/program/clock", own.name));
+    let clock_offset = if program.offsets_clock { rng.below(1_000_000_000) } else { 0 };
+    let (name, computer) = (own.name.clone(), own.computer.clone());
+    let service =
+        ProgramService { program, name, computer, clock_offset, ..ProgramService::default() };
+    builder.world.add_streams(host.id(), TCP);
+    builder.world.add_service(host.id(), Box::new(service));
+}
+
+/// Returns the generated configuration of the host's program, and the files that it has written.
+pub(crate) fn written_files(host: &Host) -> Vec<(PathBuf, Vec<u8>)> {
+    let service = host.service::<ProgramService>().expect("the host has a program");
+    let written = service.folder.as_ref().map_or(Ok(Vec::new()), Folder::written_files);
+    let written = written
+        .unwrap_or_else(|error| vec![("unreadable-disk.txt".into(), error.to_string().into())]);
+    service
+        .program
+        .generated
+        .iter()
+        .map(|it| (it.0.into(), it.1.clone().into()))
+        .chain(written)
+        .collect()
+}
+
+enum Running {
+    Traced(Box<System>),
+    Lines(Box<LineProgram>),
+}
+
+#[derive(Default)]
+struct ProgramService {
+    program: Arc<ProgramPlan>,
+    name: String,
+    computer: String,
+    /// The nanoseconds by which the program's wall clock is ahead of the host's.
+    clock_offset: u64,
+    /// This field precedes `folder`, so that the processes end before their files are removed.
+    running: Option<Running>,
+    /// `None` before the first boot and after a wipe.
+    folder: Option<Folder>,
+    /// The image to which the disk returns at the next boot, or the error of taking that image.
+    restored: Option<Result<Image, String>>,
+    starts: u32,
+    starts_at: Option<SimTime>,
+    /// During a shutdown, the time at which the program is killed.
+    killed_at: Option<SimTime>,
+    written_back_until: SimTime,
+    /// The time of the latest turn, and the number of turns at that time.
+    turns: (SimTime, u32),
+    /// The UDP ports that the program has bound, on each subnet of the host.
+    ports: SortedSet<(SubnetId, u16)>,
+}
+
+impl fmt::Debug for ProgramService {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} on {}", self.program.title, self.name)
+    }
+}
+
+impl Service for ProgramService {
+    fn listens_on(&self, port: u16) -> bool {
+        self.ports.iter().any(|it| it.1 == port)
+    }
+
+    fn process(&self) -> Option<ServiceProcess> {
+        Some(ServiceProcess { name: SERVICE, runs: self.running.is_some() })
+    }
+
+    fn boot(&mut self, cx: &mut HostContext<'_>) {
+        let result = self.prepare_folder(cx).and_then(|()| self.start(cx));
+        self.finish_turn(result, cx);
+    }
+
+    fn crash(&mut self, cx: &mut HostContext<'_>) {
+        self.end(cx);
+    }
+
+    fn restart(&mut self, cx: &mut HostContext<'_>) {
+        // A host that is still waiting for its address has not started the program yet.
+        if self.folder.is_some() && !cx.adapter().2.is_unspecified() {
+            let result = self.start(cx);
+            self.finish_turn(result, cx);
+        }
+    }
+
+    fn on_datagram(
+        &mut self,
+        received: &Received<'_>,
+        cx: &mut HostContext<'_>,
+    ) -> Option<CpuWork> {
+        self.receive(received, *received.to.ip(), cx);
+        None
+    }
+
+    fn on_sniffed(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>) {
+        if let Some((.., address)) = cx.receiving_adapter(received) {
+            self.receive(received, address, cx);
+        }
+    }
+
+    fn refuses_connection(&self, port: u16, at: Ipv4Addr, _: &Host) -> bool {
+        !matches!(&self.running, Some(Running::Traced(it)) if it.sockets.listener(SocketAddrV4::new(at, port)).is_some())
+    }
+
+    fn on_stream_event(
+        &mut self,
+        stream: TcpStreamId,
+        event: &StreamEvent,
+        cx: &mut HostContext<'_>,
+    ) {
+        let Some(Running::Traced(system)) = &mut self.running else {
+            return cx.stream_close(stream);
+        };
+        system.sockets.on_stream_event(stream, event, cx);
+        self.turn(cx);
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        let own = match &self.running {
+            Some(Running::Traced(system)) => system.next_deadline(),
+            Some(Running::Lines(program)) => program.deadline,
+            None => self.starts_at,
+        };
+        own.into_iter().chain(self.killed_at).min()
+    }
+
+    fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
+        if self.running.is_none() {
+            self.restart(cx);
+            cx.emit_event(ServiceControlEvent { name: SERVICE, runs: self.running.is_some() });
+        } else if self.killed_at.is_some_and(|it| it <= cx.time()) {
+            self.end(cx);
+        } else {
+            self.turn(cx);
+        }
+    }
+
+    fn stop(&mut self, cx: &mut HostContext<'_>) -> bool {
+        self.starts_at = None;
+        match &mut self.running {
+            Some(Running::Traced(system)) => system.terminate(),
+            Some(Running::Lines(program)) => program.event = json!({ "type": "stop" }),
+            None => return true,
+        }
+        self.killed_at = Some(cx.time() + STOP_TIMEOUT);
+        self.turn(cx);
+        false
+    }
+
+    fn on_host_down(&mut self, how: StopKind, cx: &mut HostContext<'_>) {
+        (self.running, self.starts_at, self.killed_at) = (None, None, None);
+        self.update_ports(cx);
+        let result = self.write_back(cx).and_then(|()| match (how, &mut self.folder) {
+            (StopKind::PowerCut, Some(folder)) => folder.cut_power(),
+            (StopKind::Crash | StopKind::ShutDown, Some(folder)) => folder.flush(None),
+            _ => Ok(()),
+        });
+        self.finish_turn(result.map_err(Failure::System), cx);
+        if how == StopKind::Wipe {
+            (self.folder, self.restored) = (None, None);
+        }
+    }
+
+    fn save_image(&self) -> Option<Box<dyn Any>> {
+        let current = || Some(self.folder.as_ref()?.image().map_err(|it| it.to_string()));
+        Some(Box::new(self.restored.clone().or_else(current)))
+    }
+
+    fn restore_image(&mut self, image: &dyn Any) {
+        self.restored.clone_from(image.downcast_ref().expect("the image is from `save_image`"));
+        self.folder = None;
+    }
+
+    fn moved(&mut self, _: SubnetId, cx: &mut HostContext<'_>) {
+        if let Some(Running::Traced(system)) = &mut self.running {
+            system.sockets.interfaces = interfaces(cx);
+        }
+        self.update_ports(cx);
+    }
+}
+
+impl ProgramService {
+    /// Puts the folder into the state in which a booting host finds it.
+    fn prepare_folder(&mut self, cx: &HostContext<'_>) -> Result<(), Failure> {
+        let (program, is_new) = (&*self.program, self.folder.is_none());
+        let folder = match &mut self.folder {
+            Some(folder) => folder,
+            none => none.insert(Folder::create(&program.files, program.copied_folder.as_deref())?),
+        };
+        let has_dns = program.files.iter().any(|it| it.0 == "etc/resolv.conf");
+        folder.placeholders = vec![
+            ("{host}", self.name.clone()),
+            ("{computer}", self.computer.clone()),
+            ("{address}", cx.adapter().2.to_string()),
+        ];
+        empty(&folder.run())?;
+        empty(&folder.run().join("etc"))?;
+        let resolver = RESOLVER_FILES
+            .map(|it| (it.0, it.1.replace("{dns}", if has_dns { "dns" } else { "" })));
+        for (name, text) in resolver.iter().chain(&program.generated) {
+            fs::write(folder.run().join(name), folder.expand(text))?;
+        }
+        if let Some(image) = self.restored.take() {
+            folder.restore(&image.map_err(io::Error::other)?)?;
+        } else if let Some((executable, arguments)) =
+            program.preparation.as_ref().filter(|_| is_new)
+        {
+            run_to_end(command(program, executable, arguments, folder)?, program, folder)?;
+            folder.read_output(true)?;
+            folder.flush(None)?;
+        }
+        Ok(())
+    }
+
+    fn start(&mut self, cx: &mut HostContext<'_>) -> Result<(), Failure> {
+        (self.starts, self.starts_at) = (self.starts + 1, None);
+        self.write_back(cx)?;
+        let (program, folder) = (&self.program, self.folder.as_ref().expect("the host has booted"));
+        let command = command(program, &program.executable, &program.arguments, folder)?;
+        let mut rng =
+            cx.rng_factory().stream(&format!("host/{}/program/{}", self.name, self.starts));
+        self.running = Some(if program.uses_json_lines {
+            let ((_, subnet, address), seed) = (cx.adapter(), rng.next_u64() as u32);
+            let broadcast = cx.broadcast_of(subnet);
+            let boot = json!({ "type": "boot", "host": self.name, "address": address, "broadcast": broadcast, "seed": seed });
+            Running::Lines(Box::new(LineProgram::start(command, folder, boot, program.turn_limit)?))
+        } else {
+            Running::Traced(Box::new(System::start(
+                command,
+                &self.name,
+                interfaces(cx),
+                folder,
+                rng,
+                program.turn_limit,
+            )?))
+        });
+        cx.emit_event(ProgramEvent::Started);
+        self.run(cx)
+    }
+
+    /// Passes on a datagram that has arrived at the adapter with the address `adapter`.
+    fn receive(&mut self, received: &Received<'_>, adapter: Ipv4Addr, cx: &mut HostContext<'_>) {
+        match &mut self.running {
+            Some(Running::Traced(system)) => {
+                let (Received { from, to, bytes, broadcast, .. }, all) =
+                    (*received, &system.sockets.interfaces);
+                let interface = *all.iter().find(|it| it.address == adapter).unwrap_or(&all[1]);
+                system
+                    .sockets
+                    .deliver(&Datagram { from, to, interface, payload: bytes.into() }, broadcast);
+            }
+            Some(Running::Lines(program)) => program.receive(received),
+            None => return,
+        }
+        self.turn(cx);
+    }
+
+    fn turn(&mut self, cx: &mut HostContext<'_>) {
+        let result = self.run(cx);
+        self.finish_turn(result, cx);
+    }
+
+    /// Runs the program until it waits for the next event.
+    fn run(&mut self, cx: &mut HostContext<'_>) -> Result<(), Failure> {
+        self.write_back(cx)?;
+        let now =
+            Now { wall: WallTime(cx.now().wall.0.saturating_add(self.clock_offset)), ..cx.now() };
+        let (folder, is_stopping) =
+            (self.folder.as_mut().expect("the host has booted"), self.killed_at.is_some());
+        let has_ended = loop {
+            self.turns = (now.time, if self.turns.0 == now.time { self.turns.1 + 1 } else { 1 });
+            if self.turns.1 > SIMULTANEOUS_TURNS_MAX {
+                return Err(Failure::Program(
+                    "spun: it kept causing events without letting time pass".into(),
+                ));
+            }
+            match self.running.as_mut().expect("only a running program gets turns") {
+                Running::Lines(program) => {
+                    break program.run(now, folder, cx).map(|()| is_stopping)?;
+                }
+                Running::Traced(system) => {
+                    system.run(now, folder)?;
+                    let is_allowed = |code| code == 0 || self.program.exit_codes.contains(&code);
+                    let has_more = system.sockets.perform(cx);
+                    match system
+                        .status
+                        .filter(|it| !is_stopping && !it.code().is_some_and(is_allowed))
+                    {
+                        Some(status) => return Err(Failure::exited(status)),
+                        None if has_more => {}
+                        None => break !system.is_running(),
+                    }
+                }
+            }
+        };
+        self.update_ports(cx);
+        if has_ended {
+            self.end(cx);
+            cx.emit_event(ServiceControlEvent { name: SERVICE, runs: false });
+            self.starts_at = self.program.every.filter(|_| !is_stopping).map(|it| now.time + it);
+        }
+        Ok(())
+    }
+
+    /// Logs the output of a turn, and ends the run if the turn has failed.
+    fn finish_turn(&mut self, result: Result<(), Failure>, cx: &mut HostContext<'_>) {
+        let (has_ended, host, at) =
+            (result.is_err() || self.running.is_none(), cx.host(), cx.sim_time());
+        let (lines, result) =
+            match self.folder.as_mut().map(|it| it.read_output(has_ended)).transpose() {
+                Ok(lines) => (lines.unwrap_or_default(), result),
+                Err(failure) => (Vec::new(), Err(failure)),
+            };
+        let last =
+            lines.last().map(|it| format!("; its last output was `{it}`")).unwrap_or_default();
+        for line in lines {
+            cx.shared::<Logs>().0.entry(host).or_default().push((at, line.clone()));
+            cx.emit_event(ProgramEvent::Logged(line));
+        }
+        let Err(failure) = result else { return };
+        self.running = None;
+        match failure {
+            Failure::Program(cause) => {
+                cx.emit_event(ProgramEvent::Failed(cause + &last));
+                cx.halt(Halt::Failed);
+            }
+            Failure::System(error) => cx.halt(Halt::Error(format!("cannot run {self:?}: {error}"))),
+        }
+    }
+
+    /// Kills what is left of the program, while its host keeps running.
+    fn end(&mut self, cx: &mut HostContext<'_>) {
+        if let Some(Running::Traced(system)) = self.running.take() {
+            system.sockets.close_streams(cx);
+        }
+        self.update_ports(cx);
+        cx.emit_event(ProgramEvent::Ended);
+        if self.killed_at.take().is_some() {
+            cx.stopped();
+        }
+    }
+
+    /// Catches up on the periodic write-back. Files change only during turns, so it needs no timer.
+    fn write_back(&mut self, cx: &HostContext<'_>) -> io::Result<()> {
+        let due = SimTime(cx.sim_time().0 / WRITE_BACK.0 * WRITE_BACK.0);
+        let is_due = std::mem::replace(&mut self.written_back_until, due) < due;
+        self.folder.as_mut().filter(|_| is_due).map_or(Ok(()), |it| it.flush(None))
+    }
+
+    fn update_ports(&mut self, cx: &mut HostContext<'_>) {
+        let bound = match &self.running {
+            Some(Running::Traced(system)) => system.sockets.udp_ports(),
+            Some(Running::Lines(program)) => program.ports.clone(),
+            None => SortedSet::new(),
+        };
+        let ports = SortedSet::from_iter(
+            cx.adapters().flat_map(|it| bound.iter().map(move |&port| (it.1, port))),
+        );
+        for &(subnet, port) in self.ports.iter().filter(|it| !ports.contains(*it)) {
+            cx.sniff(subnet, port, false);
+        }
+        for &(subnet, port) in ports.iter().filter(|it| !self.ports.contains(*it)) {
+            cx.sniff(subnet, port, true);
+            cx.emit_event(ProgramEvent::Bound(port));
+        }
+        self.ports = ports;
+    }
+}
+
+fn interfaces(cx: &HostContext<'_>) -> Vec<Interface> {
+    let hardware = Station::Host(ActorId(cx.host().0)).hardware_address();
+    let own = (2..).zip(cx.adapters()).map(|(index, (_, subnet, address))| Interface {
+        index,
+        address,
+        netmask: cx.netmask_of(subnet),
+        hardware,
+    });
+    std::iter::once(Interface::LOOPBACK).chain(own).collect()
+}

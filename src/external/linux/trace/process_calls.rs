@@ -1,0 +1,124 @@
+//! The system calls that create, identify, signal and wait for processes.
+//!
+//! Programs see only simulated process IDs, because they derive random numbers from their IDs.
+
+use super::call::{Answer, Call, Outcome, SUCCESS, unsupported};
+use super::system::{INIT, Process, State, Wait};
+use super::tracee::{Stop, Tracee};
+use libc::{CLONE_PARENT, CLONE_THREAD, CLONE_UNTRACED, CLONE_VFORK, CLONE_VM, WNOHANG};
+use nix::errno::Errno;
+
+/// The maximum number of processes on a host.
+const PROCESSES_MAX: usize = 128;
+
+impl Call<'_> {
+    pub(super) fn fork(&mut self, flags: i32) -> Answer {
+        if flags & CLONE_THREAD != 0 || flags & (CLONE_VM | CLONE_VFORK) == CLONE_VM {
+            return unsupported("started a thread");
+        } else if flags & (CLONE_UNTRACED | CLONE_PARENT) != 0 {
+            return Err(Errno::EPERM.into());
+        } else if self.system.processes.len() + 1 >= PROCESSES_MAX {
+            return unsupported(&format!("started more than {PROCESSES_MAX} processes"));
+        }
+        let Stop::Forked(pid) = self.process.tracee.step()? else {
+            return Err(std::io::Error::other("the system refused to create a process").into());
+        };
+        let child = self.system.new_process(Tracee::new(pid)?, Some(self.process));
+        let (id, suspends_parent) = (child.id, flags & CLONE_VFORK != 0);
+        self.system.processes.insert(id, Process { suspends_parent, ..child });
+        Ok(Outcome::Suspend(State::Forking(id)))
+    }
+
+    /// Handles `wait4`. Waiting for a process group is the same as waiting for any child.
+    pub(super) fn wait_for_child(&mut self) -> Answer {
+        let [child, status, options, usage, ..] = self.arguments;
+        let real = match child as i32 {
+            ..=0 => -1,
+            id => *self.system.ids.iter().find(|it| *it.1 == id).ok_or(Errno::ECHILD)?.0,
+        };
+        self.write(usage, &[0; size_of::<libc::rusage>()])?;
+        // Processes are never stopped by signals, so only their end is reported.
+        match self
+            .execute(libc::SYS_wait4, &[real as u64, status, (WNOHANG | libc::__WALL) as u64])?
+        {
+            0 if options as i32 & WNOHANG != 0 => self.give_way(0),
+            0 => self.wait(Wait::INDEFINITE, 0),
+            real => {
+                let id = self.system.ids.remove(&(real as i32)).expect("every child has an ID");
+                Ok(Outcome::Return(id.into()))
+            }
+        }
+    }
+
+    /// Handles `kill`, which reaches only processes of the same host.
+    pub(super) fn kill(&mut self, target: i32, signal: i32) -> Answer {
+        if signal == libc::SIGSTOP {
+            return unsupported("sent SIGSTOP");
+        }
+        let (own, group) = (self.process.id, self.process.group);
+        let targets = self.processes().filter(|it| match target {
+            0 => it.group == group,
+            -1 => it.id != own,
+            _ => it.id == target || -it.group == target,
+        });
+        let mut result = Err(Errno::ESRCH.into());
+        for process in targets {
+            process.tracee.signal(signal);
+            result = SUCCESS;
+        }
+        result
+    }
+
+    /// Handles `getpid`. Samba calls it several times for each event, so the call is also replaced by
+    /// a constant if its code has the usual form.
+    pub(super) fn own_id(&mut self) -> Answer {
+        const CALL: &[u8] = b"\xb8\x27\0\0\0\x0f\x05\xc3"; // mov eax, 39; syscall; ret
+        let Process { id, id_address, suspends_parent, ref tracee, .. } = *self.process;
+        let start = tracee.next_instruction() - (CALL.len() as u64 - 1);
+        if id_address.is_none()
+            && !suspends_parent
+            && self.read(start, CALL.len() as u64).is_ok_and(|it| it == CALL)
+        {
+            self.write(start + 1, &[&id.to_le_bytes()[..], b"\x66\x90"].concat())?; // mov eax, id; nop
+            self.process.id_address = Some(start + 1);
+        }
+        Ok(Outcome::Return(id.into()))
+    }
+
+    pub(super) fn parent_id(&mut self) -> Answer {
+        let parent = self.system.processes.get(&self.process.parent);
+        Ok(Outcome::Return(parent.map_or(INIT, |it| it.id).into()))
+    }
+
+    pub(super) fn set_group(&mut self, id: i32, group: i32) -> Answer {
+        let id = if id == 0 { self.process.id } else { id };
+        let process = self.processes().find(|it| it.id == id).ok_or(Errno::ESRCH)?;
+        process.group = if group <= 0 { id } else { group };
+        SUCCESS
+    }
+
+    pub(super) fn uname(&mut self) -> Answer {
+        const FIELD_BYTES: usize = 65;
+        let fields = ["Linux", &self.system.host_name, "6.1.0", "#1 winstorm", "x86_64", "(none)"];
+        let padded = |it: &str| {
+            let text = it.bytes().take(FIELD_BYTES - 1);
+            Vec::from_iter(text.chain(std::iter::repeat(0)).take(FIELD_BYTES))
+        };
+        self.write(self.arguments[0], &fields.map(padded).concat())
+    }
+
+    /// Handles `capget`, and reports the capabilities for networking as effective and permitted.
+    pub(super) fn capabilities(&mut self) -> Answer {
+        /// `CAP_NET_BIND_SERVICE`, `CAP_NET_BROADCAST`, `CAP_NET_ADMIN` and `CAP_NET_RAW`.
+        const NETWORKING: u32 = 0b1111 << 10;
+        let [header, data, ..] = self.arguments;
+        // The header may hold a simulated process ID.
+        self.write(header.wrapping_add(4), &[0; 4])?;
+        self.execute(libc::SYS_capget, &[header, data])?;
+        self.write(data, [NETWORKING.to_le_bytes(); 2].as_flattened())
+    }
+
+    fn processes(&mut self) -> impl Iterator<Item = &mut Process> {
+        self.system.processes.values_mut().chain([&mut *self.process])
+    }
+}

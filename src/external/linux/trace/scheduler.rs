@@ -1,0 +1,227 @@
+//! Runs the processes of a host one at a time, in the order of their IDs, until all of them wait.
+
+use super::affinity::{Pinned, pin};
+use super::call::{Call, CallError, Outcome, to_bytes};
+use super::dispatch::{INTERCEPTED, dispatch};
+use super::interfaces::Interface;
+use super::launch::launch;
+use super::sockets::Sockets;
+use super::system::{INIT, Process, State, System, Wait};
+use super::tracee::Stop;
+use super::vdso;
+use crate::linux::folder::Folder;
+use crate::linux::supervision::{Failure, Watchdog, is_crash};
+use std::process::Command;
+use winstorm_base::{Now, RngStream, SimDuration, SortedMap};
+
+/// The lowest simulated process ID. Linux has no IDs this high, so one that reaches the kernel in a
+/// call that is not intercepted cannot affect another process.
+const ID_MIN: u64 = 5_000_000;
+/// The result with which the kernel restarts a call, or fails it with `EINTR`, as `SA_RESTART` says.
+const ERESTARTSYS: i64 = 512;
+/// One turn in this many runs unpinned, which lets the kernel move the thread to an idle processor.
+const UNPINNED_EVERY: u64 = 128;
+
+impl System {
+    /// Starts `command`. The process executes nothing before [`System::run`].
+    pub(in crate::linux) fn start(
+        command: Command,
+        host_name: &str,
+        interfaces: Vec<Interface>,
+        folder: &Folder,
+        mut rng: RngStream,
+        turn_limit: SimDuration,
+    ) -> Result<System, Failure> {
+        let first_id = rng.between(ID_MIN, ID_MIN + 1_000_000) as i32;
+        let mut system = System {
+            processes: SortedMap::new(),
+            ids: SortedMap::new(),
+            first_id,
+            next_id: first_id,
+            sockets: Sockets::new(folder.root().join("socket"), interfaces),
+            status: None,
+            host_name: host_name.into(),
+            now: Now { time: Default::default(), wall: Default::default() },
+            rng,
+            has_signal_descriptor: false,
+            turns: 0,
+            watchdog: Watchdog::new(turn_limit)?,
+        };
+        let mut first = system.new_process(launch(command, INTERCEPTED)?, None);
+        system.prepare_image(&mut first)?;
+        system.processes.insert(first_id, first);
+        Ok(system)
+    }
+
+    /// Gives the program one turn at the time `now`: runs its processes until none can continue.
+    pub(in crate::linux) fn run(&mut self, now: Now, folder: &mut Folder) -> Result<(), Failure> {
+        (self.now, self.turns) = (now, self.turns + 1);
+        for process in self.processes.values_mut() {
+            if let Some((_, interval)) = process.alarm.take_if(|it| it.0 <= now.time) {
+                process.alarm = (!interval.is_zero()).then(|| (now.time + interval, interval));
+                process.tracee.signal(libc::SIGALRM);
+                process.is_woken = true;
+            }
+        }
+        let pinned = (!self.turns.is_multiple_of(UNPINNED_EVERY)).then(Pinned::new).flatten();
+        let mut last = 0;
+        loop {
+            if self.sockets.take_activity() {
+                self.wake_all();
+            }
+            let mut order = self.processes.range(last + 1..).chain(&self.processes);
+            let Some((&id, _)) = order.find(|(_, it)| self.can_continue(it)) else {
+                self.watchdog.end_turn();
+                return Ok(());
+            };
+            let mut process = self.processes.remove(&id).expect("the process was just found");
+            if let Some(own) = pinned.as_ref().filter(|it| process.processor != Some(it.processor))
+            {
+                pin(process.tracee.pid, *process.processor.insert(own.processor));
+            }
+            self.watchdog.watch(process.tracee.pid);
+            let state = self.run_process(&mut process, folder);
+            self.watchdog.check()?;
+            if let Some(state) = state? {
+                self.processes.insert(id, Process { state, is_woken: false, ..process });
+            }
+            self.sockets.exchange()?;
+            last = id;
+        }
+    }
+
+    fn can_continue(&self, process: &Process) -> bool {
+        match process.state {
+            State::Ready => true,
+            State::Forking(child) => {
+                !self.processes.get(&child).is_some_and(|it| it.suspends_parent)
+            }
+            State::Waiting(wait) => {
+                process.is_woken || wait.deadline.is_some_and(|it| it <= self.now.time)
+            }
+        }
+    }
+
+    /// Runs `process` until it gives way to the others. Returns its new state, or `None` if it has ended.
+    fn run_process(
+        &mut self,
+        process: &mut Process,
+        folder: &mut Folder,
+    ) -> Result<Option<State>, Failure> {
+        process.clock_table.inspect(|&table| vdso::set_time(&process.tracee, table, self.now));
+        // After a fork, the memory can hold the ID of the other process.
+        if let (Some(address), State::Ready | State::Forking(_)) =
+            (process.id_address, process.state)
+        {
+            _ = process.tracee.write(address, &process.id.to_le_bytes());
+        }
+        // The wait whose call the process is about to repeat.
+        let mut repeated = None;
+        match process.state {
+            State::Ready => {}
+            State::Forking(child) => {
+                process.tracee.step()?;
+                process.tracee.complete(child.into())?;
+            }
+            State::Waiting(it) if it.times_out_with_zero && !process.is_woken => {
+                process.tracee.complete(0)?
+            }
+            State::Waiting(wait) => {
+                repeated = Some(wait);
+                process.tracee.rewind()?;
+            }
+        }
+        let mut signal = 0;
+        loop {
+            // A process that only repeats a call in vain has done nothing that concerns the others.
+            if repeated.is_none() {
+                self.wake_all();
+            }
+            match process.tracee.resume(std::mem::take(&mut signal))? {
+                Stop::Intercepted => {
+                    if let Some(state) = self.answer(process, folder, repeated.take())? {
+                        return Ok(Some(state));
+                    }
+                }
+                Stop::Executed => self.prepare_image(process)?,
+                Stop::Signal(number) => {
+                    signal = number;
+                    self.prepare_signal(process, number, &mut repeated)?;
+                }
+                Stop::Ended(status) if is_crash(status) => return Err(Failure::exited(status)),
+                Stop::Ended(status) => {
+                    self.status = self.status.or((process.id == self.first_id).then_some(status));
+                    self.wake_all();
+                    return Ok(None);
+                }
+                stop @ (Stop::CallBoundary | Stop::Forked(_)) => {
+                    unreachable!("{stop:?} needs a step")
+                }
+            }
+        }
+    }
+
+    /// Handles the intercepted call. Returns the new state of the process if it gives way to the others.
+    fn answer(
+        &mut self,
+        process: &mut Process,
+        folder: &mut Folder,
+        repeated: Option<Wait>,
+    ) -> Result<Option<State>, Failure> {
+        let (number, arguments) = process.tracee.call();
+        let answer =
+            dispatch(&mut Call { system: self, process, folder, number, arguments, repeated });
+        process.previous_call = number;
+        match answer {
+            Ok(Outcome::PassOn) => process.tracee.pass_on()?,
+            Ok(Outcome::Return(result)) => process.tracee.complete(result)?,
+            Ok(Outcome::Suspend(state)) => return Ok(Some(state)),
+            Err(CallError::Errno(error)) => process.tracee.complete(-(error as i64))?,
+            Err(CallError::Fatal(failure)) => return Err(failure),
+        }
+        Ok(None)
+    }
+
+    /// Interrupts the call that `process` was about to repeat, if it has a handler for `signal`.
+    fn prepare_signal(
+        &self,
+        Process { tracee, .. }: &mut Process,
+        signal: i32,
+        repeated: &mut Option<Wait>,
+    ) -> Result<(), Failure> {
+        tracee.translate_sender(|real| self.ids.get(&real).copied().unwrap_or(INIT));
+        let handled = || tracee.proc_field("status", "SigCgt:", 16).unwrap_or(0);
+        let Some(wait) = repeated.take_if(|_| handled() >> (signal - 1) & 1 == 1) else {
+            return Ok(());
+        };
+        if let Some(deadline) = wait.deadline.filter(|_| wait.remaining != 0) {
+            let left = vdso::timespec(deadline.0.saturating_sub(self.now.time.0));
+            _ = tracee.write(wait.remaining, &to_bytes(&left));
+        }
+        Ok(tracee.complete(if wait.restarts { -ERESTARTSYS } else { (-libc::EINTR).into() })?)
+    }
+
+    /// Replaces the clocks and the initial random bytes of a process that has just loaded an executable.
+    fn prepare_image(&mut self, process: &mut Process) -> Result<(), Failure> {
+        let tracee = &process.tracee;
+        let vector = std::fs::read(format!("/proc/{}/auxv", tracee.pid))?;
+        let words = Vec::from_iter(vector.as_chunks().0.iter().copied().map(u64::from_le_bytes));
+        let entry =
+            |key| words.chunks_exact(2).find(|it| it[0] == key && it[1] != 0).map(|it| it[1]);
+        if entry(libc::AT_BASE).is_none() {
+            let file = std::fs::read_link(format!("/proc/{}/exe", tracee.pid))?;
+            let name = file.file_name().unwrap_or_default().display();
+            return Err(Failure::Program(format!(
+                "cannot run, because `{name}` is linked statically"
+            )));
+        }
+        if let Some(address) = entry(libc::AT_RANDOM) {
+            tracee.write(address, &self.random_bytes(16)).map_err(std::io::Error::from)?;
+        }
+        (process.suspends_parent, process.id_address) = (false, None);
+        process.clock_table =
+            entry(libc::AT_SYSINFO_EHDR).map(|it| vdso::patch(tracee, it)).transpose()?;
+        process.clock_table.inspect(|&table| vdso::set_time(tracee, table, self.now));
+        Ok(())
+    }
+}

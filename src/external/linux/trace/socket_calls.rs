@@ -1,0 +1,543 @@
+//! The system calls on sockets.
+//!
+//! IPv4 and netlink sockets are simulated. Unix sockets are real, but reach only paths in the host's
+//! folder, because a service of the real machine could send packets on the program's behalf.
+
+use super::call::{Answer, Buffer, Call, Outcome, SUCCESS, to_bytes, unsupported};
+use super::interfaces::{
+    Interface, NETLINK_PORT, answer_netlink, decode_address, encode_address, encode_netlink_address,
+};
+use super::sockets::{Datagram, Output, Protocol, Socket, SocketId, TcpState, UNBOUND};
+use super::system::Wait;
+use super::time_calls::Timeout;
+use etherparse::{Icmpv4Header, Icmpv4Type, PacketBuilder};
+use libc::{
+    AF_INET, AF_UNIX, IP_PKTINFO, MSG_DONTWAIT, SOCK_DGRAM, SOCK_RAW, SOCK_STREAM, SOL_IP,
+    SOL_SOCKET, msghdr,
+};
+use nix::errno::Errno;
+use std::ffi::OsStr;
+use std::fs;
+use std::mem::offset_of;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{FileTypeExt, MetadataExt};
+use std::path::Path;
+use winstorm_base::SortedSet;
+
+const CREATION_FLAGS: i32 = libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
+/// The records of closed sockets are removed whenever this many sockets have been created.
+const CLEANUP_EVERY: u64 = 64;
+/// The maximum size of a UDP payload.
+const DATAGRAM_BYTES_MAX: u64 = 65_507;
+/// The header of an `IP_PKTINFO` control message: its length, and then its level and type.
+const PACKET_INFO_HEADER: [u64; 2] = [28, SOL_IP as u64 | (IP_PKTINFO as u64) << 32];
+
+/// The details of a received datagram, in the formats of `recvmsg`.
+pub(super) struct Envelope {
+    sender: Vec<u8>,
+    control: Vec<u8>,
+    flags: i32,
+}
+
+/// Creating and connecting sockets.
+impl Call<'_> {
+    pub(super) fn socket(&mut self) -> Answer {
+        let [family, kind, protocol, ..] = self.arguments.map(|it| it as i32);
+        let protocol = match (family, kind & !CREATION_FLAGS, protocol) {
+            (AF_UNIX, ..) => return Ok(Outcome::PassOn),
+            (AF_INET, SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Protocol::Udp,
+            (AF_INET, SOCK_STREAM, 0 | libc::IPPROTO_TCP) => Protocol::Tcp,
+            (AF_INET, SOCK_RAW, libc::IPPROTO_ICMP) => Protocol::Icmp,
+            (libc::AF_NETLINK, _, libc::NETLINK_ROUTE) => Protocol::Netlink,
+            (AF_INET, SOCK_RAW, _) | (libc::AF_PACKET, ..) => {
+                return unsupported("opened a raw socket");
+            }
+            (AF_INET | libc::AF_NETLINK, ..) => return Err(Errno::EPROTONOSUPPORT.into()),
+            _ => return Err(Errno::EAFNOSUPPORT.into()),
+        };
+        let id = self.system.sockets.add(protocol);
+        let descriptor = self
+            .open_descriptor(id, kind)
+            .inspect_err(|_| _ = self.system.sockets.all.remove(&id))?;
+        if protocol == Protocol::Icmp {
+            self.attach(id, descriptor)?;
+        }
+        Ok(Outcome::Return(descriptor as i64))
+    }
+
+    /// Calls `handler` if the first argument is a simulated socket, and passes the call on otherwise.
+    pub(super) fn on_socket(&mut self, handler: fn(&mut Self, SocketId) -> Answer) -> Answer {
+        self.simulated()?.map_or(Ok(Outcome::PassOn), |id| handler(self, id))
+    }
+
+    pub(super) fn bind(&mut self, id: SocketId) -> Answer {
+        if matches!(self.get(id).protocol, Protocol::Udp | Protocol::Tcp) {
+            // The program may just have closed another socket that had the port.
+            self.system.sockets.exchange()?;
+            self.system.sockets.bind(id, decode_address(&self.read(self.arguments[1], 8)?)?)?;
+            self.ensure_bound(id)?;
+        }
+        SUCCESS
+    }
+
+    pub(super) fn listen(&mut self, id: SocketId) -> Answer {
+        if self.get(id).protocol != Protocol::Tcp || self.get(id).peer.is_some() {
+            return Err(Errno::EOPNOTSUPP.into());
+        }
+        let port = self.ensure_bound(id)?;
+        self.get(id).state = TcpState::Listening;
+        self.system.sockets.outputs.push(Output::Listen(port));
+        SUCCESS
+    }
+
+    pub(super) fn accept(&mut self, flags: u64) -> Answer {
+        let Some(listener) = self.simulated()? else { return self.pass_on_when_readable(0, None) };
+        if self.get(listener).state != TcpState::Listening {
+            return Err(Errno::EINVAL.into());
+        }
+        let Some(&id) = self.get(listener).backlog.front() else {
+            return self.await_input(listener, 0);
+        };
+        let descriptor = self.open_descriptor(id, flags as i32)?;
+        self.get(listener).backlog.pop_front();
+        self.update_readable(listener)?;
+        self.attach(id, descriptor)?;
+        self.get(id).write_received();
+        let peer = encode_address(self.get(id).peer.expect("an incoming connection has a peer"));
+        self.write_sized(self.arguments[1], self.arguments[2], &peer)?;
+        Ok(Outcome::Return(descriptor as i64))
+    }
+
+    pub(super) fn connect(&mut self) -> Answer {
+        let address = self.read(self.arguments[1], (self.arguments[2] as u32).into())?;
+        let Some(id) = self.simulated()? else { return self.pass_on_if_local(&address) };
+        let is_tcp = self.get(id).protocol == Protocol::Tcp;
+        let pending = match self.get(id).state {
+            TcpState::Unused => {
+                let peer = decode_address(&address)?;
+                if is_tcp && peer.ip().is_loopback() {
+                    return match self.system.sockets.listener(peer) {
+                        Some(_) => {
+                            unsupported("connected to itself by TCP on the loopback interface")
+                        }
+                        None => Err(Errno::ECONNREFUSED.into()),
+                    };
+                }
+                let source = self.system.sockets.route(id, *peer.ip()).address;
+                self.get(id).local = SocketAddrV4::new(source, self.ensure_bound(id)?);
+                self.get(id).peer = (i32::from(address[0]) == AF_INET).then_some(peer);
+                if !is_tcp {
+                    return SUCCESS;
+                }
+                self.make_unwritable()?;
+                self.get(id).state = TcpState::Connecting;
+                self.system.sockets.outputs.push(Output::Connect(id));
+                Errno::EINPROGRESS
+            }
+            TcpState::Connecting => Errno::EALREADY,
+            TcpState::Listening => return Err(Errno::EISCONN.into()),
+            TcpState::Open(_) => return SUCCESS,
+            TcpState::Closed => {
+                return Err(self.get(id).error.take().unwrap_or(Errno::ECONNABORTED).into());
+            }
+        };
+        if self.may_block(0) { self.wait(Wait::INDEFINITE, 0) } else { Err(pending.into()) }
+    }
+
+    /// Creates the Unix socket that stands for the socket `id` in the process.
+    fn open_descriptor(&mut self, id: SocketId, flags: i32) -> Answer<u64> {
+        if id.is_multiple_of(CLEANUP_EVERY) {
+            self.remove_closed_sockets();
+        }
+        let kind = unix_type(self.get(id).protocol) | flags & CREATION_FLAGS;
+        let descriptor = self.execute(libc::SYS_socket, &[AF_UNIX as u64, kind as u64])?;
+        self.get(id).inode = Some(self.metadata(descriptor)?.ino());
+        Ok(descriptor)
+    }
+
+    fn remove_closed_sockets(&mut self) {
+        let processes = self.system.processes.values().chain([&*self.process]);
+        let entries =
+            processes.flat_map(|it| fs::read_dir(format!("/proc/{}/fd", it.tracee.pid))).flatten();
+        let open = SortedSet::from_iter(
+            entries.flatten().flat_map(|it| fs::metadata(it.path())).map(|it| it.ino()),
+        );
+        self.system
+            .sockets
+            .all
+            .retain(|_, it| it.end.is_some() || it.inode.is_none_or(|it| open.contains(&it)));
+    }
+
+    /// Connects the process's Unix socket to winstorm.
+    fn attach(&mut self, id: SocketId, descriptor: u64) -> Answer<()> {
+        let (path, kind) = (self.system.sockets.path.clone(), unix_type(self.get(id).protocol));
+        let listener = socket2::Socket::new(
+            socket2::Domain::UNIX,
+            socket2::Type::from(kind).nonblocking(),
+            None,
+        )?;
+        listener.bind(&socket2::SockAddr::unix(&path)?)?;
+        listener.listen(1)?;
+        let address = [&[AF_UNIX as u8, 0], path.as_os_str().as_bytes()].concat();
+        let connected = self
+            .execute(libc::SYS_connect, &[descriptor, self.stage(&address)?, address.len() as u64]);
+        fs::remove_file(path)?;
+        connected?;
+        self.get(id).end = Some(listener.accept4(CREATION_FLAGS)?.0);
+        Ok(())
+    }
+
+    /// Prepares the socket for traffic, and returns its port.
+    fn ensure_bound(&mut self, id: SocketId) -> Answer<u16> {
+        if self.get(id).local == UNBOUND {
+            self.system.sockets.bind(id, UNBOUND)?;
+        }
+        if self.get(id).end.is_none() {
+            self.attach(id, self.arguments[0])?;
+        }
+        Ok(self.get(id).local.port())
+    }
+
+    /// Fills the Unix socket, because programs take a writable socket for a connected one.
+    fn make_unwritable(&mut self) -> Answer<()> {
+        const PAGES: usize = 64;
+        let scratch = self.process.tracee.scratch();
+        let header = [0, 0, scratch + size_of::<msghdr>() as u64, PAGES as u64, 0, 0, 0];
+        let pages: [Buffer; PAGES] = [[scratch & !4095, 4096]; PAGES];
+        let message = self.stage(&to_bytes(&[&header, pages.as_flattened()].concat()))?;
+        let arguments = [self.arguments[0], message, MSG_DONTWAIT as u64];
+        while self.process.tracee.execute(libc::SYS_sendmsg, &arguments)? > 0 {}
+        Ok(())
+    }
+
+    /// Passes on a call on a real socket, unless `address` is outside the host's folder.
+    fn pass_on_if_local(&self, address: &[u8]) -> Answer {
+        let Some(path) = address.get(2..) else { return Ok(Outcome::PassOn) };
+        let path = OsStr::from_bytes(path.split(|&it| it == 0).next().unwrap_or_default());
+        let resolved =
+            Path::new(&format!("/proc/{}/cwd", self.process.tracee.pid)).join(path).canonicalize();
+        match !path.is_empty() && resolved.is_ok_and(|it| it.starts_with(self.folder.root())) {
+            true => Ok(Outcome::PassOn),
+            false => Err(Errno::ENOENT.into()),
+        }
+    }
+}
+
+/// Sending and receiving.
+impl Call<'_> {
+    pub(super) fn send(&mut self, buffers: &[Buffer], address: Buffer, control: Buffer) -> Answer {
+        let address =
+            self.read(address[0], if address[0] == 0 { 0 } else { (address[1] as u32).into() })?;
+        let Some(id) = self.simulated()?.filter(|&id| self.get(id).protocol != Protocol::Tcp)
+        else {
+            return self.pass_on_if_local(&address);
+        };
+        let length = buffers.iter().fold(0, |sum, it| it[1].saturating_add(sum));
+        if length > DATAGRAM_BYTES_MAX {
+            return Err(Errno::EMSGSIZE.into());
+        }
+        let payload =
+            buffers.iter().map(|it| self.read(it[0], it[1])).collect::<Answer<Vec<_>>>()?.concat();
+        let Socket { protocol, peer, .. } = *self.get(id);
+        let to = if address.is_empty() {
+            peer.ok_or(Errno::EDESTADDRREQ)
+        } else {
+            decode_address(&address)
+        };
+        match protocol {
+            Protocol::Netlink => {
+                let payload = answer_netlink(&payload, &self.system.sockets.interfaces)?;
+                let answer = Datagram {
+                    from: UNBOUND,
+                    to: UNBOUND,
+                    interface: Interface::LOOPBACK,
+                    payload,
+                };
+                self.system.sockets.enqueue(id, answer);
+            }
+            Protocol::Icmp => self.ping(id, *to?.ip(), &payload)?,
+            _ => self.send_udp(id, to?, &self.read(control[0], control[1])?, payload)?,
+        }
+        self.system.sockets.check_volume()?;
+        Ok(Outcome::Return(length as i64))
+    }
+
+    /// Sends the `msghdr` at `header`.
+    pub(super) fn send_message(&mut self, header: u64) -> Answer {
+        let [name, name_length, buffers, count, control, control_length] =
+            self.read_words(header)?;
+        self.send(
+            &self.read_buffers(buffers, count)?,
+            [name, name_length],
+            [control, control_length],
+        )
+    }
+
+    pub(super) fn send_messages(&mut self) -> Answer {
+        let count = (self.arguments[2] as u32).min(libc::UIO_MAXIOV as u32);
+        for header in (self.arguments[1]..).step_by(size_of::<libc::mmsghdr>()).take(count as usize)
+        {
+            let Outcome::Return(length) = self.send_message(header)? else {
+                return Err(Errno::ENOSYS.into());
+            };
+            self.write(header + size_of::<msghdr>() as u64, &(length as u32).to_le_bytes())?;
+        }
+        Ok(Outcome::Return(count.into()))
+    }
+
+    pub(super) fn receive_from(&mut self) -> Answer {
+        let [_, buffer, length, flags, name, name_length] = self.arguments;
+        self.receive(&[[buffer, length]], flags, &|call, it| {
+            call.write_sized(name, name_length, &it.sender)
+        })
+    }
+
+    pub(super) fn receive_message(&mut self) -> Answer {
+        let [_, header, flags, ..] = self.arguments;
+        let [name, _, buffers, count, control, room] = self.read_words(header)?;
+        self.receive(&self.read_buffers(buffers, count)?, flags, &|call, it| {
+            call.write_sized(name, header + offset_of!(msghdr, msg_namelen) as u64, &it.sender)?;
+            let used = call.scatter(&[[control, room]], &it.control)? as u64;
+            call.write(
+                header + offset_of!(msghdr, msg_controllen) as u64,
+                &to_bytes(&[used, it.flags as u64]),
+            )
+        })
+    }
+
+    /// Receives from any descriptor into `buffers`. For a simulated datagram, also calls `describe`.
+    pub(super) fn receive(
+        &mut self,
+        buffers: &[Buffer],
+        flags: u64,
+        describe: &dyn Fn(&Self, &Envelope) -> Answer,
+    ) -> Answer {
+        let Some(id) = self.simulated()? else { return self.pass_on_when_readable(flags, None) };
+        let (socket, has) = (self.get(id), |flag| flags as i32 & flag != 0);
+        let Socket { protocol, timeout, .. } = *socket;
+        if let Some(error) = socket.error.take() {
+            return Err(error.into());
+        } else if protocol == Protocol::Tcp {
+            return self.pass_on_when_readable(flags, timeout);
+        } else if has(libc::MSG_ERRQUEUE) {
+            return Err(Errno::EAGAIN.into());
+        }
+        let Some(Datagram { from, to, interface, payload }) = socket.datagrams.front().cloned()
+        else {
+            return self.await_input(id, flags);
+        };
+        let sender = if protocol == Protocol::Netlink {
+            encode_netlink_address(0)
+        } else {
+            encode_address(from)
+        };
+        let mut control = Vec::new();
+        if socket.is_on(SOL_IP, IP_PKTINFO) {
+            let info = [
+                interface.index.to_le_bytes(),
+                interface.address.octets(),
+                to.ip().octets(),
+                [0; 4],
+            ];
+            control = [to_bytes(&PACKET_INFO_HEADER), info.concat()].concat();
+        }
+        let copied = self.scatter(buffers, &payload)?;
+        describe(
+            self,
+            &Envelope {
+                sender,
+                control,
+                flags: if copied < payload.len() { libc::MSG_TRUNC } else { 0 },
+            },
+        )?;
+        if !has(libc::MSG_PEEK) {
+            self.get(id).datagrams.pop_front();
+            self.update_readable(id)?;
+        }
+        Ok(Outcome::Return(if has(libc::MSG_TRUNC) { payload.len() } else { copied } as i64))
+    }
+
+    fn send_udp(
+        &mut self,
+        id: SocketId,
+        to: SocketAddrV4,
+        control: &[u8],
+        payload: Vec<u8>,
+    ) -> Answer<()> {
+        if self.system.sockets.is_broadcast(*to.ip())
+            && !self.get(id).is_on(SOL_SOCKET, libc::SO_BROADCAST)
+        {
+            return Err(Errno::EACCES.into());
+        }
+        self.ensure_bound(id)?;
+        let sockets = &mut self.system.sockets;
+        let info = control.strip_prefix(&*to_bytes(&PACKET_INFO_HEADER)).unwrap_or_default();
+        let is_chosen = |it: &&Interface| {
+            info.starts_with(&it.index.to_le_bytes())
+                || info.get(4..8) == Some(&it.address.octets())
+        };
+        let chosen = sockets.interfaces.iter().find(is_chosen).copied();
+        sockets.send(id, to, chosen.unwrap_or_else(|| sockets.route(id, *to.ip())), payload);
+        Ok(())
+    }
+
+    fn ping(&mut self, id: SocketId, target: Ipv4Addr, message: &[u8]) -> Answer<()> {
+        let Ok((Icmpv4Header { icmp_type: Icmpv4Type::EchoRequest(echo), .. }, data)) =
+            Icmpv4Header::from_slice(message)
+        else {
+            return unsupported("sent an ICMP message other than an echo request");
+        };
+        let (interface, mut payload) = (self.system.sockets.route(id, target), Vec::new());
+        let reply = PacketBuilder::ipv4(target.octets(), interface.address.octets(), 64);
+        reply
+            .icmpv4_echo_reply(echo.id, echo.seq)
+            .write(&mut payload, data)
+            .or(Err(Errno::EMSGSIZE))?;
+        let [from, to] = [target, interface.address].map(|it| SocketAddrV4::new(it, 0));
+        self.system
+            .sockets
+            .outputs
+            .push(Output::Ping(id, Datagram { from, to, interface, payload }));
+        Ok(())
+    }
+
+    fn await_input(&mut self, id: SocketId, flags: u64) -> Answer {
+        let timeout = self.get(id).timeout;
+        if self.may_block(flags) { self.wait_for_input(timeout) } else { Err(Errno::EAGAIN.into()) }
+    }
+
+    /// Removes the byte that makes the socket readable, if its queues have become empty.
+    fn update_readable(&mut self, id: SocketId) -> Answer<()> {
+        if self.get(id).end.is_some() && !self.get(id).has_input() {
+            let arguments =
+                [self.arguments[0], self.process.tracee.scratch(), 1, MSG_DONTWAIT as u64];
+            self.execute(libc::SYS_recvfrom, &arguments)?;
+        }
+        Ok(())
+    }
+}
+
+/// Names, options and interfaces.
+impl Call<'_> {
+    pub(super) fn socket_name(&mut self, id: SocketId) -> Answer {
+        let Socket { protocol, local, peer, .. } = *self.get(id);
+        let name = match (self.number, protocol) {
+            (libc::SYS_getpeername, _) => encode_address(peer.ok_or(Errno::ENOTCONN)?),
+            (_, Protocol::Netlink) => encode_netlink_address(NETLINK_PORT),
+            _ => encode_address(local),
+        };
+        self.write_sized(self.arguments[1], self.arguments[2], &name)
+    }
+
+    pub(super) fn set_option(&mut self, id: SocketId) -> Answer {
+        let [_, level, name, value, length, _] = self.arguments;
+        let (option, bytes) =
+            ((level as i32, name as i32), self.read(value, (length as u32).into())?);
+        if option == (SOL_SOCKET, libc::SO_RCVTIMEO) {
+            self.get(id).timeout = self.read_timeout(value, Timeout::Timeval)?.filter(|&it| it > 0);
+        } else if option == (SOL_IP, libc::IP_ADD_MEMBERSHIP) {
+            return unsupported("joined a multicast group");
+        }
+        self.get(id).options.insert(option, bytes);
+        SUCCESS
+    }
+
+    pub(super) fn get_option(&mut self, id: SocketId) -> Answer {
+        let [_, level, name, value, length, _] = self.arguments;
+        let (socket, option) = (self.get(id), (level as i32, name as i32));
+        let default = match option {
+            (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => 212_992,
+            (SOL_SOCKET, libc::SO_ERROR) => socket.error.take().map_or(0, |it| it as i32),
+            (SOL_SOCKET, libc::SO_DOMAIN) if socket.protocol == Protocol::Netlink => {
+                libc::AF_NETLINK
+            }
+            (SOL_SOCKET, libc::SO_DOMAIN) => AF_INET,
+            (SOL_SOCKET, libc::SO_TYPE) if socket.protocol == Protocol::Tcp => SOCK_STREAM,
+            (SOL_SOCKET, libc::SO_TYPE) => SOCK_DGRAM,
+            (SOL_SOCKET, libc::SO_ACCEPTCONN) => (socket.state == TcpState::Listening).into(),
+            (SOL_IP, libc::IP_PKTOPTIONS | libc::IP_OPTIONS) => {
+                return self.write_sized(value, length, &[]);
+            }
+            _ => 0,
+        };
+        let bytes = socket.options.get(&option).cloned().unwrap_or(default.to_le_bytes().into());
+        self.write_sized(value, length, &bytes)
+    }
+
+    pub(super) fn ioctl(&mut self) -> Answer {
+        let (request, argument) = (u64::from(self.arguments[1] as u32), self.arguments[2]);
+        let interfaces = &self.system.sockets.interfaces;
+        match request {
+            libc::FIONREAD => self.on_socket(|call, id| {
+                let Some(next) = call.get(id).datagrams.front() else { return Ok(Outcome::PassOn) };
+                let length = next.payload.len() as u32;
+                call.write(call.arguments[2], &length.to_le_bytes())
+            }),
+            libc::SIOCSARP => {
+                self.system.sockets.neighbor =
+                    Some(*decode_address(&self.read(argument, 8)?)?.ip());
+                SUCCESS
+            }
+            libc::SIOCGIFCONF => {
+                let [room, address] = self.read_words(argument)?;
+                let mut list = Vec::new();
+                for interface in interfaces {
+                    list.extend(interface.describe(libc::SIOCGIFADDR)?);
+                    list.resize(list.len().next_multiple_of(size_of::<libc::ifreq>()), 0);
+                }
+                let room = if address == 0 { u32::MAX } else { room as u32 };
+                self.write(
+                    argument,
+                    &(self.scatter(&[[address, room.into()]], &list)? as u32).to_le_bytes(),
+                )
+            }
+            // These requests reach the real interfaces through a socket of any family.
+            0x8900..=0x8BFF => {
+                let asked = self.read(argument, libc::IFNAMSIZ as u64 + 4)?;
+                let is_meant = |it: &&Interface| match request {
+                    libc::SIOCGIFNAME => asked.ends_with(&it.index.to_le_bytes()),
+                    _ => it.has_name(&asked),
+                };
+                self.write(
+                    argument,
+                    &interfaces.iter().find(is_meant).ok_or(Errno::ENODEV)?.describe(request)?,
+                )
+            }
+            libc::TUNSETIFF => unsupported("opened a tunnel device"),
+            _ => Ok(Outcome::PassOn),
+        }
+    }
+
+    /// Returns the simulated socket that the first argument refers to, if it refers to one.
+    fn simulated(&self) -> Answer<Option<SocketId>> {
+        let file = self.metadata(self.arguments[0])?;
+        let mut all = self.system.sockets.all.iter().filter(|_| file.file_type().is_socket());
+        Ok(all.find(|(_, it)| it.inode == Some(file.ino())).map(|it| *it.0))
+    }
+
+    fn get(&mut self, id: SocketId) -> &mut Socket {
+        self.system.sockets.get(id)
+    }
+
+    /// Writes `bytes` to the buffer at `address`, whose size is at `length`, and stores their length there.
+    fn write_sized(&self, address: u64, length: u64, bytes: &[u8]) -> Answer {
+        if address == 0 {
+            return SUCCESS;
+        }
+        let mut room = [0; 4];
+        self.process.tracee.read(length, &mut room)?;
+        self.scatter(&[[address, u32::from_le_bytes(room).into()]], bytes)?;
+        self.write(length, &(bytes.len() as u32).to_le_bytes())
+    }
+}
+
+/// Returns the type of the Unix socket that stands for a socket of `protocol`.
+fn unix_type(protocol: Protocol) -> i32 {
+    match protocol {
+        Protocol::Tcp => SOCK_STREAM,
+        Protocol::Udp | Protocol::Icmp => libc::SOCK_SEQPACKET,
+        // A netlink socket is never connected, because its answers are read without waiting.
+        Protocol::Netlink => SOCK_DGRAM,
+    }
+}

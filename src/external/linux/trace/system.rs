@@ -1,0 +1,135 @@
+//! The state of the simulated operating system of one host: its processes, sockets and clock.
+
+use super::sockets::Sockets;
+use super::tracee::Tracee;
+use crate::linux::supervision::Watchdog;
+use std::process::ExitStatus;
+use winstorm_base::{Now, RngStream, SimDuration, SimTime, SortedMap};
+
+/// The simulated ID of `init`, which is the parent of the first process and of all orphans.
+pub(super) const INIT: i32 = 1;
+
+/// The processes of one start of a program. Dropping the value kills them.
+pub(in crate::linux) struct System {
+    /// The processes by simulated ID, except for the one that is running.
+    pub(super) processes: SortedMap<i32, Process>,
+    /// The simulated ID for each real ID, until the process has been reaped.
+    pub(super) ids: SortedMap<i32, i32>,
+    pub(super) first_id: i32,
+    pub(super) next_id: i32,
+    pub sockets: Sockets,
+    /// The exit status of the first process, once it has ended.
+    pub status: Option<ExitStatus>,
+    pub(super) host_name: String,
+    pub(super) now: Now,
+    pub(super) rng: RngStream,
+    /// Whether a process has created a signal descriptor, which is ready only for that process.
+    pub(super) has_signal_descriptor: bool,
+    pub(super) turns: u64,
+    pub(super) watchdog: Watchdog,
+}
+
+pub(super) struct Process {
+    pub tracee: Tracee,
+    /// The simulated IDs of the process, its parent and its process group.
+    pub id: i32,
+    pub parent: i32,
+    pub group: i32,
+    pub state: State,
+    /// Whether anything has happened on the host since the process last ran.
+    pub is_woken: bool,
+    /// The time of the next `SIGALRM`, and the interval at which it repeats.
+    pub alarm: Option<(SimTime, SimDuration)>,
+    /// The address from which the process reads the clocks, if the kernel has a vDSO.
+    pub clock_table: Option<u64>,
+    /// Whether the process was created by `vfork` and still uses its parent's memory.
+    pub suspends_parent: bool,
+    pub processor: Option<usize>,
+    /// The address of the constant that `getpid` returns, once that function has been patched.
+    pub id_address: Option<u64>,
+    /// The number of the last intercepted call.
+    pub previous_call: libc::c_long,
+}
+
+#[derive(Copy, Clone)]
+pub(super) enum State {
+    Ready,
+    /// The process is inside the call that has created the child with this ID.
+    Forking(i32),
+    Waiting(Wait),
+}
+
+/// A call that cannot complete yet.
+#[derive(Copy, Clone)]
+pub(super) struct Wait {
+    pub deadline: Option<SimTime>,
+    /// Whether the call returns 0 at its deadline without having to be repeated.
+    pub times_out_with_zero: bool,
+    /// Whether the call continues after a signal handler that has `SA_RESTART`.
+    pub restarts: bool,
+    /// The address of a `timespec` for the time that remains when a signal arrives, or 0.
+    pub remaining: u64,
+}
+
+impl Wait {
+    /// The wait of a call without a timeout, such as `read`.
+    pub(super) const INDEFINITE: Wait =
+        Wait { deadline: None, times_out_with_zero: false, restarts: true, remaining: 0 };
+}
+
+impl System {
+    /// Returns whether any process is left.
+    pub(in crate::linux) fn is_running(&self) -> bool {
+        !self.processes.is_empty()
+    }
+
+    /// Returns the earliest time, on the host's monotonic clock, at which a process must run.
+    pub(in crate::linux) fn next_deadline(&self) -> Option<SimTime> {
+        self.processes
+            .values()
+            .flat_map(|it| [it.deadline(), it.alarm.map(|it| it.0)])
+            .flatten()
+            .min()
+    }
+
+    /// Sends `SIGTERM` to every process.
+    pub(in crate::linux) fn terminate(&mut self) {
+        self.processes.values_mut().for_each(|it| it.tracee.signal(libc::SIGTERM));
+        self.wake_all();
+    }
+
+    pub(super) fn wake_all(&mut self) {
+        self.processes.values_mut().for_each(|it| it.is_woken = true);
+    }
+
+    /// Assigns the next simulated ID to `tracee`.
+    pub(super) fn new_process(&mut self, tracee: Tracee, parent: Option<&Process>) -> Process {
+        let id = self.next_id;
+        self.next_id += 1;
+        self.ids.insert(tracee.pid, id);
+        Process {
+            tracee,
+            id,
+            parent: parent.map_or(INIT, |it| it.id),
+            group: parent.map_or(id, |it| it.group),
+            state: State::Ready,
+            is_woken: false,
+            alarm: None,
+            clock_table: parent.and_then(|it| it.clock_table),
+            suspends_parent: false,
+            id_address: parent.and_then(|it| it.id_address),
+            previous_call: -1,
+            processor: parent.and_then(|it| it.processor),
+        }
+    }
+
+    pub(super) fn random_bytes(&mut self, count: usize) -> Vec<u8> {
+        std::iter::repeat_with(|| self.rng.next_u64().to_le_bytes()).flatten().take(count).collect()
+    }
+}
+
+impl Process {
+    pub(super) fn deadline(&self) -> Option<SimTime> {
+        if let State::Waiting(wait) = self.state { wait.deadline } else { None }
+    }
+}

@@ -1,0 +1,300 @@
+//! One traced process: its registers, its memory and its stops. See ptrace(2).
+
+#![expect(unsafe_code, reason = "the safe wrappers of `nix` cannot represent real-time signals")]
+
+use libc::{c_int, c_long, c_uint, pid_t, user_regs_struct};
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use std::fs::File;
+use std::io;
+use std::os::fd::{AsFd, AsRawFd, FromRawFd, OwnedFd};
+use std::os::unix::fs::FileExt;
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
+
+/// The length of the `syscall` instruction.
+const SYSCALL_BYTES: u64 = 2;
+/// The system call number that makes the kernel skip a call.
+const NO_CALL: u64 = u64::MAX;
+/// The distance of [`Tracee::scratch`] from the stack pointer. The top 128 bytes are the red zone.
+const SCRATCH_OFFSET: u64 = 2048;
+
+/// The reason why a process has stopped running.
+#[derive(Copy, Clone, PartialEq, Debug)]
+pub(super) enum Stop {
+    /// The process is entering a call that the filter intercepts.
+    Intercepted,
+    /// The process is entering or leaving a call that winstorm is executing in it.
+    CallBoundary,
+    /// The process has created a child with this real ID.
+    Forked(pid_t),
+    /// The process has loaded a new executable.
+    Executed,
+    /// The process is about to receive this signal.
+    Signal(c_int),
+    Ended(ExitStatus),
+}
+
+/// A process that is stopped between the methods of this type. Dropping it kills the process.
+pub(super) struct Tracee {
+    pub pid: pid_t,
+    memory: File,
+    /// The result of pidfd_open(2), which needs Linux 5.3.
+    handle: Option<OwnedFd>,
+    /// The registers at the last [`Stop::Intercepted`] or [`Stop::Executed`].
+    registers: user_regs_struct,
+    /// Whether the intercepted call can still be replaced or skipped.
+    is_entering: bool,
+    status: Option<ExitStatus>,
+}
+
+impl Tracee {
+    /// Takes over a process that this thread traces, and waits for its first stop.
+    pub(super) fn new(pid: pid_t) -> io::Result<Tracee> {
+        // SAFETY: The structure consists of integers.
+        let registers = unsafe { std::mem::zeroed() };
+        let memory = File::open("/dev/null")?;
+        // SAFETY: The call takes no pointers, and returns a new descriptor.
+        let handle = unsafe { own(libc::syscall(libc::SYS_pidfd_open, pid, 0)) };
+        let mut tracee =
+            Tracee { pid, memory, handle, registers, is_entering: false, status: None };
+        tracee.wait()?;
+        let options = libc::PTRACE_O_EXITKILL
+            | libc::PTRACE_O_TRACECLONE
+            | libc::PTRACE_O_TRACEEXEC
+            | libc::PTRACE_O_TRACEFORK
+            | libc::PTRACE_O_TRACESECCOMP
+            | libc::PTRACE_O_TRACESYSGOOD
+            | libc::PTRACE_O_TRACEVFORK;
+        tracee.control(libc::PTRACE_SETOPTIONS, options)?;
+        tracee.open_image().map(|()| tracee)
+    }
+
+    /// Delivers `signal` unless it is 0, and runs the process until its next stop.
+    pub(super) fn resume(&mut self, signal: c_int) -> io::Result<Stop> {
+        self.control(libc::PTRACE_CONT, signal)?;
+        let stop = self.wait()?;
+        self.is_entering = stop == Stop::Intercepted;
+        match stop {
+            Stop::Intercepted => self.registers = self.current_registers()?,
+            Stop::Executed => self.open_image()?,
+            _ => {}
+        }
+        Ok(stop)
+    }
+
+    /// Runs the process until it enters or leaves a call, or stops for another reason.
+    pub(super) fn step(&mut self) -> io::Result<Stop> {
+        self.is_entering = false;
+        self.control(libc::PTRACE_SYSCALL, 0)?;
+        self.wait()
+    }
+
+    /// Returns the number and the arguments of the intercepted call.
+    pub(super) fn call(&self) -> (c_long, [u64; 6]) {
+        let user_regs_struct { orig_rax, rdi, rsi, rdx, r10, r8, r9, .. } = self.registers;
+        (orig_rax as c_long, [rdi, rsi, rdx, r10, r8, r9])
+    }
+
+    /// Executes a call in the process instead of the intercepted one, and returns its result, which is
+    /// a negated error number on failure. The call must not block.
+    pub(super) fn execute(&mut self, number: c_long, arguments: &[u64]) -> io::Result<i64> {
+        let [rdi, rsi, rdx, r10, r8, r9] =
+            std::array::from_fn(|it| *arguments.get(it).unwrap_or(&0));
+        let registers = user_regs_struct { rdi, rsi, rdx, r10, r8, r9, ..self.registers };
+        let (registers, mut boundaries) = match self.is_entering {
+            true => (user_regs_struct { orig_rax: number as u64, ..registers }, 1),
+            false => (before_call(registers, number as u64), 2),
+        };
+        self.set_registers(registers)?;
+        while boundaries > 0 {
+            match self.step()? {
+                Stop::CallBoundary => boundaries -= 1,
+                Stop::Intercepted => {}
+                Stop::Ended(_) => return Ok((-libc::EINTR).into()),
+                other => return Err(io::Error::other(format!("unexpected stop: {other:?}"))),
+            }
+        }
+        Ok(self.current_registers()?.rax as i64)
+    }
+
+    /// Lets the kernel execute the intercepted call as it is.
+    pub(super) fn pass_on(&mut self) -> io::Result<()> {
+        if self.is_entering {
+            return Ok(());
+        }
+        let (number, arguments) = self.call();
+        let result = self.execute(number, &arguments)?;
+        self.complete(result)
+    }
+
+    /// Makes the intercepted call return `result` when the process resumes.
+    pub(super) fn complete(&mut self, result: i64) -> io::Result<()> {
+        let orig_rax = if self.is_entering { NO_CALL } else { self.registers.orig_rax };
+        self.set_registers(user_regs_struct { rax: result as u64, orig_rax, ..self.registers })
+    }
+
+    /// Makes the process repeat the intercepted call when it resumes.
+    pub(super) fn rewind(&mut self) -> io::Result<()> {
+        self.set_registers(before_call(self.registers, self.registers.orig_rax))
+    }
+
+    /// Sends `signal`. For `SIGKILL`, also waits until the process has ended.
+    pub(super) fn signal(&mut self, signal: c_int) {
+        if self.status.is_none() {
+            // SAFETY: The call takes no pointers. The process has not been reaped, so the ID is its own.
+            unsafe { libc::kill(self.pid, signal) };
+        }
+        while signal == libc::SIGKILL && self.status.is_none() && self.wait().is_ok() {}
+    }
+
+    /// Replaces the real ID of the sender in the signal that the process is about to receive.
+    pub(super) fn translate_sender(&self, translate: impl FnOnce(pid_t) -> pid_t) {
+        let mut info: [c_int; 32] = [0; 32];
+        // SAFETY: The array has the size of `siginfo_t`. The requests fail if a signal has stopped the
+        // process; there is nothing to translate in that case.
+        unsafe {
+            _ = self.request(libc::PTRACE_GETSIGINFO, &raw mut info as usize);
+            let [signal, _, code, _, sender, ..] = &mut info;
+            if *signal == libc::SIGCHLD || *code <= 0 {
+                *sender = translate(*sender);
+                _ = self.request(libc::PTRACE_SETSIGINFO, &raw mut info as usize);
+            }
+        }
+    }
+
+    /// Returns the number in the line `name` of one of the process's files in `/proc`.
+    pub(super) fn proc_field(&self, file: &str, name: &str, radix: u32) -> Option<u64> {
+        let text = std::fs::read_to_string(format!("/proc/{}/{file}", self.pid)).ok()?;
+        u64::from_str_radix(text.lines().find_map(|it| it.strip_prefix(name))?.trim(), radix).ok()
+    }
+
+    /// Returns whether one of the process's descriptors is readable, or `None` if the system does not let
+    /// winstorm check that.
+    pub(super) fn is_readable(&self, descriptor: u64) -> Option<bool> {
+        let handle = self.handle.as_ref()?.as_raw_fd();
+        // SAFETY: The call takes no pointers, and returns a new descriptor.
+        let copy = unsafe { own(libc::syscall(libc::SYS_pidfd_getfd, handle, descriptor, 0))? };
+        poll(&mut [PollFd::new(copy.as_fd(), PollFlags::POLLIN)], PollTimeout::ZERO)
+            .ok()
+            .map(|it| it > 0)
+    }
+
+    pub(super) fn next_instruction(&self) -> u64 {
+        self.registers.rip
+    }
+
+    /// Returns the address of unused stack memory for the arguments of [`Tracee::execute`].
+    pub(super) fn scratch(&self) -> u64 {
+        self.registers.rsp.wrapping_sub(SCRATCH_OFFSET) & !15
+    }
+
+    /// Reads the process's memory. An invalid address is `EFAULT`, as in a real call.
+    pub(super) fn read(&self, address: u64, bytes: &mut [u8]) -> nix::Result<()> {
+        self.memory.read_exact_at(bytes, address).or(Err(nix::Error::EFAULT))
+    }
+
+    /// Reads a string that ends with a zero byte, up to the maximum length of a path.
+    pub(super) fn read_string(&self, address: u64) -> Vec<u8> {
+        let mut bytes = [0; libc::PATH_MAX as usize];
+        _ = self.memory.read_at(&mut bytes, address);
+        bytes.into_iter().take_while(|&it| it != 0).collect()
+    }
+
+    /// Writes to the process's memory, even if it is read-only.
+    pub(super) fn write(&self, address: u64, bytes: &[u8]) -> nix::Result<()> {
+        self.memory.write_all_at(bytes, address).or(Err(nix::Error::EFAULT))
+    }
+
+    fn open_image(&mut self) -> io::Result<()> {
+        self.memory =
+            File::options().read(true).write(true).open(format!("/proc/{}/mem", self.pid))?;
+        self.current_registers().map(|it| self.registers = it)
+    }
+
+    fn wait(&mut self) -> io::Result<Stop> {
+        if let Some(status) = self.status {
+            return Ok(Stop::Ended(status));
+        }
+        let mut status = 0;
+        // SAFETY: `status` outlives the call.
+        while unsafe { libc::waitpid(self.pid, &mut status, libc::__WALL) } < 0 {
+            if nix::Error::last() != nix::Error::EINTR {
+                return Err(io::Error::last_os_error());
+            }
+        }
+        if !libc::WIFSTOPPED(status) {
+            return Ok(Stop::Ended(*self.status.insert(ExitStatus::from_raw(status))));
+        }
+        Ok(match (status >> 16, libc::WSTOPSIG(status)) {
+            (libc::PTRACE_EVENT_SECCOMP, _) => Stop::Intercepted,
+            (libc::PTRACE_EVENT_EXEC, _) => Stop::Executed,
+            (0, signal) if signal == libc::SIGTRAP | 0x80 => Stop::CallBoundary,
+            (0, signal) => Stop::Signal(signal),
+            _ => {
+                let mut child = 0u64;
+                // SAFETY: The request writes one `unsigned long`.
+                unsafe { self.request(libc::PTRACE_GETEVENTMSG, &raw mut child as usize)? };
+                // The request has no effect if the process was killed meanwhile.
+                if child == 0 { self.wait()? } else { Stop::Forked(child as pid_t) }
+            }
+        })
+    }
+
+    fn current_registers(&self) -> io::Result<user_regs_struct> {
+        let mut registers = self.registers;
+        // SAFETY: The request writes one `user_regs_struct`.
+        unsafe { self.request(libc::PTRACE_GETREGS, &raw mut registers as usize)? };
+        Ok(registers)
+    }
+
+    fn set_registers(&self, registers: user_regs_struct) -> io::Result<()> {
+        // SAFETY: The request reads one `user_regs_struct`.
+        unsafe { self.request(libc::PTRACE_SETREGS, &raw const registers as usize) }
+    }
+
+    fn control(&self, request: c_uint, value: c_int) -> io::Result<()> {
+        // SAFETY: All callers pass a request that takes an integer.
+        unsafe { self.request(request, value as usize) }
+    }
+
+    /// Makes a request. If the process has been killed, does nothing; the next wait reports that.
+    ///
+    /// # Safety
+    ///
+    /// If `request` takes a pointer, `data` must point to a value of the right type.
+    unsafe fn request(&self, request: c_uint, data: usize) -> io::Result<()> {
+        // SAFETY: The caller vouches for `data`.
+        let has_failed =
+            self.status.is_none() && unsafe { libc::ptrace(request, self.pid, 0usize, data) } < 0;
+        match has_failed && nix::Error::last() != nix::Error::ESRCH {
+            true => Err(io::Error::last_os_error()),
+            false => Ok(()),
+        }
+    }
+}
+
+impl Drop for Tracee {
+    fn drop(&mut self) {
+        self.signal(libc::SIGKILL);
+    }
+}
+
+/// Takes ownership of the descriptor that a call has returned, unless the call has failed.
+///
+/// # Safety
+///
+/// Nothing else may own the descriptor.
+unsafe fn own(result: c_long) -> Option<OwnedFd> {
+    // SAFETY: The caller vouches for the descriptor.
+    (result >= 0).then(|| unsafe { OwnedFd::from_raw_fd(result as c_int) })
+}
+
+/// Returns `registers` as they are just before the `syscall` instruction of the call `number`.
+fn before_call(registers: user_regs_struct, number: u64) -> user_regs_struct {
+    user_regs_struct {
+        rip: registers.rip - SYSCALL_BYTES,
+        rax: number,
+        orig_rax: NO_CALL,
+        ..registers
+    }
+}

@@ -1,0 +1,75 @@
+//! The part of a plan that describes the program of a group of hosts.
+
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+use winstorm_base::SimDuration;
+use winstorm_scenario::{HostRef, WorldPlan};
+
+#[derive(Debug, Default)]
+pub(crate) struct ProgramPlan {
+    /// The name of the program in messages, such as `nmbd`.
+    pub title: String,
+    pub executable: Executable,
+    /// The arguments, with placeholders such as `{dir}`.
+    pub arguments: Vec<String>,
+    pub environment: Vec<(String, String)>,
+    /// A command that prepares a new disk before the first start, with its arguments.
+    pub preparation: Option<(Executable, Vec<String>)>,
+    /// The initial files on the host's disk, by relative path.
+    pub files: Vec<(String, Vec<u8>)>,
+    /// A folder of the real machine of which the host's disk initially has a copy.
+    pub copied_folder: Option<PathBuf>,
+    /// The files that are written to `{run}` before each start. Their texts have placeholders.
+    pub generated: Vec<(&'static str, String)>,
+    pub uses_json_lines: bool,
+    /// The time after which the program is started again once it has exited.
+    pub every: Option<SimDuration>,
+    /// The exit codes other than 0 that do not fail the run.
+    pub exit_codes: Vec<i32>,
+    /// The real time that one turn of the program may take.
+    pub turn_limit: SimDuration,
+    /// Whether the host's wall clock is ahead by a random fraction of a second.
+    pub offsets_clock: bool,
+    /// The partners from which the program pulls, with their intervals, if it is a WINS server.
+    pub wins_partners: Option<Vec<(HostRef, SimDuration)>>,
+    pub version_option: Option<String>,
+    pub version: CachedVersion,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Executable {
+    /// The path, which is absolute or relative to the host's disk.
+    pub path: PathBuf,
+    pub sha256: String,
+}
+
+/// The version of a program, which is determined only when results need it.
+#[derive(Default)]
+pub(crate) struct CachedVersion(pub OnceLock<Option<String>>);
+
+// The `Debug` text of a plan identifies it in sweeps, and must not change when the cache is filled.
+impl fmt::Debug for CachedVersion {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("..")
+    }
+}
+
+/// The name under which `service_crash` and `service_runs` know every program.
+pub(crate) const SERVICE: &str = "program";
+
+pub(crate) fn program_of(plan: &WorldPlan, host: HostRef) -> Option<&Arc<ProgramPlan>> {
+    plan.part_of_group(host)
+}
+
+/// Returns each host that runs a program, with that program.
+pub(crate) fn programs(plan: &WorldPlan) -> impl Iterator<Item = (HostRef, &Arc<ProgramPlan>)> {
+    let hosts = plan.host_refs().take_while(|_| plan.has_programs());
+    hosts.filter_map(|host| Some((host, program_of(plan, host)?)))
+}
+
+/// Returns a phrase such as `nmbd on files`, or only the host's name if it has no program.
+pub(crate) fn describe(plan: &WorldPlan, host: HostRef) -> String {
+    let name = plan.name_of(host);
+    program_of(plan, host).map_or(name.into(), |it| format!("{} on {name}", it.title))
+}

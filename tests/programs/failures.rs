@@ -1,0 +1,100 @@
+//! A program that misbehaves ends the run with a sentence that names it and the cause.
+
+use crate::support::{Workspace, host, metric, output, shell, subject};
+
+fn assert_fails(folder: &Workspace, sentence: &str) {
+    let result = folder.run(1);
+    let detail = &result.first_failure().expect(sentence).detail;
+    assert!(detail.contains(sentence), "{detail}");
+    assert!(result.sim_time.secs() <= 90 && metric(&result, "program.failures") == 1.0);
+}
+
+/// Returns the key that shortens the wait for a failure that only the time limit can detect.
+fn limit(cause: &str) -> &str {
+    if matches!(cause, "spun" | "hung") { ", turn_limit = '2s'" } else { "" }
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn an_unmodified_program_fails() {
+    for (mode, cause) in [
+        ("spin", "spun"),
+        ("poll", "spun"),
+        ("hang", "hung"),
+        ("crash", "crashed with SIGABRT; its last output was `giving up`"),
+        ("rubbish", "printed binary data"),
+        ("thread", "started a thread"),
+        ("raw", "opened a raw socket"),
+    ] {
+        assert_fails(
+            &Workspace::new(&host("a", &(subject(mode) + limit(cause)))),
+            &format!("subject on a {cause}"),
+        );
+    }
+    assert_fails(&Workspace::new(&host("a", &shell("exit 3"))), "sh on a exited with code 3");
+    let folder = Workspace::new(&host("a", &subject("clocks")));
+    folder.compile(&["-static"]);
+    assert_fails(&folder, "subject on a cannot run, because `subject` is linked statically");
+}
+
+#[test]
+fn a_program_with_json_lines_fails() {
+    for (script, cause) in [
+        ("while :; do :; done", "spun"),
+        ("sleep 1000; exit", "hung"),
+        ("echo broken >&2; exit 1", "exited with code 1; its last output was `broken`"),
+        ("echo hello; cat", "printed `hello`, which is not a valid reply"),
+        (r#"echo '{"turn":7}'; cat"#, "`turn` must be 1"),
+        (r#"echo '{"turn":1,"sends":[]}'; cat"#, "unknown field `sends`"),
+        (r#"printf '{"turn":%d,"deadline_us":1}\n' 1 2; cat"#, "a `deadline_us` that has passed"),
+    ] {
+        assert_fails(
+            &Workspace::new(&host(
+                "a",
+                &(shell(script) + limit(cause) + ", interface = 'json-lines'"),
+            )),
+            cause,
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn a_crash_is_a_verdict_that_repeats_and_that_sweeps_count() {
+    let folder = Workspace::new(&host("a", &subject("crash")));
+    assert!(
+        output(1, &mut folder.command("run test.toml --twice --allow-programs"))
+            .contains("deterministic: both")
+    );
+    assert!(
+        output(1, &mut folder.command("sweep test.toml --seeds 1..3 --allow-programs"))
+            .contains("3 failed")
+    );
+    let mut broken = folder.command("run test.toml --allow-programs");
+    assert!(output(4, broken.env("TMPDIR", "missing")).contains("cannot run subject on a"));
+}
+
+#[test]
+fn keys_that_a_program_would_ignore_are_errors() {
+    for (keys, message) in [
+        ("program = {}", "needs `preset` or `command`"),
+        ("program.command = 'no-such-program'", "`no-such-program` is not installed"),
+        ("program = { command = 'sh', config = ['x'] }", "`config` does not apply"),
+        (
+            "program = { command = 'sh', files.'../x' = 'test.toml' }",
+            "not a path on the host's disk",
+        ),
+        (
+            "program = 'nmbd', wins.commit = 'strict'",
+            "`wins.commit` does not apply to the preset `nmbd`",
+        ),
+        ("program = 'dnsmasq', browser = true", "`browser` does not apply"),
+    ] {
+        let text = output(
+            2,
+            &mut Workspace::new(&format!("host.a = {{ on = 'lan', {keys} }}"))
+                .command("check test.toml"),
+        );
+        assert!(text.contains(message), "{text}");
+    }
+}

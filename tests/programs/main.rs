@@ -1,0 +1,11 @@
+//! Tests of external programs, and of the invariants that need only packets.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+
+mod failures;
+mod faults;
+mod invariants;
+mod presets;
+mod security;
+mod support;
+mod system_calls;

@@ -1,0 +1,176 @@
+//! The presets with Debian's programs. `cargo xtask ci` also runs `scenarios/programs`.
+
+use crate::support::{Workspace, load, output, printed};
+use std::fs;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+use winstorm::Verdict;
+use winstorm_test_support::digests::on_two_threads;
+use winstorm_test_support::{files_in, generated};
+
+const OFFICE: &str = "
+host.wins = { on = 'lan', wins = true, program = 'nmbd' }
+host.dhcp = { on = 'lan', program = 'dnsmasq' }
+host.files = { on = 'lan', boot = '1min', dhcp = true, nbt = { servers = ['wins'], node_type = 'P' } }
+host.client = { on = 'lan', nbt.servers = ['wins'] }
+step = [{ at = '8min', lookup = { host = 'client', name = 'files' } }, { at = '8min', lookup = { host = 'client', name = 'wins' } }]
+expect = [{ always = 'found', lookup_success.at_least = '100%' }]
+";
+
+#[test]
+#[ignore = "needs Samba and dnsmasq"]
+fn the_output_folder_has_the_files_log_packets_and_identity_of_a_program() {
+    let folder = Workspace::new(OFFICE);
+    output(0, &mut folder.command("run test.toml --allow-programs --out out --pcap"));
+    output(0, &mut folder.command("sweep test.toml --allow-programs --out swept --seeds 1..2"));
+    let hash = output(0, Command::new("sha256sum").arg("/usr/sbin/nmbd"));
+    for (file, text) in [
+        ("out/programs/wins/disk/wins.dat", "FILES#20"),
+        ("out/programs/wins/disk/wins.dat", "WINS#20"),
+        ("out/programs/wins/smb.conf", "wins support = true"),
+        ("out/programs/wins/output.log", "00:00:30.000  nmbd version"),
+        ("out/packets.pcapng", "Samba 4."),
+        ("out/report.html", "dnsmasq prints: "),
+        ("out/summary.json", "\"Version 4."),
+        ("out/summary.json", &hash[..64]),
+        ("swept/summary.json", &hash[..64]),
+    ] {
+        let bytes = fs::read(folder.0.path().join(file)).expect(file);
+        assert!(String::from_utf8_lossy(&bytes).contains(text), "{file} lacks {text}");
+    }
+}
+
+#[test]
+#[ignore = "needs Samba and dnsmasq"]
+fn an_ordinary_user_gets_the_same_run() {
+    const NOBODY: u32 = 65534;
+    let (folder, arguments) = (Workspace::new(OFFICE), "run test.toml --allow-programs");
+    output(0, Command::new("cp").arg(env!("CARGO_BIN_EXE_winstorm")).arg(folder.0.path()));
+    fs::set_permissions(&folder.0, fs::Permissions::from_mode(0o755)).unwrap();
+    let mut copy = Command::new(folder.0.path().join("winstorm"));
+    if folder.0.path().metadata().unwrap().uid() == 0 {
+        copy.uid(NOBODY).gid(NOBODY);
+    }
+    let text = output(0, copy.env_clear().current_dir(&folder.0).args(arguments.split(' ')));
+    assert!(text.contains(&format!("{:016x}", folder.run(1).digest)), "{text}");
+}
+
+#[test]
+#[ignore = "needs Samba and dnsmasq"]
+fn why_explains_a_lookup_that_a_program_has_failed() {
+    for (fault, cause) in [
+        ("at = '3min', lasts = '1s', wipe = 'wins'", "nmbd on wins told client"),
+        ("at = '3min', service_crash = { on = 'wins', service = 'program' }", "crashed at 00:03"),
+        ("at = '40s', power_cut = 'dhcp'", "dhcp lost power"),
+    ] {
+        let folder = Workspace::new(&format!("{OFFICE}fault = [{{ {fault} }}]"));
+        let text = output(1, &mut folder.command("run test.toml --allow-programs"));
+        let why = text.split_once("why: ").unwrap().1.split_once(" faults ").unwrap().0;
+        assert!(why.contains(cause), "{text}");
+    }
+}
+
+#[test]
+#[ignore = "needs Samba and dnsmasq"]
+fn a_real_configuration_is_used_except_for_its_folders() {
+    let folder = Workspace::new(
+        "host.a = { on = 'lan', program = { preset = 'nmbd', config_file = 'smb.conf', config = ['netbios name = NAS'] } }
+         host.b = { on = 'lan', program = { preset = 'dnsmasq', config_file = 'dnsmasq.conf' } }
+         host.c = { on = 'lan', boot = '1min', dhcp = true }",
+    );
+    folder.write(
+        "smb.conf",
+        "[global]\nworkgroup = PLANT\nlock directory = /proc/none\n[share]\npath = /srv\n",
+    );
+    folder.write(
+        "dnsmasq.conf",
+        "interface=eth0\nuser=nobody\ndhcp-leasefile=/proc/none\ndhcp-range=10.1.0.77,10.1.0.77",
+    );
+    let lines = printed(&folder.run(1)).join("\n");
+    assert!(
+        lines.contains("NAS is now a local master browser for workgroup PLANT")
+            && lines.contains("DHCPACK(eth0) 10.1.0.77"),
+        "{lines}"
+    );
+}
+
+#[test]
+#[ignore = "needs Samba and user namespaces"]
+fn a_missing_package_or_domain_comes_with_the_command_that_provides_it() {
+    let folder = Workspace::new("host.a = { on = 'lan', wins = true, program = 'samba-ad' }");
+    let text = output(2, folder.command("check test.toml").env("WINSTORM_SAMBA_DOMAIN", "none"));
+    assert!(text.contains("samba-tool domain provision"), "{text}");
+    let hide = [
+        "--map-root-user",
+        "--mount",
+        "sh",
+        "-c",
+        "mount -t tmpfs none /usr/sbin && $0 check test.toml",
+    ];
+    let text = output(
+        2,
+        Command::new("unshare")
+            .args(hide)
+            .arg(env!("CARGO_BIN_EXE_winstorm"))
+            .current_dir(&folder.0),
+    );
+    assert!(text.contains("sudo apt-get install samba "), "{text}");
+}
+
+#[test]
+#[ignore = "needs Samba and a provisioned domain"]
+fn generated_conformance_table_is_current() {
+    const PAGE: &str = "docs/conformance.md";
+    const MARKER: &str = "<!-- tests/programs/presets.rs generates the rest. -->\n";
+    const SERVERS: [(&str, &str); 5] = [
+        ("winstorm", "host.wins.wins.software=windows"),
+        ("nmbd", "host.wins.program=nmbd"),
+        ("Model of nmbd", "host.wins.wins.software=nmbd"),
+        ("Domain controller", "host.wins.program=samba-ad"),
+        ("Model of the controller", "host.wins.wins.software=samba-ad"),
+    ];
+    let mut page =
+        fs::read_to_string(PAGE).unwrap().split_inclusive(MARKER).next().unwrap().to_string();
+    page += &format!(
+        "\n| Story | Expectation | {} |\n|{}\n",
+        SERVERS.map(|it| it.0).join(" | "),
+        " --- |".repeat(7)
+    );
+    for file in files_in(&["scenarios/conformance"], &[".toml"]) {
+        let story = file.file_stem().unwrap().display().to_string();
+        let runs = on_two_threads(&SERVERS, |(_, server)| {
+            (story != "replication" || !server.ends_with("nmbd"))
+                .then(|| load(&file, &[server]).unwrap().run(1).expectations)
+        });
+        for (index, expectation) in runs[0].iter().flatten().enumerate() {
+            let cells = runs.iter().map(|run| match run.as_ref().map(|it| it[index].verdict) {
+                Some(Verdict::Pass) => "pass",
+                Some(Verdict::Fail) => "**fail**",
+                Some(Verdict::Inconclusive) => "inconclusive",
+                None => "not supported",
+            });
+            page += &format!(
+                "| {story} | {} | {} |\n",
+                expectation.name,
+                Vec::from_iter(cells).join(" | ")
+            );
+        }
+    }
+    generated::check(PAGE, page);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn the_python_server_passes_once_its_bug_is_fixed() {
+    let (example, folder) = ("examples/python-name-server", Workspace::new(""));
+    let server = fs::read_to_string(format!("{example}/server.py")).unwrap();
+    folder.write("test.toml", &fs::read_to_string(format!("{example}/office.toml")).unwrap());
+    for (fix, verdict) in [("", Verdict::Fail), ("; save(reply)", Verdict::Pass)] {
+        folder.write(
+            "server.py",
+            &server.replace(r#"log("released", name)"#, &format!(r#"log("released", name){fix}"#)),
+        );
+        assert_eq!(folder.run(2).verdict(), verdict);
+    }
+}
