@@ -3,20 +3,23 @@
 //! The other investigators read the state of simulated services, and would take a host with a program
 //! for one without a server. This one is therefore asked first.
 
-use crate::events::{ProgramEvent, log_of};
+use crate::events::{ProgramEvent, likely_complaint, log_of};
 use crate::invariants::{NameMessage, is_wins_server};
-use crate::plan::{SERVICE, describe, programs};
+use crate::plan::{SERVICE, describe, is_broadcast, pull_partners};
 use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_base::{SimTime, SortedMap, SortedSet, unique_in_order};
 use winstorm_dhcp::SERVER_PORT;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::wins::model::plan::WinsPlanExt;
+use winstorm_netbios::wire::replication;
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::{
     CrashedService, FailedLookup, HostRef, HostUnavailable, Inquiry, Investigator, MissingAddress,
     Plan, Port, Unreachable, View, host_at,
 };
-use winstorm_sim::{HostEvent, ObservedPacket, PacketStage};
+use winstorm_sim::{HostEvent, HostEventKind, ObservedPacket, PacketStage};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::{self, Opcode, Rcode};
 
@@ -30,15 +33,18 @@ pub(crate) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
 struct History {
     /// The time of each host's latest datagram to each address and port.
     sent: SortedMap<HostRef, SortedMap<SocketAddrV4, SimTime>>,
-    /// The latest answer that each client has been sent for each name, with its server and time.
-    answers: SortedMap<(HostRef, NetbiosName), (HostRef, SimTime, Option<Ipv4Addr>)>,
+    /// The latest answer that each client has been sent for each name.
+    answers: SortedMap<(HostRef, NetbiosName), Answer>,
     /// The latest response of any WINS server to a registration or release of each name.
     decisions: SortedMap<NetbiosName, Decision>,
-    /// The time of the latest start of each program.
-    started: SortedMap<HostRef, SimTime>,
+    /// The time and the description of the latest stop of each host or its program.
+    stopped: SortedMap<HostRef, (SimTime, &'static str)>,
     /// The UDP ports that each program has ever bound.
     ports: SortedSet<(u16, HostRef)>,
 }
+
+/// The server, the time and the addresses of an answer to a query.
+type Answer = (HostRef, SimTime, Vec<Ipv4Addr>);
 
 struct Decision {
     server: HostRef,
@@ -54,8 +60,11 @@ impl Investigator for History {
 
     fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, view: &View<'_>) {
         let host = HostRef(host.0);
+        if let HostEventKind::Down(how) = kind {
+            self.stopped.insert(host, (at, how.description()));
+        }
         match kind.protocol_event() {
-            Some(ProgramEvent::Started) => _ = self.started.insert(host, at),
+            Some(ProgramEvent::Ended) => _ = self.stopped.insert(host, (at, "stops its program")),
             Some(&ProgramEvent::Bound(port)) => _ = self.ports.insert((port, host)),
             _ => {}
         }
@@ -74,8 +83,8 @@ impl Investigator for History {
             return;
         };
         let (code, verb) = match (opcode, result == Rcode::Ok) {
-            (Opcode::Query, is_positive) => {
-                let answer = (host, at, addresses.first().copied().filter(|_| is_positive));
+            (Opcode::Query, _) => {
+                let answer = (host, at, addresses);
                 return self
                     .answers
                     .extend(host_at(*to.ip(), view.world).map(|it| ((it, name), answer)));
@@ -115,59 +124,111 @@ impl History {
         let (plan, world) = (inquiry.view.plan, inquiry.view.world);
         let owner =
             plan.host_refs().find(|it| plan.hosts[it.index()].computer.as_bytes() == name.base());
-        let lacks_address = |it: HostRef| world.host(it.id()).address().is_unspecified();
+        let lacks_address = |it: HostRef| {
+            world.host(it.id()).is_running() && world.host(it.id()).address().is_unspecified()
+        };
         // A negative answer needs no further explanation if the name's owner is down.
         let answer = self.answers.get(&(client, name)).filter(|it| it.1 >= started);
-        let needed = owner.filter(|_| answer.is_none_or(|it| it.2.is_none()));
+        let needed = owner.filter(|_| answer.is_none_or(|it| it.2.is_empty()));
         for host in [client].into_iter().chain(needed) {
-            if inquiry.ask(&HostUnavailable(host)).is_some() || lacks_address(host) {
+            if lacks_address(host) && inquiry.ask(&MissingAddress(host)).is_some()
+                || inquiry.ask(&HostUnavailable(host)).is_some()
+            {
                 return;
             }
         }
-        let wanted = format!("the right address of {name}");
-        let decision = self.decisions.get(&name);
-        let mut involved =
-            owner.into_iter().chain(answer.map(|it| it.0)).chain(decision.map(|it| it.server));
-        if let Some(&(server, at, address)) =
-            answer.filter(|_| involved.any(|it| plan.runs_program(it)))
+        let sent = self
+            .sent
+            .get(&client)
+            .into_iter()
+            .flatten()
+            .filter(|it| *it.1 >= started)
+            .map(|it| it.0);
+        let unicast = sent.filter(|it| !is_broadcast(plan, *it.ip()));
+        let [wins, dns] = [name_service::PORT, DNS_PORT]
+            .map(|port| Vec::from_iter(unicast.clone().filter(|it| it.port() == port)));
+        let servers = wins.iter().chain(&dns).filter_map(|it| host_at(*it.ip(), world));
+        if !servers
+            .chain(owner)
+            .chain(self.decisions.get(&name).map(|it| it.server))
+            .any(|it| plan.runs_program(it))
         {
-            let said = address.map_or("is unknown".into(), |it| format!("has the address {it}"));
-            let mut summary = format!(
-                "{} told {} at {at} that {name} {said}. ",
-                describe(plan, server),
-                plan.name_of(client)
-            );
-            summary += decision
-                .map_or("No server has answered a registration of the name", |it| &it.description);
-            if let Some(restart) =
-                self.started.get(&server).filter(|&&at| decision.is_some_and(|it| it.at < at))
-            {
-                let restarted = format!("{} started again at {restart}", describe(plan, server));
-                summary += &format!(", and {restarted}");
-                inquiry.passed(server, "program.restarted", restarted);
-            }
-            inquiry.stopped(
-                server,
-                CauseKind::Event,
-                decision.map_or("program.name-unregistered", |it| it.code),
-                summary + ".",
-            );
             return;
         }
-        let asked = self.sent.get(&client).into_iter().flatten();
-        let asked = asked
-            .filter(|it| *it.1 >= started && [name_service::PORT, DNS_PORT].contains(&it.0.port()));
-        let asked = asked.filter_map(|(to, _)| Some((host_at(*to.ip(), world)?, to.port())));
-        let by_broadcast =
-            programs(plan).filter(|it| Some(it.0) == owner).map(|it| (it.0, name_service::PORT));
-        if let Some((server, port)) =
-            asked.chain(by_broadcast).next().filter(|it| plan.runs_program(it.0))
-        {
-            self.no_result(client, server, port, started, &wanted, inquiry);
+        let (asker, wanted) = (plan.name_of(client), format!("the right address of {name}"));
+        let subnet = |it: HostRef| world.host(it.id()).subnet();
+        let broadcasts = wins.is_empty() && plan.nbt_of(client).is_some();
+        match (answer, owner.filter(|_| broadcasts)) {
+            (Some(answer), _) => self.wrong_answer(client, name, answer, inquiry),
+            (None, Some(owner)) if subnet(owner) != subnet(client) => {
+                let owner = plan.name_of(owner);
+                let summary = format!(
+                    "{asker} asked no WINS server for {name}, and its broadcasts do not reach {owner} on another subnet."
+                );
+                inquiry.stopped(client, CauseKind::Setting, "program.other-subnet", summary);
+            }
+            (None, Some(owner)) => {
+                self.no_result(client, owner, name_service::PORT, started, &wanted, inquiry)
+            }
+            (None, None) => {}
+        }
+        for to in wins.iter().chain(&dns) {
+            match host_at(*to.ip(), world) {
+                Some(server) if answer.is_some_and(|it| it.0 == server) => {}
+                Some(server) => {
+                    self.no_result(client, server, to.port(), started, &wanted, inquiry)
+                }
+                None => {
+                    let summary = format!(
+                        "{asker} asked {} for {name}, but no host has that address.",
+                        to.ip()
+                    );
+                    inquiry.stopped(client, CauseKind::Setting, "program.no-such-server", summary);
+                }
+            }
         }
     }
 
-    /// Explains why `client` has not got `wanted` from the program on `server` since the time `since`.
+    /// Explains the answer that a WINS server has given to `client`.
+    fn wrong_answer(
+        &self,
+        client: HostRef,
+        name: NetbiosName,
+        (server, at, addresses): &Answer,
+        inquiry: &mut Inquiry<'_>,
+    ) {
+        let (plan, decision) = (inquiry.view.plan, self.decisions.get(&name));
+        let (who, listed) = (
+            describe(plan, *server),
+            Vec::from_iter(addresses.iter().map(Ipv4Addr::to_string)).join(", "),
+        );
+        let said = if listed.is_empty() { "unknown".into() } else { format!("at {listed}") };
+        let mut summary =
+            format!("{who} told {} at {at} that {name} is {said}. ", plan.name_of(client));
+        summary += decision
+            .map_or("No server has answered a registration of the name", |it| &it.description);
+        if let Some((since, what)) =
+            self.stopped.get(server).filter(|stop| decision.is_some_and(|it| it.at < stop.0))
+        {
+            let stop = format!("{} {what} at {since}", plan.name_of(*server));
+            summary += &format!("; then {stop}");
+            inquiry.passed(*server, "program.restarted", stop);
+        }
+        inquiry.stopped(
+            *server,
+            CauseKind::Event,
+            decision.map_or("program.name-unregistered", |it| it.code),
+            summary + ".",
+        );
+        if let Some(other) =
+            decision.filter(|it| pull_partners(plan, *server).iter().any(|own| own.0 == it.server))
+        {
+            let (to, port) = (plan.server_address(other.server), Port::Tcp(replication::PORT));
+            inquiry.ask(&Unreachable { from: *server, to, port, since: other.at, until: *at });
+        }
+    }
+
+    /// Explains why `client` has not got `wanted` from `server` since the time `since`.
     fn no_result(
         &self,
         client: HostRef,
@@ -190,10 +251,12 @@ impl History {
             &CrashedService::new(server, SERVICE, (since, until)),
             &path,
         ];
-        if questions.into_iter().all(|it| inquiry.ask(it).is_none()) {
-            let last = log_of(server.id(), world)
-                .last()
-                .map(|(at, line)| format!(" Its last output, at {at}, was `{line}`."));
+        if questions.into_iter().all(|it| inquiry.ask(it).is_none()) && plan.runs_program(server) {
+            let log = log_of(server.id(), world);
+            let lines = unique_in_order(likely_complaint(log).into_iter().chain(log.last()));
+            let quoted = Vec::from_iter(
+                lines.iter().map(|(at, line)| format!(" At {at}, it printed `{line}`.")),
+            );
             let summary = format!(
                 "{} did not give {} {wanted}.",
                 describe(plan, server),
@@ -203,7 +266,7 @@ impl History {
                 server,
                 CauseKind::Event,
                 "program.no-result",
-                summary + &last.unwrap_or_default(),
+                summary + &quoted.concat(),
             );
         }
     }

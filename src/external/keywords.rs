@@ -60,7 +60,11 @@ static PROGRAM: Spec = spec(
             List(&Text),
             "Lines to add to the configuration of the preset, after `config_file`. Default: none.",
         ),
-        key("env", Named("variable", &Text), "Additional environment variables. Default: none."),
+        key(
+            "env",
+            Named("variable", &Text),
+            "The environment variables to set for the program. Default: none.",
+        ),
         key(
             "interface",
             Kind::Keyword(&["system-calls", "json-lines"]),

@@ -1,7 +1,7 @@
 //! Runs external programs, such as Samba and dnsmasq, on simulated hosts.
 //!
 //! A program either runs unmodified, with its system calls intercepted, or exchanges lines of JSON with
-//! the simulator. In both cases simulated time stands still while the program runs. The crate also has
+//! the simulator. In both cases simulated time is stopped while the program runs. The crate also has
 //! the invariants that need only packets, and therefore apply to any implementation of a protocol.
 //!
 //! Programs run only on Linux on x86-64. The scenario keys and the invariants exist on every platform.

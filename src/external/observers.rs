@@ -2,7 +2,7 @@
 
 use crate::events::{ProgramEvent, log_of};
 use crate::linux::written_files;
-use crate::plan::{SERVICE, describe, program_of, programs};
+use crate::plan::{SERVICE, describe, is_broadcast, program_of, programs};
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
@@ -15,7 +15,7 @@ use winstorm_scenario::{FaultPlan, HostRef, HostView, Oracle, OracleSink, Plan, 
 use winstorm_sim::{HostEvent, HostEventKind, ObservedPacket, PacketStage, ProgramState, World};
 
 pub(crate) const INVARIANT: &str = "program-runs";
-pub(crate) const INVARIANT_TITLE: &str = "external programs run without failing";
+pub(crate) const INVARIANT_TITLE: &str = "external programs must not fail";
 /// The number of destinations of undelivered packets that get a warning.
 const WARNINGS_MAX: usize = 5;
 /// The number of a program's latest lines that its state table shows.
@@ -68,7 +68,7 @@ pub(crate) fn state(view: &HostView<'_>, out: &mut StateTables) {
         &[&program.title, &if runs { "running" } else { "not running" }],
     );
     let log = log_of(view.me.id(), view.world);
-    for (at, line) in &log[log.len().saturating_sub(LINES_SHOWN)..] {
+    for (at, line) in log.iter().rev().take(LINES_SHOWN) {
         out.row(("latest program output", &["time", "line"]), &[at, line]);
     }
 }
@@ -95,10 +95,8 @@ impl Oracle for ProgramOracle {
             return;
         };
         let (from, to) = (*packet.header.source.ip(), *packet.header.destination.ip());
-        let is_broadcast =
-            || to.is_broadcast() || plan.subnets.iter().any(|it| it.prefix.broadcast() == to);
         let reason = match packet.stage {
-            PacketStage::Sent if host_at(to, world).is_none() && !is_broadcast() => {
+            PacketStage::Sent if host_at(to, world).is_none() && !is_broadcast(plan, to) => {
                 "no host has this address"
             }
             PacketStage::Unclaimed => "nothing listens on this port",
@@ -151,6 +149,8 @@ impl Collector for ProgramCollector {
             self.sent += u64::from(program.is_some());
         }
         match event.kind.protocol_event()? {
+            // Samba frames some messages with lines of asterisks.
+            ProgramEvent::Logged(line) if line.chars().all(|it| it == '*') => None,
             ProgramEvent::Logged(line) => Some(format!("{} prints: {line}", program?.title)),
             ProgramEvent::Failed(cause) => {
                 self.failures += 1;

@@ -1,9 +1,11 @@
 //! The part of a plan that describes the program of a group of hosts.
 
 use std::fmt;
+use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use winstorm_base::SimDuration;
+use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::{HostRef, WorldPlan};
 
 #[derive(Debug, Default)]
@@ -72,4 +74,17 @@ pub(crate) fn programs(plan: &WorldPlan) -> impl Iterator<Item = (HostRef, &Arc<
 pub(crate) fn describe(plan: &WorldPlan, host: HostRef) -> String {
     let name = plan.name_of(host);
     program_of(plan, host).map_or(name.into(), |it| format!("{} on {name}", it.title))
+}
+
+/// Returns the partners from which a simulated or external WINS server pulls regularly, with the intervals.
+pub(crate) fn pull_partners(plan: &WorldPlan, server: HostRef) -> Vec<(HostRef, SimDuration)> {
+    let simulated = plan.wins_of(server).into_iter().flat_map(|it| &it.pull_from);
+    let external = program_of(plan, server).and_then(|it| it.wins_partners.clone());
+    external.unwrap_or_else(|| {
+        simulated.filter_map(|it| Some((it.host, it.settings.interval?))).collect()
+    })
+}
+
+pub(crate) fn is_broadcast(plan: &WorldPlan, address: Ipv4Addr) -> bool {
+    address.is_broadcast() || plan.subnets.iter().any(|it| it.prefix.broadcast() == address)
 }

@@ -158,15 +158,12 @@ impl Configuration<'_, '_> {
                 wins.parse(key, values::interval).map(|it| format!("{name} = {}", it.secs())),
             );
         }
-        let parts = [
-            "[global]\nnetbios name = {computer}",
-            &lines.join("\n"),
-            &self.own[0],
-            &self.own[1],
-            fixed,
-            SAMBA_FOLDERS,
-        ];
-        self.program.generated.push(("smb.conf", parts.join("\n[global]\n")));
+        let derived = format!("netbios name = {{computer}}\n{}", lines.join("\n"));
+        let parts = [&derived, &self.own[0], &self.own[1], &format!("{fixed}\n{SAMBA_FOLDERS}")];
+        // The user's text may end in another section.
+        let sections =
+            parts.into_iter().filter(|it| !it.is_empty()).flat_map(|it| ["[global]\n", it, "\n\n"]);
+        self.program.generated.push(("smb.conf", sections.collect()));
     }
 
     fn refuse(&mut self, message: &str, hint: impl Into<String>) {
@@ -175,6 +172,14 @@ impl Configuration<'_, '_> {
 }
 
 fn nmbd(config: &mut Configuration<'_, '_>) {
+    if config.program.wins_partners.is_some() && !config.wins_servers().is_empty() {
+        config.refuse(
+            "nmbd cannot be a WINS server and the client of one",
+            "remove `wins` or `nbt.servers`",
+        );
+    } else if config.entry.switch("nbt") == Some(false) {
+        config.refuse("nmbd always uses NetBIOS", "remove `nbt = false`");
+    }
     let (plan, entry) = (&config.builder.plan, config.entry);
     let (browser, role) = (entry.inner("browser"), entry.inner("nbt").text("role"));
     let is_browser = entry.get("browser").is_some() && entry.switch("browser") != Some(false);
@@ -188,14 +193,11 @@ fn nmbd(config: &mut Configuration<'_, '_>) {
             "domain master = {}",
             browser.switch("domain_master").unwrap_or(role == Some("pdc"))
         ),
-    ];
-    // A real configuration relies on Samba's default, which is to be a browser.
-    if entry.get("browser").is_some() || config.own[0].is_empty() {
-        lines.push(format!(
+        format!(
             "local master = {}",
             is_browser && browser.text("maintain_server_list") != Some("no")
-        ));
-    }
+        ),
+    ];
     lines.extend(browser.count("os_level").map(|it| format!("os level = {it}")));
     lines.extend(browser.switch("preferred_master").map(|it| format!("preferred master = {it}")));
     lines.extend(matches!(role, Some("pdc" | "bdc")).then(|| "domain logons = yes".into()));
@@ -226,15 +228,22 @@ fn dnsmasq(config: &mut Configuration<'_, '_>) {
         DNSMASQ_FIXED.iter().any(|it| line.split('=').next().map(str::trim) == Some(it.0))
     };
     let mut lines = Vec::from_iter(
-        config.own.iter().flat_map(|it| it.lines()).filter(|it| !is_fixed(it)).map(String::from),
+        config
+            .own
+            .iter()
+            .flat_map(|it| it.lines())
+            .map(|it| if is_fixed(it) { format!("#{it}") } else { it.into() }),
     );
-    if config.own.iter().all(String::is_empty) {
+    if config.own[0].is_empty() && !config.own[1].contains("dhcp-range") {
         let plan = &config.builder.plan;
         let prefix = plan.subnets[plan.hosts[config.host.index()].subnet.index()].prefix;
         let (network, broadcast) = (prefix.network().to_bits(), prefix.broadcast().to_bits());
         let [first, last] =
             [network.midpoint(broadcast) + 1, broadcast - 1].map(Ipv4Addr::from_bits);
-        lines.push(format!("dhcp-range={first},{last},12h\ndomain=lan\nlocal=/lan/"));
+        lines.push(format!("dhcp-range={first},{last},12h"));
+    }
+    if config.own[0].is_empty() && !config.own[1].contains("domain=") {
+        lines.push("domain=lan\nlocal=/lan/".into());
     }
     let has_upstream = config.program.files.iter().any(|it| it.0 == "etc/resolv.conf")
         || config.own.concat().contains("resolv-file");
@@ -258,8 +267,8 @@ fn domain_controller(config: &mut Configuration<'_, '_>) {
         Err(folder) => {
             let hint = format!(
                 "create one, once: mkdir -p '{0}' && sudo samba-tool domain provision --realm=STORM.TEST \
-                 --domain=STORM --host-name=dc --dns-backend=NONE --configfile=/dev/null --targetdir='{0}' && sudo chown -R \
-                 \"$(id -u)\" '{0}'",
+                 --domain=STORM --host-name=dc --dns-backend=NONE --configfile=/dev/null \
+                 --targetdir='{0}' && sudo chown -R \"$(id -u)\" '{0}'",
                 folder.display()
             );
             config.refuse("Samba's domain controller needs a provisioned domain", hint);

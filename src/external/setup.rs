@@ -2,10 +2,10 @@
 
 use crate::keywords::KEYS;
 use crate::linux;
-use crate::plan::{ProgramPlan, SERVICE, program_of, programs};
+use crate::plan::{ProgramPlan, SERVICE, program_of, programs, pull_partners};
 use crate::presets::{Configuration, PRESETS, Preset};
 use std::sync::Arc;
-use winstorm_base::{ActorId, SimDuration, TimerPhase};
+use winstorm_base::{ActorId, SimDuration};
 use winstorm_netbios::nbt::NameUse;
 use winstorm_netbios::nbt::model::plan::{NbtPlan, NbtPlanExt};
 use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment};
@@ -79,16 +79,8 @@ impl Setup for ProgramSetup {
 
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {
         for (host, hosts) in plan.by_group() {
-            if let Some(ProgramPlan { executable, arguments, .. }) =
-                program_of(plan, host).map(|it| &**it)
-            {
-                let line = format!(
-                    "runs the external program {} {}",
-                    executable.path.display(),
-                    arguments.join(" ")
-                );
-                text.host_lines.insert(hosts[0].group, vec![line]);
-            }
+            text.host_lines
+                .extend(program_of(plan, host).map(|it| (hosts[0].group, explanation(it))));
         }
     }
 
@@ -121,9 +113,7 @@ pub(crate) fn assumptions(plan: &Plan) -> Vec<Assumption> {
         "replication.",
         "databases.",
         "browser.",
-        "dhcp.leases",
-        "dhcp.re",
-        "dhcp.conflicts",
+        "dhcp.requests_without_free_address",
         "dns.",
         "fault.LABEL.convergence_time",
     ];
@@ -131,7 +121,7 @@ pub(crate) fn assumptions(plan: &Plan) -> Vec<Assumption> {
         hosts: plan.host_refs().collect(),
         reason: "external programs not counted",
         metrics: metrics.map(String::from).into(),
-        conditions: &["databases_agree", "one_holder", "master_browsers", "browse_lists_complete"],
+        conditions: &["databases_agree", "one_holder"],
     }))
 }
 
@@ -158,6 +148,25 @@ pub(crate) fn identities(plan: &Plan) -> Vec<ProgramIdentity> {
         all.extend(script.map(|it| ProgramIdentity { name, version: None, sha256: it.sha256 }));
     }
     all
+}
+
+/// Describes everything that determines what a program does, so that users can decide to trust it.
+fn explanation(program: &ProgramPlan) -> Vec<String> {
+    let mut lines =
+        vec![format!("runs {} {}", program.executable.path.display(), program.arguments.join(" "))];
+    lines.extend(program.wins_partners.as_ref().map(|_| "is a WINS server".into()));
+    lines.extend(program.every.map(|it| format!("starts again {it} after each exit")));
+    lines.extend(program.version_option.iter().map(|it| format!("is also run with {it}")));
+    lines.extend(
+        program.environment.iter().map(|(name, value)| format!("has the variable {name}={value}")),
+    );
+    lines.extend(program.files.iter().map(|it| format!("has the file {}", it.0)));
+    for (name, text) in &program.generated {
+        let settings =
+            text.lines().map(str::trim).filter(|it| !it.is_empty() && !it.starts_with(['#', ';']));
+        lines.push(format!("{name}: {}", Vec::from_iter(settings).join("; ")));
+    }
+    lines
 }
 
 /// Returns the message and the note of the error that rules out all programs of the scenario, if any.
@@ -222,9 +231,6 @@ fn read_program(
     let variables = table.inner("env").entries.iter();
     let code =
         |it: &Item| if let Toml::Integer(Some(code)) = it.value { Some(code as i32) } else { None };
-    let pulls = |wins: &WinsPlan| {
-        wins.pull_from.iter().filter_map(|it| Some((it.host, it.settings.interval?))).collect()
-    };
     let mut program = ProgramPlan {
         title: script.unwrap_or(file_name(command)).into(),
         executable,
@@ -240,7 +246,7 @@ fn read_program(
             .parse("turn_limit", values::interval)
             .unwrap_or(SimDuration::from_secs(20)),
         offsets_clock: entry.get("clock").is_none(),
-        wins_partners: builder.plan.own_wins(host).map(pulls),
+        wins_partners: builder.plan.own_wins(host).map(|_| pull_partners(&builder.plan, host)),
         version_option: table
             .text("version_option")
             .or(preset.map(|_| "--version"))
@@ -352,7 +358,7 @@ fn replace_services(plan: &mut WorldPlan, first: HostRef, entry: &Table) {
     plan.remove_part_of_group::<WinsPlan>(first);
     let group = &mut plan.groups[group.index()];
     (group.are_clients, group.is_individual) = (false, false);
-    (group.profile, group.timer_phase) = (HostProfile::Samba, Some(TimerPhase::ZERO));
+    group.profile = HostProfile::Samba;
 }
 
 fn file_name(path: &str) -> &str {

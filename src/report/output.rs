@@ -233,7 +233,7 @@ pub(super) fn write_batch(
         for old in batch.old.iter().filter(|old| *old != MANIFEST && !names.contains(old)) {
             let path = path_in(dir, old);
             disk.remove(&path).map_err(failed("remove", &path))?;
-            if let Some(folder) = path.parent().filter(|_| old.contains('/')) {
+            for folder in path.ancestors().skip(1).take(old.matches('/').count()) {
                 disk.remove_empty_dir(folder);
             }
         }

@@ -359,6 +359,15 @@ impl WorldPlan {
         self.part_of_group::<RunsProgram>(host).is_some()
     }
 
+    /// Returns the name of the operating system of `host`, such as `Windows XP`.
+    pub fn system_of(&self, host: HostRef) -> String {
+        if self.runs_program(host) {
+            "Linux".into()
+        } else {
+            self.group_of(host).profile.to_string()
+        }
+    }
+
     /// Returns whether any host runs an external program.
     pub fn has_programs(&self) -> bool {
         !self.parts.of::<Option<RunsProgram>>().is_empty()
@@ -383,6 +392,7 @@ impl WorldPlan {
         let own = &self.hosts[host.index()];
         own.boot == Boot::Unspecified
             && own.has_timers()
+            && !self.runs_program(host)
             && self.group_of(host).timer_phase.is_none()
     }
 

@@ -85,10 +85,8 @@ fn on_hosts(plan: &Plan, hosts: &[HostRef]) -> Answer<Vec<OfferedAction>> {
         all.push(action(&format!("Crash the {service} service"), Fault, keys));
     }
     if hosts.iter().all(|it| is_server(&plan.hosts[it.index()])) {
-        all.extend([
-            plain("Fill the disk", Fault, "full_disk"),
-            plain("Wipe the disk", Fault, "wipe"),
-        ]);
+        all.extend((!plan.runs_program(first)).then(|| plain("Fill the disk", Fault, "full_disk")));
+        all.push(plain("Wipe the disk", Fault, "wipe"));
     }
     let is_other_server = |it: &HostRef| is_server(&plan.hosts[it.index()]) && !hosts.contains(it);
     let servers = plan.host_refs().take(plan.host_count()).filter(is_other_server);

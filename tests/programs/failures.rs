@@ -20,8 +20,9 @@ fn an_unmodified_program_fails() {
     for (mode, cause) in [
         ("spin", "spun"),
         ("poll", "spun"),
+        ("nap", "spun: it woke up"),
         ("hang", "hung"),
-        ("crash", "crashed with SIGABRT; its last output was `giving up`"),
+        ("crash", "crashed with SIGABRT after printing `giving up`"),
         ("rubbish", "printed binary data"),
         ("thread", "started a thread"),
         ("raw", "opened a raw socket"),
@@ -32,6 +33,7 @@ fn an_unmodified_program_fails() {
         );
     }
     assert_fails(&Workspace::new(&host("a", &shell("exit 3"))), "sh on a exited with code 3");
+    assert_fails(&Workspace::new(&host("a", &shell("(sleep 9; exit 4) &"))), "exited with code 4");
     let folder = Workspace::new(&host("a", &subject("clocks")));
     folder.compile(&["-static"]);
     assert_fails(&folder, "subject on a cannot run, because `subject` is linked statically");
@@ -42,7 +44,7 @@ fn a_program_with_json_lines_fails() {
     for (script, cause) in [
         ("while :; do :; done", "spun"),
         ("sleep 1000; exit", "hung"),
-        ("echo broken >&2; exit 1", "exited with code 1; its last output was `broken`"),
+        ("echo error >&2; echo bye >&2; exit 1", "exited with code 1 after printing `error`"),
         ("echo hello; cat", "printed `hello`, which is not a valid reply"),
         (r#"echo '{"turn":7}'; cat"#, "`turn` must be 1"),
         (r#"echo '{"turn":1,"sends":[]}'; cat"#, "unknown field `sends`"),
@@ -72,6 +74,13 @@ fn a_crash_is_a_verdict_that_repeats_and_that_sweeps_count() {
     );
     let mut broken = folder.command("run test.toml --allow-programs");
     assert!(output(4, broken.env("TMPDIR", "missing")).contains("cannot run subject on a"));
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn output_that_does_not_repeat_is_detected() {
+    let folder = Workspace::new(&host("a", &shell("cat /proc/sys/kernel/random/uuid")));
+    output(3, &mut folder.command("run test.toml --twice --allow-programs"));
 }
 
 #[test]

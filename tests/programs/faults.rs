@@ -55,6 +55,25 @@ fn partitions_and_loss_drop_the_packets_of_programs() {
 }
 
 #[test]
+#[ignore = "needs ptrace"]
+fn flushed_mappings_and_hard_links_survive_a_power_cut() {
+    let cut = "lasts = '10s', power_cut = 'a'";
+    assert_eq!(under(&host("a", &subject("map")), cut), ["30 count 0", "140 count 1"]);
+    let script = "stat -c '%h %s' a b 2>&- || { sleep 65; echo > a; sync a; ln a b; sync .; }";
+    assert_eq!(under(&host("a", &shell(script)), cut), ["140 2 1"; 2]);
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn a_repeating_program_does_not_start_while_it_is_crashed() {
+    let crash = "lasts = '400s', service_crash = { on = 'a', service = 'program' }";
+    assert_eq!(
+        under(&host("a", &(shell("echo up") + ", every = '2min'")), crash),
+        ["30 up", "500 up"]
+    );
+}
+
+#[test]
 fn a_program_with_json_lines_gets_every_kind_of_event() {
     let script = r#"n=0; while read -r event; do n=$((n + 1)); kind=${event#*\"type\":\"}; kind=${kind%%\"*}; more=
         echo $kind $(ls) >&2; touch $kind

@@ -1,6 +1,6 @@
 //! The presets with Debian's programs. `cargo xtask ci` also runs `scenarios/programs`.
 
-use crate::support::{Workspace, load, output, printed};
+use crate::support::{Workspace, load, metric, output, printed};
 use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::process::CommandExt;
@@ -14,7 +14,8 @@ host.wins = { on = 'lan', wins = true, program = 'nmbd' }
 host.dhcp = { on = 'lan', program = 'dnsmasq' }
 host.files = { on = 'lan', boot = '1min', dhcp = true, nbt = { servers = ['wins'], node_type = 'P' } }
 host.client = { on = 'lan', nbt.servers = ['wins'] }
-step = [{ at = '8min', lookup = { host = 'client', name = 'files' } }, { at = '8min', lookup = { host = 'client', name = 'wins' } }]
+step = [{ at = '8min', lookup = { host = 'client', name = 'files' } },
+        { at = '8min', lookup = { host = 'client', name = 'wins' } }]
 expect = [{ always = 'found', lookup_success.at_least = '100%' }]
 ";
 
@@ -43,17 +44,19 @@ fn the_output_folder_has_the_files_log_packets_and_identity_of_a_program() {
 
 #[test]
 #[ignore = "needs Samba and dnsmasq"]
-fn an_ordinary_user_gets_the_same_run() {
-    const NOBODY: u32 = 65534;
-    let (folder, arguments) = (Workspace::new(OFFICE), "run test.toml --allow-programs");
+fn an_ordinary_user_can_run_the_presets() {
+    const UNPRIVILEGED: u32 = 65534;
+    let (folder, arguments) = (Workspace::new(OFFICE), "run test.toml --allow-programs -v");
     output(0, Command::new("cp").arg(env!("CARGO_BIN_EXE_winstorm")).arg(folder.0.path()));
     fs::set_permissions(&folder.0, fs::Permissions::from_mode(0o755)).unwrap();
     let mut copy = Command::new(folder.0.path().join("winstorm"));
     if folder.0.path().metadata().unwrap().uid() == 0 {
-        copy.uid(NOBODY).gid(NOBODY);
+        copy.uid(UNPRIVILEGED).gid(UNPRIVILEGED);
     }
     let text = output(0, copy.env_clear().current_dir(&folder.0).args(arguments.split(' ')));
-    assert!(text.contains(&format!("{:016x}", folder.run(1).digest)), "{text}");
+    // The digests can differ, because dnsmasq warns if it runs as root.
+    let packets = metric(&folder.run(1), "program.packets");
+    assert!(text.contains(&format!("Packets sent by programs {packets} ")), "{text}");
 }
 
 #[test]
@@ -75,7 +78,7 @@ fn why_explains_a_lookup_that_a_program_has_failed() {
 #[ignore = "needs Samba and dnsmasq"]
 fn a_real_configuration_is_used_except_for_its_folders() {
     let folder = Workspace::new(
-        "host.a = { on = 'lan', program = { preset = 'nmbd', config_file = 'smb.conf', config = ['netbios name = NAS'] } }
+        "host.a = { on = 'lan', browser = true, program = { preset = 'nmbd', config_file = 'smb.conf', config = ['netbios name = NAS'] } }
          host.b = { on = 'lan', program = { preset = 'dnsmasq', config_file = 'dnsmasq.conf' } }
          host.c = { on = 'lan', boot = '1min', dhcp = true }",
     );
@@ -173,4 +176,39 @@ fn the_python_server_passes_once_its_bug_is_fixed() {
         );
         assert_eq!(folder.run(2).verdict(), verdict);
     }
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn the_conformance_suite_catches_broken_variants_of_the_python_server() {
+    let folder = Workspace::new("");
+    let server = fs::read_to_string("examples/python-name-server/server.py").unwrap();
+    folder.write("test.toml", &fs::read_to_string("scenarios/conformance/restart.toml").unwrap());
+    let program = "host.wins.program={ command = 'python3', args = ['s.py'], files = ['s.py'], interface = 'json-lines' }";
+    let forgetful = server.replace("json.load(open(DATABASE))", "{}");
+    for (source, invariant) in [
+        (server.clone(), "released-name-unanswered"),
+        (server.replace("OK if holder else ", ""), "live-holder-keeps-name"),
+        (forgetful.replace("else NAME_ERROR", "else 2"), "granted-name-answered"),
+        (
+            forgetful.replace("opcode == QUERY", "opcode == QUERY and holder"),
+            "granted-name-answered",
+        ),
+    ] {
+        folder.write("s.py", &source);
+        let expect = format!("expect=[{{ always = 'it', invariants_hold = ['{invariant}'] }}]");
+        let result = load(folder.0.path().join("test.toml"), &[program, &expect]).unwrap().run(1);
+        assert_eq!(result.expectations[0].verdict, Verdict::Fail, "{source}");
+    }
+}
+
+#[test]
+#[ignore = "needs Samba"]
+fn a_real_master_browser_is_not_taken_for_a_missing_one() {
+    let hosts = "host.a = { on = 'lan', browser.os_level = 65, program = 'nmbd' }\nhost.b = { on = 'lan', browser = true }\n";
+    let result = Workspace::new(hosts).run(1);
+    assert!(result.interruptions.is_empty() && result.warnings.concat().contains("not measured"));
+    let folder =
+        Workspace::new(&format!("{hosts}expect = [{{ always = 'x', master_browsers.count = 0 }}]"));
+    assert!(output(2, &mut folder.command("check test.toml")).contains("cannot see the role"));
 }

@@ -3,6 +3,7 @@
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
@@ -10,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
@@ -32,6 +34,7 @@ int main(int argc, char **argv) {
 
     MODE("spin") for (time_t start = time(NULL); time(NULL) == start;) {}
     MODE("poll") for (;;) poll(NULL, 0, 0);
+    MODE("nap") for (;;) usleep(0);
     MODE("hang") sem_wait(&(sem_t){0});
     MODE("crash") sleep(60), puts("giving up"), abort();
     MODE("rubbish") fwrite(data, 1, 10, stdout);
@@ -55,6 +58,17 @@ int main(int argc, char **argv) {
         alarm(2), fputs(fgets(data, 99, popen("sleep 10; echo child", "r")), stdout);
         printf("select %d\n", select(0, NULL, NULL, NULL, &(struct timeval){7}));
     }
+    MODE("map") {
+        int file = open("mapped", O_RDWR | O_CREAT, 0600);
+        char *count = ftruncate(file, 1) ? NULL : mmap(NULL, 1, PROT_WRITE, MAP_SHARED, file, 0);
+        printf("count %d\n", *count), sleep(65);
+        ++*count, fdatasync(creat("other", 0600)), msync(count, 1, MS_SYNC), ++*count;
+    }
+    MODE("write") {
+        int own = socket(AF_INET, SOCK_DGRAM, 0);
+        sleep(1), connect(own, address, sizeof peer);
+        write(own, data, 0), write(own, data, 1), send(own, data, 2, 0);
+    }
     // These two modes bypass the C library.
     MODE("send") for (int own = syscall(SYS_socket, AF_INET, SOCK_DGRAM, 0), count = 0; count < 3; count++) {
         sleep(60), syscall(SYS_sendto, own, data, argc > 4 ? atoi(argv[4]) : 1, 0, address, sizeof peer);
@@ -71,7 +85,8 @@ int main(int argc, char **argv) {
     MODE("accept") {
         int listener = socket(AF_INET, SOCK_STREAM, 0), total = 0;
         bind(listener, address, sizeof peer), listen(listener, 1);
-        for (int own = accept(listener, NULL, NULL), part; (part = read(own, data, 999)) > 0;) total += part;
+        int own = accept(listener, NULL, NULL);
+        for (int part; (part = recv(own, data, 70000, MSG_WAITALL)) > 0;) total += part;
         printf("read %d\n", total);
     }
     MODE("connect") for (int count = 0; count < 2; count++) {

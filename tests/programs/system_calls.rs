@@ -38,6 +38,17 @@ fn two_programs_use_tcp() {
 
 #[test]
 #[ignore = "needs ptrace"]
+fn written_datagrams_keep_their_order_and_may_be_empty() {
+    let hosts =
+        host("a", &subject("receive 0.0.0.0 9")) + &host("b", &subject("write 10.1.0.10 9"));
+    assert_eq!(
+        printed(&Workspace::new(&hosts).run(1)),
+        [0, 1, 2].map(|it| format!("31 received {it}"))
+    );
+}
+
+#[test]
+#[ignore = "needs ptrace"]
 fn packets_without_a_receiver_are_counted_and_shown() {
     for (arguments, reason) in [
         ("10.1.0.10 9", None),
@@ -61,7 +72,7 @@ fn packets_without_a_receiver_are_counted_and_shown() {
 #[test]
 #[ignore = "needs ptrace"]
 fn a_program_has_its_own_name_resolver_files_and_environment() {
-    let script = "echo $(uname -n) {address} $A $CARGO $(tail -n 1 /etc/hosts) $(cat /etc/issue) $PWD; exit 3";
+    let script = "echo $(uname -n) {address} $A $CARGO $(tail -n 1 /etc/hosts) $(cat /etc/issue) $PWD >/dev/fd/2; exit 3";
     let keys =
         ", env.A = '{computer}', files = { 'etc/issue' = 'own' }, every = '8min', exit_codes = [3]";
     let folder = Workspace::new(&host("pc", &(shell(script) + keys)));

@@ -2,7 +2,7 @@
 
 use super::keywords::{KEYS, PARAMETERS};
 use super::memory::browser_memory;
-use super::plan::{BrowserPlan, BrowserPlanExt};
+use super::plan::{BrowserPlan, BrowserPlanExt, ExternalBrowser};
 use super::registry::{check_values, configured};
 use super::service::BrowserService;
 use super::{ports, targets};
@@ -58,6 +58,11 @@ impl Setup for BrowserSetup {
         for host in
             Vec::from_iter(builder.plan.browsers().filter(|&it| builder.plan.runs_program(it)))
         {
+            let own = ExternalBrowser(
+                builder.plan.hosts[host.index()].subnet,
+                builder.plan.workgroup_of(host),
+            );
+            builder.plan.parts.of_mut().push(own);
             builder.plan.remove_part_of_group::<Arc<BrowserPlan>>(host);
         }
     }

@@ -79,6 +79,15 @@ fn build_filter(
     let group = domain.map_or(Some(None), |node| group(builder, node).map(Some));
     let subnet = subnet.map_or(Some(None), |node| builder.subnet(node).map(Some));
     let (group, subnet, plan) = (group?, subnet?, &builder.plan);
+    if (ElectorateFilter { group, subnet }).has_external_browser(plan) {
+        let message = "winstorm cannot see the role and the browse list of an external program";
+        builder.out.refuse(
+            span,
+            message,
+            "select another subnet or domain, or use `program_logged` or a lookup of the 1D name",
+        );
+        return None;
+    }
     // The subnet is not checked, because hosts may move there during the run.
     if !plan.browsers().any(|host| group.is_none_or(|group| plan.workgroup_of(host) == group)) {
         let of = ElectorateFilter { group, subnet: None }.describe(plan);

@@ -17,6 +17,9 @@ const TRACED_TIME_MIN: SimDuration = SimDuration::from_secs(10);
 /// The number of simulation events to spend on each kind of trial.
 const TRIAL_EVENTS: u64 = 4_000_000;
 const QUICK_TRIAL_EVENTS: u64 = 400_000;
+/// The approximate costs, in ordinary events, of starting external programs and of one event in their run.
+const PROGRAM_START_EVENTS: u64 = 100_000;
+const PROGRAM_EVENT_COST: u64 = 100;
 
 /// The number of events above which a quick diagnosis makes no trials and traces only one event in
 /// `QUICK_TRACED_SHARE`, so that it costs little more than one replay.
@@ -162,7 +165,11 @@ impl<'a> Diagnosis<'a> {
     /// The budget is a number of events rather than an amount of real time, so that a diagnosis
     /// gives the same result on every computer.
     pub(super) fn runs_within(&self, events: u64) -> usize {
-        (events / self.result.events.max(1)) as usize
+        let cost = match self.plan.has_programs() {
+            true => PROGRAM_START_EVENTS + self.result.events * PROGRAM_EVENT_COST,
+            false => self.result.events.max(1),
+        };
+        (events / cost) as usize
     }
 
     /// Returns how many replays may be spent on one kind of trial.

@@ -64,7 +64,10 @@ impl InvariantChecker for LeaseChecker {
         );
         let is_relayed = !message.relay.is_unspecified()
             && run.world.adapters(host).any(|it| it.2 == message.relay);
-        if is_relayed || seconds.is_none() && !ends_lease {
+        let lease = address.and_then(|it| self.leases.get(&it));
+        let is_foreign =
+            message.kind == MessageType::Nak && lease.is_some_and(|it| it.server != host);
+        if is_relayed || is_foreign || seconds.is_none() && !ends_lease {
             return;
         }
         if let Some(old) =

@@ -6,7 +6,7 @@
 //! unique names are checked.
 
 use crate::events::ProgramEvent;
-use crate::plan::{describe, program_of};
+use crate::plan::{describe, program_of, pull_partners};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, WallTime};
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
@@ -39,6 +39,8 @@ const CONVERGE: Invariant = Invariant {
 const INTERVALS_TO_CONVERGE: u64 = 5;
 /// The time within which a holder must answer a challenge, which is the shortest wait of any server.
 const CHALLENGE_WAIT: SimDuration = SimDuration::from_millis(500);
+/// The time after which silence counts as a negative answer.
+const ANSWER_WAIT: SimDuration = SimDuration::from_mins(1);
 /// The time by which a name may expire early, because servers count whole seconds from the request.
 const TOLERANCE: SimDuration = SimDuration::from_secs(5);
 
@@ -55,12 +57,14 @@ pub(crate) fn is_wins_server(plan: &Plan, host: HostRef) -> bool {
 }
 
 /// The fields of a unicast name service packet that matter for its meaning.
+#[derive(Clone)]
 pub(crate) struct NameMessage {
     pub key: (NetbiosName, ScopeId),
     /// The operation. All kinds of registration and refresh are [`Opcode::Registration`].
     pub opcode: Opcode,
     /// The result, or `None` for a request.
     pub result: Option<Rcode>,
+    /// The addresses in a request or in a positive response.
     pub addresses: Vec<Ipv4Addr>,
     id: u16,
     is_group: bool,
@@ -76,7 +80,8 @@ impl NameMessage {
         let ((name, scope), record) =
             (packet.name()?, packet.answer.as_ref().or(packet.additional.as_ref()));
         let kind = packet.question.as_ref().map(|it| it.rr_type).or(record.map(|it| it.rr_type));
-        let entries = || record.into_iter().flat_map(|it| it.entries());
+        let is_negative = packet.flags.is_response() && packet.flags.rcode() != Rcode::Ok;
+        let entries = || record.filter(|_| !is_negative).into_iter().flat_map(|it| it.entries());
         (kind != Some(TYPE_NBSTAT)).then(|| NameMessage {
             key: (*name, scope.clone()),
             opcode: match packet.opcode() {
@@ -103,8 +108,8 @@ struct NameChecker {
     interrupted: SortedMap<HostRef, SimTime>,
     /// The last time at which the network had a fault.
     disturbed: SimTime,
-    /// Whether an operator has edited a database or changed the partners of a server.
-    is_edited: bool,
+    /// The oldest query that each server has not answered yet, by name, with its time.
+    unanswered: SortedMap<(HostRef, NetbiosName), (SimTime, NameMessage)>,
     /// The sender and ID of each query that was meant for the name table of a server's own host.
     direct_queries: SortedSet<(Ipv4Addr, u16)>,
     checked: SortedSet<&'static str>,
@@ -115,8 +120,10 @@ struct Server {
     started: SimTime,
     /// The time since which the server has been running without a pause, or [`SimTime::MAX`].
     running_since: SimTime,
-    /// The highest reading of the server's clock.
+    /// The latest reading of the server's clock.
     clock: WallTime,
+    /// Whether the server has lost its disk, or an operator has edited its records or partners.
+    is_edited: bool,
 }
 
 #[derive(Default)]
@@ -169,7 +176,13 @@ impl InvariantChecker for NameChecker {
         // The nodes of a cluster count as one server.
         let server = run.plan.server_on(host).unwrap_or(host);
         let own = self.servers.entry(server).or_default();
-        own.clock = own.clock.max(run.world.host(host.id()).wall(at));
+        let before = std::mem::replace(&mut own.clock, run.world.host(host.id()).wall(at));
+        if own.clock < before {
+            // Setting a clock back does not renew the names that have expired.
+            for name in self.names.values_mut() {
+                name.grants.retain(|_, it| it.server != server || before + TOLERANCE < it.expires);
+            }
+        }
         match (kind, kind.protocol_event(), kind.protocol_event()) {
             (_, Some(WinsProtocolEvent::Up), _) | (.., Some(ProgramEvent::Started)) => {
                 (own.started, own.running_since) = (at, at)
@@ -180,9 +193,19 @@ impl InvariantChecker for NameChecker {
             | (.., Some(ProgramEvent::Ended)) => own.running_since = SimTime::MAX,
             _ => {}
         }
-        if kind.protocol_event::<DatabaseEdited>().is_some() || kind.disk_lost_since().is_some() {
-            self.is_edited = true;
-            self.names.values_mut().for_each(|it| (it.grants, it.releases) = Default::default());
+        if own.running_since == SimTime::MAX || matches!(kind, HostEventKind::QueueFull) {
+            self.unanswered.retain(|key, _| key.0 != server);
+        }
+        let is_edit = kind.protocol_event::<DatabaseEdited>().is_some();
+        if is_edit || kind.disk_lost_since().is_some() {
+            own.is_edited = true;
+            // An edit can replicate to any server that has partners.
+            let is_affected =
+                |it| it == server || is_edit && !pull_partners(run.plan, it).is_empty();
+            for name in self.names.values_mut() {
+                name.grants.retain(|_, it| !is_affected(it.server));
+                name.releases.retain(|_, it| !is_affected(it.0));
+            }
         }
         if let Some(packet) = kind.protocol_event::<ObservedPacket>()
             && let Some(message) =
@@ -192,9 +215,19 @@ impl InvariantChecker for NameChecker {
                 PacketStage::Sent => {
                     self.on_sent(server, &message, *packet.header.destination.ip(), at, run)
                 }
-                PacketStage::Received => self.on_received(&message, *packet.header.source.ip(), at),
+                PacketStage::Received => {
+                    self.on_received(server, &message, *packet.header.source.ip(), at)
+                }
                 PacketStage::Unclaimed => {}
             }
+        }
+    }
+
+    fn time_passed(&mut self, now: SimTime, run: &mut InvariantContext<'_>) {
+        let overdue = self.unanswered.extract_if(.., |_, it| it.0 + ANSWER_WAIT <= now);
+        for ((server, _), (_, query)) in Vec::from_iter(overdue) {
+            self.expire(&query);
+            self.on_answer(server, &query, now, run);
         }
     }
 
@@ -204,7 +237,12 @@ impl InvariantChecker for NameChecker {
 }
 
 impl NameChecker {
-    fn on_received(&mut self, message: &NameMessage, from: Ipv4Addr, at: SimTime) {
+    fn expire(&mut self, message: &NameMessage) {
+        let grants = &mut self.names.entry(message.key.clone()).or_default().grants;
+        grants.retain(|_, it| self.servers[&it.server].clock + TOLERANCE < it.expires);
+    }
+
+    fn on_received(&mut self, server: HostRef, message: &NameMessage, from: Ipv4Addr, at: SimTime) {
         match (message.opcode, message.result, message.is_recursive) {
             (Opcode::Query, None, true) => _ = self.direct_queries.remove(&(from, message.id)),
             (Opcode::Query, None, false) => _ = self.direct_queries.insert((from, message.id)),
@@ -212,6 +250,11 @@ impl NameChecker {
         }
         let Some(name) = self.names.get_mut(&message.key) else { return };
         match (message.opcode, message.result, message.addresses.first()) {
+            (Opcode::Query, None, _)
+                if message.is_recursive && self.servers[&server].running_since <= at =>
+            {
+                self.unanswered.entry((server, message.key.0)).or_insert((at, message.clone()));
+            }
             (Opcode::Release, None, Some(&address)) => _ = name.releasing.insert(address),
             (Opcode::Registration, None, Some(address)) => {
                 name.releases.remove(address);
@@ -236,22 +279,25 @@ impl NameChecker {
         at: SimTime,
         run: &mut InvariantContext<'_>,
     ) {
+        if message.result.is_some() {
+            self.unanswered.remove(&(server, message.key.0));
+        }
+        self.expire(message);
         let name = self.names.entry(message.key.clone()).or_default();
-        name.grants.retain(|_, it| self.servers[&it.server].clock + TOLERANCE < it.expires);
         match (message.opcode, message.result, message.addresses.first()) {
             (Opcode::Query, None, _) => {
                 _ = name.grants.entry(to).and_modify(|it| it.challenged = Some(at))
             }
-            (Opcode::Query, Some(Rcode::Ok | Rcode::NameError), _)
-                if !self.direct_queries.contains(&(to, message.id)) =>
-            {
+            (Opcode::Query, Some(_), _) if !self.direct_queries.contains(&(to, message.id)) => {
                 self.on_answer(server, message, at, run);
             }
             (Opcode::Registration, Some(Rcode::Ok), Some(&address)) if !message.is_group => {
                 self.on_grant(server, message, address, at, run);
             }
-            (Opcode::Release, None, _)
-            | (Opcode::Registration, Some(Rcode::Active | Rcode::Conflict), _) => {
+            (Opcode::Release, None, _) => _ = name.grants.remove(&to),
+            (Opcode::Registration, Some(Rcode::Active | Rcode::Conflict), _)
+                if name.granters.len() > 1 =>
+            {
                 name.grants.remove(&to);
             }
             // A partner that has granted the name too may bring it back.
@@ -293,9 +339,9 @@ impl NameChecker {
         let since = old
             .filter(|it| it.server == server && it.challenged.is_none())
             .map_or(at, |it| it.since);
-        // A TTL of 0 means "forever" (RFC 1001 section 15.1.3.2), but no server keeps that promise.
-        let expires =
-            run.world.host(server.id()).wall(at) + SimDuration::from_secs(message.ttl.into());
+        // A TTL of 0 means "forever" (RFC 1001 section 15.1.3.2).
+        let ttl = if message.ttl == 0 { u32::MAX } else { message.ttl };
+        let expires = run.world.host(server.id()).wall(at) + SimDuration::from_secs(ttl.into());
         name.grants.insert(
             address,
             Grant {
@@ -322,15 +368,18 @@ impl NameChecker {
         run: &mut InvariantContext<'_>,
     ) {
         let (who, what) = (describe(run.plan, server), message.key.0);
-        let action = match message.addresses.first().filter(|_| message.result == Some(Rcode::Ok)) {
+        let action = match message.addresses.first() {
             Some(address) => format!("answers a query for {what} with {address}"),
+            None if message.result.is_none() => {
+                format!("has ignored a query for {what} for {ANSWER_WAIT}")
+            }
             None => format!("answers that {what} is unknown"),
         };
         self.check_grants(server, message, &action, at, run);
         let (name, own) = (&self.names[&message.key], &self.servers[&server]);
         for (address, &(_, released)) in name.releases.iter().filter(|it| it.1.0 == server) {
             self.checked.insert(RELEASED.name);
-            if message.result == Some(Rcode::Ok) && message.addresses.contains(address) {
+            if message.addresses.contains(address) {
                 let restart = if own.started > released {
                     format!(", before its restart at {}", own.started)
                 } else {
@@ -345,10 +394,12 @@ impl NameChecker {
         // Partners may disagree about a name that several hosts hold.
         let mut held = name.grants.iter().filter(|it| !name.releasing.contains(it.0));
         if let (Some((address, grant)), None) = (held.next(), held.next())
-            && let Some(interval) = pull_interval(run.plan, server, grant.server)
+            && let Some(&(_, interval)) =
+                pull_partners(run.plan, server).iter().find(|it| it.0 == grant.server)
             && grant.challenged.is_none()
             && !grant.had_rival
-            && !self.is_edited
+            && !own.is_edited
+            && !self.servers[&grant.server].is_edited
         {
             let source = &self.servers[&grant.server];
             let quiet_since =
@@ -423,15 +474,5 @@ impl NameChecker {
             }
             false
         });
-    }
-}
-
-/// Returns the interval at which `server` pulls from `partner`, if it does so regularly.
-fn pull_interval(plan: &Plan, server: HostRef, partner: HostRef) -> Option<SimDuration> {
-    match program_of(plan, server) {
-        Some(program) => Some(program.wins_partners.as_ref()?.iter().find(|it| it.0 == partner)?.1),
-        None => {
-            plan.wins_of(server)?.pull_from.iter().find(|it| it.host == partner)?.settings.interval
-        }
     }
 }

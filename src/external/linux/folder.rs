@@ -24,10 +24,15 @@ const UNCHANGED: i64 = 1;
 /// The maximum total size of a program's output.
 const OUTPUT_BYTES_MAX: u64 = 32 << 20;
 const LINE_CHARS_MAX: usize = 1000;
+/// The template for the name of a folder.
+const NAME: &str = "winstorm-XXXXXX";
+/// The maximum length of a folder's path, which leaves room for Samba's sockets within 107 bytes.
+const PATH_BYTES_MAX: usize = 70;
 
 /// The contents of a disk, by relative path. A folder precedes its entries.
 pub(super) type Image = SortedMap<PathBuf, Entry>;
 
+/// The bytes of a file. In an image, only the hard links to one file share a value.
 type Contents = Rc<Vec<u8>>;
 
 #[derive(Clone)]
@@ -57,12 +62,14 @@ pub(super) struct Folder {
 impl Folder {
     /// Creates a folder whose disk has `files`, and a copy of the folder `copied`.
     pub(super) fn create(files: &[(String, Vec<u8>)], copied: Option<&Path>) -> io::Result<Folder> {
-        let root =
-            nix::unistd::mkdtemp(&temporary_folder().canonicalize()?.join("winstorm-XXXXXX"))?;
+        let root = nix::unistd::mkdtemp(&temporary_folder().canonicalize()?.join(NAME))?;
         let _removal = Cleanup::new(
             r#"rm -rf "$1" || { chmod -R u+rwx "$1"; rm -rf "$1"; }"#,
             root.as_os_str(),
         )?;
+        if root.as_os_str().len() > PATH_BYTES_MAX {
+            return Err(io::Error::other("the path in TMPDIR is too long for Unix sockets"));
+        }
         let mut initial = Image::new();
         if let Some((parent, name)) = copied.and_then(|it| it.parent().zip(it.file_name())) {
             scan(parent, name.as_ref(), &mut initial, &mut |path, _| {
@@ -120,8 +127,8 @@ impl Folder {
             .find(|it| it.is_file())
     }
 
-    /// Makes the contents of the file with the inode `only`, or of all files, durable. As in a journaling file system,
-    /// the names of all files become durable too.
+    /// Makes the contents of the file with the inode `only`, or of all files, durable. As in a
+    /// journaling file system, the names of all files become durable too.
     pub(super) fn flush(&mut self, only: Option<u64>) -> io::Result<()> {
         let (disk, mut image, mut before) =
             (self.disk(), Image::new(), std::mem::take(&mut self.by_inode));
@@ -130,17 +137,19 @@ impl Folder {
             {
                 return Ok(bytes);
             }
-            let (handle, mut bytes) = match before.remove(&file.ino()) {
-                Some(known) => known,
-                // A file that replaces another one without a flush leaves the old contents.
-                None => (
-                    File::open(disk.join(path))?,
-                    contents(&self.durable, path).unwrap_or_default(),
-                ),
-            };
+            let (handle, mut bytes) =
+                match before.remove(&file.ino()).or_else(|| self.by_inode.remove(&file.ino())) {
+                    Some(known) => known,
+                    // A file that replaces another one without a flush leaves the old contents.
+                    None => (
+                        File::open(disk.join(path))?,
+                        contents(&self.durable, path).unwrap_or_default().to_vec().into(),
+                    ),
+                };
             if only.is_none_or(|it| it == file.ino()) || self.synchronous.contains_key(&file.ino())
             {
-                bytes = fs::read(disk.join(path))?.into();
+                let current = fs::read(disk.join(path))?;
+                bytes = if current == *bytes { bytes } else { current.into() };
             }
             self.by_inode.insert(file.ino(), (handle, bytes.clone()));
             Ok(bytes)
@@ -176,6 +185,7 @@ impl Folder {
 
     pub(super) fn restore(&mut self, image: &Image) -> io::Result<()> {
         empty(&self.disk())?;
+        let mut written = SortedMap::new();
         for (name, entry) in image {
             let path = self.disk().join(name);
             fs::create_dir_all(path.parent().expect("the path is on the disk"))?;
@@ -186,6 +196,10 @@ impl Folder {
                     fs::set_permissions(path, Permissions::from_mode(permissions.mode() | 0o700))?;
                 }
                 Entry::File(permissions, bytes) => {
+                    if let Some(other) = written.insert(Rc::as_ptr(bytes), path.clone()) {
+                        fs::hard_link(other, path)?;
+                        continue;
+                    }
                     fs::write(&path, &**bytes)?;
                     if self.is_initial(name, bytes) {
                         File::open(&path)?.set_modified(
@@ -229,7 +243,9 @@ impl Folder {
         let text = String::from_utf8_lossy(bytes.drain(..end).as_slice()).into_owned();
         // The folder has another name in each run.
         let text = self.paths().iter().fold(text, |text, (name, path)| text.replace(path, name));
-        Ok(text.lines().map(printable).filter(|it| it.contains(char::is_alphanumeric)).collect())
+        let text =
+            text.replace(&*self.root.file_name().unwrap_or_default().to_string_lossy(), NAME);
+        Ok(text.lines().map(printable).filter(|it| !it.is_empty()).collect())
     }
 
     fn paths(&self) -> [(&'static str, String); 2] {

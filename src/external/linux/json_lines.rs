@@ -109,6 +109,8 @@ impl LineProgram {
         {
             event[key] = value.into();
         }
+        let (_, subnet, address) = cx.adapter();
+        (event["address"], event["broadcast"]) = (json!(address), json!(cx.broadcast_of(subnet)));
         self.watchdog.watch(self.child.id() as i32);
         let line = self.exchange(&event);
         self.watchdog.check()?;
@@ -121,6 +123,9 @@ impl LineProgram {
                 "printed `{start}`, which is not a valid reply: {why}"
             )))
         };
+        if !line.trim_ascii().starts_with(b"{") {
+            return Err(invalid(&"messages belong on standard error"));
+        }
         let reply: Reply = serde_json::from_slice(&line).map_err(|it| invalid(&it))?;
         if reply.turn != self.turn {
             return Err(invalid(&format_args!("`turn` must be {}", self.turn)));

@@ -5,7 +5,7 @@ use super::installation::{command, run_to_end};
 use super::json_lines::LineProgram;
 use super::supervision::Failure;
 use super::trace::{Datagram, Interface, System};
-use crate::events::{Logs, ProgramEvent};
+use crate::events::{Logs, ProgramEvent, likely_complaint};
 use crate::plan::{ProgramPlan, SERVICE, program_of};
 use serde_json::json;
 use std::any::Any;
@@ -13,7 +13,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::{fmt, fs, io};
-use winstorm_base::{ActorId, CpuWork, Now, SimDuration, SimTime, SortedSet, WallTime};
+use winstorm_base::{ActorId, CpuWork, Now, SimDuration, SimTime, SortedSet, WallTime, hash_bytes};
 use winstorm_scenario::{HostRef, WorldBuilder};
 use winstorm_sim::net::{Station, StreamEvent, SubnetId, TcpConfig, TcpStreamId};
 use winstorm_sim::{
@@ -26,6 +26,8 @@ const WRITE_BACK: SimDuration = SimDuration::from_secs(30);
 const STOP_TIMEOUT: SimDuration = SimDuration::from_secs(90);
 /// The maximum number of turns at one instant of simulated time.
 const SIMULTANEOUS_TURNS_MAX: u32 = 100_000;
+/// The maximum number of timeouts in one simulated second. It permits polling every millisecond.
+const TIMEOUTS_PER_SECOND_MAX: u32 = 2000;
 
 /// The defaults of Linux; see tcp(7).
 const TCP: TcpConfig = TcpConfig {
@@ -100,7 +102,9 @@ struct ProgramService {
     killed_at: Option<SimTime>,
     written_back_until: SimTime,
     /// The time of the latest turn, and the number of turns at that time.
-    turns: (SimTime, u32),
+    turns: (u64, u32),
+    /// The second of the latest timeout, and the number of timeouts in that second.
+    timeouts: (u64, u32),
     /// The UDP ports that the program has bound, on each subnet of the host.
     ports: SortedSet<(SubnetId, u16)>,
 }
@@ -117,7 +121,10 @@ impl Service for ProgramService {
     }
 
     fn process(&self) -> Option<ServiceProcess> {
-        Some(ServiceProcess { name: SERVICE, runs: self.running.is_some() })
+        Some(ServiceProcess {
+            name: SERVICE,
+            runs: self.running.is_some() || self.starts_at.is_some(),
+        })
     }
 
     fn boot(&mut self, cx: &mut HostContext<'_>) {
@@ -126,6 +133,7 @@ impl Service for ProgramService {
     }
 
     fn crash(&mut self, cx: &mut HostContext<'_>) {
+        self.starts_at = None;
         self.end(cx);
     }
 
@@ -153,7 +161,8 @@ impl Service for ProgramService {
     }
 
     fn refuses_connection(&self, port: u16, at: Ipv4Addr, _: &Host) -> bool {
-        !matches!(&self.running, Some(Running::Traced(it)) if it.sockets.listener(SocketAddrV4::new(at, port)).is_some())
+        let Some(Running::Traced(system)) = &self.running else { return true };
+        system.sockets.listener(SocketAddrV4::new(at, port)).is_none()
     }
 
     fn on_stream_event(
@@ -181,9 +190,15 @@ impl Service for ProgramService {
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
         if self.running.is_none() {
             self.restart(cx);
-            cx.emit_event(ServiceControlEvent { name: SERVICE, runs: self.running.is_some() });
         } else if self.killed_at.is_some_and(|it| it <= cx.time()) {
             self.end(cx);
+        } else if count_in(&mut self.timeouts, cx.time().0 / 1_000_000_000)
+            > TIMEOUTS_PER_SECOND_MAX
+        {
+            let cause = format!(
+                "spun: it woke up over {TIMEOUTS_PER_SECOND_MAX} times in a simulated second"
+            );
+            self.finish_turn(Err(Failure::Program(cause)), cx);
         } else {
             self.turn(cx);
         }
@@ -274,9 +289,7 @@ impl ProgramService {
         let mut rng =
             cx.rng_factory().stream(&format!("host/{}/program/{}", self.name, self.starts));
         self.running = Some(if program.uses_json_lines {
-            let ((_, subnet, address), seed) = (cx.adapter(), rng.next_u64() as u32);
-            let broadcast = cx.broadcast_of(subnet);
-            let boot = json!({ "type": "boot", "host": self.name, "address": address, "broadcast": broadcast, "seed": seed });
+            let boot = json!({ "type": "boot", "host": self.name, "seed": rng.next_u64() as u32 });
             Running::Lines(Box::new(LineProgram::start(command, folder, boot, program.turn_limit)?))
         } else {
             Running::Traced(Box::new(System::start(
@@ -322,8 +335,7 @@ impl ProgramService {
         let (folder, is_stopping) =
             (self.folder.as_mut().expect("the host has booted"), self.killed_at.is_some());
         let has_ended = loop {
-            self.turns = (now.time, if self.turns.0 == now.time { self.turns.1 + 1 } else { 1 });
-            if self.turns.1 > SIMULTANEOUS_TURNS_MAX {
+            if count_in(&mut self.turns, now.time.0) > SIMULTANEOUS_TURNS_MAX {
                 return Err(Failure::Program(
                     "spun: it kept causing events without letting time pass".into(),
                 ));
@@ -350,8 +362,10 @@ impl ProgramService {
         self.update_ports(cx);
         if has_ended {
             self.end(cx);
-            cx.emit_event(ServiceControlEvent { name: SERVICE, runs: false });
             self.starts_at = self.program.every.filter(|_| !is_stopping).map(|it| now.time + it);
+            if self.starts_at.is_none() {
+                cx.emit_event(ServiceControlEvent { name: SERVICE, runs: false });
+            }
         }
         Ok(())
     }
@@ -365,9 +379,12 @@ impl ProgramService {
                 Ok(lines) => (lines.unwrap_or_default(), result),
                 Err(failure) => (Vec::new(), Err(failure)),
             };
-        let last =
-            lines.last().map(|it| format!("; its last output was `{it}`")).unwrap_or_default();
+        let earlier = cx.shared::<Logs>().0.entry(host).or_default().len();
         for line in lines {
+            // The output of a failed turn can depend on the real time at which the turn was cut off.
+            if result.is_ok() {
+                cx.fold(hash_bytes(line.as_bytes()));
+            }
             cx.shared::<Logs>().0.entry(host).or_default().push((at, line.clone()));
             cx.emit_event(ProgramEvent::Logged(line));
         }
@@ -375,7 +392,9 @@ impl ProgramService {
         self.running = None;
         match failure {
             Failure::Program(cause) => {
-                cx.emit_event(ProgramEvent::Failed(cause + &last));
+                let quoted = likely_complaint(&cx.shared::<Logs>().0[&host][earlier..])
+                    .map(|it| format!(" after printing `{}`", it.1));
+                cx.emit_event(ProgramEvent::Failed(cause + &quoted.unwrap_or_default()));
                 cx.halt(Halt::Failed);
             }
             Failure::System(error) => cx.halt(Halt::Error(format!("cannot run {self:?}: {error}"))),
@@ -419,6 +438,12 @@ impl ProgramService {
         }
         self.ports = ports;
     }
+}
+
+/// Counts an occurrence in `period`, and returns the number of occurrences since the period changed.
+fn count_in(counter: &mut (u64, u32), period: u64) -> u32 {
+    *counter = (period, if counter.0 == period { counter.1 + 1 } else { 1 });
+    counter.1
 }
 
 fn interfaces(cx: &HostContext<'_>) -> Vec<Interface> {

@@ -137,10 +137,10 @@ fn host_boxes(plan: &Plan, topologies: &[Topology]) -> Vec<Node> {
             let own = own.filter(|_| hosts.iter().all(|it| roles.get(&it.0) == own));
             let detail = match (own, hosts.len()) {
                 (Some(roles), 1) => {
-                    format!("{}, {}", roles.join(", "), plan.group_of(first).profile)
+                    format!("{}, {}", roles.join(", "), plan.system_of(first))
                 }
                 (Some(roles), _) => roles.join(", "),
-                (None, 1) => plan.group_of(first).profile.to_string(),
+                (None, 1) => plan.system_of(first),
                 (None, _) => String::new(),
             };
             let name = if hosts.len() == 1 { plan.name_of(first) } else { name };

@@ -14,7 +14,7 @@ use winstorm_sim::disk::DiskParams;
 /// lines that protocols contributed for the host.
 pub fn host_row(plan: &Plan, host: HostRef, text: Vec<String>) -> Cells {
     let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));
-    let mut lines = vec![format!("{}, {}", group.profile, boot(plan, own))];
+    let mut lines = vec![format!("{}, {}", plan.system_of(host), boot(plan, own))];
     if plan.has_random_timer_phase(host) {
         lines.push("periodic timers start at a random phase".to_string());
     } else if let Some(phase) = group.timer_phase {

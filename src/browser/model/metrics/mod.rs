@@ -13,6 +13,7 @@ use super::events::{
     AdapterEvent, BrowserId, Electorate, EventKind, InvariantViolated, SessionBytes,
 };
 use super::plan::BrowsingHosts;
+use super::plan::ElectorateFilter;
 use crate::ListKind;
 use crate::describe::describe_election_cause;
 use crate::model::plan::BrowserPlanExt;
@@ -161,6 +162,14 @@ impl Collector for BrowserCollector {
         let mut all = Vec::from_iter(&self.census.electorates);
         // A client may have called an election on a subnet where the domain has no hosts.
         all.retain(|electorate| electorate.mastership.has_had_members());
+        all.retain(|ElectorateState { electorate, .. }| {
+            let only = ElectorateFilter { group: Some(electorate.group), subnet: Some(electorate.subnet) };
+            let is_unknown = only.has_external_browser(&self.plan);
+            out.warnings.extend(is_unknown.then(|| format!(
+                "masters and browse lists{} are not measured, because an external program is a browser there; \
+                 without smbd, no host can fetch its list", only.describe(&self.plan))));
+            !is_unknown
+        });
         sort_by_key(&mut all, |electorate| &electorate.electorate);
         self.draw(&all, out);
         for ElectorateState { electorate, mastership, .. } in &all {

@@ -70,6 +70,10 @@ pub(super) fn unsupported<T>(what: &str) -> Answer<T> {
     Err(CallError::Fatal(Failure::Program(format!("{what}, which winstorm cannot simulate"))))
 }
 
+pub(super) fn total_length(buffers: &[Buffer]) -> u64 {
+    buffers.iter().fold(0, |sum, it| it[1].saturating_add(sum))
+}
+
 pub(super) fn to_bytes(words: &[u64]) -> Vec<u8> {
     words.iter().flat_map(|it| it.to_le_bytes()).collect()
 }

@@ -88,7 +88,7 @@ intercept! { |call, [a, b, c, d, e, f]|
         libc::AF_UNIX => Ok(Outcome::PassOn),
         _ => Err(Errno::EOPNOTSUPP.into()),
     },
-    SYS_bind => call.on_socket(Call::bind),
+    SYS_bind => call.bind(),
     SYS_listen => call.on_socket(Call::listen),
     SYS_getsockname | SYS_getpeername => call.on_socket(Call::socket_name),
     SYS_setsockopt => call.on_socket(Call::set_option),

@@ -1,15 +1,22 @@
 //! The system calls that open, read and flush files, and those that supply random bytes.
 
-use super::call::{Answer, Buffer, COPY_BYTES_MAX, Call, Outcome, SUCCESS, to_bytes};
+use super::call::{Answer, Buffer, COPY_BYTES_MAX, Call, Outcome, SUCCESS, to_bytes, total_length};
 use super::system::Wait;
 use std::ffi::OsStr;
-use std::fs::File;
+use std::fs::{self, File};
+use std::ops::Range;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::Path;
 
 /// The device numbers of `/dev/random` and `/dev/urandom`.
 const RANDOM_DEVICES: [u64; 2] = [libc::makedev(1, 8), libc::makedev(1, 9)];
+
+/// The paths of standard output, and those of standard error.
+const OUTPUT_PATHS: [[&str; 3]; 2] = [
+    ["/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"],
+    ["/dev/stderr", "/dev/fd/2", "/proc/self/fd/2"],
+];
 
 impl Call<'_> {
     /// Handles `open` and `openat`, whose path is the argument at `index`.
@@ -18,7 +25,7 @@ impl Call<'_> {
         let path = self.process.tracee.read_string(address);
         let is_synchronous = flags & libc::O_DSYNC != 0;
         if let Some(descriptor) =
-            [&b"/dev/stdout"[..], b"/dev/stderr"].iter().position(|it| *it == path)
+            OUTPUT_PATHS.iter().position(|all| all.iter().any(|it| it.as_bytes() == path))
         {
             // Opening the output file again could truncate it.
             return Ok(Outcome::Return(
@@ -71,8 +78,7 @@ impl Call<'_> {
     }
 
     pub(super) fn fill_randomly(&mut self, buffers: &[Buffer]) -> Answer {
-        let length =
-            buffers.iter().fold(0, |sum, it| it[1].saturating_add(sum)).min(COPY_BYTES_MAX);
+        let length = total_length(buffers).min(COPY_BYTES_MAX);
         let bytes = self.system.random_bytes(length as usize);
         Ok(Outcome::Return(self.scatter(buffers, &bytes)? as i64))
     }
@@ -83,15 +89,29 @@ impl Call<'_> {
         SUCCESS
     }
 
-    /// Handles `msync`, which flushes every file, because finding the mapped one takes longer.
+    /// Handles `msync`.
     pub(super) fn flush_mapping(&mut self) -> Answer {
-        // Portable databases follow `fdatasync` with `msync`, which Linux does not need.
-        let is_redundant = self.process.previous_call == libc::SYS_fdatasync;
-        if is_redundant || self.arguments[2] as i32 & libc::MS_SYNC == 0 {
-            SUCCESS
-        } else {
-            self.flush_all()
+        let ([address, _, flags, ..], pid) = (self.arguments, self.process.tracee.pid);
+        let file_of = |range: &Range<u64>| {
+            let link = range
+                .contains(&address)
+                .then(|| format!("/proc/{pid}/map_files/{:x}-{:x}", range.start, range.end))?;
+            Some((range.clone(), fs::read_link(link).and_then(fs::metadata).ok()?.ino()))
+        };
+        let search = || {
+            fs::read_to_string(format!("/proc/{pid}/maps")).ok()?.lines().find_map(|line| {
+                let mut bounds =
+                    line.split(['-', ' ']).map_while(|it| u64::from_str_radix(it, 16).ok());
+                file_of(&(bounds.next()?..bounds.next()?))
+            })
+        };
+        if flags as i32 & libc::MS_SYNC != 0
+            && let Some((range, inode)) = file_of(&self.process.flushed_mapping).or_else(search)
+        {
+            self.process.flushed_mapping = range;
+            self.folder.flush(Some(inode))?;
         }
+        SUCCESS
     }
 
     pub(super) fn flush_all(&mut self) -> Answer {

@@ -2,7 +2,7 @@
 //!
 //! A seccomp filter stops the program at each system call that involves time, randomness, process
 //! IDs, waiting or the network, and winstorm answers the call through `ptrace`. All other calls go
-//! to the kernel. Only one process runs at a time, and simulated time stands still while it runs.
+//! to the kernel. Only one process runs at a time, and simulated time is stopped while it runs.
 //!
 //! A call that would block is tried without blocking. If it cannot complete, the process stays
 //! stopped until its deadline, or until something else happens on its host; it then repeats the call.

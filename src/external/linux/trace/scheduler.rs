@@ -19,7 +19,7 @@ use winstorm_base::{Now, RngStream, SimDuration, SortedMap};
 const ID_MIN: u64 = 5_000_000;
 /// The result with which the kernel restarts a call, or fails it with `EINTR`, as `SA_RESTART` says.
 const ERESTARTSYS: i64 = 512;
-/// One turn in this many runs unpinned, which lets the kernel move the thread to an idle processor.
+/// The interval between turns that run unpinned. They let the kernel move the thread to an idle processor.
 const UNPINNED_EVERY: u64 = 128;
 
 impl System {
@@ -150,7 +150,12 @@ impl System {
                 }
                 Stop::Ended(status) if is_crash(status) => return Err(Failure::exited(status)),
                 Stop::Ended(status) => {
-                    self.status = self.status.or((process.id == self.first_id).then_some(status));
+                    let is_last = self.processes.is_empty() && status.code().is_some();
+                    if process.id == self.first_id
+                        || is_last && self.status.is_some_and(|it| it.success())
+                    {
+                        self.status = Some(status);
+                    }
                     self.wake_all();
                     return Ok(None);
                 }
@@ -169,10 +174,7 @@ impl System {
         repeated: Option<Wait>,
     ) -> Result<Option<State>, Failure> {
         let (number, arguments) = process.tracee.call();
-        let answer =
-            dispatch(&mut Call { system: self, process, folder, number, arguments, repeated });
-        process.previous_call = number;
-        match answer {
+        match dispatch(&mut Call { system: self, process, folder, number, arguments, repeated }) {
             Ok(Outcome::PassOn) => process.tracee.pass_on()?,
             Ok(Outcome::Return(result)) => process.tracee.complete(result)?,
             Ok(Outcome::Suspend(state)) => return Ok(Some(state)),

@@ -3,7 +3,7 @@
 //! IPv4 and netlink sockets are simulated. Unix sockets are real, but reach only paths in the host's
 //! folder, because a service of the real machine could send packets on the program's behalf.
 
-use super::call::{Answer, Buffer, Call, Outcome, SUCCESS, to_bytes, unsupported};
+use super::call::{Answer, Buffer, Call, Outcome, SUCCESS, to_bytes, total_length, unsupported};
 use super::interfaces::{
     Interface, NETLINK_PORT, answer_netlink, decode_address, encode_address, encode_netlink_address,
 };
@@ -71,11 +71,13 @@ impl Call<'_> {
         self.simulated()?.map_or(Ok(Outcome::PassOn), |id| handler(self, id))
     }
 
-    pub(super) fn bind(&mut self, id: SocketId) -> Answer {
+    pub(super) fn bind(&mut self) -> Answer {
+        let address = self.read(self.arguments[1], (self.arguments[2] as u32).into())?;
+        let Some(id) = self.simulated()? else { return self.pass_on_if_local(&address) };
         if matches!(self.get(id).protocol, Protocol::Udp | Protocol::Tcp) {
             // The program may just have closed another socket that had the port.
             self.system.sockets.exchange()?;
-            self.system.sockets.bind(id, decode_address(&self.read(self.arguments[1], 8)?)?)?;
+            self.system.sockets.bind(id, decode_address(&address)?)?;
             self.ensure_bound(id)?;
         }
         SUCCESS
@@ -215,9 +217,13 @@ impl Call<'_> {
     fn pass_on_if_local(&self, address: &[u8]) -> Answer {
         let Some(path) = address.get(2..) else { return Ok(Outcome::PassOn) };
         let path = OsStr::from_bytes(path.split(|&it| it == 0).next().unwrap_or_default());
-        let resolved =
-            Path::new(&format!("/proc/{}/cwd", self.process.tracee.pid)).join(path).canonicalize();
-        match !path.is_empty() && resolved.is_ok_and(|it| it.starts_with(self.folder.root())) {
+        let full = Path::new(&format!("/proc/{}/cwd", self.process.tracee.pid)).join(path);
+        // A socket that is being bound does not exist yet.
+        let resolved = full
+            .ancestors()
+            .nth((self.number == libc::SYS_bind).into())
+            .and_then(|it| it.canonicalize().ok());
+        match !path.is_empty() && resolved.is_some_and(|it| it.starts_with(self.folder.root())) {
             true => Ok(Outcome::PassOn),
             false => Err(Errno::ENOENT.into()),
         }
@@ -233,7 +239,7 @@ impl Call<'_> {
         else {
             return self.pass_on_if_local(&address);
         };
-        let length = buffers.iter().fold(0, |sum, it| it[1].saturating_add(sum));
+        let length = total_length(buffers);
         if length > DATAGRAM_BYTES_MAX {
             return Err(Errno::EMSGSIZE.into());
         }
@@ -319,6 +325,13 @@ impl Call<'_> {
         if let Some(error) = socket.error.take() {
             return Err(error.into());
         } else if protocol == Protocol::Tcp {
+            if has(libc::MSG_WAITALL) && socket.state != TcpState::Closed && self.may_block(flags) {
+                let count = self.stage(&[0; 8])?;
+                self.execute(libc::SYS_ioctl, &[self.arguments[0], libc::FIONREAD, count])?;
+                if self.read_words::<1>(count)?[0] < total_length(buffers) {
+                    return self.wait_for_input(timeout);
+                }
+            }
             return self.pass_on_when_readable(flags, timeout);
         } else if has(libc::MSG_ERRQUEUE) {
             return Err(Errno::EAGAIN.into());
@@ -371,6 +384,10 @@ impl Call<'_> {
             return Err(Errno::EACCES.into());
         }
         self.ensure_bound(id)?;
+        if self.get(id).peer.is_some() {
+            // Datagrams that the program has sent with `write` go first.
+            self.system.sockets.exchange()?;
+        }
         let sockets = &mut self.system.sockets;
         let info = control.strip_prefix(&*to_bytes(&PACKET_INFO_HEADER)).unwrap_or_default();
         let is_chosen = |it: &&Interface| {

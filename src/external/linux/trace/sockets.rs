@@ -24,6 +24,7 @@ use winstorm_sim::net::{StreamEvent, TcpStreamId};
 const UNREAD_MAX: usize = 256;
 /// The maximum number of packets and other requests to the network in one turn.
 const OUTPUTS_MAX: usize = 100_000;
+const SHUT_DOWN: PollFlags = PollFlags::from_bits_retain(libc::POLLRDHUP);
 const EPHEMERAL_PORTS: std::ops::Range<u16> = 32768..61000;
 pub(super) const UNBOUND: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
 
@@ -361,23 +362,28 @@ impl Sockets {
         }
         let watched = self.all.iter().filter_map(|(&id, it)| {
             let is_connecting = it.state == TcpState::Connecting;
-            let events = if is_connecting { PollFlags::empty() } else { PollFlags::POLLIN };
+            let events =
+                if is_connecting { PollFlags::empty() } else { PollFlags::POLLIN | SHUT_DOWN };
             Some((id, PollFd::new(it.end.as_ref()?.as_fd(), events)))
         });
         let (ids, mut ends): (Vec<_>, Vec<_>) = watched.unzip();
         while poll(&mut ends, PollTimeout::ZERO) == Err(Errno::EINTR) {}
-        let ready = ids.into_iter().zip(ends).filter(|(_, it)| it.any() == Some(true));
-        Vec::from_iter(ready.map(|it| it.0)).into_iter().for_each(|id| self.read_written(id));
+        let ready = ids.into_iter().zip(ends).filter(|(_, it)| it.any() != Some(false));
+        for (id, events) in Vec::from_iter(ready.map(|(id, it)| (id, it.revents()))) {
+            self.read_written(id, events == Some(PollFlags::POLLIN));
+        }
         self.check_volume()
     }
 
-    /// Sends what the program has written to a socket with `write`.
-    fn read_written(&mut self, id: SocketId) {
+    /// Sends what the program has written to a socket with `write`. If the socket is known to be
+    /// open, an empty message is a datagram and not the end.
+    fn read_written(&mut self, id: SocketId, is_open: bool) {
         let mut buffer = vec![0; 1 << 16];
         loop {
             let Socket { end: Some(end), protocol, state, peer, .. } = self.get(id) else { return };
             let bytes = match end.read(&mut buffer) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
+                Ok(0) if is_open => Vec::new(),
                 Ok(0) | Err(_) => return self.close(id),
                 Ok(length) => buffer[..length].to_vec(),
             };

@@ -18,7 +18,8 @@ pub(in crate::linux) struct System {
     pub(super) first_id: i32,
     pub(super) next_id: i32,
     pub sockets: Sockets,
-    /// The exit status of the first process, once it has ended.
+    /// The exit status of the first process, once it has ended. If that process succeeds before the
+    /// others, as that of a daemon does, the status of the last process replaces it.
     pub status: Option<ExitStatus>,
     pub(super) host_name: String,
     pub(super) now: Now,
@@ -47,8 +48,8 @@ pub(super) struct Process {
     pub processor: Option<usize>,
     /// The address of the constant that `getpid` returns, once that function has been patched.
     pub id_address: Option<u64>,
-    /// The number of the last intercepted call.
-    pub previous_call: libc::c_long,
+    /// The addresses of the mapping that was flushed last, which saves searching for it again.
+    pub flushed_mapping: std::ops::Range<u64>,
 }
 
 #[derive(Copy, Clone)]
@@ -118,7 +119,7 @@ impl System {
             clock_table: parent.and_then(|it| it.clock_table),
             suspends_parent: false,
             id_address: parent.and_then(|it| it.id_address),
-            previous_call: -1,
+            flushed_mapping: 0..0,
             processor: parent.and_then(|it| it.processor),
         }
     }
