@@ -125,7 +125,8 @@ impl History {
         let owner =
             plan.host_refs().find(|it| plan.hosts[it.index()].computer.as_bytes() == name.base());
         let lacks_address = |it: HostRef| {
-            world.host(it.id()).is_running() && world.host(it.id()).address().is_unspecified()
+            let own = world.host(it.id());
+            own.is_running() && (own.address().is_unspecified() || own.address().is_link_local())
         };
         // A negative answer needs no further explanation if the name's owner is down.
         let answer = self.answers.get(&(client, name)).filter(|it| it.1 >= started);
@@ -159,7 +160,22 @@ impl History {
         let subnet = |it: HostRef| world.host(it.id()).subnet();
         let broadcasts = wins.is_empty() && plan.nbt_of(client).is_some();
         match (answer, owner.filter(|_| broadcasts)) {
-            (Some(answer), _) => self.wrong_answer(client, name, answer, inquiry),
+            (Some(answer), _) => {
+                self.wrong_answer(client, name, answer, inquiry);
+                // The owner's registration may never have arrived.
+                let to = SocketAddrV4::new(plan.server_address(answer.0), name_service::PORT);
+                if let Some(from) = owner.filter(|_| !self.decisions.contains_key(&name))
+                    && let Some(&since) = self.sent.get(&from).and_then(|it| it.get(&to))
+                {
+                    inquiry.ask(&Unreachable {
+                        from,
+                        to: *to.ip(),
+                        port: Port::Udp(to.port()),
+                        since,
+                        until: answer.1,
+                    });
+                }
+            }
             (None, Some(owner)) if subnet(owner) != subnet(client) => {
                 let owner = plan.name_of(owner);
                 let summary = format!(

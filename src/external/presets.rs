@@ -179,6 +179,8 @@ fn nmbd(config: &mut Configuration<'_, '_>) {
         );
     } else if config.entry.switch("nbt") == Some(false) {
         config.refuse("nmbd always uses NetBIOS", "remove `nbt = false`");
+    } else if !config.own[0].is_empty() && config.entry.get("browser").is_none() {
+        config.refuse("a host with its own smb.conf must state whether it is a browser", "add `browser = true`, unless the file has `local master = no`; then add `browser = false`");
     }
     let (plan, entry) = (&config.builder.plan, config.entry);
     let (browser, role) = (entry.inner("browser"), entry.inner("nbt").text("role"));
@@ -190,14 +192,12 @@ fn nmbd(config: &mut Configuration<'_, '_>) {
         ),
         format!("wins server = {}", config.wins_servers().join(" ")),
         format!(
-            "domain master = {}",
-            browser.switch("domain_master").unwrap_or(role == Some("pdc"))
-        ),
-        format!(
             "local master = {}",
             is_browser && browser.text("maintain_server_list") != Some("no")
         ),
     ];
+    let is_domain_master = browser.switch("domain_master").or(role.map(|it| it == "pdc"));
+    lines.extend(is_domain_master.map(|it| format!("domain master = {it}")));
     lines.extend(browser.count("os_level").map(|it| format!("os level = {it}")));
     lines.extend(browser.switch("preferred_master").map(|it| format!("preferred master = {it}")));
     lines.extend(matches!(role, Some("pdc" | "bdc")).then(|| "domain logons = yes".into()));

@@ -32,9 +32,9 @@ pub(super) struct ElectorateFilter {
     pub subnet: Option<SubnetId>,
 }
 
-/// A subnet and workgroup in which an external program is a browser. Its role and its list are unknown.
-#[derive(Debug)]
-pub(super) struct ExternalBrowser(pub SubnetId, pub NetbiosName);
+/// A subnet on which an external program is a browser. Its workgroup, role and list are unknown.
+#[derive(PartialEq, Debug)]
+pub(super) struct ExternalBrowser(pub SubnetId);
 
 impl ElectorateFilter {
     pub(super) const ALL: ElectorateFilter = ElectorateFilter { group: None, subnet: None };
@@ -49,13 +49,6 @@ impl ElectorateFilter {
         let of = self.group.map(|group| format!(" of {}", group.text()));
         let on = self.subnet.map(|on| format!(" on {}", plan.subnets[on.index()].name));
         of.into_iter().chain(on).collect()
-    }
-
-    /// Returns whether an external program is a browser in one of the selected electorates.
-    pub(super) fn has_external_browser(self, plan: &WorldPlan) -> bool {
-        plan.parts.of().iter().any(|&ExternalBrowser(subnet, group)| {
-            self.group.is_none_or(|it| it == group) && self.subnet.is_none_or(|it| it == subnet)
-        })
     }
 }
 

@@ -58,10 +58,7 @@ impl Setup for BrowserSetup {
         for host in
             Vec::from_iter(builder.plan.browsers().filter(|&it| builder.plan.runs_program(it)))
         {
-            let own = ExternalBrowser(
-                builder.plan.hosts[host.index()].subnet,
-                builder.plan.workgroup_of(host),
-            );
+            let own = ExternalBrowser(builder.plan.hosts[host.index()].subnet);
             builder.plan.parts.of_mut().push(own);
             builder.plan.remove_part_of_group::<Arc<BrowserPlan>>(host);
         }

@@ -2,7 +2,7 @@
 //! `domain-master of corp`, and reads the subnet and domain that a keyword applies to.
 
 use super::events::BrowserStatus;
-use super::plan::{BrowserPlanExt, ElectorateFilter};
+use super::plan::{BrowserPlanExt, ElectorateFilter, ExternalBrowser};
 use super::service::browser_statuses;
 use crate::BrowserRole;
 use std::sync::Arc;
@@ -79,12 +79,12 @@ fn build_filter(
     let group = domain.map_or(Some(None), |node| group(builder, node).map(Some));
     let subnet = subnet.map_or(Some(None), |node| builder.subnet(node).map(Some));
     let (group, subnet, plan) = (group?, subnet?, &builder.plan);
-    if (ElectorateFilter { group, subnet }).has_external_browser(plan) {
+    if plan.parts.of().iter().any(|&ExternalBrowser(on)| subnet.is_none_or(|it| it == on)) {
         let message = "winstorm cannot see the role and the browse list of an external program";
         builder.out.refuse(
             span,
             message,
-            "select another subnet or domain, or use `program_logged` or a lookup of the 1D name",
+            "select another subnet, or use `program_logged` or a lookup of the 1D name",
         );
         return None;
     }

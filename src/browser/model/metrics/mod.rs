@@ -13,10 +13,9 @@ use super::events::{
     AdapterEvent, BrowserId, Electorate, EventKind, InvariantViolated, SessionBytes,
 };
 use super::plan::BrowsingHosts;
-use super::plan::ElectorateFilter;
 use crate::ListKind;
 use crate::describe::describe_election_cause;
-use crate::model::plan::BrowserPlanExt;
+use crate::model::plan::{BrowserPlanExt, ExternalBrowser};
 use crate::wire::browse::FrameKind;
 use census::{BrowserCensus, ElectorateState};
 use gauge::ShareGauge;
@@ -163,11 +162,10 @@ impl Collector for BrowserCollector {
         // A client may have called an election on a subnet where the domain has no hosts.
         all.retain(|electorate| electorate.mastership.has_had_members());
         all.retain(|ElectorateState { electorate, .. }| {
-            let only = ElectorateFilter { group: Some(electorate.group), subnet: Some(electorate.subnet) };
-            let is_unknown = only.has_external_browser(&self.plan);
+let is_unknown = self.plan.parts.of().contains(&ExternalBrowser(electorate.subnet));
             out.warnings.extend(is_unknown.then(|| format!(
-                "masters and browse lists{} are not measured, because an external program is a browser there; \
-                 without smbd, no host can fetch its list", only.describe(&self.plan))));
+                "masters and browse lists of {} are not measured, because an external program is a browser there; \
+                 without smbd, no host can fetch its list", describe_electorate(&self.plan, electorate))));
             !is_unknown
         });
         sort_by_key(&mut all, |electorate| &electorate.electorate);
