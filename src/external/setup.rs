@@ -14,8 +14,8 @@ use winstorm_scenario::document::{Item, Table, Toml};
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::{ProgramIdentity, Topology};
 use winstorm_scenario::{
-    Assumption, Diagnostic, ExplainSections, HostProfile, HostRef, MemoryUse, Plan, PlanBuilder,
-    ReadPass, RunsProgram, Setup, WorldBuilder, WorldPlan, values,
+    Assumption, Diagnostic, ExplainSections, HostRef, MemoryUse, Plan, PlanBuilder, ReadPass,
+    RunsProgram, Setup, WorldBuilder, WorldPlan, values,
 };
 use winstorm_wire::NameError;
 
@@ -358,7 +358,6 @@ fn replace_services(plan: &mut WorldPlan, first: HostRef, entry: &Table) {
     plan.remove_part_of_group::<WinsPlan>(first);
     let group = &mut plan.groups[group.index()];
     (group.are_clients, group.is_individual) = (false, false);
-    group.profile = HostProfile::Samba;
 }
 
 fn file_name(path: &str) -> &str {

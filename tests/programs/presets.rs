@@ -99,6 +99,18 @@ fn a_real_configuration_is_used_except_for_its_folders() {
 }
 
 #[test]
+#[ignore = "needs Samba and a provisioned domain"]
+fn the_limits_of_windows_do_not_apply_to_a_program() {
+    let folder = Workspace::new(
+        "host.a = { on = 'lan', program = 'samba-ad', wins = { partners = ['b'], push_after_changes = 1 } }
+         host.b = { on = 'lan', wins.partners = ['a'] }
+         host.c = { on = 'lan', program = 'nmbd', nbt.servers = ['a', 'b', '10.1.0.99'] }",
+    );
+    let text = output(0, &mut folder.command("explain test.toml"));
+    assert!(text.contains("pushChangeCount") && text.contains("10.1.0.99"), "{text}");
+}
+
+#[test]
 #[ignore = "needs Samba and user namespaces"]
 fn a_missing_package_or_domain_comes_with_the_command_that_provides_it() {
     let folder = Workspace::new("host.a = { on = 'lan', wins = true, program = 'samba-ad' }");

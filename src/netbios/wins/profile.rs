@@ -163,12 +163,13 @@ profile! {
     statics_dropped_above: u32 = 5000;
 
     /// `ChlMaxNoOfRetries`: number of queries sent to each stored address in a challenge.
-    challenge_tries: u8 = 3;
+    challenge_tries: u8 = if nmbd { 4 } else { 3 };
     /// `InitChlRetryInterval`: wait after the first query of a challenge.
-    challenge_interval: SimDuration = SimDuration::from_millis(500);
+    challenge_interval: SimDuration =
+        SimDuration::from_millis(if nmbd { 5000 } else if samba_ad { 1000 } else { 500 });
     /// Whether the wait for a response doubles each time a challenge query is repeated. The hotfix
     /// in Q173519 introduced this behaviour, and NT 4.0 SP4 includes it.
-    challenge_doubles: bool = from(Nt40, 4);
+    challenge_doubles: bool = from(Nt40, 4) && !samba;
     /// Whether a record becomes multihomed when its challenged holder responds with a list that
     /// includes the address being registered. The record then has both the stored and the new
     /// address, as observed on W2K3. If `false`, the record is unchanged.
@@ -181,10 +182,10 @@ profile! {
     challenges_max: usize = 1024;
     /// The base TTL, in seconds, of a WACK, the response that tells a registering client to wait
     /// during a challenge.
-    wack_ttl: u32 = 5;
+    wack_ttl: u32 = if nmbd { 60 } else { 5 };
     /// Seconds added to the TTL of a WACK for each stored address. The values that Windows uses are
     /// not established.
-    wack_ttl_per_address: u32 = 4;
+    wack_ttl_per_address: u32 = if nmbd { 0 } else { 4 };
 
     /// The TTL in positive query responses, in seconds. The value that Windows uses is not
     /// established.

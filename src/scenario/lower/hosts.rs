@@ -419,7 +419,10 @@ pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPla
         template: entry.key.clone(),
         name: entry.key.clone(),
         label: label(&entry.key),
-        profile: profile(table.text("profile").unwrap_or("nt40")),
+        // An external program runs on Linux, so the limits of Windows do not apply to its keys.
+        profile: profile(
+            table.get("program").map(|_| "samba").or(table.text("profile")).unwrap_or("nt40"),
+        ),
         clock: ClockPlan {
             offset_ns: clock.parse("offset", values::signed_range).unwrap_or_default(),
             drift_ppb: clock.parse("drift", values::drift_range).unwrap_or_default(),

@@ -12,12 +12,15 @@ pub const SAMBA_PARTNER_KEYS: [&str; 3] = ["host", "interval", "after_changes"];
 /// The TTL that Windows clients request, in seconds. They refresh a name after half of it.
 const WINDOWS_TTL: u32 = 300_000;
 
-/// Returns the Samba server that the table `wins` selects on a host with `profile`, or `None` for
+/// Returns the Samba server that the `entry` of a host with `profile` selects, or `None` for
 /// Microsoft's server.
-pub(super) fn samba_server(profile: HostProfile, wins: &Table) -> Option<WinsVersion> {
+pub(super) fn samba_server(profile: HostProfile, entry: &Table) -> Option<WinsVersion> {
+    let wins = entry.inner("wins");
     let has_partners = ["partners", "pull_from", "push_to"].iter().any(|it| wins.get(it).is_some());
     match wins.text("software") {
         Some(word) => SAMBA_SERVERS.iter().find(|it| it.0 == word).map(|it| it.1),
+        // Any external program may be a replication partner.
+        None if entry.get("program").is_some() => Some(WinsVersion::SambaAd),
         None if profile != HostProfile::Samba => None,
         None if has_partners => Some(WinsVersion::SambaAd),
         None => Some(WinsVersion::Nmbd),

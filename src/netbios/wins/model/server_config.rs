@@ -36,7 +36,7 @@ pub(crate) fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, tabl
         builder.report_error(table.span("wins"), why);
     }
     let mut wins = default_wins_plan(profile);
-    if let Some(version) = samba_server(profile, table.inner("wins")) {
+    if let Some(version) = samba_server(profile, table) {
         wins.profile = WinsProfile::new(version, 0);
         wins.plain_profile = wins.profile.clone();
     }
