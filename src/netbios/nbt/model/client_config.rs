@@ -316,8 +316,12 @@ pub(crate) fn querying_hosts(builder: &mut PlanBuilder<'_>, table: &Table) -> Ve
 /// version's name as written in the scenario file.
 pub(super) fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan {
     let word = word.unwrap_or("nt40");
-    // Only NT 4.0 has a separate profile for each service pack.
-    let name = if let HostProfile::Nt40 { .. } = version { word } else { values::version(word).0 };
+    let name = match version {
+        // Only NT 4.0 has a separate profile for each service pack.
+        HostProfile::Nt40 { .. } => word,
+        HostProfile::Samba => "samba",
+        _ => values::version(word).0,
+    };
     let mut profile = NbtProfile::named(name).unwrap_or_else(NbtProfile::w2k);
     if matches!(version, HostProfile::Nt351 { sp: 4.. }) {
         profile.ands_subnets = false; // fixed in service pack 4 (Q139985)
