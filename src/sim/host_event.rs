@@ -93,7 +93,7 @@ pub trait ProtocolEvent: Any + Debug + Send {
 /// [`World::emits_packets`](super::World::emits_packets) is set.
 #[derive(Clone, Debug)]
 pub struct ObservedPacket {
-    /// What the host has done with the packet.
+    /// The point at which the packet was seen.
     pub stage: PacketStage,
     /// The addresses, ports and transport protocol.
     pub header: PacketHeader,

@@ -201,6 +201,7 @@ fn the_conformance_suite_catches_broken_variants_of_the_python_server() {
     for (source, invariant) in [
         (server.clone(), "released-name-unanswered"),
         (server.replace("OK if holder else ", ""), "live-holder-keeps-name"),
+        (server.replace("= [PORT]", "= [] if names else [PORT]"), "granted-name-answered"),
         (forgetful.replace("else NAME_ERROR", "else 2"), "granted-name-answered"),
         (
             forgetful.replace("opcode == QUERY", "opcode == QUERY and holder"),

@@ -193,7 +193,11 @@ impl InvariantChecker for NameChecker {
             | (.., Some(ProgramEvent::Ended)) => own.running_since = SimTime::MAX,
             _ => {}
         }
-        if own.running_since == SimTime::MAX || matches!(kind, HostEventKind::QueueFull) {
+        let begins_to_listen = matches!(kind.protocol_event(), Some(ProgramEvent::Bound(PORT)));
+        if own.running_since == SimTime::MAX
+            || begins_to_listen
+            || matches!(kind, HostEventKind::QueueFull)
+        {
             self.unanswered.retain(|key, _| key.0 != server);
         }
         let is_edit = kind.protocol_event::<DatabaseEdited>().is_some();
@@ -215,10 +219,12 @@ impl InvariantChecker for NameChecker {
                 PacketStage::Sent => {
                     self.on_sent(server, &message, *packet.header.destination.ip(), at, run)
                 }
-                PacketStage::Received => {
+                // A query counts as ignored even if the server's port is closed.
+                PacketStage::Unclaimed
+                    if (message.opcode, message.result) != (Opcode::Query, None) => {}
+                PacketStage::Received | PacketStage::Unclaimed => {
                     self.on_received(server, &message, *packet.header.source.ip(), at)
                 }
-                PacketStage::Unclaimed => {}
             }
         }
     }
