@@ -162,10 +162,14 @@ impl Collector for BrowserCollector {
         // A client may have called an election on a subnet where the domain has no hosts.
         all.retain(|electorate| electorate.mastership.has_had_members());
         all.retain(|ElectorateState { electorate, .. }| {
-let is_unknown = self.plan.parts.of().contains(&ExternalBrowser(electorate.subnet));
-            out.warnings.extend(is_unknown.then(|| format!(
-                "masters and browse lists of {} are not measured, because an external program is a browser there; \
-                 without smbd, no host can fetch its list", describe_electorate(&self.plan, electorate))));
+            let is_unknown = self.plan.parts.of().contains(&ExternalBrowser(electorate.subnet));
+            if is_unknown {
+                out.warnings.push(format!(
+                    "masters and browse lists of {} are not measured, because an external program \
+                     is a browser there; without smbd, no host can fetch its list",
+                    describe_electorate(&self.plan, electorate)
+                ));
+            }
             !is_unknown
         });
         sort_by_key(&mut all, |electorate| &electorate.electorate);
