@@ -179,7 +179,8 @@ impl History {
             (None, Some(owner)) if subnet(owner) != subnet(client) => {
                 let owner = plan.name_of(owner);
                 let summary = format!(
-                    "{asker} asked no WINS server for {name}, and its broadcasts do not reach {owner} on another subnet."
+                    "{asker} asked no WINS server for {name}, and its broadcasts do not reach \
+                     {owner} on another subnet."
                 );
                 inquiry.stopped(client, CauseKind::Setting, "program.other-subnet", summary);
             }

@@ -180,7 +180,10 @@ fn nmbd(config: &mut Configuration<'_, '_>) {
     } else if config.entry.switch("nbt") == Some(false) {
         config.refuse("nmbd always uses NetBIOS", "remove `nbt = false`");
     } else if !config.own[0].is_empty() && config.entry.get("browser").is_none() {
-        config.refuse("a host with its own smb.conf must state whether it is a browser", "add `browser = true`, unless the file has `local master = no`; then add `browser = false`");
+        config.refuse(
+            "a host with its own smb.conf must state whether it is a browser",
+            "add `browser = true`, or `browser = false` if the file has `local master = no`",
+        );
     }
     let (plan, entry) = (&config.builder.plan, config.entry);
     let (browser, role) = (entry.inner("browser"), entry.inner("nbt").text("role"));

@@ -70,6 +70,14 @@ fn the_invariants_of_names_catch_the_bugs_of_a_wins_server() {
 }
 
 #[test]
+fn a_running_holder_may_lose_its_name_by_failing_a_challenge() {
+    let entries = "fault = [{ at = '6min', lasts = '5min', partition = ['a', 'near-1'] }]
+        step = [{ at = '5min', register = { host = 'near-1', name = 'X#20' } },
+                { at = '7min', register = { host = 'near-2', name = 'X#20' } }]";
+    assert_eq!(verdict(entries, "live-holder-keeps-name", &[]), Verdict::Pass);
+}
+
+#[test]
 fn an_invariant_that_no_packet_tests_is_inconclusive_and_an_edit_is_no_violation() {
     let steps = "step = [{ at = '5min', register = { host = 'near-1', name = 'X#20' } }, \
                  { at = '20min', delete_record = { server = 'a', name = 'X#20' } }]";

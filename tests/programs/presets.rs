@@ -158,7 +158,10 @@ fn generated_conformance_table_is_current() {
             (story != "replication" || !server.ends_with("nmbd"))
                 .then(|| load(&file, &[server]).unwrap().run(1).expectations)
         });
-        for (index, expectation) in runs[0].iter().flatten().enumerate() {
+        let expectations = runs[0].iter().flatten().enumerate();
+        for (index, expectation) in
+            expectations.filter(|it| it.1.name != "the workload performs lookups")
+        {
             let cells = runs.iter().map(|run| match run.as_ref().map(|it| it[index].verdict) {
                 Some(Verdict::Pass) => "pass",
                 Some(Verdict::Fail) => "**fail**",

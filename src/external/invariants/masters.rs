@@ -12,7 +12,8 @@ use winstorm_wire::NetbiosName;
 
 const ONE_MASTER: Invariant = Invariant {
     name: "one-announced-master",
-    description: "two hosts on a subnet do not keep announcing themselves as master browser once one has heard the other",
+    description: "two hosts on a subnet do not keep announcing themselves as master browser \
+                  once one has heard the other",
 };
 
 /// The time that two masters have to begin an election.
@@ -102,8 +103,8 @@ impl MasterChecker {
             }) {
                 let [own, other] = [host, other].map(|it| describe(run.plan, HostRef(it.0)));
                 let found = format!(
-                    "{own} and {other} both still announce themselves as master browser of {}, although the first \
-                     heard the second at {heard}",
+                    "{own} and {other} both still announce themselves as master browser of {}, \
+                     although the first heard the second at {heard}",
                     group.text()
                 );
                 (run.report_violation)(ONE_MASTER, at, found);
