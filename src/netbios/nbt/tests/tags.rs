@@ -52,7 +52,7 @@ fn each_tag_receives_registrations_and_fails_over_alone() {
         let mut rig = tagged(behaviors);
         rig.add_name("OWN");
         rig.run(at(60_000));
-        assert_eq!(requests(&rig, "OWN", Opcode::Registration), wanted);
+        assert_eq!(requests(&rig, "OWN", Opcode::MultihomedRegistration), wanted);
     }
 }
 
