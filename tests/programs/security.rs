@@ -88,11 +88,13 @@ fn no_datagram_reaches_a_real_socket() {
 #[test]
 #[ignore = "needs ptrace"]
 fn no_process_or_file_outlives_a_run_even_if_winstorm_is_killed() {
+    const CHILDREN: &str = "sleep 1h & setsid sleep 1h & env -i setsid sleep 1h & \
+                            env -i perl -e 'setpgrp; sleep 3600' &";
     for interface in ["system-calls", "json-lines"] {
         for (rest, is_killed) in
             [("while :; do :; done", true), (r#"echo '{"turn":1}'; sleep 1h"#, false)]
         {
-            let keys = shell(&format!("setsid sleep 1h & sleep 1h & {rest}"));
+            let keys = shell(&format!("{CHILDREN} {rest}"));
             let folder = Workspace::new(&host("a", &format!("{keys}, interface = '{interface}'")));
             let temporary = tempfile::tempdir().unwrap();
             let processes = || {
@@ -106,7 +108,7 @@ fn no_process_or_file_outlives_a_run_even_if_winstorm_is_killed() {
             let mut run =
                 run.env("TMPDIR", temporary.path()).stdout(Stdio::null()).spawn().unwrap();
             if is_killed {
-                wait_until(interface, || processes() == 3);
+                wait_until(interface, || processes() == 5);
                 run.kill().unwrap();
             }
             assert_eq!(run.wait().unwrap().success(), !is_killed);

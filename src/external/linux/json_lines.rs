@@ -5,6 +5,7 @@
 
 use super::folder::{Folder, printable};
 use super::network::send_datagram;
+use super::seccomp::intercept;
 use super::supervision::{Cleanup, Failure, Watchdog, spawn};
 use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 use nix::poll::{PollFd, PollFlags, poll};
@@ -23,9 +24,6 @@ const REPLY_BYTES_MAX: usize = 16 << 20;
 const QUOTED_CHARS: usize = 80;
 /// The interval, in milliseconds, at which a silent program is checked for having exited.
 const CHECK_MILLIS: u8 = 100;
-
-/// Kills the program's descendants: those that have inherited `WINSTORM_HOST`, and its process group.
-const KILL_SCRIPT: &str = r#"kill -KILL $(grep -lsxzF "WINSTORM_HOST=$1" /proc/[0-9]*/environ | cut -d/ -f3); kill -KILL 0"#;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, expecting = "an object")]
@@ -63,13 +61,14 @@ impl LineProgram {
     /// Starts `command`, whose first turn handles the event `boot`.
     pub(super) fn start(
         mut command: Command,
-        folder: &Folder,
         boot: Value,
         turn_limit: SimDuration,
     ) -> Result<LineProgram, Failure> {
         let (killer, watchdog) =
-            (Cleanup::new(KILL_SCRIPT, folder.root().as_os_str())?, Watchdog::new(turn_limit)?);
-        command.env("WINSTORM_HOST", folder.root());
+            (Cleanup::new("kill -KILL 0", "".as_ref())?, Watchdog::new(turn_limit)?);
+        // These calls return 0 and have no effect, so `killer` finds every descendant in its group.
+        let leave_group = [libc::SYS_setsid, libc::SYS_setpgid];
+        intercept(&mut command, &leave_group, u32::MAX, libc::SECCOMP_RET_ERRNO);
         let mut child = spawn(
             command
                 .process_group(killer.process_group())

@@ -11,6 +11,7 @@ mod folder;
 mod installation;
 mod json_lines;
 mod network;
+mod seccomp;
 mod service;
 mod supervision;
 mod trace;

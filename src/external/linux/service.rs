@@ -290,7 +290,7 @@ impl ProgramService {
             cx.rng_factory().stream(&format!("host/{}/program/{}", self.name, self.starts));
         self.running = Some(if program.uses_json_lines {
             let boot = json!({ "type": "boot", "host": self.name, "seed": rng.next_u64() as u32 });
-            Running::Lines(Box::new(LineProgram::start(command, folder, boot, program.turn_limit)?))
+            Running::Lines(Box::new(LineProgram::start(command, boot, program.turn_limit)?))
         } else {
             Running::Traced(Box::new(System::start(
                 command,
