@@ -68,10 +68,15 @@ def member_order(run):
     return int("".join(it[-1] for it in where(run, ANSWER, A, after=600)[0].addresses.split(",")))
 
 
+def with_clients(duration, server_keys, boot, rest):
+    """Returns a scenario with the WINS server a, and its clients b and c, which start at `boot`."""
+    client = f'boot = "{boot}", nbt.servers = ["a"]'
+    return scenario(duration, server_keys, client, client, rest=rest)
+
+
 def server(keys):
     """b registers and loses power; c looks it up at 600 s and claims its name at 900 s."""
-    client = 'boot = "1min", nbt.servers = ["a"]'
-    return scenario("20min", f'boot = "0s", {keys}', client, client, rest="""
+    return with_clients("20min", f'boot = "0s", {keys}', boot="1min", rest="""
         fault = [{ at = "5min", power_cut = "b" }]
         step = [{ at = "10min", lookup = { host = "c", name = "b" } },
             { at = "15min", register = { host = "c", name = "B#20" } }]""")
@@ -79,8 +84,7 @@ def server(keys):
 
 def claimed(name, keys="", rest=""):
     """b, which has two adapters, sends one request for `name` to nmbd; c looks the name up at 600 s."""
-    client = 'boot = "1min", nbt.servers = ["a"]'
-    return scenario("11min", "NMBD, wins = true", client, client, rest=f"""
+    return with_clients("11min", "NMBD, wins = true", boot="1min", rest=f"""
         subnet.other = "10.2.0.0/24"
         router.gate.on = ["lan", "other"]
         step = [{{ at = "3min", claim = {{ host = "b", server = "a", name = "{name}"{keys} }} }},
@@ -90,8 +94,7 @@ def claimed(name, keys="", rest=""):
 
 def watched(keys, rest):
     """b registers with nmbd, and c looks it up every 10 s from 600 s on."""
-    client = 'boot = "59s", nbt.servers = ["a"]'
-    return scenario("25min", f'NMBD, boot = "0s", {keys}', client, client, rest=f"""{rest}
+    return with_clients("25min", f'NMBD, boot = "0s", {keys}', boot="59s", rest=f"""{rest}
         [workload.watch]
         lookups = {{ hosts = "c", names = "b", every = "10s", distribution = "fixed", cache = false, from = "10min" }}
         """)
