@@ -95,7 +95,7 @@ pub mod plugin {
     pub use winstorm_scenario::{
         ActionContext, BuiltinInvariants, CompletedLookup, Condition, ConditionEvaluation,
         Describer, DynamicTarget, EffectCheck, EntityKind, EventFilter, ExplainSections, Facts,
-        Fault, FaultPlan, HostPlan, HostRef, HostTarget, HostView, IdleService, InstalledPlan,
+        Fault, FaultPlan, HostPlan, HostTarget, HostView, IdleService, InstalledPlan,
         InstalledService, Instrumentation, IntervalCondition, Invariant, InvariantChecker,
         InvariantContext, InvariantSet, KeywordMatch, Keywords, Level, MemoryUse, MetricCondition,
         NextWork, Occurrence, Oracle, OracleSink, PerHostCondition, Plan, PlanBuilder, PlanPart,

@@ -17,8 +17,8 @@ use winstorm_explore::{
 };
 use winstorm_report::{SummaryExtras, render_all};
 use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::{HostRef, Plan, Plugins, parse_moment};
-use winstorm_sim::World;
+use winstorm_scenario::{Plan, Plugins, parse_moment};
+use winstorm_sim::{HostId, World};
 
 /// The explanation of seeds in the help of `run` and `sweep`.
 pub(super) const SEED_HELP: &str = "\
@@ -203,7 +203,7 @@ fn parse_time_range(text: &str, plan: &Plan) -> Result<(SimTime, SimTime), Exit>
 }
 
 /// Resolves the host names given with `--registry`.
-fn registry_hosts(names: &[String], plan: &Plan) -> Result<Vec<HostRef>, Exit> {
+fn registry_hosts(names: &[String], plan: &Plan) -> Result<Vec<HostId>, Exit> {
     let host = |name: &String| {
         let why = match plan.host_refs().find(|&host| plan.name_of(host) == name) {
             None => "the scenario has no host with this name",

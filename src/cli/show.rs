@@ -9,8 +9,8 @@ use winstorm_base::{SimTime, SortedSet};
 use winstorm_explore::{NameHistory, RunOptions, TraceLine, Tracer, run, state};
 use winstorm_report::{history_json, history_text, state_json, state_text};
 use winstorm_scenario::metrics::StateTable;
-use winstorm_scenario::{HostRef, Plan, Plugins, nearest};
-use winstorm_sim::World;
+use winstorm_scenario::{Plan, Plugins, nearest};
+use winstorm_sim::{HostId, World};
 
 /// The maximum number of similar names suggested for an unknown name.
 const SUGGESTIONS_MAX: usize = 3;
@@ -121,7 +121,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
     Ok(Exit::Success)
 }
 
-fn host(name: &str, plan: &Plan) -> Result<HostRef, Exit> {
+fn host(name: &str, plan: &Plan) -> Result<HostId, Exit> {
     plan.host_refs().find(|&host| plan.name_of(host) == name).ok_or_else(|| {
         let near = nearest(name, plan.hosts.iter().map(|host| host.name.as_str()));
         let near = near.map(|near| format!("; did you mean `{near}`?"));

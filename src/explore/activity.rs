@@ -5,9 +5,10 @@ use super::run_metrics::{SLOW_AFTER, window_of};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::{grouped, pluralize};
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, sorted_by_key};
+use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
 use winstorm_scenario::metrics::{Activity, LaneTone, Tally, TimeLane};
-use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::HostId;
 
 /// The largest number of hosts for which databases are compared record by record. The comparison
 /// keeps a hash of every record of every server.
@@ -95,7 +96,7 @@ struct Database {
     /// directly or not, and is identified by one of them. `None` for a database without partners.
     group: Option<Ipv4Addr>,
     /// The host that has the database open now.
-    host: Option<HostRef>,
+    host: Option<HostId>,
 }
 
 impl Databases {
@@ -106,7 +107,7 @@ impl Databases {
     /// Replaces the records of the database at `address`, which `host` has opened.
     pub(super) fn open(
         &mut self,
-        host: HostRef,
+        host: HostId,
         address: Ipv4Addr,
         records: &mut dyn Iterator<Item = (u64, u64)>,
     ) {
@@ -129,21 +130,21 @@ impl Databases {
         self.recount();
     }
 
-    pub(super) fn close(&mut self, host: HostRef) {
+    pub(super) fn close(&mut self, host: HostId) {
         if let Some(column) = self.column_of(host) {
             self.all[column].host = None;
             self.recount();
         }
     }
 
-    pub(super) fn set_partners(&mut self, host: HostRef, partners: Vec<Ipv4Addr>) {
+    pub(super) fn set_partners(&mut self, host: HostId, partners: Vec<Ipv4Addr>) {
         if let Some(column) = self.column_of(host).filter(|&it| self.all[it].partners != partners) {
             self.all[column].partners = partners;
             self.recount();
         }
     }
 
-    pub(super) fn set(&mut self, host: HostRef, key: u64, value: u64) {
+    pub(super) fn set(&mut self, host: HostId, key: u64, value: u64) {
         let Some(column) = self.column_of(host) else { return };
         let row = self.records.entry(key).or_insert_with(|| vec![0; self.all.len()]);
         let group = self.all[column].group;
@@ -160,7 +161,7 @@ impl Databases {
 
     /// Records the current count. If anything has changed since the last call, returns the hosts of the
     /// groups whose open databases differ.
-    pub(super) fn settle(&mut self, at: SimTime, grain: SimDuration) -> Option<SortedSet<HostRef>> {
+    pub(super) fn settle(&mut self, at: SimTime, grain: SimDuration) -> Option<SortedSet<HostId>> {
         std::mem::take(&mut self.has_changed).then(|| {
             let at = at.as_secs_f64();
             let close = self.points.pop_if(|last| at - last.0 < grain.as_secs_f64());
@@ -185,7 +186,7 @@ impl Databases {
         }
     }
 
-    fn column_of(&self, host: HostRef) -> Option<usize> {
+    fn column_of(&self, host: HostId) -> Option<usize> {
         self.all.iter().position(|it| it.host == Some(host))
     }
 
@@ -238,13 +239,13 @@ mod tests {
         let mut databases = Databases { is_enabled, ..Databases::default() };
         let grain = SimDuration::from_secs(1);
         let at = |secs| SimTime::ZERO + SimDuration::from_secs(secs);
-        databases.open(HostRef(0), first, &mut [(1, 10), (2, 20)].into_iter());
-        databases.open(HostRef(1), second, &mut [(1, 10)].into_iter());
-        databases.set_partners(HostRef(1), vec![first]);
+        databases.open(HostId(0), first, &mut [(1, 10), (2, 20)].into_iter());
+        databases.open(HostId(1), second, &mut [(1, 10)].into_iter());
+        databases.set_partners(HostId(1), vec![first]);
         let mut diverged = vec![databases.settle(at(1), grain)];
-        databases.close(HostRef(0));
+        databases.close(HostId(0));
         diverged.push(databases.settle(at(2), grain));
-        databases.set(HostRef(1), 2, 20);
+        databases.set(HostId(1), 2, 20);
         diverged.push(databases.settle(at(3), grain));
         let mut activity = Activity::default();
         databases.finish(&mut activity);

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::impact::NOTICED_NS;
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
-use winstorm_scenario::{CompletedLookup, GroupRef, HostRef, Plan};
+use winstorm_scenario::{CompletedLookup, GroupRef, Plan};
+use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
 /// The maximum number of rows of an impact table that are explained, most urgent first.
@@ -54,7 +55,7 @@ impl AffectedLookups {
         }
         // With more rows than can be explained, most investigations would be wasted.
         let is_allowed = self.rows.len() <= ROWS_MAX;
-        let group = self.plan.hosts[HostRef(lookup.client).index()].group;
+        let group = self.plan.hosts[HostId(lookup.client).index()].group;
         let row = self.rows.entry((group, ended.name)).or_default();
         row.select(&lookup, SimTime::ZERO + self.plan.duration, is_allowed).then(|| {
             self.selected.push((lookup, ended.name));

@@ -26,7 +26,7 @@ pub(super) fn mark_lookup_metrics(
 
 /// Returns the assumptions that the plugins make about the hosts of `plan`.
 pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
-    let all = plan.plugins().iter().flat_map(|it| (it.reporting.assumptions)(plan));
+    let all = plan.plugins.iter().flat_map(|it| (it.reporting.assumptions)(plan));
     all.filter(|it| !it.hosts.is_empty()).collect()
 }
 
@@ -38,7 +38,7 @@ pub(super) fn mark_assumed_metrics(
     plan: &Plan,
 ) {
     for Metric { name, .. } in metrics.iter().filter(|_| !assumptions.is_empty()) {
-        let definition = plan.plugins().catalogue().find(name).map(|it| it.name);
+        let definition = plan.plugins.catalogue().find(name).map(|it| it.name);
         for Assumption { reason, metrics: patterns, .. } in assumptions {
             if patterns.iter().any(|it| name.starts_with(it) || definition == Some(it.as_str())) {
                 let caveat = caveats.entry(name.clone()).or_default();

@@ -15,11 +15,11 @@ use winstorm_scenario::serving::{
     BootAborted, TrackedServer, update_isolation, update_reachability,
 };
 use winstorm_scenario::{
-    ActionContext, ActionState, Boot, DrawnFault, EntryRef, HostRef, Occurrence, Plan, PlanActors,
+    ActionContext, ActionState, Boot, DrawnFault, EntryRef, Occurrence, Plan, PlanActors,
     ProbeSource, StepRef, WorkloadPlan, WorkloadRef,
 };
 use winstorm_sim::kernel::Kernel;
-use winstorm_sim::{HostState, World, kind};
+use winstorm_sim::{HostId, HostState, World, kind};
 
 /// Schedules and executes the boots, faults, steps, workloads and probes of a plan.
 pub(super) struct Driver {
@@ -38,7 +38,7 @@ pub(super) struct Driver {
     pub(super) skipped: Vec<usize>,
     servers: Vec<TrackedServer>,
     /// The hosts whose isolation on their subnet is tracked.
-    peers: Vec<HostRef>,
+    peers: Vec<HostId>,
 }
 
 impl Driver {
@@ -49,11 +49,11 @@ impl Driver {
         occurrences: Vec<Occurrence>,
     ) -> Driver {
         let workload_rngs = plan.workloads.iter().map(|WorkloadPlan { name, workload, .. }| {
-            let path = |&host: &HostRef| format!("workload/{name}/{}", plan.name_of(host));
+            let path = |&host: &HostId| format!("workload/{name}/{}", plan.name_of(host));
             streams.pool(workload.hosts.iter().map(path))
         });
         let is_peer =
-            |&host: &HostRef| plan.plugins().setups().any(|it| it.serves_its_subnet(&plan, host));
+            |&host: &HostId| plan.plugins.setups().any(|it| it.serves_its_subnet(&plan, host));
         let hosts = plan.host_refs().take_while(|_| !occurrences.is_empty());
         let described = plan.clone();
         let kind =
@@ -155,7 +155,7 @@ impl Driver {
         sched: &mut Kernel,
         timeline: &mut Timeline,
     ) {
-        let (now, actor, host) = (event.time, event.target, HostRef(event.target.0));
+        let (now, actor, host) = (event.time, event.target, HostId(event.target.0));
         let index = (event.payload & kind::INDEX) as usize;
         if matches!(event.payload & !kind::INDEX, kind::BOOT | kind::BACK) {
             timeline.trace_text(now, actor, IncidentKind::Lifecycle, "is powered on");
@@ -169,7 +169,7 @@ impl Driver {
                 }
                 context.boot(host);
                 if let Some(phase) = self.plan.timer_phase(host, context.world.rng_factory()) {
-                    context.world.set_timer_phase(host.id(), phase);
+                    context.world.set_timer_phase(host, phase);
                 }
             }
             kind::BACK => context.boot(host),
@@ -178,7 +178,7 @@ impl Driver {
                 let fault = &self.plan.faults[occurrence.fault.index()];
                 let victims = fault.victims(occurrence, &context);
                 let mut booting = victims.clone();
-                booting.retain(|it| context.world.host(it.id()).state() == HostState::Booting);
+                booting.retain(|it| context.world.host(*it).state() == HostState::Booting);
                 if !self.budgets.admits(occurrence, &self.plan, victims) {
                     return;
                 }
@@ -187,8 +187,8 @@ impl Driver {
                     self.stopping.insert(self.stopping.partition_point(|&it| it < index), index);
                 }
                 for host in booting {
-                    if context.world.host(host.id()).state() == HostState::Off {
-                        context.world.events.emit(now, host.id(), BootAborted);
+                    if context.world.host(host).state() == HostState::Off {
+                        context.world.events.emit(now, host, BootAborted);
                     }
                 }
                 timeline.trace_fault(now, actor, occurrence, IncidentKind::Fault);
@@ -251,7 +251,7 @@ impl Driver {
     #[cold]
     pub(super) fn apply_delayed_pauses(&mut self, world: &mut World, sched: &mut Kernel) {
         while let Some(host) = self.action_state.delayed_pauses.pop() {
-            world.pause(host.id(), sched);
+            world.pause(host, sched);
             self.attribute_delayed_effect(host, false, sched.now(), world);
         }
     }
@@ -262,7 +262,7 @@ impl Driver {
         self.forget_ended_stops(now);
         for &index in &self.stopping {
             let it = &mut self.occurrences[index];
-            let is_held = |&host: &HostRef| match it.prevents_boot {
+            let is_held = |&host: &HostId| match it.prevents_boot {
                 true => {
                     it.until.is_some() || !is_step || self.action_state.is_down_indefinitely(host)
                 }
@@ -285,7 +285,7 @@ impl Driver {
     /// as having had an effect, even if the host was already off when that fault began.
     fn attribute_delayed_effect(
         &mut self,
-        host: HostRef,
+        host: HostId,
         is_boot: bool,
         now: SimTime,
         world: &World,

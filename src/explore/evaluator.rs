@@ -21,9 +21,9 @@ use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
 use winstorm_scenario::serving::{Hung, Isolated, Reachable, is_silent_change};
 use winstorm_scenario::{
     Assumption, CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan,
-    FailedLookup, HostRef, Level, Moment, Plan, StepRef, View, hosts_by_name,
+    FailedLookup, Level, Moment, Plan, StepRef, View, hosts_by_name,
 };
-use winstorm_sim::{HostEvent, HostEventKind, World};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 
 struct Expectation {
     plan: Arc<ExpectPlan>,
@@ -165,7 +165,7 @@ impl Evaluator {
 
     /// Records a completed lookup.
     pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
-        let (at, host) = (ended.lookup.ended, HostRef(ended.lookup.client));
+        let (at, host) = (ended.lookup.ended, HostId(ended.lookup.client));
         self.on_lookups.for_each(host, |index| {
             let Expectation { plan, mode, tracking, suspect_lookups, .. } =
                 &mut self.expectations[index];
@@ -194,7 +194,7 @@ impl Evaluator {
 
     /// Records a lookup that is overdue at the end of the run, described as if it had just failed.
     pub(super) fn lookup_overdue(&mut self, so_far: &CompletedLookup<'_>) {
-        let client = HostRef(so_far.lookup.client);
+        let client = HostId(so_far.lookup.client);
         self.on_lookups.for_each(client, |index| {
             let one = &mut self.expectations[index];
             one.overdue += u64::from(match &one.plan.condition.evaluation {
@@ -219,7 +219,7 @@ impl Evaluator {
 
     /// Updates the conditions that a host event affects.
     pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, view: &View<'_>) {
-        self.on_events.for_each(HostRef(host_event.host.0), |index| {
+        self.on_events.for_each(host_event.host, |index| {
             let expectation = &mut self.expectations[index];
             if expectation.is_concerned_by(&host_event.kind) {
                 expectation.update(host_event, view);
@@ -368,7 +368,7 @@ fn value_of(level: &Level, expect: &ExpectPlan, view: &View<'_>) -> Option<bool>
 
 /// Describes the event that made a condition true or false.
 fn cause(host_event: &HostEvent<'_>, View { plan, oracles, world, .. }: &View<'_>) -> String {
-    let me = HostRef(host_event.host.0);
+    let me = host_event.host;
     let host = plan.name_of(me);
     if let Some(&Reachable(is_reachable)) = host_event.kind.protocol_event() {
         return format!(
@@ -388,7 +388,7 @@ fn cause(host_event: &HostEvent<'_>, View { plan, oracles, world, .. }: &View<'_
         HostEventKind::Down(how) => format!("{host} {}", how.description()),
         HostEventKind::Paused(true) => format!("{host} is paused"),
         HostEventKind::Paused(false) => format!("{host} resumes"),
-        HostEventKind::Moved if world.host(me.id()).address().is_unspecified() => {
+        HostEventKind::Moved if world.host(me).address().is_unspecified() => {
             format!("{host} loses its IP address")
         }
         HostEventKind::Moved => format!("{host} changes its IP address"),
@@ -466,7 +466,7 @@ impl Expectation {
         let Tracking::Signal(signal) = &mut self.tracking else {
             unreachable!("only signals subscribe to host events")
         };
-        let (at, host) = (host_event.at, HostRef(host_event.host.0));
+        let (at, host) = (host_event.at, host_event.host);
         let how = &self.plan.condition.evaluation;
         let value = match (how, &host_event.kind) {
             (ConditionEvaluation::Event(hosts, wanted), HostEventKind::Logged(entry))
@@ -565,7 +565,7 @@ impl Expectation {
         };
         let describe = |suspect: &SuspectLookup| {
             let ended = CompletedLookup { found: &suspect.found, ..suspect.ended };
-            let client = view.plan.name_of(HostRef(ended.lookup.client));
+            let client = view.plan.name_of(HostId(ended.lookup.client));
             (
                 format!("{client} {}", describe_lookup(&ended).description),
                 FailedLookup::from(&ended),

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 use winstorm_registry::KeyPath;
-use winstorm_scenario::{HostRef, Plan};
-use winstorm_sim::World;
+use winstorm_scenario::Plan;
+use winstorm_sim::{HostId, World};
 
 /// Returns the files that a run exports, each as a path relative to the output folder and the
 /// file's contents.
@@ -11,12 +11,12 @@ use winstorm_sim::World;
 /// A host's registry is exported as `registry/HOST.reg` if the host is in `asked`, if the scenario
 /// gives the host registry files, or if a protocol requests it. For a host that is off, the
 /// registry stored on its disk is exported. Protocols may add further files.
-pub fn exports(plan: &Arc<Plan>, world: &World, asked: &[HostRef]) -> Vec<(String, Vec<u8>)> {
+pub fn exports(plan: &Arc<Plan>, world: &World, asked: &[HostId]) -> Vec<(String, Vec<u8>)> {
     let (mut files, oracles) = (Vec::new(), super::observers::oracles(plan));
     for me in plan.host_refs() {
         let shown = oracles.iter().any(|oracle| oracle.shows_registry(me));
         let wanted = shown || !plan.group_of(me).registry.is_empty();
-        let one = world.host(me.id());
+        let one = world.host(me);
         if let Some(system) = one.system().filter(|_| wanted || asked.contains(&me)) {
             let state = (!one.is_up()).then(|| system.stored_registry());
             let registry = state.as_ref().unwrap_or(system.registry());

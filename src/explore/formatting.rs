@@ -7,7 +7,7 @@ use winstorm_base::hash_bytes;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{Incident, PacketDescription, PacketFields};
-use winstorm_scenario::{Annotation, CompletedLookup, EventFormatter, HostRef, Plan, Plugin, Port};
+use winstorm_scenario::{Annotation, CompletedLookup, EventFormatter, Plan, Plugin, Port};
 use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
@@ -16,7 +16,7 @@ pub(super) const NOT_RESOLVED: &str = "fails to resolve";
 
 /// Returns the event formatters for a run of `plan`.
 pub(super) fn formatters(plan: &Arc<Plan>) -> Vec<Box<dyn EventFormatter>> {
-    let own = plan.plugins().iter().filter_map(|plugin| (plugin.reporting.formatter)(plan));
+    let own = plan.plugins.iter().filter_map(|plugin| (plugin.reporting.formatter)(plan));
     own.chain([Box::new(HostFormatter(plan.clone())) as _]).collect()
 }
 
@@ -99,7 +99,7 @@ fn recognize(
     if payload.is_empty() && header.transport != Transport::Udp {
         return None;
     }
-    plan.plugins()
+    plan.plugins
         .iter()
         .find_map(|plugin| Some((plugin, (plugin.reporting.packet)(plan, header, payload)?)))
 }
@@ -108,7 +108,7 @@ fn recognize(
 fn tcp_port_owner(plan: &Plan, header: &PacketHeader) -> Option<&'static str> {
     let Transport::Tcp(_) = header.transport else { return None };
     let ends = [header.source, header.destination].map(|end| Port::Tcp(end.port()));
-    let owner = plan.plugins().iter().find(|it| it.ports.iter().any(|port| ends.contains(port)));
+    let owner = plan.plugins.iter().find(|it| it.ports.iter().any(|port| ends.contains(port)));
     owner.map(|plugin| plugin.name)
 }
 
@@ -138,7 +138,7 @@ impl EventFormatter for HostFormatter {
                 (Decision, "resets the shared bus, which clears the disk reservations")
             }
             HostEventKind::Program { program, runs } => {
-                let programs = &self.0.group_of(HostRef(host_event.host.0)).programs;
+                let programs = &self.0.group_of(host_event.host).programs;
                 let name = programs.get(usize::from(program))?.name.to_string();
                 let description =
                     if runs { format!("starts {name}") } else { format!("no longer runs {name}") };

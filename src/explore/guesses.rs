@@ -14,7 +14,8 @@ use winstorm_scenario::metrics::impact::ImpactKind::{Elsewhere, FailedBefore, Un
 use winstorm_scenario::metrics::impact::{
     CUT_OFF, Impact, ImpactKind, NameNeed, PairOutcome, Uncertainty, Unread,
 };
-use winstorm_scenario::{FaultPlan, FaultSchedule, HostRef, Plan};
+use winstorm_scenario::{FaultPlan, FaultSchedule, Plan};
+use winstorm_sim::HostId;
 
 /// The caveat of the number of hosts that lose a name, if guesses or unread input may change it.
 const INCONCLUSIVE: &str = "inconclusive";
@@ -136,7 +137,7 @@ fn difference(likely: &PairOutcome, other: &PairOutcome) -> Option<ImpactKind> {
 
 /// Copies the uncertainties of the pairs to their rows. Pairs that most likely keep their name get a
 /// new row, unless an existing row describes the same hosts.
-fn mark_rows(plan: &Plan, impact: &mut Impact, hosts: &SortedMap<&str, HostRef>) {
+fn mark_rows(plan: &Plan, impact: &mut Impact, hosts: &SortedMap<&str, HostId>) {
     let is_lost = |harm: Option<ImpactKind>| harm.is_some_and(|it| it <= Elsewhere);
     let mut alike: SortedMap<_, (Vec<&str>, SortedSet<Uncertainty>)> = SortedMap::new();
     for ((host, name), outcome) in impact.pairs.iter().filter(|it| !it.1.uncertain.is_empty()) {

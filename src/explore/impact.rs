@@ -11,9 +11,9 @@ use winstorm_scenario::metrics::impact::{
 };
 use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, Lookup, LookupResult};
 use winstorm_scenario::{
-    CompletedLookup, GroupRef, HostRef, NamesWanted, PerformsLookups, Plan, PropagationDelay,
-    WorkloadPlan,
+    CompletedLookup, GroupRef, NamesWanted, PerformsLookups, Plan, PropagationDelay, WorkloadPlan,
 };
+use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome};
 
@@ -33,7 +33,7 @@ pub(super) struct ImpactCollector {
     settled: SimTime,
     needs: SortedMap<(GroupRef, NetbiosName), TrackedName>,
     /// The hosts that had no address when they last took part in a lookup before the change.
-    without_address: SortedSet<HostRef>,
+    without_address: SortedSet<HostId>,
 }
 
 /// The lookups of one name by one group of hosts.
@@ -74,7 +74,7 @@ struct TrackedHosts {
 
 /// The lookups of one name by one kind of program on one host.
 struct TrackedHost {
-    host: HostRef,
+    host: HostId,
     baseline: HostBaseline,
     harm: Option<HostHarm>,
     outcome: ProgramOutcome,
@@ -127,7 +127,7 @@ impl ImpactCollector {
                 None if *is_estimated => Evidence::Guessed,
                 None => Evidence::Configuration,
             };
-            let host = |host: &HostRef| &plan.hosts[host.index()];
+            let host = |host: &HostId| &plan.hosts[host.index()];
             for hosts in workload.hosts.chunk_by(|a, b| host(a).group == host(b).group) {
                 let names = workload.facts.of::<NamesWanted>().flat_map(|wanted| &wanted.0);
                 let others = names.filter(|name| {
@@ -152,10 +152,10 @@ impl ImpactCollector {
     pub(crate) fn check_addresses(
         &mut self,
         ended: &CompletedLookup<'_>,
-        lacks_address: impl Fn(HostRef) -> bool,
+        lacks_address: impl Fn(HostId) -> bool,
     ) {
         if ended.lookup.ended < self.since {
-            for host in [ended.lookup.client, ended.lookup.target].map(HostRef) {
+            for host in [ended.lookup.client, ended.lookup.target].map(HostId) {
                 match lacks_address(host) {
                     true => self.without_address.insert(host),
                     false => self.without_address.remove(&host),
@@ -403,7 +403,7 @@ impl TrackedNeed {
         self.harmed().map(|(_, own)| own.harm).min()
     }
 
-    fn harmed(&self) -> impl Iterator<Item = (HostRef, HostHarm)> {
+    fn harmed(&self) -> impl Iterator<Item = (HostId, HostHarm)> {
         self.hosts.all.iter().filter_map(|own| Some((own.host, own.harm?)))
     }
 }
@@ -411,7 +411,7 @@ impl TrackedNeed {
 impl TrackedHosts {
     /// Returns the entry of the client of `ended`, and creates it if necessary.
     fn client_of(&mut self, ended: &CompletedLookup<'_>) -> &mut TrackedHost {
-        let (TrackedHosts { all, index }, host) = (self, HostRef(ended.lookup.client));
+        let (TrackedHosts { all, index }, host) = (self, HostId(ended.lookup.client));
         let hash = index.hash(&u128::from(host.0).to_le_bytes(), &[]);
         let place =
             index.find(hash, |place| all[place as usize].host == host).unwrap_or_else(|| {

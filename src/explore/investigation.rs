@@ -41,8 +41,7 @@ impl Investigation {
     }
 
     pub(super) fn new(plan: &Arc<Plan>, select: Option<LookupSelector>) -> Investigation {
-        let investigators =
-            plan.plugins().iter().filter_map(|it| (it.reporting.investigator)(plan));
+        let investigators = plan.plugins.iter().filter_map(|it| (it.reporting.investigator)(plan));
         Investigation {
             investigators: winstorm_base::sorted_by_key(investigators, |it| !it.is_asked_first()),
             select,

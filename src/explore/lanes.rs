@@ -7,9 +7,9 @@ use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, Tally, TimeLane};
 use winstorm_scenario::serving::{is_server, is_silent_change, is_unreachable};
-use winstorm_scenario::{CompletedLookup, FailedLookup, HostRef, HostView, Occurrence, Plan};
+use winstorm_scenario::{CompletedLookup, FailedLookup, HostView, Occurrence, Plan};
 use winstorm_sim::HostEventKind::{Down, Moved, Up};
-use winstorm_sim::{HostEvent, HostState, World};
+use winstorm_sim::{HostEvent, HostId, HostState, World};
 
 /// The largest number of hosts for which the timeline shows a lane for every host.
 const ALL_UP_TO: usize = 32;
@@ -28,19 +28,19 @@ const LOGGED_LOOKUPS_MAX: usize = 1_000_000;
 
 #[derive(Default)]
 pub(super) struct LaneRecorder {
-    hosts: SortedMap<HostRef, HostLane>,
+    hosts: SortedMap<HostId, HostLane>,
     resources: Vec<TimeLane>,
     /// The index of each lane in `resources`, by name.
     resource_indices: SortedMap<String, usize>,
     lookups: LookupTallies,
     lookup_log: Option<Vec<(SimTime, FailedLookup)>>,
     /// The hosts whose lanes show that the databases differ.
-    diverged: SortedSet<HostRef>,
+    diverged: SortedSet<HostId>,
     databases: Databases,
     /// The time resolution of the activity.
     grain: SimDuration,
     /// The hosts whose lanes are redrawn once the current event has been handled.
-    outdated: Vec<HostRef>,
+    outdated: Vec<HostId>,
 }
 
 struct HostLane {
@@ -56,7 +56,7 @@ impl LaneRecorder {
         let servers = plan.host_refs().filter(|host| is_server(&plan.hosts[host.index()]));
         let groups = plan.by_group();
         let firsts =
-            groups.flat_map(|(first, all)| (first.0..).take(all.len().min(each)).map(HostRef));
+            groups.flat_map(|(first, all)| (first.0..).take(all.len().min(each)).map(HostId));
         let victims = occurrences.iter().flat_map(|one| one.hosts.iter().copied().take(each));
         let mut hosts = SortedMap::new();
         let chosen = servers.chain(firsts).chain(victims).map(|host| (host, true));
@@ -85,7 +85,7 @@ impl LaneRecorder {
     }
 
     fn update_lane(&mut self, host_event: &HostEvent<'_>, plan: &Plan, world: &World) {
-        let (me, at) = (HostRef(host_event.host.0), host_event.at);
+        let (me, at) = (host_event.host, host_event.at);
         let Some(own) = self.hosts.get_mut(&me) else { return };
         let has_changed =
             matches!(host_event.kind, Up | Down(_) | Moved) || is_silent_change(&host_event.kind);
@@ -97,7 +97,7 @@ impl LaneRecorder {
         let mut marker =
             LaneUpdate { at, me, own, resources, resource_indices, databases, grain, has_changed };
         let view = HostView { plan, world, me, at };
-        for plugin in plan.plugins().iter() {
+        for plugin in plan.plugins.iter() {
             (plugin.reporting.lane)(&host_event.kind, &view, &mut marker);
         }
         if marker.has_changed {
@@ -116,7 +116,7 @@ impl LaneRecorder {
         self.lookup_log.take_if(|log| log.len() == LOGGED_LOOKUPS_MAX);
         self.lookup_log.iter_mut().for_each(|log| log.push((lookup.ended, ended.into())));
         self.lookups.record(lookup, self.grain);
-        let client = HostRef(lookup.client);
+        let client = HostId(lookup.client);
         let Some(own) = self.hosts.get_mut(&client) else { return };
         let failure = match lookup.answer {
             LookupResult::Right => None,
@@ -164,8 +164,8 @@ impl LaneRecorder {
         }
         let is_host = (actor.0 as usize) < world.hosts().len();
         let (first, last) = if is_host { (actor.0, actor.0) } else { (0, u32::MAX) };
-        for (&host, own) in self.hosts.range_mut(HostRef(first)..=HostRef(last)) {
-            if world.host(host.id()).state() != HostState::On {
+        for (&host, own) in self.hosts.range_mut(HostId(first)..=HostId(last)) {
+            if world.host(host).state() != HostState::On {
                 own.draw(at, host, world);
             }
         }
@@ -205,8 +205,8 @@ impl HostLane {
         has_changed
     }
 
-    fn draw(&mut self, at: SimTime, host: HostRef, world: &World) {
-        let (is_cut_off, host) = (is_unreachable(host.id(), world), world.host(host.id()));
+    fn draw(&mut self, at: SimTime, host: HostId, world: &World) {
+        let (is_cut_off, host) = (is_unreachable(host, world), world.host(host));
         if !host.is_up() {
             self.aspects.clear();
         }
@@ -233,7 +233,7 @@ impl HostLane {
 
 struct LaneUpdate<'a> {
     at: SimTime,
-    me: HostRef,
+    me: HostId,
     own: &'a mut HostLane,
     databases: &'a mut Databases,
     grain: SimDuration,

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::metrics::{NameChange, NameChangeKind, NameEntries, NameEntry, PlaceUpdate};
-use winstorm_scenario::{HostRef, HostView, NameReader, Plan};
-use winstorm_sim::{HostState, World};
+use winstorm_scenario::{HostView, NameReader, Plan};
+use winstorm_sim::{HostId, HostState, World};
 
 /// The history of a name, which a run fills in. See [`RunOptions::name_history`].
 ///
@@ -17,7 +17,7 @@ pub struct NameHistory {
     plan: Arc<Plan>,
     readers: Vec<NameReader>,
     /// The latest entries of each host that is observed.
-    held: SortedMap<HostRef, Vec<NameEntry>>,
+    held: SortedMap<HostId, Vec<NameEntry>>,
     /// The entries of the latest [`PlaceUpdate`] for each holder and place.
     places: SortedMap<(String, &'static str), SortedMap<String, String>>,
     changes: Vec<NameChange>,
@@ -25,8 +25,8 @@ pub struct NameHistory {
 
 impl NameHistory {
     /// Creates an empty history of `name` on `hosts`. Each plugin interprets `name` in its own way.
-    pub fn new(plan: &Arc<Plan>, name: &str, hosts: &[HostRef]) -> NameHistory {
-        let plugins = plan.plugins().iter();
+    pub fn new(plan: &Arc<Plan>, name: &str, hosts: &[HostId]) -> NameHistory {
+        let plugins = plan.plugins.iter();
         NameHistory {
             readers: plugins.filter_map(|it| (it.reporting.name_reader)(plan, name)).collect(),
             held: hosts.iter().map(|&host| (host, Vec::new())).collect(),
@@ -40,7 +40,7 @@ impl NameHistory {
     /// for the name in `world`. The sentence describes the first spelling on which they differ.
     pub fn disagreements(&self, world: &World, at: SimTime) -> Vec<String> {
         let compare = |read: &NameReader| {
-            let replica = |&me: &HostRef| {
+            let replica = |&me: &HostId| {
                 let view = HostView { plan: &self.plan, world, me, at };
                 let mut entries = NameEntries::default();
                 if view.host().state() != HostState::Off {
@@ -84,12 +84,12 @@ impl NameHistory {
         let mut called = world.called_hosts.take().unwrap_or_default();
         called.dedup();
         for host in called.drain(..) {
-            self.read(HostRef(host.0), at, world);
+            self.read(host, at, world);
         }
         world.called_hosts = Some(called);
     }
 
-    fn read(&mut self, me: HostRef, at: SimTime, world: &World) {
+    fn read(&mut self, me: HostId, at: SimTime, world: &World) {
         let Some(held) = self.held.get_mut(&me) else { return };
         let (view, host) = (HostView { plan: &self.plan, world, me, at }, self.plan.name_of(me));
         expire(held, at, host, &mut self.changes);

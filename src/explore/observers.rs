@@ -15,10 +15,10 @@ use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{
-    CompletedLookup, EventFormatter, HostRef, Occurrence, Oracle, OracleSink, Plan, View,
+    CompletedLookup, EventFormatter, Occurrence, Oracle, OracleSink, Plan, View,
 };
 use winstorm_sim::trace::Dispatched;
-use winstorm_sim::{HostEvent, HostEventKind, World};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 
 /// The maximum number of recent fault occurrences that are searched for the cause when a client
 /// detects a host failure.
@@ -59,7 +59,7 @@ pub(super) trait EventMonitor {
 
 /// Creates the oracles that `plan` needs.
 pub(super) fn oracles(plan: &Arc<Plan>) -> Vec<Box<dyn Oracle>> {
-    plan.plugins().iter().filter_map(|plugin| (plugin.instrumentation.oracle)(plan)).collect()
+    plan.plugins.iter().filter_map(|plugin| (plugin.instrumentation.oracle)(plan)).collect()
 }
 
 impl RunObservers {
@@ -96,7 +96,7 @@ impl RunObservers {
     pub(super) fn dispatch_events(
         &mut self,
         now: SimTime,
-        worked: Option<HostRef>,
+        worked: Option<HostId>,
         driver: &mut Driver,
         world: &World,
     ) {
@@ -106,7 +106,7 @@ impl RunObservers {
                 self.investigate(world, |it, view| it.on_event(&host_event, view));
                 continue;
             }
-            let (at, host) = (host_event.at, HostRef(host_event.host.0));
+            let (at, host) = (host_event.at, host_event.host);
             if matches!(host_event.kind, HostEventKind::Up) {
                 driver.action_state.host_came_up(host);
             }
@@ -204,12 +204,12 @@ struct ObserverSink<'a> {
 }
 
 impl OracleSink for ObserverSink<'_> {
-    fn emit(&mut self, host: HostRef, what: HostEventKind<'_>) {
-        let host_event = HostEvent { at: self.at, host: host.id(), kind: what };
+    fn emit(&mut self, host: HostId, what: HostEventKind<'_>) {
+        let host_event = HostEvent { at: self.at, host: host, kind: what };
         self.metrics.on_event(&host_event, self.timeline);
     }
 
-    fn note(&mut self, host: HostRef, text: String) {
+    fn note(&mut self, host: HostId, text: String) {
         self.timeline.note(self.at, host, text);
     }
 
@@ -224,7 +224,7 @@ impl OracleSink for ObserverSink<'_> {
     fn lookup_completed(&mut self, ended: &CompletedLookup<'_>) {
         let (occurrences, actions) = (&self.driver.occurrences[..], &self.driver.action_state);
         if ended.lookup.answer == LookupResult::ClientDown
-            && !actions.is_down_by_fault(HostRef(ended.lookup.client), self.world)
+            && !actions.is_down_by_fault(HostId(ended.lookup.client), self.world)
         {
             // The client was shut down on purpose, so it no longer needs the answer.
             return;
@@ -243,7 +243,7 @@ impl OracleSink for ObserverSink<'_> {
         }
     }
 
-    fn detected(&mut self, is_gone: &dyn Fn(HostRef) -> bool) {
+    fn detected(&mut self, is_gone: &dyn Fn(HostId) -> bool) {
         let (at, occurrences) = (self.at, &self.driver.occurrences);
         let begun = occurrences.partition_point(|o| o.from <= at);
         let recent = begun.saturating_sub(OVERLAPS_MAX)..begun;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::Series;
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::{CompletedLookup, HostRef, Plan, ProbePlan, ProbeSource};
-use winstorm_sim::World;
+use winstorm_scenario::{CompletedLookup, Plan, ProbePlan, ProbeSource};
+use winstorm_sim::{HostId, World};
 
 /// The series of one probe, and its lookup counts since the last sample.
 #[derive(Clone, Debug)]
@@ -54,7 +54,7 @@ impl Probes {
 
     #[inline]
     pub(super) fn looked_up(&mut self, CompletedLookup { lookup, name, .. }: &CompletedLookup<'_>) {
-        let client = HostRef(lookup.client);
+        let client = HostId(lookup.client);
         self.on_lookups.for_each(client, |index| {
             let state = &mut self.probes[index];
             match &self.plan.probes[index].probe.source {

@@ -21,11 +21,11 @@ use winstorm_base::{
 use winstorm_scenario::metrics::cost::charge_interruptions;
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
 use winstorm_scenario::metrics::{Coverage, EventOrigin, Readings, RunResult, faults};
-use winstorm_scenario::{DrawnActions, EntryRef, HostRef, Occurrence, Plan, StepRef};
+use winstorm_scenario::{DrawnActions, EntryRef, Occurrence, Plan, StepRef};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
-use winstorm_sim::{Halt, HostEventKind, World, kernel, kind, trace};
+use winstorm_sim::{Halt, HostEventKind, HostId, World, kernel, kind, trace};
 
 /// The options of a single run.
 #[derive(Default)]
@@ -87,7 +87,7 @@ impl kernel::Actors for RunState {
                 .with_evaluator(&self.world, |evaluator, view| evaluator.observe(event.time, view));
         }
         // A queue can shrink only when a processor finishes some work.
-        let worked = (event.payload == kind::CPU).then_some(HostRef(event.target.0));
+        let worked = (event.payload == kind::CPU).then_some(HostId(event.target.0));
         let (now, is_step) = (event.time, event.payload & !kind::INDEX == kind::STEP);
         if let Some(event) = self.world.on_event(event, kernel) {
             if self.driver.suppresses(event) {
@@ -467,7 +467,7 @@ fn evaluate(
     });
     let (lanes, activity) = observers.lanes.finish(plan, lanes);
     RunResult {
-        catalogue: plan.plugins().catalogue().clone(),
+        catalogue: plan.plugins.catalogue().clone(),
         title: plan.title.clone(),
         programs: plan.program_identities(),
         epoch_unix_s: plan.epoch_unix_s,
@@ -519,7 +519,7 @@ impl kernel::Actors for UnobservedRun<'_> {
             driver.on_event(event, world, kernel, &mut observers.timeline);
         }
         for up in world.events.iter().filter(|it| matches!(it.kind, HostEventKind::Up)) {
-            driver.action_state.host_came_up(HostRef(up.host.0));
+            driver.action_state.host_came_up(up.host);
         }
         driver.apply_delayed_pauses(world, kernel);
         world.events.clear();

@@ -13,9 +13,9 @@ use winstorm_scenario::metrics::{
     Collector, Heading, Metric, Readings, catalogue, faults, impact, network,
 };
 use winstorm_scenario::serving::{endpoint, is_serving};
-use winstorm_scenario::{CompletedLookup, HostRef, Occurrence, Plan};
+use winstorm_scenario::{CompletedLookup, Occurrence, Plan};
 use winstorm_sim::net::MediumCounters;
-use winstorm_sim::{HostEvent, HostEventKind, LogEntry};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, LogEntry};
 
 /// The latency above which a correct answer counts as slow, because a user had to wait for it.
 pub(super) const SLOW_AFTER: SimDuration = SimDuration::from_secs(1);
@@ -40,7 +40,7 @@ pub(super) struct RunMetrics {
 
 impl RunMetrics {
     pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> RunMetrics {
-        let plugins = plan.plugins().iter();
+        let plugins = plan.plugins.iter();
         let collectors = plugins.filter_map(|it| (it.instrumentation.collector)(&plan)).collect();
         let sites = plan.subnets.iter().map(|subnet| subnet.name.clone()).collect();
         RunMetrics {
@@ -66,7 +66,7 @@ impl RunMetrics {
         }
         for collector in &mut self.collectors {
             if let Some(text) = collector.on_event(host_event) {
-                timeline.note(host_event.at, HostRef(host_event.host.0), text);
+                timeline.note(host_event.at, host_event.host, text);
             }
         }
     }
@@ -99,7 +99,7 @@ impl RunMetrics {
         if let Some(impact) = &mut self.impact {
             impact.looked_up(&self.plan, ended);
             impact.check_addresses(ended, |host| {
-                let address = || run.world.host(host.id()).address();
+                let address = || run.world.host(host).address();
                 self.on.get(host.index()) == Some(&Some(true))
                     && (address().is_unspecified() || address().is_link_local())
             });
@@ -167,14 +167,14 @@ impl RunMetrics {
     pub(super) fn inspect_faults(&mut self, end: SimTime, run: FaultView<'_>) {
         let (plan, world) = (&self.plan, run.world);
         let serves_names =
-            |&host: &HostRef| plan.plugins().setups().any(|it| it.serves_names(plan, host));
+            |&host: &HostId| plan.plugins.setups().any(|it| it.serves_names(plan, host));
         let hosts = plan.host_refs().filter(|host| plan.hosts[host.index()].has_server);
         let servers = Vec::from_iter(hosts.filter(serves_names));
         let ends = Vec::from_iter(servers.iter().map(|&server| endpoint(server, world)));
         for it in run.occurrences.iter().take(self.damage.measured()).filter(|it| it.took_effect())
         {
             let hit = Vec::from_iter(servers.iter().filter(|server| it.hosts.contains(server)));
-            if end_of(it, plan) > end && hit.iter().any(|host| !is_serving(host.id(), world)) {
+            if end_of(it, plan) > end && hit.iter().any(|host| !is_serving(**host, world)) {
                 self.damage.server_stays_down(it.index, end);
             }
             let fault = &plan.faults[it.fault.index()].what;

@@ -3,17 +3,17 @@
 
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::{StateTable, StateTableHeader, StateTables};
-use winstorm_scenario::{HostRef, HostView, Plan, unavailable_reason};
-use winstorm_sim::World;
+use winstorm_scenario::{HostView, Plan, unavailable_reason};
 use winstorm_sim::cpu::{NAME_CHANGES, QUERIES, REPLICATION};
+use winstorm_sim::{HostId, World};
 
 const HOSTS: StateTableHeader = ("hosts", &["state", "subnet", "address"]);
 const QUEUES: StateTableHeader = ("queues", &["processor", "changes", "queries", "TCP segments"]);
 
 /// Returns the state tables of `hosts` in a world that has run until `at`.
-pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostRef]) -> Vec<StateTable> {
+pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostId]) -> Vec<StateTable> {
     let mut out = StateTables::default();
-    let of_protocols = plan.plugins().iter().map(|plugin| plugin.reporting.state);
+    let of_protocols = plan.plugins.iter().map(|plugin| plugin.reporting.state);
     let common: fn(&HostView<'_>, &mut StateTables) = common_state;
     for add_rows in std::iter::once(common).chain(of_protocols) {
         for &me in hosts {

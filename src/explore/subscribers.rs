@@ -5,8 +5,8 @@
 
 use winstorm_base::SortedMap;
 use winstorm_scenario::serving::is_silent_change;
-use winstorm_scenario::{AffectedNames, HostRef, NameFilter};
-use winstorm_sim::HostEventKind;
+use winstorm_scenario::{AffectedNames, NameFilter};
+use winstorm_sim::{HostEventKind, HostId};
 use winstorm_wire::NetbiosName;
 
 /// The maximum number of hosts for which a subscriber is listed individually. A subscriber with more
@@ -17,13 +17,13 @@ const LISTED_HOSTS_MAX: usize = 64;
 #[derive(Default)]
 pub(super) struct Subscribers {
     of_all_hosts: Vec<usize>,
-    by_host: SortedMap<HostRef, Vec<usize>>,
+    by_host: SortedMap<HostId, Vec<usize>>,
     by_name: Vec<(NameFilter, SortedMap<NetbiosName, Vec<usize>>)>,
 }
 
 impl Subscribers {
     /// Subscribes `index` to the events of `hosts`, or to those of all hosts if `hosts` is `None`.
-    pub(super) fn add(&mut self, index: usize, hosts: Option<&[HostRef]>) {
+    pub(super) fn add(&mut self, index: usize, hosts: Option<&[HostId]>) {
         let Some(hosts) = hosts.filter(|it| it.len() <= LISTED_HOSTS_MAX) else {
             return self.of_all_hosts.push(index);
         };
@@ -52,7 +52,7 @@ impl Subscribers {
 
     /// Calls `offer` once with each subscriber of `host`, and possibly with other subscribers.
     #[inline]
-    pub(super) fn for_each(&self, host: HostRef, mut offer: impl FnMut(usize)) {
+    pub(super) fn for_each(&self, host: HostId, mut offer: impl FnMut(usize)) {
         let listed = if self.by_host.is_empty() { None } else { self.by_host.get(&host) };
         for indices in [&self.of_all_hosts[..], listed.map_or(&[][..], Vec::as_slice)] {
             for &index in indices {
@@ -84,11 +84,11 @@ mod tests {
     fn a_subscriber_of_few_hosts_is_offered_only_their_events() {
         let mut subscribers = Subscribers::default();
         subscribers.add(0, None);
-        subscribers.add(1, Some(&Vec::from_iter((0..100).map(HostRef))));
-        subscribers.add(2, Some(&[HostRef(7), HostRef(7)]));
-        subscribers.add(3, Some(&[HostRef(8)]));
+        subscribers.add(1, Some(&Vec::from_iter((0..100).map(HostId))));
+        subscribers.add(2, Some(&[HostId(7), HostId(7)]));
+        subscribers.add(3, Some(&[HostId(8)]));
         let mut offered = Vec::new();
-        subscribers.for_each(HostRef(7), |index| offered.push(index));
+        subscribers.for_each(HostId(7), |index| offered.push(index));
         assert_eq!(offered, [0, 1, 2]);
     }
 

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
 use winstorm_scenario::serving::endpoint;
-use winstorm_scenario::{ActionState, HostRef, Occurrence, Plan};
-use winstorm_sim::World;
+use winstorm_scenario::{ActionState, Occurrence, Plan};
+use winstorm_sim::{HostId, World};
 
 /// The longest time for which a fault that has ended stays a suspect for a client that has received
 /// no answer since.
@@ -63,7 +63,7 @@ struct Suspect {
     index: usize,
     /// The end of the occurrence, or `SimTime::MAX` if it never ends.
     end: SimTime,
-    hosts: SortedSet<HostRef>,
+    hosts: SortedSet<HostId>,
     hits_server: bool,
     /// Whether the fault hit a cluster node or another host that runs programs.
     hits_node: bool,
@@ -73,7 +73,7 @@ struct Suspect {
 pub(super) struct Suspects {
     plan: Arc<Plan>,
     /// The hosts on which the lookups of other hosts may depend, in order.
-    servers: Vec<HostRef>,
+    servers: Vec<HostId>,
     /// The number of occurrences that have been considered for `recent`.
     begun: usize,
     recent: Vec<Suspect>,
@@ -86,9 +86,9 @@ pub(super) struct Suspects {
 
 impl Suspects {
     pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Suspects {
-        let serves = |&host: &HostRef| {
+        let serves = |&host: &HostId| {
             plan.hosts[host.index()].has_server
-                || plan.plugins().setups().any(|it| it.resolves_for_others(&plan, host))
+                || plan.plugins.setups().any(|it| it.resolves_for_others(&plan, host))
         };
         let hosts = plan.host_refs().take_while(|_| !occurrences.is_empty());
         let servers = hosts.filter(serves).collect();
@@ -140,7 +140,7 @@ impl Suspects {
             let occurrence = &run.occurrences[it.index];
             occurrence.stops_hosts
                 && occurrence.took_effect()
-                && it.hosts.contains(&HostRef(lookup.client))
+                && it.hosts.contains(&HostId(lookup.client))
         });
         let end = |it: &Suspect| {
             run.occurrences[it.index].repaired_at.unwrap_or(it.end).min(lookup.ended)
@@ -189,9 +189,9 @@ impl Suspects {
         harm: Harm,
         FaultView { occurrences, actions, world }: FaultView<'_>,
     ) -> Option<Involvement> {
-        let (occurrence, client) = (&occurrences[suspect.index], HostRef(lookup.client));
+        let (occurrence, client) = (&occurrences[suspect.index], HostId(lookup.client));
         // Group names and cluster names have no fixed owner.
-        let owner = Some(HostRef(lookup.target)).filter(|it| it.index() < self.plan.hosts.len());
+        let owner = Some(HostId(lookup.target)).filter(|it| it.index() < self.plan.hosts.len());
         let hits_owner = owner.map_or(suspect.hits_node, |owner| suspect.hosts.contains(&owner));
         let is_direct = if occurrence.acts_on_network() {
             let packets = occurrence.packets_hit(actions, world).filter(|it| it.count > 0)?;

@@ -5,7 +5,8 @@ use winstorm_base::{RngFactory, SimTime, SortedSet};
 use winstorm_scenario::metrics::{
     ExpectationKind, ExpectationResult, Metric, SwarmResult, Verdict, faults,
 };
-use winstorm_scenario::{FaultBudget, HostRef, Occurrence, Plan};
+use winstorm_scenario::{FaultBudget, Occurrence, Plan};
+use winstorm_sim::HostId;
 
 /// Applies the scenario's swarm settings to the fault occurrences in `all`.
 ///
@@ -46,7 +47,7 @@ struct ActiveFault {
     /// The start of the occurrence, or of the earlier outage of the same hosts that it extends.
     since: SimTime,
     until: SimTime,
-    hosts: Vec<HostRef>,
+    hosts: Vec<HostId>,
 }
 
 impl Budgets {
@@ -61,7 +62,7 @@ impl Budgets {
         &mut self,
         next: &mut Occurrence,
         plan: &Plan,
-        victims: Vec<HostRef>,
+        victims: Vec<HostId>,
     ) -> bool {
         let Some(swarm) = plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty()) else {
             return true;

@@ -196,7 +196,7 @@ pub fn begin(
         let titles: Vec<String> = combined.expects.iter().map(|expect| expect.title()).collect();
         expectations.extend(distinct(titles.iter().map(String::as_str)));
         expected_metrics.extend(combined.expects.iter().filter_map(|it| it.metric_name()));
-        let plugins = combined.plugins().iter();
+        let plugins = combined.plugins.iter();
         let all = plugins.filter_map(|plugin| plugin.instrumentation.builtin_invariants);
         rules.extend(all.filter(|one| (one.apply_to)(&combined)).map(|one| one.group.title));
         let values = choice.iter().zip(&plan.plan.vary);
@@ -217,7 +217,7 @@ pub fn begin(
     let mut expectations = unique_in_order(expectations.into_iter());
     expectations.extend(rules.into_iter().map(String::from));
     let axes = plan.plan.vary.iter().map(|axis| axis.name.clone()).collect();
-    let (catalogue, title) = (plan.plan.plugins().catalogue().clone(), plan.plan.title.clone());
+    let (catalogue, title) = (plan.plan.plugins.catalogue().clone(), plan.plan.title.clone());
     let seeds = options.seeds.clone();
     let mut sweep = Sweep::new(catalogue, title, seeds, axes, combinations, expectations);
     sweep.shard = options.shard;

@@ -13,8 +13,9 @@ use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{Metric, Verdict};
 use winstorm_scenario::{
-    Figure, HostRef, IntervalCondition, Limit, LimitValue, MetricCondition, Tally, View,
+    Figure, IntervalCondition, Limit, LimitValue, MetricCondition, Tally, View,
 };
+use winstorm_sim::HostId;
 
 /// The lookup counts within one interval.
 #[derive(Copy, Clone, Default, Debug)]
@@ -63,7 +64,7 @@ pub(super) fn windows_of(
 #[inline]
 pub(super) fn count(
     tally: &Tally,
-    (client, at): (HostRef, SimTime),
+    (client, at): (HostId, SimTime),
     (answer, is_goal): (LookupResult, bool),
     intervals: &mut ActiveIntervals,
     counted: &mut [CountedLookups],

@@ -7,9 +7,9 @@ use winstorm_scenario::metrics::{
     EventOrigin, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit,
 };
 use winstorm_scenario::{
-    Annotation, HostRef, Occurrence, Oracle, Plan, Selection, StepRef, describe_hosts, host_name_at,
+    Annotation, Occurrence, Oracle, Plan, Selection, StepRef, describe_hosts, host_name_at,
 };
-use winstorm_sim::{HostEvent, HostEventKind, LogEntry, World};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, LogEntry, World};
 
 /// The maximum number of notable events kept in the timeline. Without a limit, a burst of activity
 /// could add thousands of identical events.
@@ -33,7 +33,7 @@ pub(super) struct Timeline {
     /// The kinds of event log entry seen so far, used to keep repetitions out of the timeline. Each
     /// item holds the logging host, the event ID and the name of the server that the entry is
     /// about, if any.
-    logged_by: SortedSet<(HostRef, u16, Option<String>)>,
+    logged_by: SortedSet<(HostId, u16, Option<String>)>,
     /// The current address of each host.
     address: Vec<Ipv4Addr>,
 }
@@ -60,7 +60,7 @@ impl Timeline {
         oracles: &[Box<dyn Oracle>],
         world: &World,
     ) {
-        let (at, host) = (host_event.at, HostRef(host_event.host.0));
+        let (at, host) = (host_event.at, host_event.host);
         match host_event.kind {
             // A host that obtains its address later has none yet, regardless of the plan.
             HostEventKind::Up => self.address[host.index()] = world.host(host_event.host).address(),
@@ -178,12 +178,12 @@ impl Timeline {
         }
     }
 
-    pub(super) fn note(&mut self, at: SimTime, host: HostRef, what: String) {
+    pub(super) fn note(&mut self, at: SimTime, host: HostId, what: String) {
         self.note_if(true, at, host, what);
     }
 
     /// Adds an event to the trace, and also to the timeline if `is_notable`.
-    fn note_if(&mut self, is_notable: bool, at: SimTime, host: HostRef, what: String) {
+    fn note_if(&mut self, is_notable: bool, at: SimTime, host: HostId, what: String) {
         self.trace_text(at, ActorId(host.0), IncidentKind::Notable, &what);
         if is_notable {
             let who = self.plan.name_of(host).into();

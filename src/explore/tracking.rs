@@ -4,7 +4,8 @@ use super::active_intervals::ActiveIntervals;
 use super::signal::{Mode, Signal, Truth};
 use super::tallies::{CountedLookups, windows_of};
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::{ConditionEvaluation, HostRef, PerHostCondition, Tally, View};
+use winstorm_scenario::{ConditionEvaluation, PerHostCondition, Tally, View};
+use winstorm_sim::HostId;
 
 /// The way in which a condition is tracked during a run.
 pub(super) enum Tracking {
@@ -116,7 +117,7 @@ impl Members {
     /// Evaluates the condition again for `host`. Returns `false` if it does not apply to the host.
     pub(super) fn update(
         &mut self,
-        host: HostRef,
+        host: HostId,
         each: &PerHostCondition,
         view: &View<'_>,
     ) -> bool {

@@ -6,10 +6,10 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
 use winstorm_base::SortedMap;
-use winstorm_scenario::{HostRef, OTHER_WRITES, Plan, host_at};
-use winstorm_sim::World;
+use winstorm_scenario::{OTHER_WRITES, Plan, host_at};
 use winstorm_sim::disk::DiskWrite;
 use winstorm_sim::net::{Capture, Carrier, Frame, FrameLocation, PacketHeader, Station};
+use winstorm_sim::{HostId, World};
 
 /// Something that a host or the network has done during the current event.
 pub(super) enum WireEvent<'a> {
@@ -18,14 +18,14 @@ pub(super) enum WireEvent<'a> {
     /// A router or link has begun to carry the message with this identification.
     Carried(Carrier, u16),
     /// A host has submitted a write of this kind.
-    Written(HostRef, &'static str, DiskWrite),
+    Written(HostId, &'static str, DiskWrite),
 }
 
 /// A message that a host has put on its subnet.
 pub(super) struct SentMessage {
-    pub from: HostRef,
+    pub from: HostId,
     /// The host that has the destination address; `None` for a broadcast or an unassigned address.
-    pub to: Option<HostRef>,
+    pub to: Option<HostId>,
     /// A number that identifies the message among those in flight.
     pub identification: u16,
     header: PacketHeader,
@@ -53,7 +53,7 @@ impl Capture for Frames {
                 if sent.last().is_some_and(|it| it.identification == identification) => {}
             Station::Host(host) => {
                 let (header, payload) = (frame.header, frame.payload.to_vec());
-                let from = HostRef(host.0);
+                let from = HostId(host.0);
                 sent.push(SentMessage { from, to: None, identification, header, payload });
             }
             Station::Router(router) => carried.push((Carrier::Router(router), identification)),
@@ -84,10 +84,10 @@ impl WireWatch {
     pub(super) fn drain(&mut self, world: &World, take: &mut dyn FnMut(WireEvent<'_>)) {
         for (host, write) in world.take_disk_writes() {
             let kind = *self.write_kinds.entry(write.file.clone()).or_insert_with(|| {
-                let mut kinds = self.plan.plugins().iter().flat_map(|it| it.reporting.write_kinds);
+                let mut kinds = self.plan.plugins.iter().flat_map(|it| it.reporting.write_kinds);
                 kinds.find(|it| (it.has_file)(&write.file)).map_or(OTHER_WRITES, |it| it.name)
             });
-            take(WireEvent::Written(HostRef(host.0), kind, write));
+            take(WireEvent::Written(host, kind, write));
         }
         let (sent, carried) = &mut *self.frames.0.borrow_mut();
         for message in sent.drain(..) {

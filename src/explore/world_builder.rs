@@ -5,12 +5,12 @@ use thiserror::Error;
 use winstorm_base::RngFactory;
 use winstorm_registry::Registry;
 use winstorm_scenario::{
-    HostPlan, HostRef, LinkPlan, ObservesPackets, Plan, PlanActors, RouterPlan, WorldBuilder,
+    HostPlan, LinkPlan, ObservesPackets, Plan, PlanActors, RouterPlan, WorldBuilder,
 };
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Network, TopologyError};
 use winstorm_sim::queue::Merged;
-use winstorm_sim::{HostSpec, SystemSpec, World};
+use winstorm_sim::{HostId, HostSpec, SystemSpec, World};
 use winstorm_wire::NameError;
 
 /// The largest number of hosts whose events are expected to be far apart.
@@ -92,14 +92,14 @@ pub(super) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, Run
     let (sched, names) = (&mut kernel, &mut actor_names);
     let builder = &mut WorldBuilder { plan, world: &mut world, sched, actor_names: names };
     install(plan, true, builder);
-    plan.plugins().setups().try_for_each(|setup| setup.install(builder))?;
+    plan.plugins.setups().try_for_each(|setup| setup.install(builder))?;
     install(plan, false, builder);
     for host in plan.host_refs().filter(|&host| plan.has_registry(host)) {
         let name = plan.name_of(host);
         let system = system(plan, host);
-        builder.world.install(host.id(), system, name, builder.sched).map_err(failed(name))?;
+        builder.world.install(host, system, name, builder.sched).map_err(failed(name))?;
     }
-    plan.plugins().setups().for_each(|setup| setup.join(builder));
+    plan.plugins.setups().for_each(|setup| setup.join(builder));
     for name in fault_names().filter(|_| plan.shuffles_events) {
         actor_names.push(name);
         fault_actors.push(kernel.add_actor());
@@ -135,7 +135,7 @@ fn host_spec(plan: &Plan, host: &HostPlan, streams: &RngFactory) -> HostSpec {
 }
 
 /// Returns the specification of a host's additional adapters, registry and programs.
-fn system(plan: &Plan, host: HostRef) -> SystemSpec {
+fn system(plan: &Plan, host: HostId) -> SystemSpec {
     let (group, mut registry) = (plan.group_of(host), Registry::with_hives());
     for file in &group.registry {
         registry.apply(&file.contents);

@@ -16,10 +16,10 @@ use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_netbios::wire::replication;
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::{
-    CrashedService, FailedLookup, HostRef, HostUnavailable, Inquiry, Investigator, MissingAddress,
-    Plan, Port, Unreachable, View, host_at,
+    CrashedService, FailedLookup, HostUnavailable, Inquiry, Investigator, MissingAddress, Plan,
+    Port, Unreachable, View, host_at,
 };
-use winstorm_sim::{HostEvent, HostEventKind, ObservedPacket, PacketStage};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, ObservedPacket, PacketStage};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::{self, Opcode, Rcode};
 
@@ -32,22 +32,22 @@ pub(crate) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
 #[derive(Default)]
 struct History {
     /// The time of each host's latest datagram to each address and port.
-    sent: SortedMap<HostRef, SortedMap<SocketAddrV4, SimTime>>,
+    sent: SortedMap<HostId, SortedMap<SocketAddrV4, SimTime>>,
     /// The latest answer that each client has been sent for each name.
-    answers: SortedMap<(HostRef, NetbiosName), Answer>,
+    answers: SortedMap<(HostId, NetbiosName), Answer>,
     /// The latest response of any WINS server to a registration or release of each name.
     decisions: SortedMap<NetbiosName, Decision>,
     /// The time and the description of the latest stop of each host or its program.
-    stopped: SortedMap<HostRef, (SimTime, &'static str)>,
+    stopped: SortedMap<HostId, (SimTime, &'static str)>,
     /// The UDP ports that each program has ever bound.
-    ports: SortedSet<(u16, HostRef)>,
+    ports: SortedSet<(u16, HostId)>,
 }
 
 /// The server, the time and the addresses of an answer to a query.
-type Answer = (HostRef, SimTime, Vec<Ipv4Addr>);
+type Answer = (HostId, SimTime, Vec<Ipv4Addr>);
 
 struct Decision {
-    server: HostRef,
+    server: HostId,
     at: SimTime,
     code: &'static str,
     description: String,
@@ -59,7 +59,6 @@ impl Investigator for History {
     }
 
     fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, view: &View<'_>) {
-        let host = HostRef(host.0);
         if let HostEventKind::Down(how) = kind {
             self.stopped.insert(host, (at, how.description()));
         }
@@ -105,8 +104,7 @@ impl Investigator for History {
             self.failed_lookup(lookup, inquiry);
         } else if let Some(&MissingAddress(client)) = question.downcast_ref() {
             let world = inquiry.view.world;
-            let is_far =
-                |it: &HostRef| world.host(it.id()).subnet() != world.host(client.id()).subnet();
+            let is_far = |it: &HostId| world.host(*it).subnet() != world.host(client).subnet();
             let servers = self.ports.iter().filter(|it| it.0 == SERVER_PORT).map(|it| it.1);
             if let Some(server) = servers.min_by_key(is_far) {
                 self.no_result(client, server, SERVER_PORT, inquiry.at, "an address", inquiry);
@@ -124,8 +122,8 @@ impl History {
         let (plan, world) = (inquiry.view.plan, inquiry.view.world);
         let owner =
             plan.host_refs().find(|it| plan.hosts[it.index()].computer.as_bytes() == name.base());
-        let lacks_address = |it: HostRef| {
-            let own = world.host(it.id());
+        let lacks_address = |it: HostId| {
+            let own = world.host(it);
             own.is_running() && (own.address().is_unspecified() || own.address().is_link_local())
         };
         // A negative answer needs no further explanation if the name's owner is down.
@@ -157,7 +155,7 @@ impl History {
             return;
         }
         let (asker, wanted) = (plan.name_of(client), format!("the right address of {name}"));
-        let subnet = |it: HostRef| world.host(it.id()).subnet();
+        let subnet = |it: HostId| world.host(it).subnet();
         let broadcasts = wins.is_empty() && plan.nbt_of(client).is_some();
         match (answer, owner.filter(|_| broadcasts)) {
             (Some(answer), _) => {
@@ -209,7 +207,7 @@ impl History {
     /// Explains the answer that a WINS server has given to `client`.
     fn wrong_answer(
         &self,
-        client: HostRef,
+        client: HostId,
         name: NetbiosName,
         (server, at, addresses): &Answer,
         inquiry: &mut Inquiry<'_>,
@@ -248,8 +246,8 @@ impl History {
     /// Explains why `client` has not got `wanted` from `server` since the time `since`.
     fn no_result(
         &self,
-        client: HostRef,
-        server: HostRef,
+        client: HostId,
+        server: HostId,
         port: u16,
         since: SimTime,
         wanted: &str,
@@ -258,7 +256,7 @@ impl History {
         let (plan, world, until) = (inquiry.view.plan, inquiry.view.world, inquiry.at);
         let path = Unreachable {
             from: client,
-            to: world.host(server.id()).address(),
+            to: world.host(server).address(),
             port: Port::Udp(port),
             since,
             until,
@@ -269,7 +267,7 @@ impl History {
             &path,
         ];
         if questions.into_iter().all(|it| inquiry.ask(it).is_none()) && plan.runs_program(server) {
-            let log = log_of(server.id(), world);
+            let log = log_of(server, world);
             let lines = unique_in_order(likely_complaint(log).into_iter().chain(log.last()));
             let quoted = Vec::from_iter(
                 lines.iter().map(|(at, line)| format!(" At {at}, it printed `{line}`.")),

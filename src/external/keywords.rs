@@ -7,9 +7,10 @@ use winstorm_scenario::document::{Table, quoted};
 use winstorm_scenario::grammar::Kind::{self, Either, Hosts, Interval, List, Named, Number, Text};
 use winstorm_scenario::grammar::{ContributedKeys, Spec, key, required_key, spec};
 use winstorm_scenario::{
-    Condition, ConditionEvaluation, HostRef, IntervalCondition, Keyword, PlanBuilder,
-    describe_hosts, table_keyword,
+    Condition, ConditionEvaluation, IntervalCondition, Keyword, PlanBuilder, describe_hosts,
+    table_keyword,
 };
+use winstorm_sim::HostId;
 
 pub(crate) static KEYS: &[ContributedKeys] = &[ContributedKeys {
     to: "a host",
@@ -147,7 +148,7 @@ fn program_logged(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
         (format!("the output of {who} has {amount} with {}", quoted(&text)), hosts.clone());
     let interval = IntervalCondition {
         evaluate: Box::new(move |view, (from, until)| {
-            let lines = hosts.iter().flat_map(|it: &HostRef| log_of(it.id(), view.world));
+            let lines = hosts.iter().flat_map(|it: &HostId| log_of(*it, view.world));
             let count = lines
                 .filter(|it| (from..=until).contains(&it.0) && it.1.contains(&text))
                 .count() as u64;

@@ -11,7 +11,7 @@ use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::{
     Collector, ExpectationResult, Heading, LaneMarker, LaneTone, Readings, StateTables,
 };
-use winstorm_scenario::{FaultPlan, HostRef, HostView, Oracle, OracleSink, Plan, host_at};
+use winstorm_scenario::{FaultPlan, HostView, Oracle, OracleSink, Plan, host_at};
 use winstorm_sim::{HostEvent, HostEventKind, ObservedPacket, PacketStage, ProgramState, World};
 
 pub(crate) const INVARIANT: &str = "program-runs";
@@ -67,7 +67,7 @@ pub(crate) fn state(view: &HostView<'_>, out: &mut StateTables) {
         ("external programs", &["program", "state"]),
         &[&program.title, &if runs { "running" } else { "not running" }],
     );
-    let log = log_of(view.me.id(), view.world);
+    let log = log_of(view.me, view.world);
     for (at, line) in log.iter().rev().take(LINES_SHOWN) {
         out.row(("latest program output", &["time", "line"]), &[at, line]);
     }
@@ -80,7 +80,7 @@ struct ProgramOracle {
 
 impl Oracle for ProgramOracle {
     fn on_event(&mut self, event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
-        let (plan, host) = (&self.plan, HostRef(event.host.0));
+        let (plan, host) = (&self.plan, event.host);
         if let Some(ProgramEvent::Failed(cause)) = event.kind.protocol_event() {
             let sentence = format!("{} {cause}", describe(plan, host));
             self.failure.get_or_insert(ExpectationResult::violated(
@@ -120,10 +120,10 @@ impl Oracle for ProgramOracle {
         let mut files = Vec::new();
         for (host, _) in programs(&self.plan) {
             let folder = ["programs", self.plan.name_of(host)].map(String::from);
-            let log = log_of(host.id(), world)
+            let log = log_of(host, world)
                 .iter()
                 .flat_map(|(at, line)| format!("{at}  {line}\n").into_bytes());
-            let own = written_files(world.host(host.id()))
+            let own = written_files(world.host(host))
                 .into_iter()
                 .chain([("output.log".into(), log.collect())]);
             for (path, bytes) in own {
@@ -144,7 +144,7 @@ struct ProgramCollector {
 
 impl Collector for ProgramCollector {
     fn on_event(&mut self, event: &HostEvent<'_>) -> Option<String> {
-        let program = program_of(&self.plan, HostRef(event.host.0));
+        let program = program_of(&self.plan, event.host);
         if let Some(ObservedPacket { stage: PacketStage::Sent, .. }) = event.kind.protocol_event() {
             self.sent += u64::from(program.is_some());
         }

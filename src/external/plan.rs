@@ -6,7 +6,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use winstorm_base::SimDuration;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
-use winstorm_scenario::{HostRef, WorldPlan};
+use winstorm_scenario::WorldPlan;
+use winstorm_sim::HostId;
 
 #[derive(Debug, Default)]
 pub(crate) struct ProgramPlan {
@@ -34,7 +35,7 @@ pub(crate) struct ProgramPlan {
     /// Whether the host's wall clock is ahead by a random fraction of a second.
     pub offsets_clock: bool,
     /// The partners from which the program pulls, with their intervals, if it is a WINS server.
-    pub wins_partners: Option<Vec<(HostRef, SimDuration)>>,
+    pub wins_partners: Option<Vec<(HostId, SimDuration)>>,
     pub version_option: Option<String>,
     pub version: CachedVersion,
 }
@@ -60,24 +61,24 @@ impl fmt::Debug for CachedVersion {
 /// The name under which `service_crash` and `service_runs` know every program.
 pub(crate) const SERVICE: &str = "program";
 
-pub(crate) fn program_of(plan: &WorldPlan, host: HostRef) -> Option<&Arc<ProgramPlan>> {
+pub(crate) fn program_of(plan: &WorldPlan, host: HostId) -> Option<&Arc<ProgramPlan>> {
     plan.part_of_group(host)
 }
 
 /// Returns each host that runs a program, with that program.
-pub(crate) fn programs(plan: &WorldPlan) -> impl Iterator<Item = (HostRef, &Arc<ProgramPlan>)> {
+pub(crate) fn programs(plan: &WorldPlan) -> impl Iterator<Item = (HostId, &Arc<ProgramPlan>)> {
     let hosts = plan.host_refs().take_while(|_| plan.has_programs());
     hosts.filter_map(|host| Some((host, program_of(plan, host)?)))
 }
 
 /// Returns a phrase such as `nmbd on files`, or only the host's name if it has no program.
-pub(crate) fn describe(plan: &WorldPlan, host: HostRef) -> String {
+pub(crate) fn describe(plan: &WorldPlan, host: HostId) -> String {
     let name = plan.name_of(host);
     program_of(plan, host).map_or(name.into(), |it| format!("{} on {name}", it.title))
 }
 
 /// Returns the partners from which a simulated or external WINS server pulls regularly, with the intervals.
-pub(crate) fn pull_partners(plan: &WorldPlan, server: HostRef) -> Vec<(HostRef, SimDuration)> {
+pub(crate) fn pull_partners(plan: &WorldPlan, server: HostId) -> Vec<(HostId, SimDuration)> {
     let simulated = plan.wins_of(server).into_iter().flat_map(|it| &it.pull_from);
     let external = program_of(plan, server).and_then(|it| it.wins_partners.clone());
     external.unwrap_or_else(|| {

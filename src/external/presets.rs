@@ -9,7 +9,8 @@ use std::net::Ipv4Addr;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::document::Table;
-use winstorm_scenario::{Diagnostic, HostRef, PlanBuilder, values};
+use winstorm_scenario::{Diagnostic, PlanBuilder, values};
+use winstorm_sim::HostId;
 
 pub(crate) struct Preset {
     pub name: &'static str,
@@ -130,7 +131,7 @@ const DNSMASQ_FIXED: [(&str, &str); 5] = [
 /// The input and the result of a preset.
 pub(crate) struct Configuration<'a, 'b> {
     pub builder: &'a mut PlanBuilder<'b>,
-    pub host: HostRef,
+    pub host: HostId,
     /// The host's entry in the scenario.
     pub entry: &'a Table,
     /// The texts of `config_file` and `config`.

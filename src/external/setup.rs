@@ -14,9 +14,10 @@ use winstorm_scenario::document::{Item, Table, Toml};
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::{ProgramIdentity, Topology};
 use winstorm_scenario::{
-    Assumption, Diagnostic, ExplainSections, HostRef, MemoryUse, Plan, PlanBuilder, ReadPass,
-    RunsProgram, Setup, WorldBuilder, WorldPlan, values,
+    Assumption, Diagnostic, ExplainSections, MemoryUse, Plan, PlanBuilder, ReadPass, RunsProgram,
+    Setup, WorldBuilder, WorldPlan, values,
 };
+use winstorm_sim::HostId;
 use winstorm_wire::NameError;
 
 /// The maximum number of hosts with programs. Each needs several processes and descriptors.
@@ -62,7 +63,7 @@ impl Setup for ProgramSetup {
         }
     }
 
-    fn process_name(&self, plan: &WorldPlan, host: HostRef) -> Option<&'static str> {
+    fn process_name(&self, plan: &WorldPlan, host: HostId) -> Option<&'static str> {
         plan.runs_program(host).then_some(SERVICE)
     }
 
@@ -95,7 +96,7 @@ impl Setup for ProgramSetup {
 
 pub(crate) fn topology(plan: &Plan) -> Topology {
     let mut topology = Topology::default();
-    let named = |host: HostRef| (ActorId(host.0), plan.server_name(host));
+    let named = |host: HostId| (ActorId(host.0), plan.server_name(host));
     for (host, program) in programs(plan) {
         topology.roles.push((ActorId(host.0), program.title.clone()));
         for &(partner, _) in program.wins_partners.iter().flatten() {
@@ -191,11 +192,7 @@ fn preset_of(entry: &Table) -> Option<&'static Preset> {
     PRESETS.iter().find(|it| it.name == name)
 }
 
-fn read_program(
-    builder: &mut PlanBuilder<'_>,
-    host: HostRef,
-    entry: &Table,
-) -> Option<ProgramPlan> {
+fn read_program(builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table) -> Option<ProgramPlan> {
     let (table, preset) = (entry.inner("program"), preset_of(entry));
     let Some(command) = table.text("command").or(preset.map(|it| it.executable)) else {
         // Any other problem is an invalid value, which has been reported.
@@ -290,12 +287,7 @@ fn copies<'a>(builder: &mut PlanBuilder<'_>, table: &'a Table) -> Vec<(&'a str, 
 }
 
 /// Reports the keys of a host that its program would ignore.
-fn check_keys(
-    builder: &mut PlanBuilder<'_>,
-    host: HostRef,
-    entry: &Table,
-    preset: Option<&Preset>,
-) {
+fn check_keys(builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table, preset: Option<&Preset>) {
     let known = preset.map_or(DECLARING_KEYS, |it| it.keys);
     let subject = preset
         .map_or("a program without a preset".into(), |it| format!("the preset `{}`", it.name));
@@ -337,7 +329,7 @@ fn check_keys(
 ///
 /// They were planned so that other hosts could name this one as their server or partner. The names
 /// that they would have owned remain the truth against which lookups are judged.
-fn replace_services(plan: &mut WorldPlan, first: HostRef, entry: &Table) {
+fn replace_services(plan: &mut WorldPlan, first: HostId, entry: &Table) {
     let (group, preset) = (plan.hosts[first.index()].group, preset_of(entry).map(|it| it.name));
     for host in Vec::from_iter(plan.host_refs().filter(|it| plan.hosts[it.index()].group == group))
     {

@@ -2,8 +2,8 @@
 
 use crate::plan::{Executable, ProgramPlan};
 use std::path::PathBuf;
-use winstorm_scenario::{HostRef, WorldBuilder};
-use winstorm_sim::Host;
+use winstorm_scenario::WorldBuilder;
+use winstorm_sim::{Host, HostId};
 
 pub(crate) const IS_SUPPORTED: bool = false;
 
@@ -19,7 +19,7 @@ pub(crate) fn version(_: &ProgramPlan) -> Option<String> {
     None
 }
 
-pub(crate) fn install(_: &mut WorldBuilder<'_>, _: HostRef) {}
+pub(crate) fn install(_: &mut WorldBuilder<'_>, _: HostId) {}
 
 pub(crate) fn written_files(_: &Host) -> Vec<(PathBuf, Vec<u8>)> {
     Vec::new()

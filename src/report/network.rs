@@ -12,7 +12,8 @@ use super::layout::{Point, layout, length};
 use plotters::style::RGBColor;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::Topology;
-use winstorm_scenario::{HostPlan, HostRef, Plan};
+use winstorm_scenario::{HostPlan, Plan};
+use winstorm_sim::HostId;
 use winstorm_sim::net::MediumConfig;
 
 /// The maximum number of subnets, of routers and of servers in a diagram.
@@ -51,7 +52,7 @@ struct Graph {
 
 /// Returns the network diagram, followed by the replication diagrams.
 pub(super) fn diagrams(plan: &Plan, subtitle: &str) -> Vec<Chart> {
-    let topologies = Vec::from_iter(plan.plugins().iter().map(|it| (it.reporting.topology)(plan)));
+    let topologies = Vec::from_iter(plan.plugins.iter().map(|it| (it.reporting.topology)(plan)));
     let counts = [(plan.host_count(), "host"), (plan.subnets.len(), "subnet")];
     let [hosts, subnets] = counts.map(|(count, what)| pluralize(count as u64, what));
     let is_cut = plan.subnets.len() > BOXES_MAX
@@ -101,7 +102,7 @@ fn network(plan: &Plan, topologies: &[Topology]) -> Graph {
         }
         for (subnet, (id, count)) in on {
             let name =
-                if count == 1 { plan.name_of(HostRef(id)) } else { &plan.group_of(first).name };
+                if count == 1 { plan.name_of(HostId(id)) } else { &plan.group_of(first).name };
             let size = (count > 1).then(|| pluralize(count, "host"));
             let facts = roles.get(&id).map(|roles| roles.join(", "));
             let label = match Vec::from_iter(size.into_iter().chain(facts)).join(", ") {

@@ -4,14 +4,14 @@
 use super::drawn::{DrawnActions, WorkloadAction};
 use super::explain::describe_hosts;
 use super::target::{HostTarget, Selection};
-use super::types::{HostRef, StepRef};
+use super::types::StepRef;
 use super::world_plan::WorldPlan;
 use std::sync::Arc;
 use winstorm_base::{ActorId, RngFactory, RngStream, Scheduler, SimTime, SortedMap, SortedSet};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::Carrier;
 use winstorm_sim::net::PacketHeader;
-use winstorm_sim::{HostState, StopKind, World, kind};
+use winstorm_sim::{HostId, HostState, StopKind, World, kind};
 
 /// The key under which [`ActionContext::hold`] records that a fault is keeping a host powered off.
 pub(crate) const DOWN: &str = "down";
@@ -49,23 +49,23 @@ pub struct ActionState {
     /// Notes on the outcome of the current step.
     notes: Vec<String>,
     /// Deferred actions, by due time and host.
-    deferred: SortedMap<(SimTime, HostRef), Vec<DeferredAction>>,
+    deferred: SortedMap<(SimTime, HostId), Vec<DeferredAction>>,
     /// The number of active faults that keep a host in a given state, such as powered off; see
     /// `ActionContext::hold`.
     ///
     /// The key consists of the host, the name of the state (such as `DOWN`), and a number that
     /// tells apart several states with the same name.
-    held: SortedMap<(HostRef, &'static str, u32), u32>,
+    held: SortedMap<(HostId, &'static str, u32), u32>,
     /// Hosts to boot once no fault keeps them powered off.
-    to_boot: SortedSet<HostRef>,
+    to_boot: SortedSet<HostId>,
     /// Hosts that a fault has stopped or kept from booting, and that have not come up since.
-    stopped: SortedSet<HostRef>,
+    stopped: SortedSet<HostId>,
     /// Hosts to pause when they come up, because they were not running when a pause began.
-    pub(crate) to_pause: SortedSet<HostRef>,
+    pub(crate) to_pause: SortedSet<HostId>,
     /// Hosts that came up during the current event and must now be paused.
-    pub delayed_pauses: Vec<HostRef>,
+    pub delayed_pauses: Vec<HostId>,
     /// Hosts that would have booted during the current event if no fault had kept them off.
-    pub delayed_boots: Vec<HostRef>,
+    pub delayed_boots: Vec<HostId>,
     /// Links and routers that a fault has taken down at some point in the run.
     broken: SortedMap<Carrier, CarrierOutages>,
 }
@@ -98,7 +98,7 @@ impl ActionContext<'_> {
     ///
     /// Returns `false` if the fault ends while another fault still affects the same aspect.
     /// Otherwise returns `true`, and the caller should apply or undo the effect.
-    pub fn hold(&mut self, host: HostRef, what: &'static str, number: u32, begins: bool) -> bool {
+    pub fn hold(&mut self, host: HostId, what: &'static str, number: u32, begins: bool) -> bool {
         let before = self.state.held.remove(&(host, what, number)).unwrap_or(0);
         let count = if begins { before + 1 } else { before.saturating_sub(1) };
         self.state.held.extend((count > 0).then_some(((host, what, number), count)));
@@ -107,7 +107,7 @@ impl ActionContext<'_> {
 
     /// Returns, in ascending order, each `number` that an active fault has passed to
     /// [`ActionContext::hold`] for `host` and the aspect `what`.
-    pub fn held(&self, host: HostRef, what: &'static str) -> impl DoubleEndedIterator<Item = u32> {
+    pub fn held(&self, host: HostId, what: &'static str) -> impl DoubleEndedIterator<Item = u32> {
         let all = self.state.held.range((host, what, 0)..=(host, what, u32::MAX));
         all.map(|((.., number), _)| *number)
     }
@@ -116,16 +116,16 @@ impl ActionContext<'_> {
     /// faults are counted.
     ///
     /// If the host is not off at the time of this call, it boots again after the last release.
-    pub fn keep_down(&mut self, host: HostRef) {
+    pub fn keep_down(&mut self, host: HostId) {
         self.hold(host, DOWN, 0, true);
-        if self.world.host(host.id()).state() != HostState::Off {
+        if self.world.host(host).state() != HostState::Off {
             self.state.to_boot.insert(host);
         }
     }
 
     /// Undoes one call to `keep_down`. If no other fault keeps `host` off and a boot is pending,
     /// the host boots.
-    pub fn release_down(&mut self, host: HostRef) {
+    pub fn release_down(&mut self, host: HostId) {
         self.hold(host, DOWN, 0, false);
         if self.state.to_boot.remove(&host) {
             self.boot(host);
@@ -134,37 +134,37 @@ impl ActionContext<'_> {
 
     /// Prevents `host` from booting until [`ActionContext::power_on`] is called, for a fault that
     /// never ends.
-    pub(super) fn keep_down_indefinitely(&mut self, host: HostRef) {
+    pub(super) fn keep_down_indefinitely(&mut self, host: HostId) {
         self.hold(host, DOWN, INDEFINITE, true);
     }
 
     /// Boots `host` on behalf of an operator, even if a fault that never ends has stopped it.
-    pub fn power_on(&mut self, host: HostRef) {
+    pub fn power_on(&mut self, host: HostId) {
         self.state.held.remove(&(host, DOWN, INDEFINITE));
         self.boot(host);
     }
 
     /// Stops `host` on behalf of a fault.
-    pub(super) fn stop_by_fault(&mut self, host: HostRef, how: StopKind) {
-        let state = self.world.host(host.id()).state();
+    pub(super) fn stop_by_fault(&mut self, host: HostId, how: StopKind) {
+        let state = self.world.host(host).state();
         if !matches!(state, HostState::Off | HostState::ShuttingDown) {
             self.state.stopped.insert(host);
         }
         match how {
-            StopKind::ShutDown => self.world.shut_down(host.id(), self.sched),
-            how => self.world.kill(host.id(), how, self.sched),
+            StopKind::ShutDown => self.world.shut_down(host, self.sched),
+            how => self.world.kill(host, how, self.sched),
         }
     }
 
     /// Boots `host` as soon as no fault keeps it powered off.
-    pub fn boot(&mut self, host: HostRef) {
+    pub fn boot(&mut self, host: HostId) {
         if self.held(host, DOWN).next().is_some() {
             self.state.to_boot.insert(host);
             self.state.stopped.insert(host);
             self.state.delayed_boots.push(host);
             return;
         }
-        let id = host.id();
+        let id = host;
         if matches!(self.world.host(id).state(), HostState::ShuttingDown | HostState::Paused) {
             // An operator who presses the power button does not wait for a hung host.
             self.world.kill(id, StopKind::PowerCut, self.sched);
@@ -201,7 +201,7 @@ impl ActionContext<'_> {
     }
 
     /// Resolves `target` to the hosts that the current step acts on.
-    pub fn targets(&mut self, target: &HostTarget) -> Vec<HostRef> {
+    pub fn targets(&mut self, target: &HostTarget) -> Vec<HostId> {
         let hosts = target.resolve(&target.draw(&mut self.rng("target")), self.world);
         if target.selection != Selection::All {
             self.note(format!("selected {}", describe_hosts(self.plan, &hosts)));
@@ -218,7 +218,7 @@ impl ActionContext<'_> {
         &mut self,
         list: &'static str,
         at: SimTime,
-        host: HostRef,
+        host: HostId,
         keys: impl FnOnce(&str) -> String,
     ) {
         if let Some(drawn) = &mut self.state.drawn {
@@ -237,10 +237,10 @@ impl ActionContext<'_> {
     /// The note gives the number of unaffected hosts and the reason for the first one.
     pub fn note_no_effect(
         &mut self,
-        hosts: &[HostRef],
-        why: impl Fn(HostRef, &World) -> Option<&'static str>,
+        hosts: &[HostId],
+        why: impl Fn(HostId, &World) -> Option<&'static str>,
     ) {
-        let idle: Vec<(HostRef, &str)> =
+        let idle: Vec<(HostId, &str)> =
             hosts.iter().filter_map(|&host| Some((host, why(host, self.world)?))).collect();
         let Some(&(first, why)) = idle.first() else { return };
         let name = self.plan.name_of(first);
@@ -268,7 +268,7 @@ impl ActionContext<'_> {
     pub fn defer(
         &mut self,
         at: SimTime,
-        host: HostRef,
+        host: HostId,
         act: impl FnOnce(&mut ActionContext<'_>) + 'static,
     ) {
         self.state.deferred.entry((at, host)).or_default().push(Box::new(act));
@@ -276,7 +276,7 @@ impl ActionContext<'_> {
     }
 
     /// Runs the deferred actions of `host` that are due now.
-    pub fn run_deferred(&mut self, host: HostRef) {
+    pub fn run_deferred(&mut self, host: HostId) {
         // Each action has its own event, and the first event of an instant runs them all.
         let acts = self.state.deferred.remove(&(self.now(), host)).unwrap_or_default();
         acts.into_iter().for_each(|act| act(self));
@@ -339,22 +339,22 @@ impl ActionState {
 
     /// Returns `true` if `host` is paused, or if a fault has stopped it or kept it from booting and
     /// it has not come up since.
-    pub fn is_down_by_fault(&self, host: HostRef, world: &World) -> bool {
-        self.stopped.contains(&host) || world.host(host.id()).state() == HostState::Paused
+    pub fn is_down_by_fault(&self, host: HostId, world: &World) -> bool {
+        self.stopped.contains(&host) || world.host(host).state() == HostState::Paused
     }
 
     /// Returns whether `host` is paused, or will be as soon as it comes up.
-    pub fn is_paused_or_will_be(&self, host: HostRef, world: &World) -> bool {
-        world.host(host.id()).state() == HostState::Paused || self.to_pause.contains(&host)
+    pub fn is_paused_or_will_be(&self, host: HostId, world: &World) -> bool {
+        world.host(host).state() == HostState::Paused || self.to_pause.contains(&host)
     }
 
     /// Returns `true` if a fault that never ends keeps `host` from booting.
-    pub fn is_down_indefinitely(&self, host: HostRef) -> bool {
+    pub fn is_down_indefinitely(&self, host: HostId) -> bool {
         self.held.contains_key(&(host, DOWN, INDEFINITE))
     }
 
     /// Records that `host` has finished booting.
-    pub fn host_came_up(&mut self, host: HostRef) {
+    pub fn host_came_up(&mut self, host: HostId) {
         self.stopped.remove(&host);
         self.delayed_pauses.extend(self.to_pause.remove(&host).then_some(host));
     }
@@ -376,8 +376,8 @@ impl ActionState {
 /// Returns the reason why `host` cannot act, or `None` if the host is running normally.
 ///
 /// The reason is a phrase that can follow the host's name, such as "is off".
-pub fn unavailable_reason(host: HostRef, world: &World) -> Option<&'static str> {
-    match world.host(host.id()).state() {
+pub fn unavailable_reason(host: HostId, world: &World) -> Option<&'static str> {
+    match world.host(host).state() {
         HostState::On => None,
         HostState::Off => Some("is off"),
         HostState::Booting => Some("is still booting"),

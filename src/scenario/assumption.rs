@@ -1,13 +1,13 @@
 //! The assumptions that a plugin makes about hosts, and the results that depend on them.
 
-use super::types::HostRef;
+use winstorm_sim::HostId;
 
 /// A guess in the model of a service on some hosts. The results that depend on it carry its
 /// `reason` as a caveat.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Assumption {
     /// The hosts whose service rests on the guess. An assumption without hosts marks nothing.
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
     /// A few words that fit after the title of a metric, such as `modeled as Server 2003`.
     pub reason: &'static str,
     /// The metrics that depend on the guess. Each item is a prefix of a metric's name, such as

@@ -6,13 +6,12 @@ use super::limits::{Figure, Limit};
 use super::oracle::{CompletedLookup, Oracle};
 use super::plan::Plan;
 use super::step::Step;
-use super::types::HostRef;
 use crate::metrics::definition::MetricDefinition;
 use crate::metrics::lookups::LookupResult;
 use crate::metrics::{Collector, Violation};
 use std::any::Any;
 use winstorm_base::{Odds, SimDuration, SimTime};
-use winstorm_sim::{HostEventKind, World};
+use winstorm_sim::{HostEventKind, HostId, World};
 use winstorm_wire::NetbiosName;
 
 /// A predicate over a run that an expectation requires or forbids.
@@ -23,7 +22,7 @@ pub struct Condition {
     pub evaluation: ConditionEvaluation,
     /// The hosts that the condition is about. The list is used to detect a condition that holds
     /// only because none of these hosts was ever powered on.
-    pub about: Vec<HostRef>,
+    pub about: Vec<HostId>,
     /// Whether the condition's filter is also offered
     /// [routine events](winstorm_sim::ProtocolEvent::is_routine).
     pub watches_routine_events: bool,
@@ -52,9 +51,9 @@ pub enum ConditionEvaluation {
     /// A predicate that is applied to each completed lookup of the given hosts. The predicate returns
     /// `Some(true)` if the lookup supports the condition, `Some(false)` if the lookup contradicts the
     /// condition, and `None` if the lookup is irrelevant, as those of other hosts must be.
-    Lookup(Vec<HostRef>, Box<dyn Fn(&CompletedLookup<'_>) -> Option<bool> + Send + Sync>),
+    Lookup(Vec<HostId>, Box<dyn Fn(&CompletedLookup<'_>) -> Option<bool> + Send + Sync>),
     /// A test of whether any of these hosts logs the event with this ID.
-    Event(Vec<HostRef>, u32),
+    Event(Vec<HostId>, u32),
     /// A limit on the number of lookups with certain outcomes in an interval.
     Tally(Tally),
     /// A limit on a metric, evaluated at the end of the run.
@@ -99,13 +98,13 @@ pub struct Level {
 /// that host is re-evaluated.
 pub struct PerHostCondition {
     /// The hosts to which the predicate applies, in order.
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
     /// The minimum fraction of the hosts for which the predicate must hold.
     pub at_least: Odds,
     /// Returns `true` for host events that may change the predicate's value.
     pub concerns: EventFilter,
     /// Evaluates the predicate for one host.
-    pub holds: Box<dyn Fn(HostRef, &View<'_>) -> bool + Send + Sync>,
+    pub holds: Box<dyn Fn(HostId, &View<'_>) -> bool + Send + Sync>,
     /// Describes the current state of the hosts. Returns `None` if the condition's own description
     /// is enough.
     pub found: ViewFn<Option<String>>,
@@ -114,7 +113,7 @@ pub struct PerHostCondition {
 /// A limit on the number of lookups with certain outcomes.
 pub struct Tally {
     /// The hosts whose lookups are counted.
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
     /// The length of the windows to which the limit applies; `None` applies it to the whole
     /// interval.
     pub window: Option<SimDuration>,
@@ -189,7 +188,7 @@ impl<'a> View<'a> {
 
 impl Condition {
     /// Creates a condition from its description, the hosts it concerns and its way of evaluation.
-    pub fn new(description: String, about: Vec<HostRef>, evaluation: ConditionEvaluation) -> Self {
+    pub fn new(description: String, about: Vec<HostId>, evaluation: ConditionEvaluation) -> Self {
         Condition {
             description,
             evaluation,
@@ -206,7 +205,7 @@ impl Condition {
     /// Creates a condition that is true or false at every instant. See [`Level`] for the callbacks.
     pub fn level(
         description: String,
-        about: Vec<HostRef>,
+        about: Vec<HostId>,
         concerns: impl Fn(&HostEventKind) -> bool + Send + Sync + 'static,
         now: impl Fn(&View<'_>) -> Option<bool> + Send + Sync + 'static,
         found: impl Fn(&View<'_>) -> Option<String> + Send + Sync + 'static,
@@ -224,7 +223,7 @@ impl Condition {
     /// affects `name`. Events about other names cost nothing, however many such conditions there are.
     pub fn level_of_name(
         description: String,
-        about: Vec<HostRef>,
+        about: Vec<HostId>,
         (name, filter): (NetbiosName, NameFilter),
         now: ViewFn<Option<bool>>,
         found: ViewFn<Option<String>>,

@@ -1,8 +1,9 @@
 //! The random choices that faults and workloads made in one run, in a form that a scenario can
 //! state explicitly.
 
-use super::types::{FaultRef, HostRef, WorkloadRef};
+use super::types::{FaultRef, WorkloadRef};
 use winstorm_base::SimTime;
+use winstorm_sim::HostId;
 
 /// The maximum number of actions recorded per workload. Beyond this number, single actions are too
 /// insignificant to be worth recording.
@@ -15,7 +16,7 @@ pub struct DrawnActions {
     pub faults: Vec<DrawnFault>,
     /// The time at which each host first booted. The time was set either by the host's scenario
     /// entry or by a workload.
-    pub boots: Vec<(HostRef, SimTime)>,
+    pub boots: Vec<(HostId, SimTime)>,
     /// The recorded actions, indexed by workload.
     actions: Vec<Vec<WorkloadAction>>,
     /// The index of the workload that is currently acting.
@@ -32,7 +33,7 @@ pub struct DrawnFault {
     /// The scheduled end time, or `None` if the fault is permanent.
     pub until: Option<SimTime>,
     /// The affected hosts.
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
 }
 
 /// A single action of a workload, expressed as an equivalent scenario entry.

@@ -4,9 +4,9 @@
 //! Consumers query by fact type, so they need not know which keywords declare a fact.
 
 use super::target::HostTarget;
-use super::types::HostRef;
 use std::any::Any;
 use winstorm_registry::KeyPath;
+use winstorm_sim::HostId;
 use winstorm_sim::net::{Carrier, SubnetId};
 
 /// A collection of facts of arbitrary types.
@@ -31,7 +31,7 @@ impl Facts {
 }
 
 /// A marker on a scenario action that records which hosts the action powers on.
-pub struct Boots(pub Vec<HostRef>);
+pub struct Boots(pub Vec<HostId>);
 
 /// A marker on a scenario action that records that the action moves hosts to other subnets.
 pub struct Moves;
@@ -67,7 +67,7 @@ pub struct NeedsFixedAddress;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum AffectedPart {
     /// The network connections of these hosts.
-    Hosts(Vec<HostRef>),
+    Hosts(Vec<HostId>),
     /// A whole subnet.
     Subnet(SubnetId),
     /// A link or a router.

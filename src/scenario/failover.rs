@@ -3,11 +3,10 @@
 //! A cluster plugin records these in the plan, so that name and address services can take part in a
 //! cluster without depending on that plugin.
 
-use crate::types::HostRef;
 use crate::world_plan::WorldPlan;
 use std::net::Ipv4Addr;
 use winstorm_base::index_type;
-use winstorm_sim::World;
+use winstorm_sim::{HostId, World};
 use winstorm_wire::NetbiosName;
 
 /// A cluster of hosts that can take over each other's services and addresses.
@@ -16,7 +15,7 @@ pub struct FailoverSet {
     /// The name of the cluster in the scenario.
     pub name: String,
     /// The nodes, in the order of their node numbers.
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
     /// The virtual addresses that move between the nodes.
     pub addresses: Vec<Ipv4Addr>,
     /// The system services that run as cluster resources, by their registry key under `Services`.
@@ -64,7 +63,7 @@ impl WorldPlan {
     }
 
     /// Returns the cluster of which `host` is a node, if any.
-    pub fn failover_set_of(&self, host: HostRef) -> Option<&FailoverSet> {
+    pub fn failover_set_of(&self, host: HostId) -> Option<&FailoverSet> {
         self.failover_sets().iter().find(|set| set.hosts.contains(&host))
     }
 

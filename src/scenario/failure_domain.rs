@@ -2,8 +2,8 @@
 //! supply.
 
 use crate::document::quoted;
-use crate::types::HostRef;
 use winstorm_base::SortedMap;
+use winstorm_sim::HostId;
 
 /// The equipment that the hosts of a failure domain share.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -43,7 +43,7 @@ pub struct FailureDomain<'a> {
     /// The name of the equipment in the scenario.
     pub name: &'a str,
     /// The hosts in ascending order. There is at least one.
-    pub hosts: &'a [HostRef],
+    pub hosts: &'a [HostId],
 }
 
 impl FailureDomain<'_> {
@@ -61,7 +61,7 @@ impl FailureDomain<'_> {
 
 /// The failure domains of a plan.
 #[derive(Default, Debug)]
-pub struct FailureDomains(SortedMap<(FailureDomainKind, String), Vec<HostRef>>);
+pub struct FailureDomains(SortedMap<(FailureDomainKind, String), Vec<HostId>>);
 
 impl FailureDomains {
     /// Returns the switches and then the power supplies, each in the order of their names.
@@ -69,12 +69,12 @@ impl FailureDomains {
         self.0.iter().map(|((kind, name), hosts)| FailureDomain { kind: *kind, name, hosts })
     }
 
-    pub(crate) fn hosts(&self, kind: FailureDomainKind, name: &str) -> Option<&Vec<HostRef>> {
+    pub(crate) fn hosts(&self, kind: FailureDomainKind, name: &str) -> Option<&Vec<HostId>> {
         self.0.get(&(kind, name.to_string()))
     }
 
     /// Adds a host, which must come after all hosts added before.
-    pub(crate) fn add(&mut self, kind: FailureDomainKind, name: &str, host: HostRef) {
+    pub(crate) fn add(&mut self, kind: FailureDomainKind, name: &str, host: HostId) {
         self.0.entry((kind, name.to_string())).or_default().push(host);
     }
 }

@@ -6,9 +6,9 @@ use super::facts::Facts;
 use super::occurrence::{CounterSpan, Occurrence, Undo};
 use super::target::HostTarget;
 use super::trigger::Trigger;
-use super::types::{BundleRef, DurationRange, HostRef};
+use super::types::{BundleRef, DurationRange};
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_sim::{HostState, World};
+use winstorm_sim::{HostId, HostState, World};
 
 /// A fault of a scenario, with its schedule.
 #[derive(Debug)]
@@ -49,7 +49,7 @@ impl FaultPlan {
     }
 
     /// Returns the hosts that the occurrence `hit` would affect if it began now.
-    pub fn victims(&self, hit: &Occurrence, context: &ActionContext<'_>) -> Vec<HostRef> {
+    pub fn victims(&self, hit: &Occurrence, context: &ActionContext<'_>) -> Vec<HostId> {
         let target = self.what.hosts.as_ref();
         target.map_or(Vec::new(), |target| target.resolve(&hit.hosts, context.world))
     }
@@ -58,7 +58,7 @@ impl FaultPlan {
     pub fn schedule_images(&self, context: &mut ActionContext<'_>) {
         let Some((at, target)) = self.what.image_at.zip(self.what.hosts.as_ref()) else { return };
         for &host in &target.hosts {
-            context.defer(at, host, move |it| it.world.take_image(host.id(), it.sched));
+            context.defer(at, host, move |it| it.world.take_image(host, it.sched));
         }
     }
 
@@ -130,7 +130,7 @@ pub struct Fault {
 /// A function that checks whether a fault would have no effect on any of its target hosts. If so,
 /// the function returns the reason as a phrase to print after the host names, such as "off
 /// already".
-type NoEffectCheck = Box<dyn Fn(&[HostRef], &World) -> Option<&'static str> + Send + Sync>;
+type NoEffectCheck = Box<dyn Fn(&[HostId], &World) -> Option<&'static str> + Send + Sync>;
 
 impl Fault {
     /// Adds each of `facts` to [`Fault::facts`].
@@ -165,7 +165,7 @@ impl Fault {
     pub fn for_each_host(
         hosts: HostTarget,
         description: String,
-        act: impl Fn(HostRef, bool, &mut ActionContext<'_>) + Clone + Send + Sync + 'static,
+        act: impl Fn(HostId, bool, &mut ActionContext<'_>) + Clone + Send + Sync + 'static,
     ) -> Fault {
         let fault =
             Fault::new(description, move |hit, context| hit.for_each_host(context, act.clone()));
@@ -186,7 +186,7 @@ impl Fault {
     /// returns the reason for such an occurrence, and `None` for any other.
     pub fn with_no_effect_check(
         self,
-        why: impl Fn(&[HostRef], &World) -> Option<&'static str> + Send + Sync + 'static,
+        why: impl Fn(&[HostId], &World) -> Option<&'static str> + Send + Sync + 'static,
     ) -> Fault {
         Fault { no_effect_check: Box::new(why), ..self }
     }
@@ -194,7 +194,7 @@ impl Fault {
 
 /// Checks whether a fault would have no effect because its target hosts are already powered off.
 /// Returns the reason "already off" if `hosts` is not empty and all of them are off.
-pub fn off_already(hosts: &[HostRef], world: &World) -> Option<&'static str> {
-    let is_off = |host: &HostRef| world.host(host.id()).state() == HostState::Off;
+pub fn off_already(hosts: &[HostId], world: &World) -> Option<&'static str> {
+    let is_off = |host: &HostId| world.host(*host).state() == HostState::Off;
     (!hosts.is_empty() && hosts.iter().all(is_off)).then_some("already off")
 }

@@ -2,11 +2,10 @@
 
 use super::oracle::host_name_at;
 use super::plan::Plan;
-use super::types::HostRef;
 use crate::metrics::NameEntries;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, WallTime};
-use winstorm_sim::{Host, World};
+use winstorm_sim::{Host, HostId, World};
 
 /// A function that adds a host's current entries for one name. It is called after every event in
 /// which a service of the host ran, so it should look the name up and not scan whole tables.
@@ -22,7 +21,7 @@ pub struct HostView<'a> {
     /// The current state of the world.
     pub world: &'a World,
     /// The host being viewed.
-    pub me: HostRef,
+    pub me: HostId,
     /// The current simulation time.
     pub at: SimTime,
 }
@@ -30,7 +29,7 @@ pub struct HostView<'a> {
 impl<'a> HostView<'a> {
     /// Returns the run-time state of the host being viewed.
     pub fn host(&self) -> &'a Host {
-        self.world.host(self.me.id())
+        self.world.host(self.me)
     }
 
     /// Returns a display name for the host that has `address`.

@@ -1,10 +1,9 @@
 //! Services that plugins install on hosts and routers, as specified by a key of a scenario entry.
 
 use super::facts::Facts;
-use super::types::HostRef;
 use super::world_plan::WorldPlan;
-use winstorm_sim::World;
 use winstorm_sim::kernel::Kernel;
+use winstorm_sim::{HostId, World};
 
 /// A service to be installed by a scenario.
 pub struct InstalledService {
@@ -21,7 +20,7 @@ pub struct InstalledService {
     /// Typed metadata that the service declares about itself.
     pub facts: Facts,
     /// Installs the service on a host.
-    pub install: Box<dyn Fn(&WorldPlan, HostRef, &mut World, &mut Kernel) + Send + Sync>,
+    pub install: Box<dyn Fn(&WorldPlan, HostId, &mut World, &mut Kernel) + Send + Sync>,
 }
 
 impl InstalledService {
@@ -29,7 +28,7 @@ impl InstalledService {
     /// the services that the protocols set up.
     pub fn new(
         description: String,
-        install: impl Fn(&WorldPlan, HostRef, &mut World, &mut Kernel) + Send + Sync + 'static,
+        install: impl Fn(&WorldPlan, HostId, &mut World, &mut Kernel) + Send + Sync + 'static,
     ) -> InstalledService {
         InstalledService {
             description,
@@ -46,7 +45,7 @@ impl InstalledService {
 #[derive(Debug)]
 pub struct InstalledPlan {
     /// The hosts of one scenario entry, in order.
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
     /// The service to install on each host.
     pub what: InstalledService,
 }

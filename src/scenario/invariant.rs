@@ -4,7 +4,6 @@
 //! Checking them means inspecting every record or lease, so they are checked only on request.
 
 use super::plan::Plan;
-use super::types::HostRef;
 use winstorm_base::SimTime;
 use winstorm_sim::{HostEvent, HostId, World};
 
@@ -58,6 +57,6 @@ pub struct InvariantContext<'a> {
 impl<'a> InvariantContext<'a> {
     /// Returns the name of `host` in the scenario.
     pub fn name_of(&self, host: HostId) -> &'a str {
-        self.plan.name_of(HostRef(host.0))
+        self.plan.name_of(host)
     }
 }

@@ -13,14 +13,13 @@
 
 use super::condition::View;
 use super::occurrence::Occurrence;
-use super::types::HostRef;
 use super::types::Port;
 use crate::amounts::clock;
 use crate::metrics::{Cause, CauseKind, Findings, Hop};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
-use winstorm_sim::HostEvent;
+use winstorm_sim::{HostEvent, HostId};
 use winstorm_wire::NetbiosName;
 
 /// The maximum depth of nested questions. Protocols may refer to each other in a circle.
@@ -99,7 +98,7 @@ impl<'a> Inquiry<'a> {
     /// what the host wrote to its disks at some time from `since` to `until`.
     pub fn restore_that_undid(
         &self,
-        host: HostRef,
+        host: HostId,
         (since, until): (SimTime, SimTime),
     ) -> Option<&'a Occurrence> {
         self.faults().rfind(|it| {
@@ -133,7 +132,7 @@ impl<'a> Inquiry<'a> {
 
     /// Records a hop that works. `code` becomes [`Hop::code`], and `description` is a sentence with
     /// a subject and no final period.
-    pub fn passed(&mut self, host: HostRef, code: &'static str, description: String) {
+    pub fn passed(&mut self, host: HostId, code: &'static str, description: String) {
         let hop = Hop { code, host: self.name(host).into(), description };
         if !self.findings.ruled_out.contains(&hop) {
             self.findings.ruled_out.push(hop);
@@ -144,7 +143,7 @@ impl<'a> Inquiry<'a> {
     /// path of this one. Call this once for each independent cause.
     pub fn stopped(
         &mut self,
-        host: HostRef,
+        host: HostId,
         kind: CauseKind,
         code: &'static str,
         summary: String,
@@ -155,13 +154,13 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Returns the name of `host`.
-    pub fn name(&self, host: HostRef) -> &'a str {
+    pub fn name(&self, host: HostId) -> &'a str {
         self.view.plan.name_of(host)
     }
 
     /// Returns the path of a host's key, such as `host.spoke.wins.pull_interval` for the key
     /// `wins.pull_interval`.
-    pub fn key_of(&self, host: HostRef, key: &str) -> String {
+    pub fn key_of(&self, host: HostId, key: &str) -> String {
         format!("host.{}.{key}", crate::document::quoted_key(self.name(host)))
     }
 
@@ -180,17 +179,17 @@ pub struct FailedInvariant(pub String);
 
 /// The question why the event with this ID has just been logged on one of these hosts, although it
 /// must not be.
-pub struct UnexpectedEvent(pub u32, pub Vec<HostRef>);
+pub struct UnexpectedEvent(pub u32, pub Vec<HostId>);
 
 /// The question why a host is not running or has no usable address. There is no cause if it runs
 /// and has one.
-pub struct HostUnavailable(pub HostRef);
+pub struct HostUnavailable(pub HostId);
 
 /// The question why a built-in service was not running on a host at some time in a period. There is
 /// no cause unless a fault crashed the service.
 pub struct CrashedService {
     /// The host of the service.
-    pub host: HostRef,
+    pub host: HostId,
     /// The Windows name of the service, as `service_crash` accepts it.
     pub service: String,
     /// The start and the end of the period.
@@ -199,13 +198,13 @@ pub struct CrashedService {
 
 impl CrashedService {
     /// Creates the question about `service` on `host` in `period`.
-    pub fn new(host: HostRef, service: &str, period: (SimTime, SimTime)) -> CrashedService {
+    pub fn new(host: HostId, service: &str, period: (SimTime, SimTime)) -> CrashedService {
         CrashedService { host, service: service.into(), period }
     }
 }
 
 /// The question why a host that obtains its address from a server has not obtained one.
-pub struct MissingAddress(pub HostRef);
+pub struct MissingAddress(pub HostId);
 
 /// The question why no host holds a name, or why its holder does not register it.
 pub struct MissingName(pub NetbiosName);
@@ -214,7 +213,7 @@ pub struct MissingName(pub NetbiosName);
 /// answer blames the server's setting.
 pub struct LeaseOption {
     /// The host that holds the lease.
-    pub host: HostRef,
+    pub host: HostId,
     /// The option's code.
     pub option: u8,
     /// Values that might be right, in scenario syntax, from which candidate fixes are made.
@@ -225,7 +224,7 @@ pub struct LeaseOption {
 /// if the network and the receiving host were working.
 pub struct Unreachable {
     /// The sender.
-    pub from: HostRef,
+    pub from: HostId,
     /// The destination address.
     pub to: Ipv4Addr,
     /// The destination port.

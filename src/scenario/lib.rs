@@ -169,7 +169,7 @@ pub(crate) use target::CONDITION_NODES_HELP;
 pub use target::{DynamicTarget, HostTarget, NODES_HELP, Selection};
 pub use trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, WriteKind, ordinal};
 pub use types::{
-    BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, HostRef, ImpactGuess, KbPlan,
+    BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, ImpactGuess, KbPlan,
     ParameterOverride, Port, StepRef, VaryPlan, VaryValue, WorkloadRef,
 };
 pub use vary::SMALL_PICK as SMALL;

@@ -102,7 +102,7 @@ impl Plan {
     pub fn loader(&self) -> Loader {
         let named = || self.source.texts.sources.scenario.path.clone().into();
         let path = self.files.first().cloned().unwrap_or_else(named);
-        Loader { plugins: self.plugins().clone(), path, files: self.source.file_source }
+        Loader { plugins: self.plugins.clone(), path, files: self.source.file_source }
     }
 
     /// Returns the text of the scenario file, without that of the included files.
@@ -148,7 +148,7 @@ impl Plan {
     /// Panics if an index is out of range.
     pub fn with_alternatives(&self, chosen: &[(usize, usize)]) -> Result<Plan, Diagnostics> {
         let ScenarioSource { root, texts, files, .. } = &*self.source;
-        let (plugins, mut errors) = (self.plugins(), texts.clone());
+        let (plugins, mut errors) = (&self.plugins, texts.clone());
         let axes = guess_axes(plugins.vocabulary(), root, &mut errors);
         let changed = chosen.iter().try_fold(without_guesses(root), |root, &(guess, index)| {
             apply(plugins.vocabulary(), &root, &axes[guess].variants[index])
@@ -190,7 +190,7 @@ impl Plan {
         let overrides = Vec::from_iter(kept.chain(overrides).cloned());
         let (path, text) = (&texts.scenario.path, &texts.scenario.text);
         let (mut plan, ..) =
-            load_checked(self.plugins(), path, text, &overrides, &[], &read_file, &read_included)?;
+            load_checked(&self.plugins, path, text, &overrides, &[], &read_file, &read_included)?;
         Arc::make_mut(&mut plan.source).file_source = *file_source;
         Ok(plan)
     }
@@ -399,7 +399,7 @@ impl SweepPlan {
     pub fn combination(&self, index: usize) -> Result<Plan, Diagnostics> {
         let mut diagnostics = self.sources.clone();
         let read_file = |file: &str| self.loader.read(&self.loader.locate(file)?);
-        let (plugins, comment) = (self.plan.plugins(), self.plan.opening_comment.clone());
+        let (plugins, comment) = (&self.plan.plugins, self.plan.opening_comment.clone());
         let plan =
             combined(plugins.vocabulary(), &self.base, &self.axes, &self.combinations[index])
                 .and_then(|root| check_expansion(plugins, &root).map(|()| root))

@@ -27,7 +27,7 @@ impl Plan {
     /// assumes that the run lasts long enough for all databases and lists to fill.
     pub fn memory(&self) -> MemoryEstimate {
         let mut uses = Vec::from(self.own_memory());
-        self.plugins().setups().for_each(|setup| uses.extend(setup.memory(self)));
+        self.plugins.setups().for_each(|setup| uses.extend(setup.memory(self)));
         let bytes = uses.iter().fold(FIXED_BYTES, |sum, it| sum.saturating_add(it.bytes()));
         let largest = uses.into_iter().max_by_key(|it| it.bytes()).expect("hosts are listed");
         MemoryEstimate { bytes, largest }

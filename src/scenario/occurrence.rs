@@ -5,7 +5,7 @@
 //! reverts them when it ends. The packets that they stop are only counted and never affect the run.
 
 use super::action_context::{ActionContext, ActionState};
-use super::types::{FaultRef, HostRef};
+use super::types::FaultRef;
 use super::world_plan::WorldPlan;
 use crate::metrics::PacketsHit;
 use std::ops::Range;
@@ -47,9 +47,9 @@ pub struct Occurrence {
     /// The end time; `None` if the occurrence is permanent or instantaneous.
     pub until: Option<SimTime>,
     /// The affected hosts.
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
     /// The hosts that became unreachable or isolated when the occurrence began.
-    pub cut_off: Vec<HostRef>,
+    pub cut_off: Vec<HostId>,
     /// The reason why the occurrence had no effect on its hosts, if it had none. The text is a
     /// phrase to print after the host names, such as "already off".
     pub no_effect_reason: Option<&'static str>,
@@ -101,7 +101,7 @@ impl Occurrence {
         fault: FaultRef,
         from: SimTime,
         until: Option<SimTime>,
-        hosts: Vec<HostRef>,
+        hosts: Vec<HostId>,
     ) -> Occurrence {
         Occurrence {
             index: 0,
@@ -178,12 +178,12 @@ impl Occurrence {
         state: &ActionState,
         world: &World,
     ) -> bool {
-        let includes = |all: &[HostRef]| all.iter().any(|host| hosts.contains(&host.id()));
+        let includes = |all: &[HostId]| all.iter().any(|host| hosts.contains(&host));
         if includes(&self.cut_off) {
             return true;
         }
         if !self.acts_on_network() {
-            let is_node = |host: &HostId| plan.failover_set_of(HostRef(host.0)).is_some();
+            let is_node = |host: &HostId| plan.failover_set_of(*host).is_some();
             let hits_shared_storage = self.took_effect() && self.hosts.is_empty();
             return includes(&self.hosts) || hits_shared_storage && hosts.iter().any(is_node);
         }
@@ -235,7 +235,7 @@ impl Occurrence {
     pub fn for_each_host(
         &self,
         context: &mut ActionContext<'_>,
-        act: impl Fn(HostRef, bool, &mut ActionContext<'_>) + 'static,
+        act: impl Fn(HostId, bool, &mut ActionContext<'_>) + 'static,
     ) -> Undo {
         self.hosts.iter().for_each(|&host| act(host, true, context));
         Undo::by(move |hit, context| hit.hosts.iter().for_each(|&host| act(host, false, context)))

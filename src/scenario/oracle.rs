@@ -5,14 +5,13 @@
 //! world, and emits its findings. A [`Collector`](crate::metrics::Collector) computes metrics from
 //! both kinds of event, and never sees the world.
 
-use super::types::HostRef;
 use super::world_plan::WorldPlan;
 use crate::metrics::lookups::{FailedLookup, Lookup};
 use crate::metrics::{ExpectationResult, IncidentKind};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
-use winstorm_sim::{HostEvent, HostEventKind, World};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupOutcome;
 
@@ -30,7 +29,7 @@ pub trait Oracle: Any {
     fn settled(
         &mut self,
         _at: SimTime,
-        _worked: Option<HostRef>,
+        _worked: Option<HostId>,
         _world: &World,
         _out: &mut dyn OracleSink,
     ) {
@@ -55,7 +54,7 @@ pub trait Oracle: Any {
 
     /// Returns `true` if the host's registry should be written to the run's output files even if
     /// the scenario sets no registry values on that host.
-    fn shows_registry(&self, _host: HostRef) -> bool {
+    fn shows_registry(&self, _host: HostId) -> bool {
         false
     }
 
@@ -109,7 +108,7 @@ pub struct CompletedLookup<'a> {
 impl From<&CompletedLookup<'_>> for FailedLookup {
     fn from(ended: &CompletedLookup<'_>) -> FailedLookup {
         FailedLookup {
-            client: HostRef(ended.lookup.client),
+            client: HostId(ended.lookup.client),
             name: ended.name,
             started: ended.lookup.started,
             result: ended.lookup.answer,
@@ -122,9 +121,9 @@ impl From<&CompletedLookup<'_>> for FailedLookup {
 /// Receives the findings of an oracle. Every call refers to the current simulated time.
 pub trait OracleSink {
     /// Emits an event, which collectors receive like an event of the world.
-    fn emit(&mut self, host: HostRef, what: HostEventKind<'_>);
+    fn emit(&mut self, host: HostId, what: HostEventKind<'_>);
     /// Adds a line to the timeline.
-    fn note(&mut self, host: HostRef, text: String);
+    fn note(&mut self, host: HostId, text: String);
     /// Reports the outcome of the request with ID `request`. The call is ignored unless a scenario
     /// step issued the request.
     fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>);
@@ -136,7 +135,7 @@ pub trait OracleSink {
     fn lookup_unfinished(&mut self, so_far: &CompletedLookup<'_>);
     /// Reports that a client has detected a host failure. `is_gone` identifies the failed host by
     /// returning `true` for it.
-    fn detected(&mut self, is_gone: &dyn Fn(HostRef) -> bool);
+    fn detected(&mut self, is_gone: &dyn Fn(HostId) -> bool);
 }
 
 /// Returns the name of the host that currently has `address`, or the address as text if no host has
@@ -146,6 +145,6 @@ pub fn host_name_at(plan: &WorldPlan, world: &World, address: Ipv4Addr) -> Strin
 }
 
 /// Returns the host that has `address` now.
-pub fn host_at(address: Ipv4Addr, world: &World) -> Option<HostRef> {
-    Some(HostRef(world.net.interface(world.net.interface_at(address)?).2.0))
+pub fn host_at(address: Ipv4Addr, world: &World) -> Option<HostId> {
+    Some(HostId(world.net.interface(world.net.interface_at(address)?).2.0))
 }

@@ -50,7 +50,7 @@ fn trace(path: &str, known: Origin, view: &View<'_>) -> Vec<Origin> {
 fn profile(keys: &[String], plan: &Plan) -> Option<Vec<Origin>> {
     let path = path_of(&[&keys[..2], &["profile".into()]].concat());
     let profile = plan.source.get(&path)?.text()?.into();
-    let vocabulary = plan.plugins().vocabulary();
+    let vocabulary = plan.plugins.vocabulary();
     let key = key_in(SCENARIO.find(vocabulary, &keys[0])?.kind, &keys[1..], vocabulary)?;
     let place = plan.source.origin_of(&path)?;
     key.help().contains(DEPENDS_ON_PROFILE).then(|| vec![Origin::Profile { profile }, place])
@@ -76,8 +76,7 @@ fn registry_line(entry: &str, value: &str, view: &View<'_>) -> Option<Origin> {
     let (plan, source) = (view.plan, &view.plan.source);
     let is_member = |host: &_| source.entry_of_host(plan.name_of(*host)).as_deref() == Some(entry);
     let host = plan.host(entry).or_else(|| plan.by_group().map(|it| it.0).find(is_member))?;
-    let (current, name) =
-        (view.world.host(host.id()).system()?.registry(), value.rsplit('\\').next()?);
+    let (current, name) = (view.world.host(host).system()?.registry(), value.rsplit('\\').next()?);
     // A later file overrides an earlier one.
     plan.group_of(host).registry.iter().enumerate().rev().find_map(|(index, file)| {
         let mut own = Registry::new();

@@ -8,6 +8,7 @@ use super::expectation::ExpectPlan;
 use super::facts::PerformsLookups;
 use super::fault::FaultPlan;
 use super::installed::InstalledPlan;
+use super::plugins::Plugins;
 use super::source::ScenarioSource;
 use super::step::StepPlan;
 use super::swarm::SwarmPlan;
@@ -24,6 +25,8 @@ use winstorm_base::{SimDuration, SimTime};
 /// A scenario, fully expanded and checked.
 #[derive(Default, Debug)]
 pub struct Plan {
+    /// The plugins with which the scenario was loaded.
+    pub plugins: Plugins,
     /// The scenario's title.
     pub title: String,
     /// The comment at the top of the file, without `#`, line by line.

@@ -72,25 +72,22 @@ impl Plugins {
     }
 }
 
+impl Default for Plugins {
+    /// Returns the empty list.
+    fn default() -> Plugins {
+        Plugins::new(&[]).expect("an empty list has no conflicts")
+    }
+}
+
 impl std::fmt::Debug for Plugins {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_list().entries(self.list.iter().map(|plugin| plugin.name)).finish()
     }
 }
 
-// The list is stored among the plan's parts, like everything else that higher layers attach to it.
 impl Plan {
-    /// Returns the plugins with which this plan was loaded.
-    ///
-    /// # Panics
-    ///
-    /// Panics if the plan was not produced by the loader.
-    pub fn plugins(&self) -> &Plugins {
-        self.parts.of().first().expect("the loader attaches the plugins to every plan")
-    }
-
     /// Identifies the external programs of this plan. The first call runs them to get their versions.
     pub fn program_identities(&self) -> Vec<ProgramIdentity> {
-        self.plugins().iter().flat_map(|it| (it.reporting.programs)(self)).collect()
+        self.plugins.iter().flat_map(|it| (it.reporting.programs)(self)).collect()
     }
 }

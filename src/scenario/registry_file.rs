@@ -1,10 +1,10 @@
 //! Registry contents that a scenario specifies, and their source locations.
 
 use super::document::Item;
-use super::types::HostRef;
 use std::sync::Arc;
 use winstorm_registry::services::SERVICES;
 use winstorm_registry::{KeyPath, RegFile, Registry};
+use winstorm_sim::HostId;
 
 /// A `.reg` text, checked when the scenario was loaded.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -30,7 +30,7 @@ impl RegistryFile {
 #[derive(Copy, Clone)]
 pub enum RegistryOrigin<'a> {
     /// The registry files of a host.
-    Host(HostRef),
+    Host(HostId),
     /// A scenario step. The first field is the scenario value that describes the registry write.
     /// The second field is the `.reg` file that the step imports, if any.
     Step(&'a Item, Option<&'a RegistryFile>),

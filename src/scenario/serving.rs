@@ -12,7 +12,6 @@
 //! [`Host::is_running`]: winstorm_sim::Host::is_running
 
 use super::plan::Plan;
-use super::types::HostRef;
 use super::world_plan::{Boot, HostPlan, WorldPlan};
 use winstorm_base::{ActorId, SimTime, SortedSet};
 use winstorm_sim::net::Endpoint;
@@ -45,10 +44,10 @@ impl ProtocolEvent for BootAborted {}
 
 /// A server whose reachability is tracked.
 pub struct TrackedServer {
-    host: HostRef,
+    host: HostId,
     /// The host at which the search for a client that reaches the server begins: the client that
     /// the previous search found. The result does not depend on it.
-    search_from: HostRef,
+    search_from: HostId,
 }
 
 impl TrackedServer {
@@ -97,8 +96,8 @@ pub fn is_silent_change(event: &HostEventKind<'_>) -> bool {
 }
 
 /// Returns the primary adapter of `host`, as an endpoint of the network.
-pub fn endpoint(host: HostRef, world: &World) -> Endpoint {
-    (world.host(host.id()).subnet(), ActorId(host.0))
+pub fn endpoint(host: HostId, world: &World) -> Endpoint {
+    (world.host(host).subnet(), ActorId(host.0))
 }
 
 /// Determines which of `servers` are unreachable, and emits [`Reachable`] for each change. Call
@@ -110,10 +109,10 @@ pub fn update_reachability(
     plan: &Plan,
     world: &mut World,
     now: SimTime,
-) -> Vec<HostRef> {
+) -> Vec<HostId> {
     let mut lost = Vec::new();
     for server in servers {
-        let (id, is_cut_off) = (server.host.id(), is_cut_off(server, plan, world, now));
+        let (id, is_cut_off) = (server.host, is_cut_off(server, plan, world, now));
         if is_cut_off != is_unreachable(id, world) {
             let all = &mut world.shared_mut::<UnreachableServers>().0;
             _ = if is_cut_off { all.insert(id) } else { all.remove(&id) };
@@ -129,11 +128,11 @@ pub fn update_reachability(
 ///
 /// Returns the hosts that have become isolated.
 pub fn update_isolation(
-    peers: &[HostRef],
+    peers: &[HostId],
     plan: &WorldPlan,
     world: &mut World,
     now: SimTime,
-) -> Vec<HostRef> {
+) -> Vec<HostId> {
     let mut lost = Vec::new();
     if !world.net.may_split_a_subnet(now)
         && world.shared::<IsolatedHosts>().is_none_or(|it| it.0.is_empty())
@@ -148,11 +147,11 @@ pub fn update_isolation(
             let mut others = subnet[index + 1..].iter().chain(&subnet[..index]);
             let is_alone =
                 subnet.len() > 2 && others.all(|&there| world.net.is_severed(here, there, now));
-            let host = HostRef(here.1.0);
-            if is_alone != is_isolated(host.id(), world) {
+            let host = HostId(here.1.0);
+            if is_alone != is_isolated(host, world) {
                 let all = &mut world.shared_mut::<IsolatedHosts>().0;
-                _ = if is_alone { all.insert(host.id()) } else { all.remove(&host.id()) };
-                world.events.emit(now, host.id(), Isolated(is_alone));
+                _ = if is_alone { all.insert(host) } else { all.remove(&host) };
+                world.events.emit(now, host, Isolated(is_alone));
                 lost.extend(is_alone.then_some(host));
             }
         }
@@ -161,13 +160,13 @@ pub fn update_isolation(
 }
 
 /// Returns `true` if `host` is off, and only a step can power it on.
-fn is_spare(host: HostRef, plan: &WorldPlan, world: &World) -> bool {
-    plan.hosts[host.index()].boot == Boot::Off && world.host(host.id()).state() == HostState::Off
+fn is_spare(host: HostId, plan: &WorldPlan, world: &World) -> bool {
+    plan.hosts[host.index()].boot == Boot::Off && world.host(host).state() == HostState::Off
 }
 
 /// Returns the port on which `server` serves its clients, if the host needs no other.
-fn only_port(server: HostRef, plan: &Plan) -> Option<u16> {
-    let mut services = plan.plugins().setups().filter(|it| it.process_name(plan, server).is_some());
+fn only_port(server: HostId, plan: &Plan) -> Option<u16> {
+    let mut services = plan.plugins.setups().filter(|it| it.process_name(plan, server).is_some());
     let port = services.next()?.client_port()?;
     let has_others = services.next().is_some()
         || !plan.group_of(server).programs.is_empty()
@@ -178,18 +177,18 @@ fn only_port(server: HostRef, plan: &Plan) -> Option<u16> {
 fn is_cut_off(tracked: &mut TrackedServer, plan: &Plan, world: &World, now: SimTime) -> bool {
     let (server, first, net) = (tracked.host, tracked.search_from.0, &world.net);
     // The adapters of a host that is off are down too, but they come up with the host.
-    let is_unplugged = |adapter| world.host(server.id()).is_up() && !net.is_interface_up(adapter);
-    let is_primary_unplugged = world.adapters(server.id()).take(1).any(|it| is_unplugged(it.0));
+    let is_unplugged = |adapter| world.host(server).is_up() && !net.is_interface_up(adapter);
+    let is_primary_unplugged = world.adapters(server).take(1).any(|it| is_unplugged(it.0));
     if !is_primary_unplugged && !net.has_faults(now) {
         return false;
     }
     let port = only_port(server, plan);
     let mut has_lost_a_client = false;
     let is_client =
-        |&host: &HostRef| !is_server(&plan.hosts[host.index()]) && !is_spare(host, plan, world);
-    for client in (first..plan.hosts.len() as u32).chain(0..first).map(HostRef).filter(is_client) {
+        |&host: &HostId| !is_server(&plan.hosts[host.index()]) && !is_spare(host, plan, world);
+    for client in (first..plan.hosts.len() as u32).chain(0..first).map(HostId).filter(is_client) {
         let there = endpoint(client, world);
-        for (adapter, subnet, _) in world.adapters(server.id()) {
+        for (adapter, subnet, _) in world.adapters(server) {
             let has_route = net.is_reachable(subnet, there.0);
             if net.is_severed_on(port, (subnet, ActorId(server.0)), there, now)
                 || has_route && is_unplugged(adapter)

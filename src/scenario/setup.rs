@@ -11,12 +11,12 @@ use super::memory_use::MemoryUse;
 use super::plan::Plan;
 use super::registry_file::RegistryValues;
 use super::target::HostTarget;
-use super::types::{GroupRef, HostRef};
+use super::types::GroupRef;
 use super::world_plan::WorldPlan;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
-use winstorm_sim::World;
 use winstorm_sim::kernel::Kernel;
+use winstorm_sim::{HostId, World};
 use winstorm_wire::NameError;
 
 /// Hooks for loading and installing a protocol.
@@ -60,8 +60,7 @@ pub trait Setup: Sync {
     /// Called when `host` is created from the scenario entry `entry`. `number` is the text that
     /// replaces `{n}` in the entry's strings. Hosts that come later in the scenario do not exist
     /// yet.
-    fn read_host(&self, builder: &mut PlanBuilder<'_>, host: HostRef, entry: &Table, number: &str) {
-    }
+    fn read_host(&self, builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table, number: &str) {}
 
     /// Returns whether the hosts of the entry `host` obtain their addresses at run time, in which
     /// case the plan assigns none.
@@ -93,7 +92,7 @@ pub trait Setup: Sync {
         builder: &mut PlanBuilder<'_>,
         text: &str,
         span: Span,
-    ) -> KeywordMatch<Vec<HostRef>> {
+    ) -> KeywordMatch<Vec<HostId>> {
         None
     }
 
@@ -116,7 +115,7 @@ pub trait Setup: Sync {
 
     /// Looks up a virtual server by name or address. Returns its address and the host that
     /// represents it.
-    fn virtual_server(&self, plan: &WorldPlan, text: &str) -> Option<(Ipv4Addr, HostRef)> {
+    fn virtual_server(&self, plan: &WorldPlan, text: &str) -> Option<(Ipv4Addr, HostId)> {
         None
     }
 
@@ -145,14 +144,14 @@ pub trait Setup: Sync {
     }
 
     /// Returns whether `host` can run one of the servers that [`Setup::name_server_count`] counts.
-    fn serves_names(&self, plan: &WorldPlan, host: HostRef) -> bool {
+    fn serves_names(&self, plan: &WorldPlan, host: HostId) -> bool {
         false
     }
 
     /// Returns the name under which `service_crash` and `service_runs` know this protocol's service
     /// on `host`, if the host has one. It must match
     /// [`Service::process`](winstorm_sim::Service::process).
-    fn process_name(&self, plan: &WorldPlan, host: HostRef) -> Option<&'static str> {
+    fn process_name(&self, plan: &WorldPlan, host: HostId) -> Option<&'static str> {
         None
     }
 
@@ -164,13 +163,13 @@ pub trait Setup: Sync {
 
     /// Returns whether `host` answers or forwards the lookups of other hosts, so that a fault on it
     /// may be charged with their failure. This is implied for a host that is installed as a server.
-    fn resolves_for_others(&self, plan: &WorldPlan, host: HostRef) -> bool {
+    fn resolves_for_others(&self, plan: &WorldPlan, host: HostId) -> bool {
         false
     }
 
     /// Returns whether `host` may hold a role among the hosts of its own subnet. Such a host is
     /// [isolated](crate::serving::is_isolated) while faults separate it from all others there.
-    fn serves_its_subnet(&self, plan: &WorldPlan, host: HostRef) -> bool {
+    fn serves_its_subnet(&self, plan: &WorldPlan, host: HostId) -> bool {
         false
     }
 
@@ -183,11 +182,11 @@ pub trait Setup: Sync {
 
     /// Reports an error for any of `hosts` that cannot take part in a workload. `span` is the
     /// location where the workload names the hosts.
-    fn check_workload_hosts(&self, builder: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) {}
+    fn check_workload_hosts(&self, builder: &mut PlanBuilder<'_>, hosts: &[HostId], span: Span) {}
 
     /// Lists the services of this protocol for which registry settings on `host` would have no
     /// effect. Each item includes the reason.
-    fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
+    fn idle_services(&self, plan: &WorldPlan, host: HostId) -> Vec<IdleService> {
         Vec::new()
     }
 
@@ -195,7 +194,7 @@ pub trait Setup: Sync {
     fn check_edit(
         &self,
         builder: &mut PlanBuilder<'_>,
-        hosts: &[HostRef],
+        hosts: &[HostId],
         written: &RegistryValues<'_>,
     ) {
     }

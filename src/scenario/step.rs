@@ -5,11 +5,11 @@
 use super::action_context::ActionContext;
 use super::facts::Facts;
 use super::trigger::Trigger;
-use super::types::{BundleRef, HostRef, StepRef};
+use super::types::{BundleRef, StepRef};
 use std::any::Any;
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_sim::World;
+use winstorm_sim::{HostId, World};
 
 /// A scheduled action of an operator or user.
 #[derive(Debug)]
@@ -53,7 +53,7 @@ pub struct Step {
     pub description: String,
     /// The hosts that perform the action themselves. The step has no effect if none of them is ever
     /// on.
-    pub performed_by: Vec<HostRef>,
+    pub performed_by: Vec<HostId>,
     /// Typed metadata that other parts of the plan can query.
     pub facts: Facts,
     act: Box<dyn Fn(&mut ActionContext<'_>) + Send + Sync>,
@@ -78,10 +78,10 @@ impl Step {
     /// step has no effect on a host, the timeline shows the host's name followed by the reason, such
     /// as "is off".
     pub fn at_each(
-        hosts: &[HostRef],
+        hosts: &[HostId],
         description: String,
-        why_not: impl Fn(HostRef, &World) -> Option<&'static str> + Send + Sync + 'static,
-        act: impl Fn(HostRef, &mut ActionContext<'_>) + Send + Sync + 'static,
+        why_not: impl Fn(HostId, &World) -> Option<&'static str> + Send + Sync + 'static,
+        act: impl Fn(HostId, &mut ActionContext<'_>) + Send + Sync + 'static,
     ) -> Step {
         let all = hosts.to_vec();
         let step = Step::new(description, move |context| {

@@ -1,8 +1,9 @@
 //! A shorthand with which an investigator blames settings and proposes other values for them.
 
+use crate::Inquiry;
 use crate::metrics::{Cause, CauseKind, Origin};
-use crate::{HostRef, Inquiry};
 use std::fmt::Display;
+use winstorm_sim::HostId;
 
 /// A setting that contributes to a cause, and a value that might remove the cause.
 pub struct Suspect {
@@ -29,7 +30,7 @@ impl Inquiry<'_> {
     /// followed by all remedies together.
     pub fn conclude(
         &mut self,
-        host: HostRef,
+        host: HostId,
         kind: CauseKind,
         code: &'static str,
         summary: String,

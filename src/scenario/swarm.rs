@@ -4,8 +4,8 @@
 //! Budgets keep the faults within what the system promises to survive, and all faults heal before
 //! the end.
 
-use super::types::HostRef;
 use winstorm_base::{Odds, RngFactory, SimDuration, SimTime};
+use winstorm_sim::HostId;
 
 /// The swarm settings, which select a subset of a scenario's faults for each seed.
 #[derive(Debug)]
@@ -36,7 +36,7 @@ pub struct FaultBudget {
     /// The description shown to users.
     pub description: String,
     /// The hosts that the budget covers, sorted. `None` counts faults regardless of their target.
-    pub hosts: Option<Vec<HostRef>>,
+    pub hosts: Option<Vec<HostId>>,
     /// The maximum number of `hosts` that faults may affect at the same time, or `None` for no
     /// limit.
     ///

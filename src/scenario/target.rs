@@ -1,10 +1,9 @@
 //! The hosts that an action targets: a whole set, a random sample, or the current owner of
 //! something.
 
-use super::types::HostRef;
 use std::sync::Arc;
 use winstorm_base::RngStream;
-use winstorm_sim::{Host, World};
+use winstorm_sim::{Host, HostId, World};
 
 /// The help text for a scenario key that selects cluster nodes, either by name or by their current
 /// role.
@@ -38,7 +37,7 @@ pub struct DynamicTarget {
     /// The description of the role, as shown to users.
     pub description: String,
     /// Returns whether a host currently has the role.
-    pub matches: Box<dyn Fn(HostRef, &World) -> bool + Send + Sync>,
+    pub matches: Box<dyn Fn(HostId, &World) -> bool + Send + Sync>,
     /// Returns `true` if some host currently has the role. Returns `false` while the role is
     /// passing from one host to another. Conditions use this function when they are evaluated.
     pub is_settled: Box<dyn Fn(&World) -> bool + Send + Sync>,
@@ -56,7 +55,7 @@ impl PartialEq for DynamicTarget {
 #[derive(Clone)]
 pub struct HostTarget {
     /// The candidate hosts.
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
     /// How to select from the candidates.
     pub selection: Selection,
 }
@@ -77,7 +76,7 @@ impl HostTarget {
     /// Selects hosts from the candidates, using `stream` for a random selection. Returns an empty
     /// list for a dynamic target, whose hosts depend on the state of the world at the time of the
     /// action.
-    pub fn draw(&self, stream: &mut RngStream) -> Vec<HostRef> {
+    pub fn draw(&self, stream: &mut RngStream) -> Vec<HostId> {
         if matches!(self.selection, Selection::All) {
             return self.hosts.clone();
         }
@@ -91,7 +90,7 @@ impl HostTarget {
 
     /// Returns the hosts that are targeted now. For a random selection, these are the hosts in
     /// `drawn`, which an earlier call to `draw` returned.
-    pub fn resolve(&self, drawn: &[HostRef], world: &World) -> Vec<HostRef> {
+    pub fn resolve(&self, drawn: &[HostId], world: &World) -> Vec<HostId> {
         match &self.selection {
             Selection::All => self.hosts.clone(),
             Selection::One | Selection::Half | Selection::Count(_) => drawn.to_vec(),
@@ -112,7 +111,7 @@ impl HostTarget {
         let is_there =
             !matches!(&self.selection, Selection::Dynamic(who) if !(who.is_settled)(world));
         let hosts = self.resolve(&self.hosts, world);
-        let holds = || !hosts.is_empty() && hosts.iter().all(|host| holds(world.host(host.id())));
+        let holds = || !hosts.is_empty() && hosts.iter().all(|host| holds(world.host(*host)));
         is_there.then(holds)
     }
 }

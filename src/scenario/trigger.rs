@@ -3,7 +3,8 @@
 //! A message's *kind* is the label with which traces show it, such as `DHCPACK`. Plugins declare
 //! their labels, and the kinds of their disk writes, in [`Reporting`](crate::Reporting).
 
-use super::types::{DurationRange, HostRef};
+use super::types::DurationRange;
+use winstorm_sim::HostId;
 use winstorm_sim::net::MessageEnds;
 
 /// The event that a fault or step waits for, from its start time on.
@@ -29,7 +30,7 @@ pub enum AwaitedEvent {
     /// A host submits a write to a disk.
     DiskWrite {
         /// The hosts whose writes count, in order; `None` for all hosts.
-        on: Option<Vec<HostRef>>,
+        on: Option<Vec<HostId>>,
         /// The kind of the write; `None` for all kinds.
         kind: Option<&'static str>,
     },

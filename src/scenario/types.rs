@@ -8,10 +8,6 @@ use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
 index_type!(
-    /// An index into [`super::WorldPlan::hosts`].
-    HostRef
-);
-index_type!(
     /// An index into [`super::WorldPlan::groups`].
     GroupRef
 );
@@ -108,23 +104,6 @@ pub struct KbPlan {
     pub harm: Vec<String>,
 }
 
-impl HostRef {
-    /// Returns the index of this host in the sorted slice `hosts`, if present.
-    ///
-    /// Most such lists are contiguous, in which case no search is needed.
-    #[inline]
-    pub fn index_in(self, hosts: &[HostRef]) -> Option<usize> {
-        let place = self.0.checked_sub(hosts.first()?.0)? as usize;
-        if hosts.get(place) == Some(&self) { Some(place) } else { hosts.binary_search(&self).ok() }
-    }
-
-    /// Returns the ID of this host in the world.
-    #[inline]
-    pub const fn id(self) -> HostId {
-        HostId(self.0)
-    }
-}
-
 /// A transport protocol and port number.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Port {
@@ -142,7 +121,7 @@ pub struct ImpactGuess {
     /// The file or command that would settle the guess.
     pub settled_by: String,
     /// The hosts whose lookups the guess concerns, in ascending order.
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
     /// The names whose lookups the guess concerns, with the suffix `<00>`.
     pub names: SortedSet<NetbiosName>,
     /// The other possibilities. Each is a list of `path=value` overrides.
@@ -155,7 +134,7 @@ pub struct ImpactGuess {
 impl ImpactGuess {
     /// Returns whether the guess concerns the lookups of `name` by `host`. A guess that lists
     /// neither hosts nor names concerns all lookups.
-    pub fn concerns(&self, host: HostRef, name: NetbiosName) -> bool {
+    pub fn concerns(&self, host: HostId, name: NetbiosName) -> bool {
         self.hosts.is_empty() && self.names.is_empty()
             || host.index_in(&self.hosts).is_some()
             || self.names.contains(&name.with_suffix(Suffix::WORKSTATION))

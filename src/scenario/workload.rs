@@ -3,11 +3,10 @@
 
 use super::action_context::ActionContext;
 use super::facts::Facts;
-use super::types::HostRef;
 use super::world_plan::WorldPlan;
 use std::any::Any;
 use winstorm_base::{RngStream, SimDuration, SimTime};
-use winstorm_sim::World;
+use winstorm_sim::{HostId, World};
 use winstorm_wire::NetbiosName;
 
 /// A named workload in a plan.
@@ -31,7 +30,7 @@ pub struct Workload {
     /// The description shown to users.
     pub description: String,
     /// The hosts that run the workload, in ascending order.
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
     /// Typed metadata that other parts of the plan can query.
     pub facts: Facts,
     /// Draws the time at which a host starts.
@@ -42,7 +41,7 @@ pub struct Workload {
 
 /// Performs one iteration of a workload on a host, and returns when the next one is due.
 pub(crate) type Work =
-    Box<dyn Fn(HostRef, &mut ActionContext<'_>, &mut RngStream) -> NextWork + Send + Sync>;
+    Box<dyn Fn(HostId, &mut ActionContext<'_>, &mut RngStream) -> NextWork + Send + Sync>;
 
 /// The result of one iteration of a workload on a host, which says when the host acts next.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
@@ -59,7 +58,7 @@ impl Workload {
     /// them; otherwise the run may panic.
     pub fn new(
         description: String,
-        hosts: Vec<HostRef>,
+        hosts: Vec<HostId>,
         first: impl Fn(&mut RngStream) -> SimTime + Send + Sync + 'static,
         work: Option<Work>,
     ) -> Workload {
@@ -105,10 +104,10 @@ pub enum ProbeSource {
     World(Box<dyn Fn(&WorldPlan, &World) -> Vec<f64> + Send + Sync>),
     /// Samples the success rate of the lookups that these hosts have made since the previous
     /// sample.
-    Successes(Vec<HostRef>),
+    Successes(Vec<HostId>),
     /// Samples how long a host takes to look up a name without using its cache. The fields are the
     /// host, the name, and a function that starts each lookup.
-    Lookup(HostRef, NetbiosName, Box<dyn Fn(&mut ActionContext<'_>) + Send + Sync>),
+    Lookup(HostId, NetbiosName, Box<dyn Fn(&mut ActionContext<'_>) + Send + Sync>),
 }
 
 impl Probe {

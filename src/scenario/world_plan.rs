@@ -7,7 +7,7 @@
 use super::failure_domain::FailureDomains;
 use super::later_windows::LaterWindows;
 use super::registry_file::RegistryFile;
-use super::types::{DurationRange, GroupRef, HostRef, WorkloadRef};
+use super::types::{DurationRange, GroupRef, WorkloadRef};
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
@@ -15,7 +15,7 @@ use winstorm_base::{Prefix, RngFactory, SimDuration, SimTime, TimerPhase};
 use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId, TcpConfig};
-use winstorm_sim::{AdapterSpec, HardwareSpec, ProgramSpec};
+use winstorm_sim::{AdapterSpec, HardwareSpec, HostId, ProgramSpec};
 use winstorm_wire::CodePage;
 
 /// The initial network and hosts of a scenario.
@@ -32,7 +32,7 @@ pub struct WorldPlan {
     /// The settings shared by the hosts of each `[host.…]` entry. An individually configured host
     /// has its own group.
     pub groups: Vec<GroupPlan>,
-    /// All hosts, indexed by `HostRef`.
+    /// All hosts, indexed by `HostId`.
     pub hosts: Vec<HostPlan>,
     /// The switches and power supplies that hosts share.
     pub failure_domains: FailureDomains,
@@ -294,32 +294,32 @@ pub struct RunsProgram;
 
 impl WorldPlan {
     /// Returns the host called `name`, if any.
-    pub fn host(&self, name: &str) -> Option<HostRef> {
-        self.hosts.iter().position(|h| h.name == name).map(|i| HostRef(i as u32))
+    pub fn host(&self, name: &str) -> Option<HostId> {
+        self.hosts.iter().position(|h| h.name == name).map(|i| HostId(i as u32))
     }
 
     /// Returns the name of `host` in the scenario.
-    pub fn name_of(&self, host: HostRef) -> &str {
+    pub fn name_of(&self, host: HostId) -> &str {
         &self.hosts[host.index()].name
     }
 
     /// Returns the settings that `host` shares with the other hosts of its entry.
-    pub fn group_of(&self, host: HostRef) -> &GroupPlan {
+    pub fn group_of(&self, host: HostId) -> &GroupPlan {
         &self.groups[self.hosts[host.index()].group.index()]
     }
 
     /// Returns an iterator over all hosts, in order.
-    pub fn host_refs(&self) -> impl Iterator<Item = HostRef> + use<> {
-        (0..self.hosts.len() as u32).map(HostRef)
+    pub fn host_refs(&self) -> impl Iterator<Item = HostId> + use<> {
+        (0..self.hosts.len() as u32).map(HostId)
     }
 
     /// Returns an iterator over the host groups. Each item holds the reference to the group's first
     /// host and the plans of all hosts in the group.
-    pub fn by_group(&self) -> impl Iterator<Item = (HostRef, &[HostPlan])> {
+    pub fn by_group(&self) -> impl Iterator<Item = (HostId, &[HostPlan])> {
         let mut next = 0;
         // The hosts of a group are adjacent, so a search finds its end without visiting them.
         std::iter::from_fn(move || {
-            let (first, rest) = (HostRef(next as u32), &self.hosts[next..]);
+            let (first, rest) = (HostId(next as u32), &self.hosts[next..]);
             let group = rest.first()?.group;
             let count = rest.partition_point(|host| host.group == group);
             next += count;
@@ -329,38 +329,38 @@ impl WorldPlan {
 
     /// Returns the sum of `count` over all hosts. `count` is called only for the first host of each
     /// group, which stands for the others.
-    pub fn sum_over_hosts(&self, count: impl Fn(HostRef) -> u64) -> u64 {
+    pub fn sum_over_hosts(&self, count: impl Fn(HostId) -> u64) -> u64 {
         self.by_group().map(|(first, hosts)| count(first) * hosts.len() as u64).sum()
     }
 
     /// Returns the protocol-specific data of type `T` for the group of `host`, if any.
-    pub fn part_of_group<T: PlanPart>(&self, host: HostRef) -> Option<&T> {
+    pub fn part_of_group<T: PlanPart>(&self, host: HostId) -> Option<&T> {
         // If no group has such data, reading the host would only cost a cache miss.
         let all = Some(self.parts.of::<Option<T>>()).filter(|all| !all.is_empty())?;
         all.get(self.hosts[host.index()].group.index())?.as_ref()
     }
 
     /// Sets the protocol-specific data of type `T` for the group of `host`.
-    pub fn set_part_of_group<T: PlanPart>(&mut self, host: HostRef, part: T) {
+    pub fn set_part_of_group<T: PlanPart>(&mut self, host: HostId, part: T) {
         let all = self.parts.of_mut();
         all.resize_with(self.groups.len(), || None);
         all[self.hosts[host.index()].group.index()] = Some(part);
     }
 
     /// Removes the part of type `T` from the group of `host`, if the group has one.
-    pub fn remove_part_of_group<T: PlanPart>(&mut self, host: HostRef) {
+    pub fn remove_part_of_group<T: PlanPart>(&mut self, host: HostId) {
         if self.part_of_group::<T>(host).is_some() {
             self.parts.of_mut::<Option<T>>()[self.hosts[host.index()].group.index()] = None;
         }
     }
 
     /// Returns whether `host` runs an external program.
-    pub fn runs_program(&self, host: HostRef) -> bool {
+    pub fn runs_program(&self, host: HostId) -> bool {
         self.part_of_group::<RunsProgram>(host).is_some()
     }
 
     /// Returns the name of the operating system of `host`, such as `Windows XP`.
-    pub fn system_of(&self, host: HostRef) -> String {
+    pub fn system_of(&self, host: HostId) -> String {
         if self.runs_program(host) {
             "Linux".into()
         } else {
@@ -374,7 +374,7 @@ impl WorldPlan {
     }
 
     /// Returns whether `host` has anything installed that requires a registry.
-    pub fn has_registry(&self, host: HostRef) -> bool {
+    pub fn has_registry(&self, host: HostId) -> bool {
         let (own, group) = (&self.hosts[host.index()], self.group_of(host));
         let plain = group.registry.is_empty() && group.programs.is_empty();
         !plain || !own.interfaces.is_empty() || own.needs_registry
@@ -388,7 +388,7 @@ impl WorldPlan {
 
     /// Returns `true` if `host` is a server or cluster node with neither a boot time nor a timer
     /// phase, so that each seed draws its phase.
-    pub fn has_random_timer_phase(&self, host: HostRef) -> bool {
+    pub fn has_random_timer_phase(&self, host: HostId) -> bool {
         let own = &self.hosts[host.index()];
         own.boot == Boot::Unspecified
             && own.has_timers()
@@ -398,7 +398,7 @@ impl WorldPlan {
 
     /// Returns the phase of the periodic timers of `host` at its first boot, in the run with these
     /// `streams`. Returns `None` if the timers follow the boot.
-    pub fn timer_phase(&self, host: HostRef, streams: &RngFactory) -> Option<TimerPhase> {
+    pub fn timer_phase(&self, host: HostId, streams: &RngFactory) -> Option<TimerPhase> {
         if !self.has_random_timer_phase(host) {
             return self.group_of(host).timer_phase;
         }

@@ -2,9 +2,21 @@
 
 use super::disk::DiskLoss;
 
-/// A host's index in the world's list, which is also its actor number.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct HostId(pub u32);
+winstorm_base::index_type!(
+    /// A host's index in the lists of the plan and of the world, which is also its actor number.
+    HostId
+);
+
+impl HostId {
+    /// Returns the index of this host in the sorted slice `hosts`, if present.
+    ///
+    /// Most such lists are contiguous, in which case no search is needed.
+    #[inline]
+    pub fn index_in(self, hosts: &[HostId]) -> Option<usize> {
+        let place = self.0.checked_sub(hosts.first()?.0)? as usize;
+        if hosts.get(place) == Some(&self) { Some(place) } else { hosts.binary_search(&self).ok() }
+    }
+}
 
 /// The power state of a host.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

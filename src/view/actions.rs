@@ -2,11 +2,12 @@
 
 use crate::client::Answer;
 use serde::Deserialize;
+use winstorm_scenario::Plan;
 use winstorm_scenario::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::EntryKind::{self, Fault, Step};
 use winstorm_scenario::metrics::{HostComposite, OfferedAction};
 use winstorm_scenario::serving::is_server;
-use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::HostId;
 
 /// The maximum number of subnets, and of servers, that are offered as the other side of a partition.
 const SIDES_MAX: usize = 50;
@@ -24,7 +25,7 @@ pub(crate) struct Target {
 
 /// Returns the clusters that the plugins report.
 pub(crate) fn clusters(plan: &Plan) -> impl Iterator<Item = HostComposite> {
-    plan.plugins().iter().flat_map(|it| (it.reporting.topology)(plan).composites)
+    plan.plugins.iter().flat_map(|it| (it.reporting.topology)(plan).composites)
 }
 
 /// Returns the actions on `target`, the most common first.
@@ -37,7 +38,7 @@ pub(crate) fn offered(plan: &Plan, target: &Target) -> Answer<Vec<OfferedAction>
                 .hosts
                 .iter()
                 .flat_map(|&[first, end]| first..end.min(plan.host_count() as u32));
-            on_hosts(plan, &Vec::from_iter(hosts.map(HostRef)))?
+            on_hosts(plan, &Vec::from_iter(hosts.map(HostId)))?
         }
         "link" => vec![action("Cut the link", Fault, format!("link_down = {name}")), lossy()],
         "router" => vec![action("Switch off", Fault, format!("router_down = {name}"))],
@@ -57,7 +58,7 @@ pub(crate) fn offered(plan: &Plan, target: &Target) -> Answer<Vec<OfferedAction>
     })
 }
 
-fn on_hosts(plan: &Plan, hosts: &[HostRef]) -> Answer<Vec<OfferedAction>> {
+fn on_hosts(plan: &Plan, hosts: &[HostId]) -> Answer<Vec<OfferedAction>> {
     let first = *hosts.first().ok_or("the scenario has no such host")?;
     let template = &plan.group_of(first).template;
     let of_entry = plan.host_refs().filter(|&it| plan.group_of(it).template == *template);
@@ -76,7 +77,7 @@ fn on_hosts(plan: &Plan, hosts: &[HostRef]) -> Answer<Vec<OfferedAction>> {
         plain("Power on", Step, "boot"),
     ];
     for service in plan
-        .plugins()
+        .plugins
         .setups()
         .filter_map(|it| it.process_name(plan, first))
         .filter(|_| hosts.len() == 1)
@@ -88,7 +89,7 @@ fn on_hosts(plan: &Plan, hosts: &[HostRef]) -> Answer<Vec<OfferedAction>> {
         all.extend((!plan.runs_program(first)).then(|| plain("Fill the disk", Fault, "full_disk")));
         all.push(plain("Wipe the disk", Fault, "wipe"));
     }
-    let is_other_server = |it: &HostRef| is_server(&plan.hosts[it.index()]) && !hosts.contains(it);
+    let is_other_server = |it: &HostId| is_server(&plan.hosts[it.index()]) && !hosts.contains(it);
     let servers = plan.host_refs().take(plan.host_count()).filter(is_other_server);
     all.extend(servers.take(SIDES_MAX).map(|it| partition(&on, plan.name_of(it))));
     let is_attached = |subnet| {

@@ -9,8 +9,8 @@ use winstorm_explore::{Diagnosis, NameHistory, RunOptions, run, state};
 use winstorm_registry::{KeyPath, RegKey};
 use winstorm_report::data;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, StateTable};
-use winstorm_scenario::{HostRef, Plan, data_of};
-use winstorm_sim::World;
+use winstorm_scenario::{Plan, data_of};
+use winstorm_sim::{HostId, World};
 
 /// The maximum number of rows that are sent of one table.
 const ROWS_MAX: usize = 500;
@@ -53,8 +53,8 @@ pub(crate) fn tables(
 }
 
 /// Lists the values in the registry of a running host, those of checkpointed keys first.
-fn registry_values(plan: &Plan, host: HostRef, world: &World) -> Option<StateTable> {
-    let own = Some(world.host(host.id())).filter(|it| it.is_up() && plan.has_registry(host))?;
+fn registry_values(plan: &Plan, host: HostId, world: &World) -> Option<StateTable> {
+    let own = Some(world.host(host)).filter(|it| it.is_up() && plan.has_registry(host))?;
     let keys = clusters(plan)
         .filter(|it| it.nodes.contains(&ActorId(host.0)))
         .flat_map(|it| it.registry_keys);

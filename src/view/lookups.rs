@@ -11,7 +11,8 @@ use winstorm_report::data::micros;
 use winstorm_scenario::metrics::impact::NOTICED_NS;
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
-use winstorm_scenario::{FailedLookup, HostRef, Plan, describe_hosts};
+use winstorm_scenario::{FailedLookup, Plan, describe_hosts};
+use winstorm_sim::HostId;
 
 /// The number of rows with one effect above which the hosts of each scenario entry share a row.
 const EXACT_ROWS_MAX: usize = 16;
@@ -40,7 +41,7 @@ pub(crate) struct Lookups<'a> {
 /// The lookups of some names by some hosts that have one effect.
 #[derive(Default)]
 struct Row {
-    hosts: SortedSet<HostRef>,
+    hosts: SortedSet<HostId>,
     names: SortedSet<String>,
     lookups: Vec<usize>,
     /// The number of affected pairs of a host and a name, and of those whose last lookup is affected.
@@ -115,7 +116,7 @@ impl<'a> Lookups<'a> {
 
     /// Groups the failed and slow lookups that `is_listed` accepts, by effect, hosts and names.
     fn rows(&self, is_listed: &dyn Fn(usize) -> bool) -> Value {
-        let mut by_effect: SortedMap<Effect, SortedMap<HostRef, Row>> = SortedMap::new();
+        let mut by_effect: SortedMap<Effect, SortedMap<HostId, Row>> = SortedMap::new();
         let is_same_name = |a: &usize, b: &usize| self.log[*a].1.name == self.log[*b].1.name;
         for pair in self.by_host.values().flat_map(|it| it.chunk_by(is_same_name)) {
             let (lookup, last) = (&self.log[pair[0]].1, pair[pair.len() - 1]);
@@ -176,7 +177,7 @@ impl<'a> Lookups<'a> {
 pub(crate) fn as_failure(
     plan: &Plan,
     result: &RunResult,
-    host: HostRef,
+    host: HostId,
     at: u64,
     name: &str,
 ) -> Answer<ExpectationResult> {
@@ -260,8 +261,8 @@ fn equal_range<K: Ord>(sorted: &[usize], wanted: K, key: impl Fn(usize) -> K) ->
 
 /// Merges the rows of the hosts that have the same `key`.
 fn merge<'a>(
-    hosts: &'a SortedMap<HostRef, Row>,
-    key: &dyn Fn(HostRef, &'a Row) -> Vec<&'a str>,
+    hosts: &'a SortedMap<HostId, Row>,
+    key: &dyn Fn(HostId, &'a Row) -> Vec<&'a str>,
 ) -> Vec<Row> {
     let mut merged: SortedMap<Vec<&str>, Row> = SortedMap::new();
     for (&host, row) in hosts {

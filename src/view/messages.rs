@@ -9,11 +9,12 @@ use winstorm_explore::{
     RunOptions, TraceLine, Tracer, describe_packet, excerpt_around, packet_fields, run,
 };
 use winstorm_report::data;
+use winstorm_scenario::Plan;
 use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::{
     EntryKind, Incident, IncidentKind, MessageDelivery, RunResult, mentions,
 };
-use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::HostId;
 use winstorm_sim::net::PacketEvent;
 
 /// The approximate number of events before the requested moment that are traced by default.
@@ -121,7 +122,7 @@ pub(crate) fn packet(
     let &(_, to, header, payload) = sent.get(index).ok_or("the run has no such message")?;
 
     let name = |host: ActorId| {
-        ((host.0 as usize) < plan.host_count()).then(|| quoted(plan.name_of(HostRef(host.0))))
+        ((host.0 as usize) < plan.host_count()).then(|| quoted(plan.name_of(HostId(host.0))))
     };
     let (kind, receiver) = (describe_packet(plan, header, payload).label, to.and_then(name));
     // Message faults do not see the packets that a host sends to itself.
@@ -130,7 +131,7 @@ pub(crate) fn packet(
             && (receiver.is_none() || it.1 == to)
             && describe_packet(plan, it.2, it.3).label == kind
     });
-    let is_known = plan.plugins().iter().any(|it| it.reporting.message_kinds.contains(&&*kind));
+    let is_known = plan.plugins.iter().any(|it| it.reporting.message_kinds.contains(&&*kind));
     let drop = name(sender).filter(|_| is_known && to != Some(sender)).map(|from| {
         let to = receiver.as_ref().map_or(String::new(), |it| format!(", to = {it}"));
         let (kind, nth) = (quoted(&kind), similar.count());

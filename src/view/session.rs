@@ -12,7 +12,8 @@ use winstorm_base::{ActorId, SimTime, unique_in_order};
 use winstorm_explore::{RunOptions, catch_panic, flattened};
 use winstorm_report::data;
 use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::{Diagnostics, FileSource, HostRef, Loader, Plan, Plugins, SweepPlan};
+use winstorm_scenario::{Diagnostics, FileSource, Loader, Plan, Plugins, SweepPlan};
+use winstorm_sim::HostId;
 
 /// The number of recent runs that are kept.
 const RUNS_KEPT: usize = 6;
@@ -193,7 +194,7 @@ impl Session {
                 inspect::why(
                     plan,
                     result,
-                    &lookups::as_failure(plan, result, HostRef(host), at, &name)?,
+                    &lookups::as_failure(plan, result, HostId(host), at, &name)?,
                     client,
                 )
             }
@@ -312,7 +313,7 @@ impl Run {
         });
         let settings =
             plan.vary.iter().map(|it| Vec::from_iter(it.values.iter().map(|it| &it.pick)));
-        let protocols = plan.plugins().iter().filter(|it| !it.reporting.message_kinds.is_empty());
+        let protocols = plan.plugins.iter().filter(|it| !it.reporting.message_kinds.is_empty());
         let mut run = json!({
             "about": plan.opening_comment,
             "change_at": plan.impact_since.map(data::micros),

@@ -84,7 +84,7 @@ fn assert_contains_all(text: &str, parts: &[&str]) {
 fn databases(text: &str) -> SortedMap<Ipv4Addr, RecordsByName> {
     let (plan, mut all) = (lab::plan(text), SortedMap::new());
     let mut look = |world: &World| {
-        for host in plan.host_refs().map(|host| world.host(host.id())) {
+        for host in plan.host_refs().map(|host| world.host(host)) {
             let Some(wins) = host.wins() else { continue };
             let records = wins.core().names.iter().map(|it| {
                 let name = format!("{}.{}", it.name, it.scope.text());

@@ -196,7 +196,7 @@ fn a_filter_on_its_port_or_total_loss_on_its_link_makes_a_server_unreachable() {
         let wa = plan.host_refs().find(|&it| plan.name_of(it) == "wa").expect("the server");
         let (_, world) = winstorm_explore::run_keeping_world("", &plan, Default::default())
             .expect("a valid plan");
-        winstorm_scenario::serving::is_unreachable(wa.id(), &world)
+        winstorm_scenario::serving::is_unreachable(wa, &world)
     };
     assert!(is_unreachable("block = { to = 'wa', ports = [42, 137] }"));
     assert!(is_unreachable("loss = { on = 'wan', odds = '100%' }"));

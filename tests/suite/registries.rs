@@ -12,7 +12,8 @@ use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_registry::{KeyPath, RegDialect, RegFile, Registry, reg_file_text};
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::{HostRef, Plan, load_file};
+use winstorm_scenario::{Plan, load_file};
+use winstorm_sim::HostId;
 use winstorm_test_support::{FULL_SIZE, sized};
 
 const PARAMETERS: &str = r"HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\Wins\Parameters";
@@ -142,7 +143,7 @@ fn a_server_without_settings_of_its_own_follows_its_registry_too() {
     let scenario = server("wins.reg", &expect("wins", key, "RefreshInterval", "2400"));
     let scenario = scenario.replace("[host.wins.wins]", "wins = true");
     let folder = Folder::new(&scenario, &[("wins.reg", text.as_bytes())]);
-    let renewal = folder.plan().own_wins(HostRef(0)).map(|wins| wins.profile.renewal_interval);
+    let renewal = folder.plan().own_wins(HostId(0)).map(|wins| wins.profile.renewal_interval);
     assert_eq!(renewal.map(|renewal| renewal.secs()), Some(2400));
     folder.holds();
 }
@@ -182,7 +183,7 @@ fn unusable_values_are_reported_with_their_line() {
     let text = format!("REGEDIT4\n[{PARAMETERS}]\n\"RefreshInterval\"=dword:00000960\n");
     let folder = Folder::new(&server("a.reg", more), &[("a.reg", text.as_bytes())]);
     let plan = folder.plan();
-    let wins = plan.own_wins(HostRef(0)).expect("a server");
+    let wins = plan.own_wins(HostId(0)).expect("a server");
     assert_eq!(wins.profile.renewal_interval.secs(), 7200);
     let why = "case.toml:10: `renewal_interval` overrides `RefreshInterval` in the host's registry";
     assert_eq!(notes(&plan), [why]);
@@ -201,7 +202,7 @@ fn a_registry_file_configures_a_client() {
     let empty = b"REGEDIT4\n";
     let files: [(&str, &[u8]); 2] = [("wins.reg", empty), ("client.reg", text.as_bytes())];
     let plan = Folder::new(&server("wins.reg", more), &files).plan();
-    let nbt = plan.nbt_of(HostRef(1)).expect("a client");
+    let nbt = plan.nbt_of(HostId(1)).expect("a client");
     assert_eq!(nbt.profile.server_timeout.nanos(), 1_000_000_000);
     assert_eq!(nbt.profile.broadcast_tries, 5);
     assert_eq!(nbt.node_type, winstorm_wire::name_service::NodeType::P);

@@ -39,7 +39,7 @@ host.pc = { on = "office", boot = "1min", dhcp = true }
 "#;
     let addresses = |text: &str| {
         let (plan, mut addresses) = (lab::plan(text), SortedSet::new());
-        let pc = plan.host("pc").expect("the host exists").id();
+        let pc = plan.host("pc").expect("the host exists");
         for seed in 0..12 {
             let mut at_end = |world: &World| _ = addresses.insert(world.host(pc).address());
             run_plan(&plan, RunOptions { at_end: Some(&mut at_end), ..with_seed(seed) });

@@ -47,7 +47,7 @@ impl Service for Spinner {
 
 const SPINS: Keyword<InstalledService> = keyword(key("spins", Kind::Switch, ""), "", |_, _| {
     Some(InstalledService::new("spins".into(), |_, host, world, _| {
-        world.add_service(host.id(), Box::new(Spinner(None)));
+        world.add_service(host, Box::new(Spinner(None)));
     }))
 });
 

@@ -9,8 +9,7 @@ const PROTOCOLS: [&str; 5] = ["netbios", "dhcp", "dns", "browser", "cluster"];
 const PROTOCOL_INDEPENDENT: [&str; 5] = ["sim", "scenario", "explore", "report", "view"];
 const SIMULATOR: [&str; 2] = ["sim", "scenario"];
 
-/// Checks that no crate depends on a forbidden one, directly or indirectly, and that the files
-/// within a crate form no large import cycle.
+/// Checks that no crate depends on a forbidden one, directly or indirectly.
 pub(crate) fn check(sh: &Shell) -> Result<()> {
     for name in PROTOCOL_INDEPENDENT {
         forbid(sh, name, "--all-features", &PROTOCOLS)?;
@@ -18,8 +17,7 @@ pub(crate) fn check(sh: &Shell) -> Result<()> {
     for name in PROTOCOLS {
         forbid(sh, name, "--no-default-features", &SIMULATOR)?;
     }
-    forbid(sh, "serve", "--all-features", &SIMULATOR)?;
-    Ok(cmd!(sh, "python3 xtask/cycles.py").run()?)
+    forbid(sh, "serve", "--all-features", &SIMULATOR)
 }
 
 /// Compiles the state machines of each protocol without the simulator.

@@ -6,19 +6,20 @@ use std::any::Any;
 use std::collections::BTreeSet;
 use winstorm::diagnosis::{CauseKind, FailedMetric, Inquiry, Investigator, Unreachable};
 use winstorm::machine::SimTime;
-use winstorm::plugin::{HostRef, Port, View};
+use winstorm::plugin::{Port, View};
 use winstorm::sim::HostEvent;
+use winstorm::sim::HostId;
 
 #[derive(Default)]
 pub(crate) struct TimeInvestigator {
     /// The clients that have learned the time. The world does not remember this.
-    synchronized: BTreeSet<HostRef>,
+    synchronized: BTreeSet<HostId>,
 }
 
 impl Investigator for TimeInvestigator {
     fn on_event(&mut self, event: &HostEvent<'_>, _: &View<'_>) {
         if event.kind.protocol_event::<Synchronized>().is_some() {
-            self.synchronized.insert(HostRef(event.host.0));
+            self.synchronized.insert(event.host);
         }
     }
 
@@ -27,7 +28,7 @@ impl Investigator for TimeInvestigator {
             return;
         }
         let View { plan, world, .. } = inquiry.view;
-        let service = |host: HostRef| world.host(host.id()).service::<TimeService>();
+        let service = |host: HostId| world.host(host).service::<TimeService>();
         let mut idle = plan.host_refs().filter(|host| !self.synchronized.contains(host));
         let client = idle.find_map(|host| Some((host, service(host)?.config.server?)));
         let Some((from, to)) = client else { return };
@@ -42,7 +43,7 @@ impl Investigator for TimeInvestigator {
         if inquiry.ask(&Unreachable { from, to, port, since, until }).is_some() {
             return;
         }
-        let server = plan.host_refs().find(|host| world.host(host.id()).address() == to);
+        let server = plan.host_refs().find(|host| world.host(*host).address() == to);
         if let Some(server) = server.filter(|&server| service(server).is_none()) {
             let (client, name) = (inquiry.name(from), inquiry.name(server));
             let summary = format!("{client} polls {name}, which has no time service.");

@@ -8,10 +8,11 @@ use winstorm::language::{Keyword, Kind, Spec, key, keyword, spec, table_keyword,
 use winstorm::machine::{SimDuration, SimTime};
 use winstorm::metrics::{Collector, Heading, PacketDescription, Readings, metrics};
 use winstorm::plugin::{
-    Fault, FaultPlan, HostRef, InstalledService, Instrumentation, Invariant, InvariantChecker,
+    Fault, FaultPlan, InstalledService, Instrumentation, Invariant, InvariantChecker,
     InvariantContext, InvariantSet, Keywords, Plan, Plugin, Port, Reporting,
 };
 use winstorm::sim::HostEvent;
+use winstorm::sim::HostId;
 
 /// The time service.
 pub static NTP: Plugin = Plugin {
@@ -75,7 +76,7 @@ const HOST_KEY: Keyword<InstalledService> = table_keyword(
         let config = Config { server, poll, ignores_alarm: table.get("injected_bugs").is_some() };
         let description = server.map_or("time server".into(), |at| format!("time client of {at}"));
         let mut service = InstalledService::new(description, move |_, host, world, _| {
-            world.add_service(host.id(), Box::new(TimeService::new(config)));
+            world.add_service(host, Box::new(TimeService::new(config)));
         });
         // A fact lets the other parts of the plugin find the service in the plan.
         service.facts.add(config);
@@ -96,7 +97,7 @@ const REFERENCE_LOST: Keyword<Fault> = keyword(
             // Faults can overlap; the clock works again when the last one ends. The 0 is an index
             // for hosts that have several of the thing that fails.
             if cx.hold(host, "reference clock", 0, begins) {
-                cx.world.with(host.id(), cx.sched, |service: &mut TimeService, _| {
+                cx.world.with(host, cx.sched, |service: &mut TimeService, _| {
                     service.has_reference = !begins;
                 });
             }
@@ -104,7 +105,7 @@ const REFERENCE_LOST: Keyword<Fault> = keyword(
     },
 );
 
-fn time_hosts(plan: &Plan) -> impl Iterator<Item = HostRef> {
+fn time_hosts(plan: &Plan) -> impl Iterator<Item = HostId> {
     let own = plan.installed.iter().filter(|it| it.what.facts.of::<Config>().next().is_some());
     own.flat_map(|it| it.hosts.iter().copied())
 }
@@ -133,7 +134,7 @@ impl Collector for UpdateCounter {
     fn on_event(&mut self, event: &HostEvent<'_>) -> Option<String> {
         event.kind.protocol_event::<Synchronized>()?;
         self.updates += 1;
-        let name = self.plan.name_of(HostRef(event.host.0));
+        let name = self.plan.name_of(event.host);
         (self.updates == 1).then(|| format!("{name} is the first client to synchronize its clock"))
     }
 

@@ -7,7 +7,8 @@ use winstorm_netbios::nbt::Role;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::Table;
-use winstorm_scenario::{Boot, HostRef, PlanBuilder};
+use winstorm_scenario::{Boot, PlanBuilder};
+use winstorm_sim::HostId;
 
 /// Keys that apply only to nmbd.
 const NMBD_KEYS: &[&str] = &["announces_after_losing", "master_check", "stuck_after_refusal"];
@@ -73,7 +74,7 @@ fn long_comment(builder: &mut PlanBuilder<'_>, table: &Table) {
 }
 
 /// Rejects a `domain_master` key that contradicts the host's domain, role or version.
-fn domain_master(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+fn domain_master(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
     let (Some(own), Some(nbt)) = (builder.plan.browser_of(host), builder.plan.nbt_of(host)) else {
         return;
     };
@@ -102,7 +103,7 @@ fn domain_master(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
 /// The key registers the master browser's names without running a browser, and is meant for
 /// scenarios without browsers. It is an error if the host itself runs a browser, and a warning if
 /// another host of its workgroup on the subnet does.
-fn unelected_master(builder: &mut PlanBuilder<'_>, host: HostRef, nbt: &Table) {
+fn unelected_master(builder: &mut PlanBuilder<'_>, host: HostId, nbt: &Table) {
     let plan = &builder.plan;
     let Some(span) = nbt.key_span("local_master").filter(|_| nbt.is_on("local_master")) else {
         return;
@@ -125,7 +126,7 @@ fn unelected_master(builder: &mut PlanBuilder<'_>, host: HostRef, nbt: &Table) {
     }
 }
 
-fn warn_unused_keys(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+fn warn_unused_keys(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
     let Some(own) = builder.plan.browser_of(host).cloned() else { return };
     let profile = &own.config.profile;
     let has_server = builder.plan.nbt_of(host).is_some_and(|nbt| nbt.role != Role::Minimal);

@@ -23,10 +23,10 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
 use winstorm_scenario::serving::{Isolated, is_isolated};
 use winstorm_scenario::{
-    Condition, ConditionEvaluation, DependsOnHistory, HostRef, IntervalCondition, Keyword, Plan,
+    Condition, ConditionEvaluation, DependsOnHistory, IntervalCondition, Keyword, Plan,
     PlanBuilder, View, amounts, hosts_by_name, keyword, table_keyword,
 };
-use winstorm_sim::{HostEventKind, HostState};
+use winstorm_sim::{HostEventKind, HostId, HostState};
 use winstorm_wire::NetbiosName;
 
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
@@ -231,7 +231,7 @@ fn electorate_condition(
         let all = view.seen::<BrowserCollector>().into_iter().flat_map(|it| &it.census.electorates);
         all.filter(move |it| filter.matches(&it.electorate) && it.mastership.members > 0)
     }
-    let is_leased = |it: &HostRef| !allows_stranded && plan.hosts[it.index()].obtains_address;
+    let is_leased = |it: &HostId| !allows_stranded && plan.hosts[it.index()].obtains_address;
     let leased = Arc::new(LeasedBrowsers::new(plan, plan.browsers().filter(is_leased), filter));
     let stranded = move |view: &View<'_>| {
         leased.first_stranded(&view.seen::<BrowserCollector>()?.census, view.world)
@@ -282,7 +282,7 @@ fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condi
         affects_roles,
         fits,
         |it, view| {
-            let hosts = Vec::from_iter(it.mastership.masters.iter().map(|id| HostRef(id.0.0)));
+            let hosts = Vec::from_iter(it.mastership.masters.iter().map(|id| HostId(id.0.0)));
             if hosts.is_empty() {
                 return Some("no host is master browser".into());
             }
@@ -313,7 +313,7 @@ fn lists_complete(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condit
                 return Some("no host maintains a browse list".into());
             };
             let name = view.seen::<BrowserCollector>()?.census.names[server].text();
-            let who = view.plan.name_of(HostRef(host.0));
+            let who = view.plan.name_of(host);
             Some(format!("{who} does not list {name} ({} missing in total)", it.lists.missing()))
         },
     );
@@ -332,16 +332,16 @@ fn browser_role(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     let mismatch = move |view: &View<'_>| {
         all.iter().copied().find(|&h| {
             let serves =
-                |status: &BrowserStatus| !(status.keeps_list() && is_isolated(h.id(), view.world));
-            !view.world.host(h.id()).is_running()
+                |status: &BrowserStatus| !(status.keeps_list() && is_isolated(h, view.world));
+            !view.world.host(h).is_running()
                 || !browser_statuses(h, view.world).filter(|it| serves(it)).any(has)
         })
     };
     let condition = unless(description, hosts, affects_roles, mismatch, |host, view| {
         let status = browser_statuses(host, view.world).next();
-        let is = match view.world.host(host.id()).state() {
+        let is = match view.world.host(host).state() {
             HostState::Paused => "paused",
-            HostState::On if is_isolated(host.id(), view.world) => "cut off from its subnet",
+            HostState::On if is_isolated(host, view.world) => "cut off from its subnet",
             _ => status.map_or("not on the network", describe_role),
         };
         format!("{} is {is}", view.plan.name_of(host))
@@ -354,7 +354,7 @@ enum ListMismatch {
     /// None of the selected hosts keeps a list.
     NoList,
     /// The list of this host wrongly contains or lacks this name.
-    Entry(HostRef, NetbiosName),
+    Entry(HostId, NetbiosName),
 }
 
 fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<Condition> {
@@ -372,7 +372,7 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     let keepers = move |view: &View<'_>| {
         let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.resolve(&all, view.world));
         let census = view.seen::<BrowserCollector>().map(|it| &it.census);
-        hosts.retain(|&host| census.is_some_and(|it| it.serves_list(host.id())));
+        hosts.retain(|&host| census.is_some_and(|it| it.serves_list(host)));
         hosts
     };
     let same = keepers.clone();
@@ -427,7 +427,7 @@ fn entries_in(
 fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option<Condition> {
     let hosts = named_browsers(builder, table.get("hosts")?)?;
     let shows = table.optional("shows", |node| listed_servers(builder, node))?;
-    let is_selected = |host: &HostRef| host.index_in(&hosts).is_some();
+    let is_selected = |host: &HostId| host.index_in(&hosts).is_some();
     if !builder.plan.facts().any(|(_, BrowsingHosts(asking))| asking.iter().any(is_selected)) {
         let hint = "add a `browse` step or a `browsing` workload";
         let diagnostic =
@@ -492,7 +492,7 @@ fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
 /// the returned value into the text of the failure report.
 fn unless<T>(
     description: String,
-    about: Vec<HostRef>,
+    about: Vec<HostId>,
     concerns: fn(&HostEventKind<'_>) -> bool,
     mismatch: impl Fn(&View<'_>) -> Option<T> + Clone + Send + Sync + 'static,
     describe: impl Fn(T, &View<'_>) -> String + Send + Sync + 'static,

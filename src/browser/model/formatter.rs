@@ -9,7 +9,7 @@ use crate::wire::browse::FrameKind;
 use std::sync::Arc;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
-use winstorm_scenario::{Annotation, EventFormatter, HostRef, Plan, host_name_at};
+use winstorm_scenario::{Annotation, EventFormatter, Plan, host_name_at};
 use winstorm_sim::{HostEvent, World};
 
 struct BrowserFormatter(Arc<Plan>);
@@ -32,7 +32,7 @@ impl EventFormatter for BrowserFormatter {
                 Annotation::new(Decision, describe_election_step(*step, &domain), vec![domain])
             }
             &EventKind::Received(FrameKind::LocalMasterAnnouncement, from) => {
-                let status = browser_statuses(HostRef(host_event.host.0), world).next()?;
+                let status = browser_statuses(host_event.host, world).next()?;
                 let (domain, other) =
                     (status.electorate.group.text(), host_name_at(&self.0, world, from));
                 let text = format!(

@@ -2,12 +2,13 @@
 
 use crate::wire::browse::FrameKind;
 use winstorm_base::SimTime;
-use winstorm_scenario::{HostRef, Plan};
+use winstorm_scenario::Plan;
+use winstorm_sim::HostId;
 
 /// Selects the browser frames that a condition counts: frames of the given kind, sent by the given
 /// hosts.
 #[derive(Clone, PartialEq, Eq)]
-pub(super) struct CountedFrames(pub FrameKind, pub Vec<HostRef>);
+pub(super) struct CountedFrames(pub FrameKind, pub Vec<HostId>);
 
 /// The send times of all counted frames.
 #[derive(Default)]
@@ -19,7 +20,7 @@ impl SentFrames {
         SentFrames(counted.map(|it: &CountedFrames| (it.clone(), Vec::new())).collect())
     }
 
-    pub(super) fn add(&mut self, host: HostRef, kind: FrameKind, at: SimTime) {
+    pub(super) fn add(&mut self, host: HostId, kind: FrameKind, at: SimTime) {
         for (CountedFrames(counted, hosts), moments) in &mut self.0 {
             if *counted == kind && host.index_in(hosts).is_some() {
                 moments.push(at);

@@ -4,7 +4,8 @@ use super::events::Electorate;
 use crate::{BrowserConfig, DomainRole};
 use std::sync::Arc;
 use winstorm_netbios::nbt::model::plan::{DomainRef, NbtPlanExt};
-use winstorm_scenario::{HostRef, ParameterOverride, WorldPlan};
+use winstorm_scenario::{ParameterOverride, WorldPlan};
+use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
@@ -22,7 +23,7 @@ pub(super) struct BrowserPlan {
 }
 
 /// The hosts that make browse requests.
-pub(super) struct BrowsingHosts(pub Vec<HostRef>);
+pub(super) struct BrowsingHosts(pub Vec<HostId>);
 
 /// A filter that selects electorates by their domain or workgroup and their subnet. An electorate
 /// is a set of hosts that elect one master browser. A field that is `None` matches any value.
@@ -54,40 +55,40 @@ impl ElectorateFilter {
 
 /// Looks up which hosts of a [`WorldPlan`] take part in browsing, and with which settings.
 pub(crate) trait BrowserPlanExt {
-    fn browser_of(&self, host: HostRef) -> Option<&Arc<BrowserPlan>>;
+    fn browser_of(&self, host: HostId) -> Option<&Arc<BrowserPlan>>;
 
     /// Returns the hosts that run the browser service, in any role.
-    fn browsers(&self) -> impl Iterator<Item = HostRef>;
+    fn browsers(&self) -> impl Iterator<Item = HostId>;
 
-    fn may_be_domain_master(&self, host: HostRef) -> bool;
+    fn may_be_domain_master(&self, host: HostId) -> bool;
 
     /// Returns the name under which `host` appears in browse lists.
-    fn listed_as(&self, host: HostRef) -> NetbiosName;
+    fn listed_as(&self, host: HostId) -> NetbiosName;
 
     /// Returns the name of the domain or workgroup of `host`.
-    fn workgroup_of(&self, host: HostRef) -> NetbiosName;
+    fn workgroup_of(&self, host: HostId) -> NetbiosName;
 
     fn workgroup_named(&self, domain: Option<DomainRef>) -> NetbiosName;
 }
 
 impl BrowserPlanExt for WorldPlan {
-    fn browser_of(&self, host: HostRef) -> Option<&Arc<BrowserPlan>> {
+    fn browser_of(&self, host: HostId) -> Option<&Arc<BrowserPlan>> {
         self.part_of_group(host)
     }
 
-    fn browsers(&self) -> impl Iterator<Item = HostRef> {
+    fn browsers(&self) -> impl Iterator<Item = HostId> {
         self.host_refs().filter(|&host| self.browser_of(host).is_some())
     }
 
-    fn may_be_domain_master(&self, host: HostRef) -> bool {
+    fn may_be_domain_master(&self, host: HostId) -> bool {
         self.browser_of(host).is_some_and(|it| it.role >= DomainRole::BackupController)
     }
 
-    fn listed_as(&self, host: HostRef) -> NetbiosName {
+    fn listed_as(&self, host: HostId) -> NetbiosName {
         listed_name(&self.hosts[host.index()].computer, self.code_page)
     }
 
-    fn workgroup_of(&self, host: HostRef) -> NetbiosName {
+    fn workgroup_of(&self, host: HostId) -> NetbiosName {
         self.workgroup_named(self.nbt_of(host).and_then(|nbt| nbt.domain))
     }
 

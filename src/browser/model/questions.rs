@@ -2,7 +2,8 @@
 
 use super::plan::ElectorateFilter;
 use crate::{BrowserRole, ListKind};
-use winstorm_scenario::{HostRef, HostTarget};
+use winstorm_scenario::HostTarget;
+use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
 /// The question why a condition on browsers has the unwanted result.
@@ -12,9 +13,9 @@ pub(super) enum BrowserCheck {
     /// The lists of the selected electorates contain every server.
     Complete(ElectorateFilter),
     /// The latest requests of `hosts` returned a list with the servers `shows`, or did not.
-    Browsed { hosts: Vec<HostRef>, shows: Vec<NetbiosName>, succeeds: bool },
+    Browsed { hosts: Vec<HostId>, shows: Vec<NetbiosName>, succeeds: bool },
     /// The selected electorates have this number of masters.
     Masters(ElectorateFilter, usize),
     /// The hosts have this role. `None` stands for the domain master.
-    Role(Vec<HostRef>, Option<BrowserRole>),
+    Role(Vec<HostId>, Option<BrowserRole>),
 }

@@ -25,12 +25,11 @@ use winstorm_base::{
     Machine, Now, Outbox, SimTime, SortedSet, SpareOutbox, SuspendedRngStream, prefetch_all,
 };
 use winstorm_registry::KeyPath;
-use winstorm_scenario::HostRef;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, StreamEvent, SubnetId, TcpStreamId};
 use winstorm_sim::{
-    Adapter, HostContext, HostEventKind, HostNotice, HostState, LogEntry, Received, Service,
-    ServiceProcess, StopKind, Subscription, World,
+    Adapter, HostContext, HostEventKind, HostId, HostNotice, HostState, LogEntry, Received,
+    Service, ServiceProcess, StopKind, Subscription, World,
 };
 use winstorm_wire::name_notices::{
     NetbiosSwitched, PrimaryController, VirtualNameChange, VirtualNameStatus,
@@ -82,10 +81,10 @@ struct BoundAdapter {
 
 /// Returns the current status of the browser on each adapter of `host`.
 pub(super) fn browser_statuses(
-    host: HostRef,
+    host: HostId,
     world: &World,
 ) -> impl Iterator<Item = &BrowserStatus> {
-    let service = world.host(host.id()).service::<BrowserService>();
+    let service = world.host(host).service::<BrowserService>();
     service.into_iter().flat_map(|it| &it.adapters).filter_map(|adapter| adapter.status.as_ref())
 }
 
@@ -96,8 +95,8 @@ pub(super) fn browser_status((host, adapter): BrowserId, world: &World) -> Optio
 }
 
 /// Returns the state machine of `host`, or `None` if it is not running.
-pub(super) fn machine_of(host: HostRef, world: &World) -> Option<&BrowserHost> {
-    world.host(host.id()).service::<BrowserService>()?.machine.as_ref()
+pub(super) fn machine_of(host: HostId, world: &World) -> Option<&BrowserHost> {
+    world.host(host).service::<BrowserService>()?.machine.as_ref()
 }
 
 /// Returns a browser's server list, or `None` if the browser is not a master.
@@ -109,11 +108,11 @@ pub(super) fn list_as_master(id: BrowserId, world: &World) -> Option<&BrowseList
 /// Returns the lists of one kind that `host` keeps: one for each adapter on which it is a master or
 /// backup.
 pub(super) fn lists(
-    host: HostRef,
+    host: HostId,
     kind: ListKind,
     world: &World,
 ) -> impl Iterator<Item = &BrowseList> {
-    world.host(host.id()).service::<BrowserService>().into_iter().flat_map(move |service| {
+    world.host(host).service::<BrowserService>().into_iter().flat_map(move |service| {
         let keeps = |it: &BoundAdapter| it.status.as_ref().is_some_and(BrowserStatus::keeps_list);
         let keeping = (0..).zip(&service.adapters).filter(move |(_, it)| keeps(it));
         keeping.filter_map(move |(adapter, _)| service.machine.as_ref()?.list(adapter, kind))

@@ -22,10 +22,11 @@ use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{
-    Assumption, EntityKind, ExplainSections, HostProfile, HostRef, HostTarget, IdleService,
-    KeywordMatch, MemoryUse, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, Setup,
-    WorldBuilder, WorldPlan, amounts, changes,
+    Assumption, EntityKind, ExplainSections, HostProfile, HostTarget, IdleService, KeywordMatch,
+    MemoryUse, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, Setup, WorldBuilder,
+    WorldPlan, amounts, changes,
 };
+use winstorm_sim::HostId;
 use winstorm_wire::{NameError, NetbiosName, Suffix};
 
 /// The host selector that a scenario uses to refer to all hosts that run the browser service.
@@ -68,7 +69,7 @@ impl Setup for BrowserSetup {
         plan.browsers().next().is_some()
     }
 
-    fn serves_its_subnet(&self, plan: &WorldPlan, host: HostRef) -> bool {
+    fn serves_its_subnet(&self, plan: &WorldPlan, host: HostId) -> bool {
         plan.browser_of(host).is_some()
     }
 
@@ -83,7 +84,7 @@ impl Setup for BrowserSetup {
         builder: &mut PlanBuilder<'_>,
         text: &str,
         span: Span,
-    ) -> KeywordMatch<Vec<HostRef>> {
+    ) -> KeywordMatch<Vec<HostId>> {
         if let Some(target) = targets::by_role(builder, text, span) {
             if target.is_ok() {
                 builder.out.refuse(
@@ -111,11 +112,11 @@ impl Setup for BrowserSetup {
             && (text == ALL || targets::ROLES.iter().any(|it| text.starts_with(it.0)))
     }
 
-    fn process_name(&self, plan: &WorldPlan, host: HostRef) -> Option<&'static str> {
+    fn process_name(&self, plan: &WorldPlan, host: HostId) -> Option<&'static str> {
         plan.browser_of(host).map(|_| super::service::SERVICE)
     }
 
-    fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
+    fn idle_services(&self, plan: &WorldPlan, host: HostId) -> Vec<IdleService> {
         let why = match plan.browser_of(host) {
             None => "the host does not take part in browsing; add `browser = true`",
             Some(own) if own.config.profile.nmbd => {
@@ -129,7 +130,7 @@ impl Setup for BrowserSetup {
     fn check_edit(
         &self,
         builder: &mut PlanBuilder<'_>,
-        hosts: &[HostRef],
+        hosts: &[HostId],
         written: &RegistryValues<'_>,
     ) {
         if let Some(plan) = hosts.iter().find_map(|&host| builder.plan.browser_of(host).cloned()) {
@@ -169,15 +170,15 @@ impl Setup for BrowserSetup {
         let plan = builder.plan;
         for (host, own) in plan.host_refs().filter_map(|h| Some((h, plan.browser_of(h)?.clone()))) {
             ports::open_ports(builder.world);
-            builder.world.add_streams(host.id(), plan.group_of(host).hardware().tcp);
+            builder.world.add_streams(host, plan.group_of(host).hardware().tcp);
             let service = BrowserService::new(own, plan.name_of(host), plan.listed_as(host));
-            builder.world.add_service(host.id(), Box::new(service));
+            builder.world.add_service(host, Box::new(service));
         }
         Ok(())
     }
 }
 
-fn read(plan: &WorldPlan, host: HostRef, table: &Table) -> BrowserPlan {
+fn read(plan: &WorldPlan, host: HostId, table: &Table) -> BrowserPlan {
     let in_domain = plan.nbt_of(host).map(|nbt| nbt.role).unwrap_or_default();
     let role = match in_domain {
         _ if table.is_on("domain_master") => DomainRole::PrimaryController,
@@ -198,7 +199,7 @@ fn read(plan: &WorldPlan, host: HostRef, table: &Table) -> BrowserPlan {
 }
 
 /// Adds the names that a browser may register to the NetBT part of the plan.
-fn plan_names(plan: &mut WorldPlan, host: HostRef) {
+fn plan_names(plan: &mut WorldPlan, host: HostId) {
     let domain = plan.workgroup_of(host);
     let names = [(domain.with_suffix(Suffix::LOCAL_MASTER), false), (NetbiosName::MSBROWSE, true)];
     let holder = Assignee::Host(host);
@@ -232,7 +233,7 @@ fn profile_of(host: HostProfile, role: DomainRole) -> BrowserProfile {
 
 /// Returns the results that depend on the browsers for which XP or Server 2003 stands in.
 pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
-    let is_later = |host: &HostRef| matches!(plan.group_of(*host).profile, HostProfile::Later(_));
+    let is_later = |host: &HostId| matches!(plan.group_of(*host).profile, HostProfile::Later(_));
     vec![Assumption {
         hosts: plan.browsers().filter(is_later).collect(),
         reason: "browser modeled as XP or Server 2003",
@@ -268,7 +269,7 @@ fn version_of(profile: HostProfile) -> (BrowserVersion, u8) {
 
 /// Describes the role and announcement settings with which a host's browser first starts, for the
 /// plan's explanation. Values from the host's registry files are taken into account.
-fn describe(plan: &Plan, host: HostRef, own: &BrowserPlan) -> String {
+fn describe(plan: &Plan, host: HostId, own: &BrowserPlan) -> String {
     let mut registry = Registry::with_hives();
     for file in &plan.group_of(host).registry {
         registry.apply(&file.contents);

@@ -11,10 +11,10 @@ use winstorm_scenario::document::{Item, Table};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
 use winstorm_scenario::{
-    ActionContext, HostRef, Keyword, NextWork, PlanBuilder, Probe, ProbeSource, Step, WorkPace,
-    Workload, keyword, table_keyword, unavailable_reason,
+    ActionContext, Keyword, NextWork, PlanBuilder, Probe, ProbeSource, Step, WorkPace, Workload,
+    keyword, table_keyword, unavailable_reason,
 };
-use winstorm_sim::{HostContext, World};
+use winstorm_sim::{HostContext, HostId, World};
 use winstorm_wire::NetbiosName;
 
 pub(super) static STEPS: &[Keyword<Step>] = &[
@@ -174,7 +174,7 @@ fn request(
     builder: &mut PlanBuilder<'_>,
     table: &Table,
     who: &str,
-) -> Option<(Vec<HostRef>, Option<NetbiosName>, String)> {
+) -> Option<(Vec<HostId>, Option<NetbiosName>, String)> {
     let hosts = named_browsers(builder, table.get(who)?);
     let (domain, hosts) = (table.optional("domain", |node| group(builder, node))?, hosts?);
     let of = domain.map_or(String::new(), |domain| format!(" of {}", domain.text()));
@@ -184,11 +184,11 @@ fn request(
     Some((hosts, domain, description))
 }
 
-fn browse(host: HostRef, domain: Option<NetbiosName>, context: &mut ActionContext<'_>) {
+fn browse(host: HostId, domain: Option<NetbiosName>, context: &mut ActionContext<'_>) {
     if unavailable_reason(host, context.world).is_none() {
         let request = context.next_request();
         context.track_request(request);
-        context.world.with(host.id(), context.sched, |service: &mut BrowserService, cx| {
+        context.world.with(host, context.sched, |service: &mut BrowserService, cx| {
             service.browse(request, domain, cx);
         });
     }
@@ -237,7 +237,7 @@ fn at_browsers(
         context.note_no_effect(&hosts, why_not);
         for host in hosts {
             if why_not(host, context.world).is_none() {
-                context.world.with(host.id(), context.sched, &act);
+                context.world.with(host, context.sched, &act);
             }
         }
     });

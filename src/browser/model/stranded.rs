@@ -5,7 +5,7 @@
 use super::metrics::census::BrowserCensus;
 use super::plan::{BrowserPlanExt, ElectorateFilter};
 use winstorm_base::{SortedMap, SortedSet};
-use winstorm_scenario::{HostRef, Plan};
+use winstorm_scenario::Plan;
 use winstorm_sim::net::SubnetId;
 use winstorm_sim::{HostId, World};
 use winstorm_wire::NetbiosName;
@@ -23,18 +23,18 @@ pub(super) struct LeasedBrowsers {
 impl LeasedBrowsers {
     pub(super) fn new(
         plan: &Plan,
-        hosts: impl Iterator<Item = HostRef>,
+        hosts: impl Iterator<Item = HostId>,
         ElectorateFilter { group, subnet }: ElectorateFilter,
     ) -> LeasedBrowsers {
         let mut workgroup_of =
-            SortedMap::from_iter(hosts.map(|host| (host.id(), plan.workgroup_of(host))));
+            SortedMap::from_iter(hosts.map(|host| (host, plan.workgroup_of(host))));
         workgroup_of.retain(|_, own| group.is_none_or(|group| group == *own));
         let workgroups = workgroup_of.values().copied().collect();
         LeasedBrowsers { workgroup_of, workgroups, subnets: plan.subnets.len(), subnet }
     }
 
     /// Returns the stranded host that comes first in the plan.
-    pub(super) fn first_stranded(&self, census: &BrowserCensus, world: &World) -> Option<HostRef> {
+    pub(super) fn first_stranded(&self, census: &BrowserCensus, world: &World) -> Option<HostId> {
         if self.workgroups.iter().all(|&group| census.subnets_with(group) == self.subnets) {
             return None;
         }
@@ -55,6 +55,6 @@ impl LeasedBrowsers {
             }
             next = all.range(end..).next();
         }
-        first.map(|host| HostRef(host.0))
+        first
     }
 }

@@ -10,9 +10,9 @@ use winstorm_netbios::nbt::model::client_config::read_domain;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::document::{Item, Span, Table, Toml, text_node};
 use winstorm_scenario::{
-    DynamicTarget, HostRef, HostTarget, KeywordMatch, PlanBuilder, Reported, Selection,
+    DynamicTarget, HostTarget, KeywordMatch, PlanBuilder, Reported, Selection,
 };
-use winstorm_sim::World;
+use winstorm_sim::{HostId, World};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The selectors with which a scenario picks browsers by their current role. Each tuple holds the
@@ -39,7 +39,7 @@ pub(super) fn by_role(
     let (_, who, has_role) = ROLES.into_iter().find(|role| role.0 == word && !is_host)?;
     let Some(filter) = parse_filter(builder, of, span) else { return Some(Err(Reported)) };
     let hosts = Vec::from_iter(builder.plan.browsers());
-    let matches = move |host: HostRef, world: &World| {
+    let matches = move |host: HostId, world: &World| {
         browser_statuses(host, world)
             .any(|status| has_role(status) && filter.matches(&status.electorate))
     };
@@ -109,7 +109,7 @@ pub(super) fn browsers_in(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<
 }
 
 /// Reads a non-empty set of hosts given by name. All must run the browser service.
-pub(super) fn named_browsers(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Vec<HostRef>> {
+pub(super) fn named_browsers(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Vec<HostId>> {
     let hosts = builder.host_set(node);
     (have_service(builder, &hosts, node.span) && !hosts.is_empty()).then_some(hosts)
 }
@@ -147,7 +147,7 @@ pub(super) fn listed_servers(
     Some((names, phrases.join(", ")))
 }
 
-fn have_service(builder: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) -> bool {
+fn have_service(builder: &mut PlanBuilder<'_>, hosts: &[HostId], span: Span) -> bool {
     let without = hosts.iter().find(|&&host| builder.plan.browser_of(host).is_none());
     if let Some(&host) = without {
         let message = format!("`{}` does not take part in browsing", builder.plan.name_of(host));

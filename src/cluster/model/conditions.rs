@@ -26,10 +26,10 @@ use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
 use winstorm_scenario::serving::{Hung, is_unreachable};
 use winstorm_scenario::{
-    Condition, ConditionEvaluation, CountRange, DependsOnHistory, HostRef, IntervalCondition,
-    Keyword, PlanBuilder, View, amounts, hosts_by_name, keyword, table_keyword, values,
+    Condition, ConditionEvaluation, CountRange, DependsOnHistory, IntervalCondition, Keyword,
+    PlanBuilder, View, amounts, hosts_by_name, keyword, table_keyword, values,
 };
-use winstorm_sim::{Host, HostEventKind, HostState, World};
+use winstorm_sim::{Host, HostEventKind, HostId, HostState, World};
 
 /// The maximum number of lost registry changes that are described individually in the result of a
 /// `lost_changes` condition. Further losses are only counted.
@@ -574,14 +574,14 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
 }
 
 /// Returns a group that more than one live node owns, together with those nodes.
-fn contested(site: &ClusterSite, world: &World) -> Option<(GroupId, Vec<HostRef>)> {
+fn contested(site: &ClusterSite, world: &World) -> Option<(GroupId, Vec<HostId>)> {
     let is_live = |host: &Host| {
         host.state() == HostState::On && host.cluster().is_some_and(ClusterHost::is_awake)
     };
     site.contested.iter().find_map(|&group| {
         let hosts = site.claimants[usize::from(group.0)].iter().filter_map(|node| site.host(node));
         let live = hosts.filter(|&id| is_live(world.host(id)));
-        let owners = Vec::from_iter(live.map(|id| HostRef(id.0)));
+        let owners = Vec::from_iter(live);
         (owners.len() > 1).then_some((group, owners))
     })
 }
@@ -628,7 +628,7 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
     };
     let condition = on_state(builder, cluster, subject, description, now, |site, view| {
         let there = nodes_that_are_up(site, view.world).filter_map(|node| site.host(node));
-        let there: Vec<HostRef> = there.map(|host| HostRef(host.0)).collect();
+        let there: Vec<HostId> = there.collect();
         Some(match there.len() {
             0 => "no node is up".to_string(),
             1 => format!("{} is up", hosts_by_name(view.plan, &there)),

@@ -15,8 +15,8 @@ use winstorm_scenario::document::Item;
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::{
-    ActionContext, Fault, HostRef, HostTarget, Keyword, Occurrence, PlanBuilder, Selection, Undo,
-    keyword, off_already, table_keyword,
+    ActionContext, Fault, HostTarget, Keyword, Occurrence, PlanBuilder, Selection, Undo, keyword,
+    off_already, table_keyword,
 };
 use winstorm_sim::HostState;
 use winstorm_sim::net::{Impairment, RuleEffect, RuleScope};
@@ -137,7 +137,7 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
                     context.world.with(host, context.sched, |node: &mut ClusterHost, cx| {
                         node.kill_monitor(id, cx)
                     });
-                    hit.hosts.push(HostRef(host.0));
+                    hit.hosts.push(host);
                 }
                 Undo::NOTHING
             });
@@ -206,7 +206,7 @@ fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
             hit.silences_hosts(context.world);
             return hit.for_each_host(context, move |host, begins, context| {
                 if context.hold(host, ADAPTER, u32::from(network.0), begins) {
-                    context.world.with(host.id(), context.sched, |node: &mut ClusterHost, cx| {
+                    context.world.with(host, context.sched, |node: &mut ClusterHost, cx| {
                         node.set_adapter(network, !begins, cx)
                     });
                 }
@@ -235,7 +235,7 @@ fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, context: &mut A
             continue;
         }
         let hosts = &context.world.clusters()[cluster.index()].spec().hosts;
-        if let Some(node) = hosts.iter().position(|node| *node == host.id()) {
+        if let Some(node) = hosts.iter().position(|node| *node == *host) {
             let fault = BusFault::NodeCable { node: Initiator(node as u8), out };
             context.world.bus_fault(cluster.index(), &fault, context.sched);
         }

@@ -268,7 +268,7 @@ impl Collector for ClusterCollector {
                 group.outages.extend(group.down.take().map(|since| (since, None)));
                 let of = if name.is_empty() { String::new() } else { format!(" of {name}") };
                 let key = super::lowering::refs::group_key(&config.name);
-                let nodes = Vec::from_iter(plan.hosts.iter().map(|host| host.id()));
+                let nodes = plan.hosts.clone();
                 let outages = group.outages.iter().map(|&period| (period, nodes.clone()));
                 out.interrupted(format!("Group \"{key}\"{of} offline"), outages.collect());
                 let downtime = GROUP_DOWNTIME.summarize(

@@ -12,7 +12,8 @@ use crate::{
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedSet, index_type};
 use winstorm_netbios::wins::model::plan::WinsPlan;
-use winstorm_scenario::{Assumption, DurationRange, HostRef, ParameterOverride, Plan, WorldPlan};
+use winstorm_scenario::{Assumption, DurationRange, ParameterOverride, Plan, WorldPlan};
+use winstorm_sim::HostId;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
@@ -32,7 +33,7 @@ pub struct ClusterPlan {
     /// The nodes, networks, disks, groups, resources and version profile.
     pub config: ClusterConfig,
     /// The host of each node, indexed by node number minus one.
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
     /// The subnet of each network, indexed by network number.
     pub subnets: Vec<SubnetId>,
     /// The disk properties that `config` does not hold, indexed by disk number.
@@ -67,7 +68,7 @@ pub trait ClusterPlanExt {
     fn cluster(&self, cluster: ClusterRef) -> &ClusterPlan;
 
     /// Returns the cluster that has `host` as a node.
-    fn cluster_of(&self, host: HostRef) -> Option<&ClusterPlan>;
+    fn cluster_of(&self, host: HostId) -> Option<&ClusterPlan>;
 }
 
 /// Returns the results that depend on the number of heartbeats that an NT 4.0 node may miss, which
@@ -100,7 +101,7 @@ impl ClusterPlanExt for WorldPlan {
         &self.clusters()[cluster.index()]
     }
 
-    fn cluster_of(&self, host: HostRef) -> Option<&ClusterPlan> {
+    fn cluster_of(&self, host: HostId) -> Option<&ClusterPlan> {
         self.clusters().iter().find(|cluster| cluster.hosts.contains(&host))
     }
 }
@@ -188,7 +189,7 @@ impl ClusterPlan {
     }
 
     /// Returns the host that is `node`.
-    pub(crate) fn host(&self, node: NodeId) -> HostRef {
+    pub(crate) fn host(&self, node: NodeId) -> HostId {
         self.hosts[usize::from(node.0) - 1]
     }
 }

@@ -20,11 +20,11 @@ use winstorm_scenario::document::{Entry, Item};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::{
-    ActionContext, DurationRange, HostRef, HostTarget, Keyword, NODES_HELP, PlanBuilder, Selection,
-    Step, amounts, keyword, table_keyword, unavailable_reason, values,
+    ActionContext, DurationRange, HostTarget, Keyword, NODES_HELP, PlanBuilder, Selection, Step,
+    amounts, keyword, table_keyword, unavailable_reason, values,
 };
-use winstorm_sim::World;
 use winstorm_sim::shared::{BusChangeError, SharedBus, SharedDiskSpec, Signature};
+use winstorm_sim::{HostId, World};
 
 /// The repair step keywords, most commonly used first.
 pub(super) static STEPS: &[Keyword<Step>] = &[
@@ -41,7 +41,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let all = (nodes.selection == Selection::All).then(|| nodes.hosts.clone());
             let step =
                 at_services(builder, nodes, "is stopped", why_not_running, |host, context| {
-                    at_service(context.world, host.id(), context.sched, ClusterHost::stop_service);
+                    at_service(context.world, host, context.sched, ClusterHost::stop_service);
                 });
             let Some(hosts) = all else { return Some(step) };
             Some(step.with_removal_check(move |world| !hosts.iter().any(|h| runs(*h, world))))
@@ -64,7 +64,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         |builder, entry| {
             let (_, nodes) = nodes_of(builder, &entry.node)?;
             Some(at_services(builder, nodes, "is killed", why_not_running, |host, context| {
-                at_service(context.world, host.id(), context.sched, ClusterHost::kill);
+                at_service(context.world, host, context.sched, ClusterHost::kill);
             }))
         },
     ),
@@ -260,16 +260,16 @@ static SIGNATURE: Spec = spec(
 );
 
 /// Hangs or resumes the cluster service of `host`.
-fn set_hung(host: HostRef, hung: bool, context: &mut ActionContext<'_>) {
-    context.world.with(host.id(), context.sched, |node: &mut ClusterHost, cx| node.hang(hung, cx));
+fn set_hung(host: HostId, hung: bool, context: &mut ActionContext<'_>) {
+    context.world.with(host, context.sched, |node: &mut ClusterHost, cx| node.hang(hung, cx));
 }
 
-fn runs(host: HostRef, world: &World) -> bool {
-    service(host.id(), world).is_some()
+fn runs(host: HostId, world: &World) -> bool {
+    service(host, world).is_some()
 }
 
 /// Returns the reason why a host's cluster service cannot be acted on, or `None` if it is running.
-fn why_not_running(host: HostRef, world: &World) -> Option<&'static str> {
+fn why_not_running(host: HostId, world: &World) -> Option<&'static str> {
     unavailable_reason(host, world)
         .or((!runs(host, world)).then_some("is not running the cluster service"))
 }
@@ -287,8 +287,8 @@ fn at_services(
     builder: &PlanBuilder<'_>,
     nodes: HostTarget,
     how: &str,
-    why_not: fn(HostRef, &World) -> Option<&'static str>,
-    act: impl Fn(HostRef, &mut ActionContext<'_>) + Send + Sync + 'static,
+    why_not: fn(HostId, &World) -> Option<&'static str>,
+    act: impl Fn(HostId, &mut ActionContext<'_>) + Send + Sync + 'static,
 ) -> Step {
     let description =
         format!("the cluster service on {} {how}", builder.describer().target(&nodes));
@@ -309,7 +309,7 @@ fn start_service(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
             .or(runs(host, world).then_some("is already running the cluster service"))
     };
     Some(at_services(builder, nodes, &how, why_not, move |host, context| {
-        at_service(context.world, host.id(), context.sched, |it, cx| it.start_with(switches, cx));
+        at_service(context.world, host, context.sched, |it, cx| it.start_with(switches, cx));
     }))
 }
 
@@ -403,8 +403,8 @@ fn change_file(
 }
 
 /// Edits a node's local copy of the cluster database.
-fn rewrite_clusdb(host: HostRef, edit: FileEdit, context: &ActionContext<'_>) {
-    let system = context.world.host(host.id()).system().expect("a cluster node has a system");
+fn rewrite_clusdb(host: HostId, edit: FileEdit, context: &ActionContext<'_>) {
+    let system = context.world.host(host).system().expect("a cluster node has a system");
     let (disk, path) = (system.disk(), own_path(CLUSDB));
     match edit(disk.read_file(&path).ok().flatten().unwrap_or_default()) {
         // A full or failed disk rejects this write like any other.

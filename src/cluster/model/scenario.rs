@@ -18,8 +18,8 @@ use winstorm_scenario::document::{Span, text_node};
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{
-    Describer, EntityKind, ExplainSections, HostRef, HostTarget, KeywordMatch, Plan, PlanBuilder,
-    ReadPass, Reported, Setup, WorldBuilder, WorldPlan,
+    Describer, EntityKind, ExplainSections, HostTarget, KeywordMatch, Plan, PlanBuilder, ReadPass,
+    Reported, Setup, WorldBuilder, WorldPlan,
 };
 use winstorm_sim::HostId;
 use winstorm_sim::shared::{BusFault, BusParams, BusQuirks, MediaError, SharedDiskSpec, Signature};
@@ -32,7 +32,7 @@ impl Setup for ClusterSetup {
         !plan.clusters().is_empty()
     }
 
-    fn process_name(&self, plan: &WorldPlan, host: HostRef) -> Option<&'static str> {
+    fn process_name(&self, plan: &WorldPlan, host: HostId) -> Option<&'static str> {
         plan.cluster_of(host).map(|_| super::service::SERVICE)
     }
 
@@ -61,7 +61,7 @@ impl Setup for ClusterSetup {
         builder: &mut PlanBuilder<'_>,
         text: &str,
         span: Span,
-    ) -> KeywordMatch<Vec<HostRef>> {
+    ) -> KeywordMatch<Vec<HostId>> {
         let name = text_node(text.strip_prefix("cluster ")?.trim(), span);
         let cluster = cluster_named(builder, Some(&name), span);
         Some(cluster.map(|cluster| builder.plan.cluster(cluster).hosts.clone()).ok_or(Reported))
@@ -81,7 +81,7 @@ impl Setup for ClusterSetup {
         kind == EntityKind::HostComposite && roles.iter().any(|word| text.contains(word))
     }
 
-    fn virtual_server(&self, plan: &WorldPlan, text: &str) -> Option<(Ipv4Addr, HostRef)> {
+    fn virtual_server(&self, plan: &WorldPlan, text: &str) -> Option<(Ipv4Addr, HostId)> {
         clustered_server(plan, text).map(|server| (plan.server_address(server), server))
     }
 
@@ -118,7 +118,7 @@ impl Setup for ClusterSetup {
             let spec = ClusterSpec {
                 code_page: cluster.code_page,
                 config: Arc::new(cluster.config.clone()),
-                hosts: cluster.hosts.iter().map(|host| HostId(host.0)).collect(),
+                hosts: cluster.hosts.clone(),
                 subnets: cluster.subnets.clone(),
                 bus: bus(cluster),
                 disks: disks(cluster),
@@ -133,7 +133,7 @@ impl Setup for ClusterSetup {
                 let path = format!("cluster/{}/wins/{index}", cluster.config.name);
                 let install = wins_install(plan, wins, plan.hosts[node.index()].address);
                 let wins = (install, plan.group_of(node).hardware());
-                install_clustered_wins(world, HostId(node.0), &path, wins, sched);
+                install_clustered_wins(world, node, &path, wins, sched);
             }
             let site = world.add_cluster(spec, actor, sched);
             for (disk, plan) in disks(cluster).iter().zip(&cluster.disks) {

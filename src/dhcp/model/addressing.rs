@@ -1,8 +1,8 @@
 //! Hardware addresses of simulated DHCP clients, and the broadcast topics derived from them.
 
 use crate::{CLIENT_PORT, ClientId, HardwareAddress, SERVER_PORT};
-use winstorm_scenario::{HostRef, Plan};
-use winstorm_sim::{Addressees, Topic, World};
+use winstorm_scenario::Plan;
+use winstorm_sim::{Addressees, HostId, Topic, World};
 
 /// The broadcast topic to which servers and relay agents subscribe.
 pub(super) const SERVERS: Topic = [0; 16];
@@ -36,8 +36,8 @@ pub(super) fn client_of(host: u32) -> ClientId {
 }
 
 /// Returns the simulated host with the given hardware address or client identifier.
-pub(super) fn host_of(adapter: &[u8]) -> Option<HostRef> {
-    Some(HostRef(u32::from_be_bytes(*adapter.last_chunk()?)))
+pub(super) fn host_of(adapter: &[u8]) -> Option<HostId> {
+    Some(HostId(u32::from_be_bytes(*adapter.last_chunk()?)))
 }
 
 /// Returns the name of the host with the given hardware address.

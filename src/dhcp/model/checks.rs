@@ -9,9 +9,10 @@ use winstorm_registry::services::dhcp;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::{
-    Assumption, HostProfile, HostRef, IdleService, MemoryUse, NeedsFixedAddress, Plan, PlanBuilder,
-    Setup, WorldPlan,
+    Assumption, HostProfile, IdleService, MemoryUse, NeedsFixedAddress, Plan, PlanBuilder, Setup,
+    WorldPlan,
 };
+use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 
 /// A marker in the plan that records that a host obtains its address by DHCP. The span is the
@@ -36,7 +37,7 @@ pub(super) struct ServerFact {
 
 /// A marker on a step that records which options the step changes.
 pub(super) struct OptionChange {
-    pub servers: Vec<HostRef>,
+    pub servers: Vec<HostId>,
     /// The scope that is changed, or `None` for all.
     pub scope: Option<ScopeSubnet>,
     pub options: Options,
@@ -44,17 +45,17 @@ pub(super) struct OptionChange {
 
 impl ServerFact {
     /// Returns the DHCP servers in `plan`, each with its hosts.
-    pub(super) fn of(plan: &Plan) -> impl Iterator<Item = (&[HostRef], &ServerFact)> {
+    pub(super) fn of(plan: &Plan) -> impl Iterator<Item = (&[HostId], &ServerFact)> {
         facts(plan)
     }
 
     /// Returns the DHCP server on `host`, if any.
-    pub(super) fn on(plan: &Plan, host: HostRef) -> Option<&ServerFact> {
+    pub(super) fn on(plan: &Plan, host: HostId) -> Option<&ServerFact> {
         ServerFact::of(plan).find(|(hosts, _)| hosts.contains(&host)).map(|(_, server)| server)
     }
 }
 
-pub(super) fn facts<T: Any>(plan: &Plan) -> impl Iterator<Item = (&[HostRef], &T)> {
+pub(super) fn facts<T: Any>(plan: &Plan) -> impl Iterator<Item = (&[HostId], &T)> {
     let installed = plan.installed.iter();
     installed.flat_map(|one| one.what.facts.of().map(|fact| (&*one.hosts, fact)))
 }
@@ -107,7 +108,7 @@ pub(super) fn check(builder: &mut PlanBuilder<'_>) {
 }
 
 /// The first fact of one type on each host that has one.
-type ByHost<'a, T> = SortedMap<HostRef, &'a T>;
+type ByHost<'a, T> = SortedMap<HostId, &'a T>;
 
 fn by_host<T: Any>(plan: &Plan) -> ByHost<'_, T> {
     let mut all = ByHost::new();
@@ -118,7 +119,7 @@ fn by_host<T: Any>(plan: &Plan) -> ByHost<'_, T> {
 }
 
 /// The addresses to which relay agents forward, each with the first host that has it.
-type RelayTargets = SortedMap<Ipv4Addr, Option<HostRef>>;
+type RelayTargets = SortedMap<Ipv4Addr, Option<HostId>>;
 
 fn relay_targets(plan: &Plan) -> RelayTargets {
     let addresses = facts::<RelayFact>(plan).flat_map(|(_, relay)| &relay.servers);
@@ -168,7 +169,7 @@ fn static_address_conflicts(
 fn cluster_mismatches(plan: &Plan) -> Vec<Diagnostic> {
     let has_resource =
         |host| plan.failover_set_of(host).is_some_and(|set| set.services.contains(&dhcp::SERVICE));
-    let diagnostic = |(hosts, server): (&[HostRef], &ServerFact)| {
+    let diagnostic = |(hosts, server): (&[HostId], &ServerFact)| {
         let odd = hosts.iter().find(|&&host| has_resource(host) != server.clustered.is_some())?;
         let name = plan.name_of(*odd);
         Some(match server.clustered {
@@ -319,16 +320,16 @@ fn unused_reservations(plan: &Plan) -> Vec<Diagnostic> {
 
 /// Reports subnets with clients whose broadcasts no server answers.
 fn unserved_subnets(plan: &Plan, targets: &RelayTargets) -> Vec<Diagnostic> {
-    let is_on = |hosts: &[HostRef], subnet: SubnetId| {
+    let is_on = |hosts: &[HostId], subnet: SubnetId| {
         hosts.iter().any(|host| plan.hosts[host.index()].address_on(subnet).is_some())
     };
-    let mut relayed: SortedSet<(SubnetId, Option<HostRef>)> = SortedSet::new();
+    let mut relayed: SortedSet<(SubnetId, Option<HostId>)> = SortedSet::new();
     for (hosts, relay) in facts::<RelayFact>(plan) {
         for (subnet, _) in hosts.iter().flat_map(|host| plan.hosts[host.index()].adapters()) {
             relayed.extend(relay.servers.iter().map(|to| (subnet, targets[to])));
         }
     }
-    let mut serving: SortedMap<ScopeSubnet, Vec<&[HostRef]>> = SortedMap::new();
+    let mut serving: SortedMap<ScopeSubnet, Vec<&[HostId]>> = SortedMap::new();
     for (hosts, server) in ServerFact::of(plan) {
         for (_, scope) in server.scopes.iter().filter(|(_, scope)| scope.is_active) {
             serving.entry(scope.subnet).or_default().push(hosts);
@@ -347,7 +348,7 @@ fn unserved_subnets(plan: &Plan, targets: &RelayTargets) -> Vec<Diagnostic> {
         let scope = ScopeSubnet::new(own.prefix.network(), own.prefix.bits());
         let serving = serving.get(&scope).map_or(&[][..], Vec::as_slice);
         // An address that no host has may belong to a cluster.
-        let is_relayed = |hosts: &[HostRef]| {
+        let is_relayed = |hosts: &[HostId]| {
             let mut targets = hosts.iter().copied().map(Some).chain([None]);
             targets.any(|target| relayed.contains(&(subnet, target)))
         };
@@ -388,7 +389,7 @@ impl Setup for DhcpSetup {
         vec![MemoryUse::new("DHCP clients", clients, 700)]
     }
 
-    fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
+    fn idle_services(&self, plan: &WorldPlan, host: HostId) -> Vec<IdleService> {
         let why = "a DHCP server takes its scopes from the scenario; the values are only stored";
         // In a cluster, checkpoints carry the registry values from node to node.
         let idle = IdleService { service: dhcp::SERVICE, why };
@@ -406,7 +407,7 @@ pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
         let metrics = metrics.iter().map(ToString::to_string).collect();
         Assumption { hosts, reason, metrics, conditions: &[] }
     };
-    let is_linux_client = |host: &HostRef| {
+    let is_linux_client = |host: &HostId| {
         plan.hosts[host.index()].obtains_address
             && plan.group_of(*host).profile == HostProfile::Samba
     };

@@ -10,12 +10,13 @@ use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use winstorm_base::{Machine, Outbox, SimTime, SpareOutbox, SuspendedRngStream};
-use winstorm_scenario::{HostProfile, HostRef, InstalledService, WorldPlan};
+use winstorm_scenario::{HostProfile, InstalledService, WorldPlan};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{PacketHeader, SubnetId};
 use winstorm_sim::{
-    Host, HostContext, HostEventKind, HostState, Received, Service, StopKind, Subscription, World,
+    Host, HostContext, HostEventKind, HostId, HostState, Received, Service, StopKind, Subscription,
+    World,
 };
 use winstorm_wire::name_notices::NetworkSettings;
 
@@ -44,7 +45,7 @@ pub(super) fn install_client(
     injected_bugs: Vec<DhcpClientInjectedBug>,
 ) -> InstalledService {
     let description = "gets its address and WINS servers from DHCP".to_string();
-    let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
+    let install = move |plan: &WorldPlan, host: HostId, world: &mut World, _: &mut Kernel| {
         open_ports(world);
         let version = profile_of(plan.group_of(host).profile);
         let profile =
@@ -56,7 +57,7 @@ pub(super) fn install_client(
         let streams = world.rng_factory().clone();
         let client = DhcpClient::new(profile, adapter_of(host.0), computer, streams, rng);
         let service = ClientService { client, remembered: None, was_moved: false };
-        world.add_service(host.id(), Box::new(service));
+        world.add_service(host, Box::new(service));
     };
     InstalledService { is_first: true, ..InstalledService::new(description, install) }
 }

@@ -8,9 +8,7 @@ use super::server::{LeasesRead, ServerService, server_of};
 use crate::{ClientId, DhcpServer, HardwareAddress, Lease, ServerEvent};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, WallTime};
-use winstorm_scenario::{
-    HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, Setup,
-};
+use winstorm_scenario::{Invariant, InvariantChecker, InvariantContext, InvariantSet, Setup};
 use winstorm_sim::{HostEvent, HostEventKind, HostId};
 
 /// A DHCP server must still know every lease that it has granted after it restarts (RFC 2131
@@ -56,7 +54,7 @@ pub(super) static INVARIANT_SETS: &[InvariantSet] = &[
 /// Checks the invariants of DHCP servers by recording the leases that each server reports. The map
 /// is keyed by the server's host. A clustered server is keyed by the first node of its cluster.
 #[derive(Default)]
-struct LeaseChecker(SortedMap<HostRef, LeaseLedger>);
+struct LeaseChecker(SortedMap<HostId, LeaseLedger>);
 
 /// The leases and bad addresses that a server has reported and not withdrawn.
 #[derive(Default)]
@@ -75,8 +73,8 @@ impl InvariantChecker for LeaseChecker {
     fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
         let &HostEvent { at, host, kind: what } = host_event;
         let Some(service) = run.world.host(host).service::<ServerService>() else { return };
-        let cluster = run.plan.failover_set_of(HostRef(host.0)).filter(|_| service.is_clustered);
-        let ledger = self.0.entry(cluster.map_or(HostRef(host.0), |of| of.hosts[0])).or_default();
+        let cluster = run.plan.failover_set_of(host).filter(|_| service.is_clustered);
+        let ledger = self.0.entry(cluster.map_or(host, |of| of.hosts[0])).or_default();
         if let Some(since) = what.disk_lost_since().filter(|_| cluster.is_none()) {
             ledger.leased.retain(|_, (_, granted)| *granted < since);
         }

@@ -165,7 +165,7 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     let step = Step::new(description, move |context| {
         let set =
             |it: &mut ServerService, cx: &mut HostContext<'_>| it.set_options(&options, scope, cx);
-        if !hosts.iter().any(|on| context.world.with(on.id(), context.sched, set) == Some(true)) {
+        if !hosts.iter().any(|on| context.world.with(*on, context.sched, set) == Some(true)) {
             context.note("no effect: the DHCP server is not running");
         }
     });

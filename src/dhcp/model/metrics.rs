@@ -47,7 +47,7 @@ impl ProtocolEvent for ServerStartFailed {}
 pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
     let relays = facts::<RelayFact>(plan).map(|it| it.0);
     let providers = ServerFact::of(plan).map(|it| it.0).chain(relays).flatten();
-    let providers = providers.map(|host| host.id()).collect();
+    let providers = providers.copied().collect();
     DhcpSetup
         .is_used_by(plan)
         .then(|| Box::new(DhcpCollector { providers, ..DhcpCollector::default() }) as _)

@@ -7,7 +7,7 @@ use crate::{
 };
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Machine, SimTime, SortedSet, SpareOutbox};
-use winstorm_scenario::{HostRef, InstalledService, WorldPlan};
+use winstorm_scenario::{InstalledService, WorldPlan};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{PacketHeader, SubnetId};
@@ -22,10 +22,10 @@ pub(super) const SERVICE: &str = "RelayAgent";
 /// Returns a service definition that installs a DHCP relay agent, which forwards client requests to
 /// `servers`.
 pub(super) fn relay(description: String, servers: Vec<Ipv4Addr>) -> InstalledService {
-    let install = move |_: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
+    let install = move |_: &WorldPlan, host: HostId, world: &mut World, _: &mut Kernel| {
         open_ports(world);
         let relay = Relay { servers: servers.clone(), agent: None, has_crashed: false };
-        world.add_service(host.id(), Box::new(relay));
+        world.add_service(host, Box::new(relay));
     };
     InstalledService { process_name: Some(SERVICE), ..InstalledService::new(description, install) }
 }

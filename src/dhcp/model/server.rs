@@ -18,13 +18,13 @@ use std::io;
 use winstorm_base::{Machine, Outbox, SimTime, SpareOutbox, TimerPhase};
 use winstorm_registry::services::dhcp::{CONFIGURATION_W2K, PARAMETERS, SERVICE};
 use winstorm_registry::{KeyPath, Value};
-use winstorm_scenario::{HostRef, InstalledService, WorldPlan};
+use winstorm_scenario::{InstalledService, WorldPlan};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::disk::Drive;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{
-    Adapter, Host, HostContext, HostEventKind, HostNotice, ProtocolEvent, Received, Service,
-    ServicePlacement, ServiceProcess, StopKind, Subscription, World,
+    Adapter, Host, HostContext, HostEventKind, HostId, HostNotice, ProtocolEvent, Received,
+    Service, ServicePlacement, ServiceProcess, StopKind, Subscription, World,
 };
 
 /// The path of the lease file on the host's local disk.
@@ -44,10 +44,10 @@ pub(super) fn install_server(
     config: DhcpConfig,
     is_clustered: bool,
 ) -> InstalledService {
-    let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, sched: &mut Kernel| {
+    let install = move |plan: &WorldPlan, host: HostId, world: &mut World, sched: &mut Kernel| {
         open_ports(world);
         let name = format!("host/{}/dhcp-server", plan.hosts[host.index()].name);
-        world.add_hardware(host.id(), plan.group_of(host).hardware(), &name, sched);
+        world.add_hardware(host, plan.group_of(host).hardware(), &name, sched);
         let (config, writes) = (config.clone(), VecDeque::new());
         let service = ServerService {
             config,
@@ -58,7 +58,7 @@ pub(super) fn install_server(
             writes,
             broken: false,
         };
-        world.add_service(host.id(), Box::new(service));
+        world.add_service(host, Box::new(service));
     };
     let process_name = Some(SERVICE);
     InstalledService {

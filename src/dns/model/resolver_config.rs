@@ -8,7 +8,8 @@ use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::Setting;
-use winstorm_scenario::{HostProfile, HostRef, PlanBuilder};
+use winstorm_scenario::{HostProfile, PlanBuilder};
+use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// Keys that have an effect only if the host has a DNS server.
@@ -37,7 +38,7 @@ pub(super) fn dns_addresses(builder: &mut PlanBuilder<'_>, nodes: &[Item]) -> Ve
 
 pub(super) fn read_resolver(
     builder: &mut PlanBuilder<'_>,
-    host: HostRef,
+    host: HostId,
     table: &Table,
 ) -> ResolverConfig {
     let version = builder.plan.group_of(host).profile;
@@ -105,7 +106,7 @@ fn hosts_file(builder: &mut PlanBuilder<'_>, lines: &[Item]) -> SortedMap<DnsNam
 }
 
 /// Returns the computer names in `nbt.lmhosts`. The first line that matches a name counts.
-fn lmhosts(builder: &PlanBuilder<'_>, host: HostRef) -> SortedMap<NetbiosName, Ipv4Addr> {
+fn lmhosts(builder: &PlanBuilder<'_>, host: HostId) -> SortedMap<NetbiosName, Ipv4Addr> {
     let nbt = builder.plan.nbt_of(host).filter(|it| it.profile.uses_lmhosts);
     let mut names = SortedMap::new();
     for line in nbt.iter().flat_map(|it| &it.lmhosts).flat_map(|file| file.mappings()) {
@@ -119,7 +120,7 @@ fn lmhosts(builder: &PlanBuilder<'_>, host: HostRef) -> SortedMap<NetbiosName, I
 
 fn warn_unused_resolver_keys(
     builder: &mut PlanBuilder<'_>,
-    host: HostRef,
+    host: HostId,
     config: &ResolverConfig,
     table: &Table,
 ) {

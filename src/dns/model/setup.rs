@@ -15,9 +15,10 @@ use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::possible_holders::Assignee;
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::{
-    Describer, ExplainSections, HostRef, MemoryUse, Plan, PlanBuilder, ReadPass, Setup,
-    WorldBuilder, WorldPlan,
+    Describer, ExplainSections, MemoryUse, Plan, PlanBuilder, ReadPass, Setup, WorldBuilder,
+    WorldPlan,
 };
+use winstorm_sim::HostId;
 use winstorm_wire::NameError;
 
 pub(super) struct DnsSetup;
@@ -48,7 +49,7 @@ impl Setup for DnsSetup {
         declare_dns_names(&mut builder.plan);
     }
 
-    fn resolves_for_others(&self, plan: &WorldPlan, host: HostRef) -> bool {
+    fn resolves_for_others(&self, plan: &WorldPlan, host: HostId) -> bool {
         plan.dns_server_of(host).is_some()
     }
 
@@ -74,7 +75,7 @@ impl Setup for DnsSetup {
         text.after_hosts.extend([("DNS servers", servers), ("resolvers", resolvers)]);
     }
 
-    fn process_name(&self, plan: &WorldPlan, host: HostRef) -> Option<&'static str> {
+    fn process_name(&self, plan: &WorldPlan, host: HostId) -> Option<&'static str> {
         plan.dns_server_of(host).map(|_| super::server::SERVICE)
     }
 
@@ -83,12 +84,12 @@ impl Setup for DnsSetup {
         for (host, own) in builder.plan.host_refs().zip(&builder.plan.hosts) {
             if let Some(config) = builder.plan.dns_server_of(host) {
                 let server = DnsService::new(with_replicas(config, host, &writable));
-                builder.world.add_service(host.id(), Box::new(server));
+                builder.world.add_service(host, Box::new(server));
             }
             if let Some(config) = builder.plan.resolver_of(host) {
                 open_ports(builder.world);
                 let resolver = ResolverService::new(config.clone(), &own.computer);
-                builder.world.add_service(host.id(), Box::new(resolver));
+                builder.world.add_service(host, Box::new(resolver));
             }
         }
         Ok(())
@@ -96,7 +97,7 @@ impl Setup for DnsSetup {
 }
 
 /// The servers that accept updates for each zone, with their addresses.
-type WritableZones<'a> = SortedMap<&'a DnsName, Vec<(HostRef, Ipv4Addr)>>;
+type WritableZones<'a> = SortedMap<&'a DnsName, Vec<(HostId, Ipv4Addr)>>;
 
 fn writable_zones(plan: &WorldPlan) -> WritableZones<'_> {
     let mut all = WritableZones::new();
@@ -112,7 +113,7 @@ fn writable_zones(plan: &WorldPlan) -> WritableZones<'_> {
 /// accept updates for a zone of the same name.
 fn with_replicas(
     config: &DnsServerConfig,
-    host: HostRef,
+    host: HostId,
     writable: &WritableZones<'_>,
 ) -> DnsServerConfig {
     let mut config = config.clone();
@@ -139,7 +140,7 @@ fn declare_dns_names(plan: &mut WorldPlan) {
         }
         if plan.nbt_of(first).is_none() {
             names.extend((first.0..).zip(hosts).flat_map(|(host, own)| {
-                short_names(plan, &own.computer, Assignee::Host(HostRef(host)))
+                short_names(plan, &own.computer, Assignee::Host(HostId(host)))
             }));
         }
     }

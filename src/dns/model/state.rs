@@ -101,7 +101,7 @@ fn matching<'a, T>(
 
 /// Returns the DNS servers for the network diagram.
 pub(super) fn topology(plan: &Plan) -> Topology {
-    let role = |(host, _): (winstorm_scenario::HostRef, _)| {
+    let role = |(host, _): (winstorm_sim::HostId, _)| {
         (winstorm_base::ActorId(host.0), "DNS server".to_string())
     };
     Topology { roles: plan.dns_servers().map(role).collect(), ..Topology::default() }

@@ -14,7 +14,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let hosts = builder.host_set(&entry.node);
             let description = format!("LLMNR is disabled on {}", builder.describer().hosts(&hosts));
             Some(Step::at_each(&hosts, description, unavailable_reason, |host, context| {
-                context.world.with(host.id(), context.sched, ResolverService::disable_llmnr);
+                context.world.with(host, context.sched, ResolverService::disable_llmnr);
             }))
         },
     ),

@@ -14,9 +14,10 @@ use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::parameters::Setting;
 use winstorm_scenario::{
-    Diagnostic, HostProfile, HostRef, Keyword, PlanBuilder, Step, WorldPlan, table_keyword,
+    Diagnostic, HostProfile, Keyword, PlanBuilder, Step, WorldPlan, table_keyword,
     unavailable_reason,
 };
+use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The step that models administration of a DNS server.
@@ -31,7 +32,7 @@ type ZoneRecords = SortedMap<DnsName, ZoneData>;
 
 /// The fact that a step changes a zone.
 pub(super) struct ZoneChange {
-    pub servers: Vec<HostRef>,
+    pub servers: Vec<HostId>,
     /// The name of the zone, or `None` for GlobalNames.
     pub zone: Option<DnsName>,
     /// The names whose records the step sets or deletes.
@@ -42,7 +43,7 @@ pub(super) struct ZoneChange {
 
 pub(super) fn dns_server(
     builder: &mut PlanBuilder<'_>,
-    host: HostRef,
+    host: HostId,
     node: &Item,
 ) -> DnsServerConfig {
     let (table, version) = (node.keys(), builder.plan.group_of(host).profile);
@@ -127,7 +128,7 @@ fn needs_windows(
 
 fn needs_global_names(
     builder: &mut PlanBuilder<'_>,
-    host: HostRef,
+    host: HostId,
     software: DnsSoftware,
     span: Span,
 ) {
@@ -145,7 +146,7 @@ fn needs_global_names(
 
 fn read_zone(
     builder: &mut PlanBuilder<'_>,
-    host: HostRef,
+    host: HostId,
     software: DnsSoftware,
     table: &Table,
 ) -> Option<Zone> {
@@ -323,9 +324,9 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             config.load_zones();
         };
         if unavailable_reason(host, context.world).is_none() {
-            context.world.with(host.id(), context.sched, |it: &mut DnsService, _| {
-                change(&mut it.machine.config)
-            });
+            context
+                .world
+                .with(host, context.sched, |it: &mut DnsService, _| change(&mut it.machine.config));
         }
     });
     Some(names.into_iter().fold(step.with_fact(fact), Step::with_fact))

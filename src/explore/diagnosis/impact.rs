@@ -10,7 +10,8 @@ use winstorm_base::{SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::metrics::impact::{Impact, ImpactCause};
 use winstorm_scenario::metrics::lookups::Lookup;
 use winstorm_scenario::metrics::{Cause, CauseKind, Findings, RunResult};
-use winstorm_scenario::{CompletedLookup, GroupRef, HostRef, Plan};
+use winstorm_scenario::{CompletedLookup, GroupRef, Plan};
+use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
 /// Finds the cause of the last affected lookup for each row of the impact analysis of `result`.
@@ -108,7 +109,7 @@ impl Rows {
     /// Returns the index of the row of which `lookup` is the last affected lookup.
     fn explained_by(&self, lookup: &Lookup, name: NetbiosName) -> Option<usize> {
         let rows = self.by_start.get(&lookup.started).filter(|_| is_affected(lookup))?;
-        let (plan, client) = (&self.plan, HostRef(lookup.client));
+        let (plan, client) = (&self.plan, HostId(lookup.client));
         let key = row_key(plan, plan.hosts[client.index()].group, name);
         let row = rows.iter().find(|row| {
             let is_named =

@@ -12,9 +12,10 @@ use winstorm_scenario::metrics::lookups::LookupResult::{
 };
 use winstorm_scenario::metrics::{Cause, ExpectationKind, Findings, Violation};
 use winstorm_scenario::{
-    CompletedLookup, ConditionEvaluation, ExpectPlan, FailedInvariant, FailedMetric, HostRef,
+    CompletedLookup, ConditionEvaluation, ExpectPlan, FailedInvariant, FailedMetric,
     HostUnavailable, Inquiry, MetricCondition, Plan, UnexpectedEvent,
 };
+use winstorm_sim::HostId;
 
 /// The number of candidates for the representative lookup that are all investigated. Beyond it,
 /// ever fewer are, so that the cost grows with the logarithm of their number.
@@ -132,7 +133,7 @@ fn representative_lookup(expect: Arc<ExpectPlan>) -> LookupSelector {
             ConditionEvaluation::Tally(tally) if is_wanted => {
                 let is_hit = (tally.counts)(ended.lookup.answer);
                 let is_bad = !(tally.holds)(is_hit.into(), 1);
-                let is_counted = HostRef(ended.lookup.client).index_in(&tally.hosts).is_some();
+                let is_counted = HostId(ended.lookup.client).index_in(&tally.hosts).is_some();
                 (is_bad && is_counted).then_some(SimDuration::ZERO)
             }
             ConditionEvaluation::Metric(metric) => severity_for(metric, is_wanted, ended),

@@ -2,8 +2,9 @@
 
 use super::point::{Part, Point};
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
+use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::search::PointKind;
-use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::HostId;
 
 /// The number of evenly spaced points that a class keeps, unless the search is exhaustive.
 const SAMPLE_MAX: usize = 64;
@@ -35,7 +36,7 @@ pub(super) enum ClassKey {
 /// A host, or several that are treated alike.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Actor {
-    Server(HostRef),
+    Server(HostId),
     /// Any of many hosts that can hold a role among the hosts of their own subnet.
     Peer,
     Client,

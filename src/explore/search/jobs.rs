@@ -421,7 +421,7 @@ impl Search {
             self.outline.notes.push(note.into());
         }
         let mut changed = document.without_faults(plan);
-        let assumed = plan.plugins().setups().find_map(|it| it.assumed_lookups(plan));
+        let assumed = plan.plugins.setups().find_map(|it| it.assumed_lookups(plan));
         if let Some(workload) = assumed.filter(|_| first_quarter.is_none()) {
             changed = Some(changed.as_ref().unwrap_or(document).with_assumed_lookups(&workload));
             self.outline.assumes_lookups = true;

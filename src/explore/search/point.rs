@@ -5,7 +5,8 @@ use crate::shrink::exactly;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::search::AddedFault;
-use winstorm_scenario::{Boots, FailureDomain, HostRef, Plan, amounts, ordinal};
+use winstorm_scenario::{Boots, FailureDomain, Plan, amounts, ordinal};
+use winstorm_sim::HostId;
 use winstorm_sim::net::Carrier;
 
 /// The outcome of a write of which the first operations are kept, and the others have not begun.
@@ -22,11 +23,11 @@ pub(super) struct Point {
 #[derive(Copy, Clone, Debug)]
 pub(super) enum PointFault {
     /// The host loses power, and its unflushed writes, just after it has sent the message.
-    AfterSend(HostRef, Message),
+    AfterSend(HostId, Message),
     /// The host loses power `delay` after it has submitted its `nth` write of this kind. `writes` is
     /// the value of that key of `power_cut`, or [`INCOMPLETE`].
     DuringWrite {
-        host: HostRef,
+        host: HostId,
         kind: &'static str,
         nth: u32,
         delay: SimDuration,
@@ -44,7 +45,7 @@ pub(super) enum PointFault {
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Message {
     /// The sender, or `None` if scenarios cannot name it.
-    pub from: Option<HostRef>,
+    pub from: Option<HostId>,
     /// The kind, or `None` if no plugin has declared it.
     pub kind: Option<&'static str>,
     /// The position among the messages with this sender and kind, counted from 1.
@@ -57,11 +58,11 @@ pub(super) struct Message {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Part {
     /// The power of a server.
-    Server(HostRef),
+    Server(HostId),
     /// The network connection of a server.
-    Cable(HostRef),
+    Cable(HostId),
     /// The power and the disk of a server.
-    Disk(HostRef),
+    Disk(HostId),
     Carrier(Carrier),
     /// The switch or power supply at this position in the plan's failure domains.
     Domain(usize),

@@ -8,12 +8,12 @@ use crate::observers::{EventMonitor, RunObservers};
 use crate::wire_watch::{SentMessage, WireEvent, WireWatch};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
+use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::{HostRef, Plan};
 use winstorm_sim::disk::DiskWrite;
 use winstorm_sim::net::Carrier;
 use winstorm_sim::trace::Dispatched;
-use winstorm_sim::{World, kind};
+use winstorm_sim::{HostId, World, kind};
 
 /// The maximum number of instants with activity that are remembered of a baseline, and of
 /// candidates for a second fault. Later ones are ignored.
@@ -57,11 +57,11 @@ struct Deriver {
     actors: Vec<Actor>,
     kinds: SortedSet<&'static str>,
     /// For each selection that a trigger can make, the latest message and its time.
-    latest: SortedMap<(Option<HostRef>, Option<&'static str>), (Message, SimTime)>,
+    latest: SortedMap<(Option<HostId>, Option<&'static str>), (Message, SimTime)>,
     /// The latest message with each identification, and its time.
     in_flight: SortedMap<u16, (Message, SimTime)>,
-    writes: SortedMap<(HostRef, &'static str), u32>,
-    hosts: SortedMap<HostRef, HostHistory>,
+    writes: SortedMap<(HostId, &'static str), u32>,
+    hosts: SortedMap<HostId, HostHistory>,
     /// The time of the latest point of each link and router.
     carriers: SortedMap<Carrier, SimTime>,
     phase: u32,
@@ -81,7 +81,7 @@ impl Recorder {
     /// Creates a recorder. If `is_exhaustive`, it keeps every point instead of a sample of each class.
     pub(super) fn new(plan: Arc<Plan>, is_exhaustive: bool, scope: Scope) -> Recorder {
         let kinds =
-            plan.plugins().iter().flat_map(|it| it.reporting.message_kinds).copied().collect();
+            plan.plugins.iter().flat_map(|it| it.reporting.message_kinds).copied().collect();
         let (latest, in_flight, writes, hosts, carriers, phase, points) = Default::default();
         let actors = actors(&plan);
         Recorder {
@@ -226,7 +226,7 @@ impl Deriver {
         }
     }
 
-    fn written(&mut self, host: HostRef, kind: &'static str, write: &DiskWrite, now: SimTime) {
+    fn written(&mut self, host: HostId, kind: &'static str, write: &DiskWrite, now: SimTime) {
         let nth = self.writes.entry((host, kind)).or_default();
         *nth += 1;
         let (history, actor) = (self.hosts.entry(host).or_default(), self.actors[host.index()]);

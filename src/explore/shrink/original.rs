@@ -36,7 +36,7 @@ impl From<Rejection> for ShrinkError {
 /// Returns the text of a scenario that has the same runs as `loaded`, but needs no overrides and has
 /// no variants or comments.
 pub fn flattened(loaded: &SweepPlan) -> String {
-    let vocabulary = loaded.plan.plugins().vocabulary();
+    let vocabulary = loaded.plan.plugins.vocabulary();
     let mut scenario = ScenarioNode::from_document(vocabulary, &loaded.document());
     scenario.unset(&["small", "kb"]);
     pretty_toml_of(&scenario)
@@ -49,7 +49,7 @@ fn load_with_overrides(plan: &Plan, overrides: &[String]) -> Result<ScenarioNode
         .loader()
         .load(plan.own_text(), overrides, &[])
         .map_err(|all| Rejection::Invalid(all.to_string()))?;
-    let mut scenario = ScenarioNode::from_document(plan.plugins().vocabulary(), &loaded.document());
+    let mut scenario = ScenarioNode::from_document(plan.plugins.vocabulary(), &loaded.document());
     scenario.unset(&["seed", "small", "kb"]);
     scenario.change_all(&mut |node| {
         let entries = [FAULT.what, STEP.what, WORKLOAD.what];

@@ -4,7 +4,7 @@ use crate::plan::describe;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, WallTime};
 use winstorm_dhcp::{DhcpMessage, HardwareAddress, MessageType, OptionCode, SERVER_PORT};
-use winstorm_scenario::{HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet};
+use winstorm_scenario::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
 use winstorm_sim::{HostEvent, HostId, ObservedPacket, PacketStage};
 
 const LEASED_ONCE: Invariant = Invariant {
@@ -85,7 +85,7 @@ impl InvariantChecker for LeaseChecker {
         if let Some(old) = old.filter(|it| wall(it.server) + TOLERANCE < it.ends) {
             let found = format!(
                 "{} leases {} to {}, although {} has had it from {} since {}",
-                describe(run.plan, HostRef(host.0)),
+                describe(run.plan, host),
                 message.yours,
                 run.name_of(*client),
                 run.name_of(old.client),

@@ -4,9 +4,7 @@ use crate::plan::describe;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_browser::wire::browse::{BrowseFrame, peek_frame};
 use winstorm_browser::wire::datagram::PORT;
-use winstorm_scenario::{
-    HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, host_at,
-};
+use winstorm_scenario::{Invariant, InvariantChecker, InvariantContext, InvariantSet, host_at};
 use winstorm_sim::{HostEvent, HostEventKind, HostId, ObservedPacket, PacketStage};
 use winstorm_wire::NetbiosName;
 
@@ -66,9 +64,9 @@ impl InvariantChecker for MasterChecker {
             }
             PacketStage::Received if is_master => {
                 let sender =
-                    host_at(*packet.header.source.ip(), run.world).filter(|it| it.id() != host);
+                    host_at(*packet.header.source.ip(), run.world).filter(|&it| it != host);
                 if let Some((own, sender)) = self.masters.get_mut(&(host, group)).zip(sender) {
-                    own.heard.entry(sender.id()).or_insert(at);
+                    own.heard.entry(sender).or_insert(at);
                 }
             }
             _ => {}
@@ -101,7 +99,7 @@ impl MasterChecker {
             if rival.is_some_and(|it| {
                 it.since <= heard && it.latest_announcement > heard + SETTLED_AFTER
             }) {
-                let [own, other] = [host, other].map(|it| describe(run.plan, HostRef(it.0)));
+                let [own, other] = [host, other].map(|it| describe(run.plan, it));
                 let found = format!(
                     "{own} and {other} both still announce themselves as master browser of {}, \
                      although the first heard the second at {heard}",

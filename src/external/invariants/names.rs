@@ -12,9 +12,9 @@ use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, WallTime};
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_netbios::wins::model::{DatabaseEdited, WinsProtocolEvent};
 use winstorm_scenario::{
-    HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, Plan, host_at,
+    Invariant, InvariantChecker, InvariantContext, InvariantSet, Plan, host_at,
 };
-use winstorm_sim::{HostEvent, HostEventKind, ObservedPacket, PacketStage};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, ObservedPacket, PacketStage};
 use winstorm_wire::name_service::{NamePacket, Opcode, PORT, Rcode, TYPE_NBSTAT};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -51,7 +51,7 @@ pub(super) const SET: InvariantSet = InvariantSet {
 };
 
 /// Returns whether `host` runs a simulated or external WINS server.
-pub(crate) fn is_wins_server(plan: &Plan, host: HostRef) -> bool {
+pub(crate) fn is_wins_server(plan: &Plan, host: HostId) -> bool {
     plan.server_on(host).is_some()
         || program_of(plan, host).is_some_and(|it| it.wins_partners.is_some())
 }
@@ -103,13 +103,13 @@ impl NameMessage {
 #[derive(Default)]
 struct NameChecker {
     names: SortedMap<(NetbiosName, ScopeId), Name>,
-    servers: SortedMap<HostRef, Server>,
+    servers: SortedMap<HostId, Server>,
     /// The time at which each host last stopped or changed its address.
-    interrupted: SortedMap<HostRef, SimTime>,
+    interrupted: SortedMap<HostId, SimTime>,
     /// The last time at which the network had a fault.
     disturbed: SimTime,
     /// The oldest query that each server has not answered yet, by name, with its time.
-    unanswered: SortedMap<(HostRef, NetbiosName), (SimTime, NameMessage)>,
+    unanswered: SortedMap<(HostId, NetbiosName), (SimTime, NameMessage)>,
     /// The sender and ID of each query that was meant for the name table of a server's own host.
     direct_queries: SortedSet<(Ipv4Addr, u16)>,
     checked: SortedSet<&'static str>,
@@ -131,16 +131,16 @@ struct Name {
     /// The latest grant to each address.
     grants: SortedMap<Ipv4Addr, Grant>,
     /// The servers that have ever granted the name.
-    granters: SortedSet<HostRef>,
+    granters: SortedSet<HostId>,
     /// The server that has confirmed the release by each address, and the time of the confirmation.
-    releases: SortedMap<Ipv4Addr, (HostRef, SimTime)>,
+    releases: SortedMap<Ipv4Addr, (HostId, SimTime)>,
     /// The addresses whose latest request to any server was a release.
     releasing: SortedSet<Ipv4Addr>,
 }
 
 struct Grant {
-    server: HostRef,
-    holder: Option<HostRef>,
+    server: HostId,
+    holder: Option<HostId>,
     /// The time of the first of the uninterrupted grants by this server.
     since: SimTime,
     /// The time of the latest grant.
@@ -163,7 +163,6 @@ impl InvariantChecker for NameChecker {
         &HostEvent { at, host, kind }: &HostEvent<'_>,
         run: &mut InvariantContext<'_>,
     ) {
-        let host = HostRef(host.0);
         if matches!(kind, HostEventKind::Down(_) | HostEventKind::Moved) {
             self.interrupted.insert(host, at);
         }
@@ -176,7 +175,7 @@ impl InvariantChecker for NameChecker {
         // The nodes of a cluster count as one server.
         let server = run.plan.server_on(host).unwrap_or(host);
         let own = self.servers.entry(server).or_default();
-        let before = std::mem::replace(&mut own.clock, run.world.host(host.id()).wall(at));
+        let before = std::mem::replace(&mut own.clock, run.world.host(host).wall(at));
         if own.clock < before {
             // Setting a clock back does not renew the names that have expired.
             for name in self.names.values_mut() {
@@ -248,7 +247,7 @@ impl NameChecker {
         grants.retain(|_, it| self.servers[&it.server].clock + TOLERANCE < it.expires);
     }
 
-    fn on_received(&mut self, server: HostRef, message: &NameMessage, from: Ipv4Addr, at: SimTime) {
+    fn on_received(&mut self, server: HostId, message: &NameMessage, from: Ipv4Addr, at: SimTime) {
         match (message.opcode, message.result, message.is_recursive) {
             (Opcode::Query, None, true) => _ = self.direct_queries.remove(&(from, message.id)),
             (Opcode::Query, None, false) => _ = self.direct_queries.insert((from, message.id)),
@@ -279,7 +278,7 @@ impl NameChecker {
 
     fn on_sent(
         &mut self,
-        server: HostRef,
+        server: HostId,
         message: &NameMessage,
         to: Ipv4Addr,
         at: SimTime,
@@ -320,7 +319,7 @@ impl NameChecker {
 
     fn on_grant(
         &mut self,
-        server: HostRef,
+        server: HostId,
         message: &NameMessage,
         address: Ipv4Addr,
         at: SimTime,
@@ -333,9 +332,8 @@ impl NameChecker {
         let old = name.grants.remove(&address);
         let is_shared = name.granters.iter().any(|&it| it != server)
             && old.as_ref().is_none_or(|it| it.is_shared || it.server != server);
-        let is_running = |it: Ipv4Addr| {
-            host_at(it, run.world).is_some_and(|it| run.world.host(it.id()).is_running())
-        };
+        let is_running =
+            |it: Ipv4Addr| host_at(it, run.world).is_some_and(|it| run.world.host(it).is_running());
         let mut had_rival = old.as_ref().is_some_and(|it| it.had_rival);
         for (_, rival) in
             name.grants.iter_mut().filter(|it| is_running(*it.0) && !name.releasing.contains(it.0))
@@ -347,7 +345,7 @@ impl NameChecker {
             .map_or(at, |it| it.since);
         // A TTL of 0 means "forever" (RFC 1001 section 15.1.3.2).
         let ttl = if message.ttl == 0 { u32::MAX } else { message.ttl };
-        let expires = run.world.host(server.id()).wall(at) + SimDuration::from_secs(ttl.into());
+        let expires = run.world.host(server).wall(at) + SimDuration::from_secs(ttl.into());
         name.grants.insert(
             address,
             Grant {
@@ -368,7 +366,7 @@ impl NameChecker {
 
     fn on_answer(
         &mut self,
-        server: HostRef,
+        server: HostId,
         message: &NameMessage,
         at: SimTime,
         run: &mut InvariantContext<'_>,
@@ -430,7 +428,7 @@ impl NameChecker {
     /// Checks the server's earlier grants against a response, which `action` describes.
     fn check_grants(
         &mut self,
-        server: HostRef,
+        server: HostId,
         message: &NameMessage,
         action: &str,
         at: SimTime,
@@ -447,7 +445,7 @@ impl NameChecker {
                 |it: &Ipv4Addr| grant.holder.is_some() && host_at(*it, run.world) == grant.holder;
             let is_live = is_holder(address)
                 && grant.holder.is_some_and(|it| {
-                    run.world.host(it.id()).is_running()
+                    run.world.host(it).is_running()
                         && self.interrupted.get(&it).is_none_or(|&it| it <= grant.renewed)
                 });
             let is_excused = grant.challenged.is_some() || grant.is_shared && is_contested;

@@ -14,10 +14,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::{fmt, fs, io};
 use winstorm_base::{ActorId, CpuWork, Now, SimDuration, SimTime, SortedSet, WallTime, hash_bytes};
-use winstorm_scenario::{HostRef, WorldBuilder};
+use winstorm_scenario::WorldBuilder;
 use winstorm_sim::net::{Station, StreamEvent, SubnetId, TcpConfig, TcpStreamId};
 use winstorm_sim::{
-    Halt, Host, HostContext, Received, Service, ServiceControlEvent, ServiceProcess, StopKind,
+    Halt, Host, HostContext, HostId, Received, Service, ServiceControlEvent, ServiceProcess,
+    StopKind,
 };
 
 /// The interval at which unflushed writes reach the disk (`dirty_expire_centisecs` of Linux).
@@ -50,7 +51,7 @@ const RESOLVER_FILES: [(&str, &str); 3] = [
     ("etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files {dns}\n"),
 ];
 
-pub(crate) fn install(builder: &mut WorldBuilder<'_>, host: HostRef) {
+pub(crate) fn install(builder: &mut WorldBuilder<'_>, host: HostId) {
     let program = program_of(builder.plan, host).expect("the host has a program").clone();
     let own = &builder.plan.hosts[host.index()];
     // nmbd counts whole seconds, and hosts whose seconds begin together tie in elections.
@@ -59,8 +60,8 @@ pub(crate) fn install(builder: &mut WorldBuilder<'_>, host: HostRef) {
     let (name, computer) = (own.name.clone(), own.computer.clone());
     let service =
         ProgramService { program, name, computer, clock_offset, ..ProgramService::default() };
-    builder.world.add_streams(host.id(), TCP);
-    builder.world.add_service(host.id(), Box::new(service));
+    builder.world.add_streams(host, TCP);
+    builder.world.add_service(host, Box::new(service));
 }
 
 /// Returns the generated configuration of the host's program, and the files that it has written.

@@ -11,7 +11,8 @@ use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::document::Item;
 use winstorm_scenario::expand::{expand, matches};
-use winstorm_scenario::{HostProfile, HostRef, Plan, parse_interval, path_of};
+use winstorm_scenario::{HostProfile, Plan, parse_interval, path_of};
+use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
 /// The lease duration that is assumed if a scenario gives none: the default since Windows 2000.
@@ -59,7 +60,7 @@ impl Goal {
 
 #[derive(Clone)]
 pub(super) struct Host {
-    pub index: HostRef,
+    pub index: HostId,
     pub profile: HostProfile,
     pub subnet: String,
     /// The static address, or `None` if the host uses DHCP.
@@ -133,8 +134,8 @@ pub(super) struct Site {
     pub zones: Vec<HostedZone>,
     /// The addresses of the WINS servers, by host.
     pub wins_servers: SortedMap<String, Ipv4Addr>,
-    by_computer: SortedMap<String, HostRef>,
-    by_address: SortedMap<Ipv4Addr, HostRef>,
+    by_computer: SortedMap<String, HostId>,
+    by_address: SortedMap<Ipv4Addr, HostId>,
 }
 
 /// Returns the path of `key` in the entry of the host `id`, as an override writes it.
@@ -213,7 +214,7 @@ impl Site {
 
     /// Returns the names for which a zone has another address than the computer of that name.
     pub(super) fn stale_names(&self) -> Vec<&str> {
-        let is_stale = |name: &str, host: HostRef| {
+        let is_stale = |name: &str, host: HostId| {
             let records = self.zones.iter().filter_map(|it| {
                 self.addresses_in_dns(&format!("{name}.{}", it.zone.name).parse().ok()?)
             });
@@ -254,12 +255,12 @@ impl Site {
     }
 
     /// Returns the host that has the static address `address`.
-    pub(super) fn host_at(&self, address: Ipv4Addr) -> Option<HostRef> {
+    pub(super) fn host_at(&self, address: Ipv4Addr) -> Option<HostId> {
         self.by_address.get(&address).copied()
     }
 
     /// Returns the host whose computer name is `name`, in any case.
-    pub(super) fn host_called(&self, name: &str) -> Option<HostRef> {
+    pub(super) fn host_called(&self, name: &str) -> Option<HostId> {
         self.by_computer.get(&name.to_uppercase()).copied()
     }
 
@@ -335,7 +336,7 @@ fn is_p_node(node_type: Option<&str>) -> bool {
     node_type.is_some_and(|it| it.eq_ignore_ascii_case("P"))
 }
 
-fn scopes_of(plan: &Plan, host: HostRef) -> Vec<Scope> {
+fn scopes_of(plan: &Plan, host: HostId) -> Vec<Scope> {
     let id = plan.name_of(host);
     let is_static = !plan.hosts[host.index()].obtains_address;
     let server = is_static.then(|| plan.source.get(&host_path(id, "dhcp_server"))).flatten();
@@ -373,7 +374,7 @@ fn scopes_of(plan: &Plan, host: HostRef) -> Vec<Scope> {
 }
 
 /// Returns the program of the DNS server on `host`, as a value of `dns_server.software`.
-pub(super) fn dns_software(plan: &Plan, host: HostRef) -> &str {
+pub(super) fn dns_software(plan: &Plan, host: HostId) -> &str {
     let software = plan.source.get(&host_path(plan.name_of(host), "dns_server.software"));
     let is_samba = plan.group_of(host).profile == HostProfile::Samba;
     software.and_then(Item::text).unwrap_or(if is_samba { "other" } else { "windows" })

@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_scenario::metrics::{RunResult, Topology};
 use winstorm_scenario::serving::is_server;
-use winstorm_scenario::{AffectedPart, HostRef, Plan};
+use winstorm_scenario::{AffectedPart, Plan};
+use winstorm_sim::HostId;
 use winstorm_sim::net::{Carrier, LinkId, RouterId, SubnetId};
 
 /// The maximum number of subnets on the map.
@@ -44,7 +45,7 @@ struct Node {
 
 /// Returns the nodes of the map, and the pairs of hosts between which records replicate.
 pub(super) fn map(result: &RunResult, plan: &Plan) -> (Value, Value) {
-    let topologies = Vec::from_iter(plan.plugins().iter().map(|it| (it.reporting.topology)(plan)));
+    let topologies = Vec::from_iter(plan.plugins.iter().map(|it| (it.reporting.topology)(plan)));
     let mut nodes = network(plan);
     nodes.extend(host_boxes(plan, &topologies));
     let mut box_of = vec![None; plan.hosts.len()];
@@ -53,8 +54,7 @@ pub(super) fn map(result: &RunResult, plan: &Plan) -> (Value, Value) {
             .iter()
             .for_each(|&[first, end]| box_of[first as usize..end as usize].fill(Some(index)));
     }
-    let boxes =
-        |hosts: &[HostRef]| Vec::from_iter(hosts.iter().filter_map(|it| box_of[it.index()]));
+    let boxes = |hosts: &[HostId]| Vec::from_iter(hosts.iter().filter_map(|it| box_of[it.index()]));
     // The nodes on which each fault of the plan acts whenever it occurs.
     let mut affected = Vec::from_iter(plan.faults.iter().map(|fault| {
         SortedSet::from_iter(fault.what.facts.of().flat_map(|part| match part {
@@ -63,7 +63,7 @@ pub(super) fn map(result: &RunResult, plan: &Plan) -> (Value, Value) {
         }))
     }));
     for whole in topologies.iter().flat_map(|it| &it.composites) {
-        let hosts = whole.nodes.iter().map(|it| HostRef(it.0));
+        let hosts = whole.nodes.iter().map(|it| HostId(it.0));
         let names = Vec::from_iter(hosts.clone().map(|it| plan.name_of(it))).join(", ");
         let parent = Some(nodes.len());
         nodes.push(Node { hosts: ranges(hosts), ..node(whole.kind, &whole.name, names) });
@@ -125,7 +125,7 @@ fn host_boxes(plan: &Plan, topologies: &[Topology]) -> Vec<Node> {
     for (host, role) in topologies.iter().flat_map(|it| &it.roles) {
         roles.entry(host.0).or_default().push(role);
     }
-    let mut sets: SortedMap<(usize, bool), Vec<HostRef>> = SortedMap::new();
+    let mut sets: SortedMap<(usize, bool), Vec<HostId>> = SortedMap::new();
     for (id, host) in plan.host_refs().zip(&plan.hosts).take(plan.host_count()) {
         let is_client = !is_server(host) && !roles.contains_key(&id.0);
         sets.entry((host.subnet.index(), is_client)).or_default().push(id);
@@ -158,9 +158,9 @@ fn host_boxes(plan: &Plan, topologies: &[Topology]) -> Vec<Node> {
 
 /// Divides `hosts` into named boxes, by the finest criterion that gives few enough boxes: the host,
 /// its scenario entry, or its name without a number. As a last resort, the smallest boxes are merged.
-fn fold<'a>(plan: &'a Plan, hosts: &[HostRef], is_client: bool) -> Vec<(&'a str, Vec<HostRef>)> {
-    let by = |name: &dyn Fn(HostRef) -> &'a str| {
-        let mut boxes: SortedMap<&str, Vec<HostRef>> = SortedMap::new();
+fn fold<'a>(plan: &'a Plan, hosts: &[HostId], is_client: bool) -> Vec<(&'a str, Vec<HostId>)> {
+    let by = |name: &dyn Fn(HostId) -> &'a str| {
+        let mut boxes: SortedMap<&str, Vec<HostId>> = SortedMap::new();
         hosts.iter().for_each(|&host| boxes.entry(name(host)).or_default().push(host));
         sorted_by_key(boxes, |it| it.1[0])
     };
@@ -181,9 +181,9 @@ fn fold<'a>(plan: &'a Plan, hosts: &[HostRef], is_client: bool) -> Vec<(&'a str,
     boxes
 }
 
-fn ranges(hosts: impl Iterator<Item = HostRef>) -> Vec<[u32; 2]> {
+fn ranges(hosts: impl Iterator<Item = HostId>) -> Vec<[u32; 2]> {
     let mut ranges: Vec<[u32; 2]> = Vec::new();
-    for HostRef(host) in hosts {
+    for HostId(host) in hosts {
         let first = ranges.pop_if(|last| last[1] == host).map_or(host, |last| last[0]);
         ranges.push([first, host + 1]);
     }

@@ -3,8 +3,9 @@
 use crate::format::{clock, sorted_by_key};
 use serde_json::{Value, json};
 use winstorm_base::{ActorId, SimTime, SortedMap};
+use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{Excerpt, Incident, IncidentKind, MessageDelivery};
-use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::HostId;
 
 /// An interner that numbers values in order of first appearance. Rows refer to values by number.
 #[derive(Default)]
@@ -78,7 +79,7 @@ impl DiagramData<'_> {
     /// Adds the actor's host to the diagram and returns its index. Returns -1 if `actor` is `None`
     /// or is not a host, such as a fault or the operator.
     fn host(&mut self, actor: Option<ActorId>) -> i64 {
-        let host = actor.map(|actor| HostRef(actor.0));
+        let host = actor.map(|actor| HostId(actor.0));
         let Some(host) = host.filter(|it| it.index() < self.plan.hosts.len()) else { return -1 };
         let (plan, texts) = (self.plan, &mut self.texts);
         self.hosts.entry(host.0).or_insert_with(|| {

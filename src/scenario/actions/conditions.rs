@@ -304,8 +304,8 @@ fn host_condition(
     let about = hosts.hosts.clone();
     Condition::level(description, about, concerns, now, move |View { plan, world, .. }| {
         let targets = hosts.resolve(&hosts.hosts, world);
-        let example = first_mismatch(&targets, |host| fits(world.host(host.id())))?;
-        let (host, name) = (world.host(example.id()), plan.name_of(example));
+        let example = first_mismatch(&targets, |host| fits(world.host(host)))?;
+        let (host, name) = (world.host(example), plan.name_of(example));
         Some(if host.is_up() { found(host, name) } else { format!("{name} is not running") })
     })
 }

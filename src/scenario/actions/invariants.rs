@@ -23,11 +23,11 @@ struct RequestedInvariants(Vec<Invariant>);
 const PACKETS: &str = "packets";
 
 fn packet_sets(plan: &Plan) -> impl Iterator<Item = &'static InvariantSet> + use<> {
-    plan.plugins().iter().flat_map(|plugin| plugin.instrumentation.packet_invariant_sets)
+    plan.plugins.iter().flat_map(|plugin| plugin.instrumentation.packet_invariant_sets)
 }
 
 fn invariant_sets(plan: &Plan) -> impl Iterator<Item = &'static InvariantSet> + use<> {
-    plan.plugins()
+    plan.plugins
         .iter()
         .flat_map(|plugin| plugin.instrumentation.invariant_sets)
         .chain(packet_sets(plan))

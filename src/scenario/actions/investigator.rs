@@ -7,28 +7,28 @@ use super::conditions::{RegistryCheck, ValueTest, runs};
 use super::questions::{MissingValue, UnreplicatedValue, VacantRole};
 use crate::metrics::CauseKind::{Event, Setting, Timer};
 use crate::{
-    Edits, HostRef, HostTarget, HostUnavailable, Inquiry, Investigator, Plan, Selection, StepPlan,
-    View, data_of,
+    Edits, HostTarget, HostUnavailable, Inquiry, Investigator, Plan, Selection, StepPlan, View,
+    data_of,
 };
 use std::any::Any;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_registry::names_equal;
-use winstorm_sim::{Host, HostEvent, HostEventKind, StopKind};
+use winstorm_sim::{Host, HostEvent, HostEventKind, HostId, StopKind};
 
 #[derive(Default)]
 struct RegistryInvestigator {
     /// The values that conditions check or services need, each with its changes in order.
     values: Vec<(ValueTest, Vec<Change>)>,
     /// The most recent stop of each host that has a registry.
-    stops: SortedMap<HostRef, (SimTime, StopKind)>,
+    stops: SortedMap<HostId, (SimTime, StopKind)>,
 }
 
 /// A change in whether a host's registry passes a [`ValueTest`].
 #[derive(Copy, Clone)]
 struct Change {
     at: SimTime,
-    host: HostRef,
+    host: HostId,
     holds: bool,
     writer: Writer,
 }
@@ -63,7 +63,6 @@ pub(super) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
 impl Investigator for RegistryInvestigator {
     fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, view: &View<'_>) {
         let Some(system) = view.world.host(host).system() else { return };
-        let host = HostRef(host.0);
         match kind {
             HostEventKind::Down(how) => _ = self.stops.insert(host, (at, how)),
             HostEventKind::Up | HostEventKind::Registry => {
@@ -97,7 +96,7 @@ impl Investigator for RegistryInvestigator {
 
 impl RegistryInvestigator {
     /// Explains why the result of `test` on `host` is not `wanted`.
-    fn wrong_value(&self, host: HostRef, test: &ValueTest, wanted: bool, inquiry: &mut Inquiry) {
+    fn wrong_value(&self, host: HostId, test: &ValueTest, wanted: bool, inquiry: &mut Inquiry) {
         let (plan, name, what) = (inquiry.view.plan, inquiry.name(host), test.subject());
         let Some((_, changes)) = self.values.iter().find(|(known, _)| known == test) else {
             return;
@@ -185,9 +184,9 @@ fn blames_restore(changes: &[&Change], wanted: bool, what: &str, inquiry: &mut I
 }
 
 /// Explains why neither `host` nor a host that could pass the value on ever had the expected data.
-fn never_written(host: HostRef, test: &ValueTest, inquiry: &mut Inquiry<'_>) {
+fn never_written(host: HostId, test: &ValueTest, inquiry: &mut Inquiry<'_>) {
     let (plan, name, what) = (inquiry.view.plan, inquiry.name(host), test.subject());
-    let registry = inquiry.view.world.host(host.id()).system().map(|it| it.registry());
+    let registry = inquiry.view.world.host(host).system().map(|it| it.registry());
     let data = registry.zip(test.name.as_ref()).and_then(|(it, name)| it.get(&test.key, name));
     let has = data.map_or(String::new(), |data| format!("; its data is {}", data_of(data)));
 
@@ -231,7 +230,7 @@ pub(crate) fn running_offender(
     target: &HostTarget,
     holds: impl Fn(&Host) -> bool,
     inquiry: &mut Inquiry<'_>,
-) -> Option<HostRef> {
+) -> Option<HostId> {
     let world = inquiry.view.world;
     if let Selection::Dynamic(role) = &target.selection
         && !(role.is_settled)(world)
@@ -241,8 +240,8 @@ pub(crate) fn running_offender(
     }
     let passes = |host: &Host| host.is_up() && holds(host);
     let mut hosts = target.resolve(&target.hosts, world).into_iter();
-    let host = hosts.find(|host| passes(world.host(host.id())) != inquiry.is_wanted)?;
-    if world.host(host.id()).is_up() {
+    let host = hosts.find(|host| passes(world.host(*host)) != inquiry.is_wanted)?;
+    if world.host(host).is_up() {
         return Some(host);
     }
     inquiry.ask(&HostUnavailable(host));
@@ -250,17 +249,17 @@ pub(crate) fn running_offender(
 }
 
 /// Returns `true` if `step` may edit the registry of `host`.
-fn edits(step: &StepPlan, host: HostRef) -> bool {
+fn edits(step: &StepPlan, host: HostId) -> bool {
     step.action.facts.of().any(|Edits(target, _)| target.hosts.contains(&host))
 }
 
 /// Determines what changed the value of `test` on `host` at the current time `at`.
-fn writer_of(test: &ValueTest, host: HostRef, at: SimTime, view: &View<'_>) -> Writer {
+fn writer_of(test: &ValueTest, host: HostId, at: SimTime, view: &View<'_>) -> Writer {
     let step = view.plan.steps.iter().position(|step| step.at == at && edits(step, host));
     let program = view.plan.group_of(host).programs.iter().position(|program| {
         let mut writes = program.writes.iter().filter(|_| program.hive.is_none());
         writes.any(|write| write.key.is_within(&test.key))
-            && runs(view.world.host(host.id()), &program.name)
+            && runs(view.world.host(host), &program.name)
     });
     step.map(Writer::Step).or(program.map(Writer::Program)).unwrap_or(Writer::Other)
 }

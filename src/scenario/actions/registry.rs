@@ -170,15 +170,15 @@ fn edit(
     let fact = Edits(hosts.clone(), None);
     let step = Step::new(description, move |context| {
         let hosts = context.targets(&hosts);
-        context.note_no_effect(&hosts, |host, world| match world.host(host.id()).system() {
+        context.note_no_effect(&hosts, |host, world| match world.host(host).system() {
             None => Some("has no registry"),
             // A host that is shutting down still has its registry.
-            Some(_) => unavailable_reason(host, world).filter(|_| !world.host(host.id()).is_up()),
+            Some(_) => unavailable_reason(host, world).filter(|_| !world.host(host).is_up()),
         });
         for host in hosts {
             let mut error = None;
             let change = |registry: &mut Registry| error = change(registry).err();
-            context.world.edit_registry(host.id(), change, context.sched);
+            context.world.edit_registry(host, change, context.sched);
             if let Some(error) = error {
                 context.note(format!("failed on {}: {error}", context.plan.name_of(host)));
             }

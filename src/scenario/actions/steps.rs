@@ -5,11 +5,10 @@ use crate::grammar::Kind::*;
 use crate::grammar::{Spec, key, required_key, spec};
 use crate::lower::AddressOwner;
 use crate::{
-    Boots, HostRef, Keyword, Moves, PlanBuilder, Step, keyword, table_keyword, unavailable_reason,
-    values,
+    Boots, Keyword, Moves, PlanBuilder, Step, keyword, table_keyword, unavailable_reason, values,
 };
 use std::net::Ipv4Addr;
-use winstorm_sim::{HostState, World};
+use winstorm_sim::{HostId, HostState, World};
 
 /// The host step keywords, most common first.
 pub(super) static STEPS: &[Keyword<Step>] = &[
@@ -30,9 +29,9 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                 unavailable_reason(host, world).filter(|_| !is_on(host, world))
             };
             let step = Step::at_each(&hosts, description, why_not, |host, context| {
-                context.world.shut_down(host.id(), context.sched);
+                context.world.shut_down(host, context.sched);
             });
-            let all_down = move |world: &World| hosts.iter().all(|it| !world.host(it.id()).is_up());
+            let all_down = move |world: &World| hosts.iter().all(|it| !world.host(*it).is_up());
             Some(step.with_removal_check(all_down))
         },
     ),
@@ -106,7 +105,7 @@ fn roam(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let step = Step::new(description, move |context| {
         for (host, &address) in hosts.iter().zip(&addresses) {
             // If another host has taken the address in the meantime, this host stays where it is.
-            if context.world.roam(host.id(), to, address, context.sched).is_err() {
+            if context.world.roam(*host, to, address, context.sched).is_err() {
                 let name = context.plan.name_of(*host);
                 context.note(format!("{name} was not moved because {address} is in use"));
             }
@@ -115,6 +114,6 @@ fn roam(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     Some(step.with_fact(Moves))
 }
 
-fn is_on(host: HostRef, world: &World) -> bool {
-    matches!(world.host(host.id()).state(), HostState::On | HostState::Booting)
+fn is_on(host: HostId, world: &World) -> bool {
+    matches!(world.host(host).state(), HostState::On | HostState::Booting)
 }

@@ -157,17 +157,17 @@ fn churn(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         let off = stream.duration(off_for.low, off_for.high).max(SimDuration(1));
         let mut next = NextWork::default();
         // A host that is already off, booting or paused is left alone.
-        if context.world.host(host.id()).state() == HostState::On {
+        if context.world.host(host).state() == HostState::On {
             let back = (now + off).min(until);
             if clean {
-                context.world.shut_down(host.id(), context.sched);
+                context.world.shut_down(host, context.sched);
                 for (at, key) in [(now, "shut_down"), (back, "boot")] {
                     context.record_equivalent_entry("step", at, host, |host| {
                         format!("{key} = {host:?}")
                     });
                 }
             } else {
-                context.world.kill(host.id(), StopKind::PowerCut, context.sched);
+                context.world.kill(host, StopKind::PowerCut, context.sched);
                 let lasts = back.since(now).0;
                 let keys = |host: &str| format!("lasts = '{lasts}ns', power_cut = {host:?}");
                 context.record_equivalent_entry("fault", now, host, keys);
@@ -200,12 +200,12 @@ fn roaming(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         if context.now() >= until {
             return NextWork::default();
         }
-        let here = context.world.host(host.id()).subnet();
+        let here = context.world.host(host).subnet();
         let elsewhere = Vec::from_iter(to.iter().copied().filter(|&subnet| subnet != here));
         if !elsewhere.is_empty() {
             let there = elsewhere[stream.below(elsewhere.len() as u64) as usize];
             if let Some(address) = context.world.net.first_free(there) {
-                let moved = context.world.roam(host.id(), there, address, context.sched);
+                let moved = context.world.roam(host, there, address, context.sched);
                 assert!(moved.is_ok(), "a host can move to a free address: {moved:?}");
                 let to = &context.plan.subnets[there.index()].name;
                 let keys = |host: &str| format!("roam = {{ host = {host:?}, to = {to:?} }}");

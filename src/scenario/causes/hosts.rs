@@ -4,14 +4,14 @@ use super::{network, services};
 use crate::amounts::{clock, drawn};
 use crate::metrics::{CauseKind, Origin};
 use crate::{
-    Boot, CrashedService, HostRef, HostUnavailable, Inquiry, Investigator, MissingAddress,
-    Occurrence, Plan, Port, UnexpectedEvent, Unreachable, View,
+    Boot, CrashedService, HostUnavailable, Inquiry, Investigator, MissingAddress, Occurrence, Plan,
+    Port, UnexpectedEvent, Unreachable, View,
 };
 use std::any::Any;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_sim::{HostEvent, HostEventKind, HostState, StopKind};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, HostState, StopKind};
 
 /// How long before a log entry about a peer the network is examined.
 const LOGGED_WITHIN: SimDuration = SimDuration::from_mins(1);
@@ -22,13 +22,13 @@ struct History {
     /// The time at which each host first came up, indexed by host.
     first_up: Vec<Option<SimTime>>,
     /// The latest outage of each host that has had one.
-    outages: SortedMap<HostRef, Outage>,
+    outages: SortedMap<HostId, Outage>,
     /// The last time at which each host dropped a request because its queue was full.
-    overloaded: SortedMap<HostRef, SimTime>,
+    overloaded: SortedMap<HostId, SimTime>,
     /// The last time at which each program stopped, by host and index.
-    stopped: SortedMap<(HostRef, usize), SimTime>,
+    stopped: SortedMap<(HostId, usize), SimTime>,
     /// The latest log entry with each ID that concerns a peer.
-    logged: SortedMap<u32, (SimTime, HostRef, Ipv4Addr)>,
+    logged: SortedMap<u32, (SimTime, HostId, Ipv4Addr)>,
 }
 
 /// A period in which a host was down or paused.
@@ -47,7 +47,6 @@ pub(crate) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
 
 impl Investigator for History {
     fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, _: &View<'_>) {
-        let host = HostRef(host.0);
         let outage = |how| Outage { from: at, until: SimTime::MAX, how };
         match kind {
             HostEventKind::Up | HostEventKind::Paused(false) => {
@@ -97,7 +96,7 @@ impl History {
         let holder = view.world.net.interface_at(to).map(|it| view.world.net.interface(it).2.0);
         let planned =
             || view.plan.host_refs().find(|it| view.plan.hosts[it.index()].has_address(to));
-        let receiver = holder.map(HostRef).or_else(planned).filter(|_| !to.is_unspecified());
+        let receiver = holder.map(HostId).or_else(planned).filter(|_| !to.is_unspecified());
         let needs_address = !to.is_broadcast() && !to.is_link_local();
         let is_stopped = self.was_down(from, (until, until), inquiry)
             || needs_address && lacks_address(from, inquiry)
@@ -128,7 +127,7 @@ impl History {
     /// Reports the cause and returns `true` if `host` was not running at some time in the period.
     fn was_down(
         &self,
-        host: HostRef,
+        host: HostId,
         (since, until): (SimTime, SimTime),
         inquiry: &mut Inquiry<'_>,
     ) -> bool {
@@ -144,7 +143,7 @@ impl History {
     }
 }
 
-fn explain_outage(host: HostRef, outage: &Outage, inquiry: &mut Inquiry<'_>) {
+fn explain_outage(host: HostId, outage: &Outage, inquiry: &mut Inquiry<'_>) {
     let delays_boot = |it: &&Occurrence| {
         it.prevents_boot
             && it
@@ -192,7 +191,7 @@ fn explain_outage(host: HostRef, outage: &Outage, inquiry: &mut Inquiry<'_>) {
         (_, Some(step)) => format!(" by the step `{}`", step.label),
         _ => String::new(),
     };
-    let end = match inquiry.view.world.host(host.id()).state() {
+    let end = match inquiry.view.world.host(host).state() {
         _ if outage.until <= inquiry.at => format!("was not running until {}", clock(outage.until)),
         HostState::Booting => "is still booting".into(),
         _ => format!("was still not running at {}", clock(inquiry.at)),
@@ -205,13 +204,12 @@ fn explain_outage(host: HostRef, outage: &Outage, inquiry: &mut Inquiry<'_>) {
 
 /// Reports the cause and returns `true` if a fault slowed `host` down in the period, and the host is
 /// still behind with its work.
-fn is_slowed(host: HostRef, (since, until): (SimTime, SimTime), inquiry: &mut Inquiry<'_>) -> bool {
+fn is_slowed(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inquiry<'_>) -> bool {
     let slows = |it: &&Occurrence| {
         let overlaps = it.from <= until && it.until.is_none_or(|end| since < end);
         it.slows_hosts && overlaps && it.hosts.contains(&host)
     };
-    let is_busy =
-        inquiry.view.world.host(host.id()).hardware().is_some_and(|it| it.cpu().is_busy());
+    let is_busy = inquiry.view.world.host(host).hardware().is_some_and(|it| it.cpu().is_busy());
     let Some(fault) = inquiry.faults().rfind(slows).filter(|_| is_busy) else { return false };
     let (name, fault_text) = (inquiry.name(host), inquiry.describe_fault(fault));
     let summary = format!("{name} responds too late because of {fault_text}.");
@@ -220,11 +218,11 @@ fn is_slowed(host: HostRef, (since, until): (SimTime, SimTime), inquiry: &mut In
 }
 
 /// Explains why a host had not yet come up for the first time.
-fn explain_late_start(host: HostRef, inquiry: &mut Inquiry<'_>) {
+fn explain_late_start(host: HostId, inquiry: &mut Inquiry<'_>) {
     let (plan, name) = (inquiry.view.plan, inquiry.name(host));
     let boot = inquiry.key_of(host, "boot");
     let earlier = [format!("{boot}=00:00")];
-    let is_off = inquiry.view.world.host(host.id()).state() == HostState::Off;
+    let is_off = inquiry.view.world.host(host).state() == HostState::Off;
     let held_off = |it: &&crate::Occurrence| {
         it.hosts.contains(&host) && it.until.is_none_or(|until| inquiry.at <= until)
     };
@@ -261,8 +259,8 @@ fn explain_late_start(host: HostRef, inquiry: &mut Inquiry<'_>) {
 }
 
 /// Reports the cause and returns `true` if `host` has no address that other subnets can reach.
-fn lacks_address(host: HostRef, inquiry: &mut Inquiry<'_>) -> bool {
-    let address = inquiry.view.world.host(host.id()).address();
+fn lacks_address(host: HostId, inquiry: &mut Inquiry<'_>) -> bool {
+    let address = inquiry.view.world.host(host).address();
     let is_assigned = !inquiry.view.plan.hosts[host.index()].address.is_unspecified();
     if is_assigned || !(address.is_unspecified() || address.is_link_local()) {
         return false;

@@ -6,9 +6,10 @@
 use crate::amounts::{odds, time};
 use crate::document::{quoted, quoted_key};
 use crate::metrics::CauseKind;
-use crate::{HostRef, Inquiry, Occurrence, Plan, Port, Unreachable};
+use crate::{Inquiry, Occurrence, Plan, Port, Unreachable};
 use petgraph::unionfind::UnionFind;
 use winstorm_base::{ActorId, Odds, SimDuration};
+use winstorm_sim::HostId;
 use winstorm_sim::net::{
     Carrier, DropCause, Impairment, LinkId, RouterId, RuleEffect, RuleScope, SideMembers, SubnetId,
 };
@@ -23,7 +24,7 @@ const DELAY_MIN: SimDuration = SimDuration::from_millis(500);
 #[derive(Copy, Clone)]
 struct End {
     subnet: SubnetId,
-    host: Option<HostRef>,
+    host: Option<HostId>,
 }
 
 impl End {
@@ -45,9 +46,9 @@ struct Route<'a> {
 
 impl<'a> Route<'a> {
     /// Returns `None` if the destination is in none of the scenario's subnets.
-    fn of(question: &'a Unreachable, host: Option<HostRef>, inquiry: &Inquiry<'_>) -> Option<Self> {
+    fn of(question: &'a Unreachable, host: Option<HostId>, inquiry: &Inquiry<'_>) -> Option<Self> {
         let (plan, world, address) = (inquiry.view.plan, inquiry.view.world, question.to);
-        let own = world.host(question.from.id()).subnet();
+        let own = world.host(question.from).subnet();
         let is_local = address.is_broadcast() || address.is_multicast() || address.is_link_local();
         let subnet = if is_local { own } else { world.net.subnet_of(address)? };
         let others = &plan.hosts[question.from.index()].interfaces;
@@ -182,15 +183,14 @@ impl<'a> Route<'a> {
 /// the destination address.
 pub(super) fn blocked(
     question: &Unreachable,
-    receiver: Option<HostRef>,
+    receiver: Option<HostId>,
     inquiry: &mut Inquiry<'_>,
 ) -> bool {
     let (plan, net, address) = (inquiry.view.plan, &inquiry.view.world.net, question.to);
     let route = Route::of(question, receiver, inquiry);
     // A virtual address is absent while its service is offline, which its protocol explains.
-    let is_virtual = || {
-        plan.plugins().setups().any(|it| it.virtual_server(plan, &address.to_string()).is_some())
-    };
+    let is_virtual =
+        || plan.plugins.setups().any(|it| it.virtual_server(plan, &address.to_string()).is_some());
     let route = match route {
         Some(route) if receiver.is_some() || route.is_broadcast || is_virtual() => route,
         _ => {
@@ -230,11 +230,11 @@ pub(super) fn blocked(
         return true;
     }
     // A protocol's own fault may have disconnected an adapter.
-    let is_unplugged = |host: &HostRef| {
-        let own = inquiry.view.world.host(host.id()).address();
+    let is_unplugged = |host: &HostId| {
+        let own = inquiry.view.world.host(*host).address();
         let address = if Some(*host) == receiver { address } else { own };
         net.interface_at(address).is_some_and(|it| !net.is_interface_up(it))
-            && inquiry.view.world.host(host.id()).state() == winstorm_sim::HostState::On
+            && inquiry.view.world.host(*host).state() == winstorm_sim::HostState::On
     };
     let unplugged = receiver.into_iter().chain([question.from]).find(is_unplugged);
     let hits = |it: &&Occurrence| unplugged.is_some_and(|host| it.hosts.contains(&host));
@@ -246,7 +246,7 @@ pub(super) fn blocked(
 /// Reports the cause and returns `true` if loss or delay explains a missing reply.
 pub(super) fn degraded(
     question: &Unreachable,
-    receiver: Option<HostRef>,
+    receiver: Option<HostId>,
     inquiry: &mut Inquiry<'_>,
 ) -> bool {
     let (plan, net) = (inquiry.view.plan, &inquiry.view.world.net);
@@ -257,7 +257,7 @@ pub(super) fn degraded(
         RuleScope::Subnet(subnet) => ends.iter().any(|end| end.subnet == subnet),
         RuleScope::Link(link) => route.needs_link(plan, link),
         RuleScope::Host(host) | RuleScope::Sent(host, _) | RuleScope::Received(host, _) => {
-            ends.iter().any(|end| end.host == Some(HostRef(host.0)))
+            ends.iter().any(|end| end.host == Some(HostId(host.0)))
         }
     };
     let impairs = |effect: &RuleEffect, has_acted: bool| {

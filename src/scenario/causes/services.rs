@@ -6,15 +6,15 @@ use crate::actions::{
 use crate::amounts::{between, clock, odds, time};
 use crate::document::quoted_key;
 use crate::metrics::CauseKind;
-use crate::{CrashedService, HostRef, HostTarget, Inquiry, data_of};
+use crate::{CrashedService, HostTarget, Inquiry, data_of};
 use winstorm_base::{SimTime, SortedMap};
-use winstorm_sim::{ProgramState, same_program};
+use winstorm_sim::{HostId, ProgramState, same_program};
 
 /// The question why the named service is not running on all of these hosts.
 pub(crate) struct ServiceRuns(pub HostTarget, pub String);
 
 /// The last time at which each program stopped, by host and program index.
-type Stops = SortedMap<(HostRef, usize), SimTime>;
+type Stops = SortedMap<(HostId, usize), SimTime>;
 
 /// Answers [`ServiceRuns`]. A plugin that starts and stops the service is asked first.
 pub(super) fn not_running(
@@ -48,7 +48,7 @@ pub(super) fn crashed(
     inquiry: &mut Inquiry<'_>,
 ) {
     let (plan, world) = (inquiry.view.plan, inquiry.view.world);
-    let is_stopped = world.host(host.id()).process_state(service) == ProgramState::Stopped;
+    let is_stopped = world.host(host).process_state(service) == ProgramState::Stopped;
     let found = inquiry.faults().rev().find_map(|it| {
         let name = plan.faults[it.fault.index()].what.crashed_service.as_ref()?;
         // A restart of the host or of the service ends a crash before its fault does.
@@ -79,14 +79,14 @@ pub(super) fn failed(question: &FailedService, stopped: &Stops, inquiry: &mut In
 /// Reports why a service is not running. `at_start` is `None` unless a plugin started the service,
 /// and then says whether it failed while starting.
 fn explain(
-    host: HostRef,
+    host: HostId,
     service: &str,
     at_start: Option<bool>,
     stopped: &Stops,
     inquiry: &mut Inquiry<'_>,
 ) {
     let (plan, world) = (inquiry.view.plan, inquiry.view.world);
-    let Some(system) = world.host(host.id()).system() else { return };
+    let Some(system) = world.host(host).system() else { return };
     let mut programs = system.programs().enumerate();
     let Some((index, (_, state))) = programs.find(|(_, it)| same_program(it.0, service)) else {
         return;

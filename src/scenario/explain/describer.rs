@@ -1,10 +1,10 @@
 //! Describes hosts, addresses and subnets by their names in the scenario.
 
 use crate::target::{HostTarget, Selection};
-use crate::types::HostRef;
 use crate::world_plan::WorldPlan;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
+use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 
 /// Describes the hosts and subnets of one plan for users.
@@ -19,19 +19,19 @@ impl Describer<'_> {
 
     /// Describes a set of hosts by name. If the set contains every host of a scenario entry, those
     /// hosts are shown as the entry's name template, such as `client-{1..200}`.
-    pub fn hosts(&self, hosts: &[HostRef]) -> String {
+    pub fn hosts(&self, hosts: &[HostId]) -> String {
         let plan = self.plan;
         if hosts.len() > 1 && hosts.len() == plan.host_count() {
             return format!("all {} hosts", hosts.len());
         }
-        let is_client = |host: &HostRef| plan.group_of(*host).are_clients;
+        let is_client = |host: &HostId| plan.group_of(*host).are_clients;
         let clients = || plan.host_refs().filter(is_client).take(hosts.len() + 1).count();
         if hosts.len() > 1 && hosts.iter().all(is_client) && hosts.len() == clients() {
             return "all clients".to_string();
         }
         let mut set = hosts.to_vec();
         set.sort();
-        let template = |h: HostRef| plan.group_of(h).template.as_str();
+        let template = |h: HostId| plan.group_of(h).template.as_str();
         let mut names: Vec<String> = Vec::new();
         let mut done: SortedSet<&str> = SortedSet::new();
         for &host in hosts {
@@ -40,9 +40,9 @@ impl Describer<'_> {
                 continue;
             }
             // The hosts of a template are adjacent.
-            let is_member = |it: &HostRef| template(*it) == own;
-            let below = (0..host.0).rev().map(HostRef).take_while(is_member);
-            let above = (host.0..plan.hosts.len() as u32).map(HostRef).take_while(is_member);
+            let is_member = |it: &HostId| template(*it) == own;
+            let below = (0..host.0).rev().map(HostId).take_while(is_member);
+            let above = (host.0..plan.hosts.len() as u32).map(HostId).take_while(is_member);
             if below.chain(above).all(|member| member.index_in(&set).is_some()) {
                 done.insert(own);
                 names.push(own.to_string());
@@ -59,7 +59,7 @@ impl Describer<'_> {
     }
 
     /// Returns the name of `host` in the scenario.
-    pub fn host(&self, host: HostRef) -> &str {
+    pub fn host(&self, host: HostId) -> &str {
         self.plan.name_of(host)
     }
 
@@ -109,12 +109,12 @@ const NAMED_MAX: usize = 4;
 ///
 /// If the list contains every host of a scenario entry, those hosts are shown as the entry's name
 /// template, such as `client-{1..200}`.
-pub fn describe_hosts(plan: &WorldPlan, hosts: &[HostRef]) -> String {
+pub fn describe_hosts(plan: &WorldPlan, hosts: &[HostId]) -> String {
     if hosts.is_empty() { "no hosts".to_string() } else { Describer { plan }.hosts(hosts) }
 }
 
 /// Lists `hosts` by their individual names, truncating a long list.
-pub fn hosts_by_name(plan: &WorldPlan, hosts: &[HostRef]) -> String {
+pub fn hosts_by_name(plan: &WorldPlan, hosts: &[HostId]) -> String {
     let names = Vec::from_iter(hosts.iter().take(NAMED_MAX).map(|&host| plan.name_of(host)));
     match hosts.len() {
         0 => "no hosts".to_string(),

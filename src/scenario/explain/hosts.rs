@@ -4,15 +4,15 @@ use super::amounts::{clock, drawn, signed, size, time};
 use crate::plan::Plan;
 use crate::registry_file::RegistryFile;
 use crate::setup::Cells;
-use crate::types::{GroupRef, HostRef, ParameterOverride};
+use crate::types::{GroupRef, ParameterOverride};
 use crate::world_plan::{Boot, GroupPlan, HostPlan};
 use winstorm_base::SortedMap;
-use winstorm_sim::AdapterSpec;
 use winstorm_sim::disk::DiskParams;
+use winstorm_sim::{AdapterSpec, HostId};
 
 /// Returns the row that describes `host` in the output of `explain`. `text` holds the description
 /// lines that protocols contributed for the host.
-pub fn host_row(plan: &Plan, host: HostRef, text: Vec<String>) -> Cells {
+pub fn host_row(plan: &Plan, host: HostId, text: Vec<String>) -> Cells {
     let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));
     let mut lines = vec![format!("{}, {}", plan.system_of(host), boot(plan, own))];
     if plan.has_random_timer_phase(host) {

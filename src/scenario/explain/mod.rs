@@ -44,7 +44,7 @@ pub fn explain(plan: &Plan) -> String {
     let hosts = plural(plan.host_count(), "host");
     let _ = writeln!(out, "{} of simulated time, {hosts}, seed {}", plan.duration, plan.seed);
     let mut text = ExplainSections::default();
-    plan.plugins().setups().for_each(|setup| setup.explain(plan, &mut text));
+    plan.plugins.setups().for_each(|setup| setup.explain(plan, &mut text));
     let sections = text.before_hosts.iter_mut().chain(&mut text.after_hosts);
     let rows = sections.flat_map(|(_, rows)| rows).chain(text.host_lines.values_mut());
     rows.flatten().for_each(|cell| plan.code_page.decode_escapes(cell));

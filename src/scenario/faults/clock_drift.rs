@@ -19,7 +19,7 @@ pub(super) const CLOCK_DRIFT: Keyword<Fault> = table_keyword(
         let who = builder.describer().target(hosts.as_ref()?);
         let description = format!("the clock of {who} drifts by {}", amounts::ppm(low));
         Some(Fault::for_each_host(hosts?, description, move |host, begins, context| {
-            context.world.clock_drift(host.id(), if begins { low } else { -low }, context.sched);
+            context.world.clock_drift(host, if begins { low } else { -low }, context.sched);
         }))
     },
 );

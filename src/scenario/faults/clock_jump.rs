@@ -13,7 +13,7 @@ pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
         let who = builder.describer().target(hosts.as_ref()?);
         let description = format!("the clock of {who} jumps by {}", amounts::signed(by));
         let fault = Fault::for_each_host(hosts?, description, move |host, begins, context| {
-            context.world.clock_jump(host.id(), if begins { by } else { -by }, context.sched);
+            context.world.clock_jump(host, if begins { by } else { -by }, context.sched);
         });
         Some(fault.instantaneous())
     },

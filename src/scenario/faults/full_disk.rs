@@ -13,7 +13,7 @@ pub(super) const FULL_DISK: Keyword<Fault> = keyword(
         let description = format!("the disk of {} is full", builder.describer().target(&hosts));
         let fault = Fault::for_each_host(hosts.clone(), description, |host, begins, context| {
             if context.hold(host, FULL, 0, begins) {
-                context.world.set_disk_full(host.id(), begins, context.sched);
+                context.world.set_disk_full(host, begins, context.sched);
             }
         });
         builder.warn_no_effect_if(move |builder| unused_disk_warning(&hosts, builder));

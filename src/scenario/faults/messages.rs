@@ -6,8 +6,9 @@ use crate::grammar::{Key, Kind::*, Spec, key, required_key, spec};
 use crate::keyword::{Keyword, table_keyword};
 use crate::language::{MESSAGE_KEYS, POSITION};
 use crate::trigger::{AwaitedEvent, Trigger, ordinal};
-use crate::{AffectedPart, Fault, HostRef, PlanBuilder, Undo, values};
+use crate::{AffectedPart, Fault, PlanBuilder, Undo, values};
 use std::sync::Arc;
+use winstorm_sim::HostId;
 use winstorm_sim::net::{MessageEffect, MessageRule, PacketHeader, RuleEffect};
 
 pub(super) const DROP_MESSAGE: Keyword<Fault> = table_keyword(
@@ -82,7 +83,7 @@ fn fault(
         description: messages,
     });
     let ends = selector.ends.from.iter().chain(&selector.ends.to).flatten();
-    let parts = vec![AffectedPart::Hosts(ends.map(|it| HostRef(it.0)).collect())];
+    let parts = vec![AffectedPart::Hosts(ends.map(|it| HostId(it.0)).collect())];
     let fault = Fault::new(description, move |hit, context| {
         let (kind, kind_of) = (selector.kind, context.state.message_kind.clone());
         let content = move |header: &PacketHeader, payload: &[u8]| {

@@ -24,9 +24,10 @@ use crate::document::{Entry, Item, Table};
 use crate::grammar::Kind::*;
 use crate::grammar::{Kind, Spec, key, required_key, spec};
 use crate::{
-    Describer, Fault, HostRef, HostTarget, Keyword, NODES_HELP, PlanBuilder, Undo, amounts,
-    keyword, off_already, table_keyword, values,
+    Describer, Fault, HostTarget, Keyword, NODES_HELP, PlanBuilder, Undo, amounts, keyword,
+    off_already, table_keyword, values,
 };
+use winstorm_sim::HostId;
 use winstorm_sim::net::{Carrier, RuleEffect};
 
 /// The built-in fault keywords, most common first.

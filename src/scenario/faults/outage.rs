@@ -90,9 +90,9 @@ fn outage(
         _ => PendingWrites::Torn,
     });
     let fault = Fault::new(description, move |hit, context| {
-        hit.hosts.iter().for_each(|host| context.world.set_pending_writes(host.id(), writes));
+        hit.hosts.iter().for_each(|host| context.world.set_pending_writes(*host, writes));
         let undo = stop_hosts(hit, how, context);
-        hit.hosts.iter().for_each(|host| context.world.set_pending_writes(host.id(), None));
+        hit.hosts.iter().for_each(|host| context.world.set_pending_writes(*host, None));
         undo
     });
     let default_duration = (how == StopKind::ShutDown).then_some(REBOOT_TAKES);

@@ -93,7 +93,7 @@ fn impaired(builder: &mut PlanBuilder<'_>, table: &Table, how: Option<Effect>) -
     let parts = Vec::from_iter(scopes.iter().filter_map(|scope| match *scope {
         RuleScope::Link(link) => Some(AffectedPart::Carrier(Carrier::Link(link))),
         RuleScope::Subnet(subnet) => Some(AffectedPart::Subnet(subnet)),
-        RuleScope::Host(host) => Some(AffectedPart::Hosts(vec![HostRef(host.0)])),
+        RuleScope::Host(host) => Some(AffectedPart::Hosts(vec![HostId(host.0)])),
         _ => None,
     }));
     let fault = Fault::new(format!("{subject} on {on} {fate}"), move |hit, context| {

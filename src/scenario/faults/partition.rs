@@ -35,7 +35,7 @@ static SIDES: Spec = spec(
 #[derive(Default)]
 pub(super) struct Side {
     subnets: Vec<SubnetId>,
-    hosts: Vec<HostRef>,
+    hosts: Vec<HostId>,
 }
 
 fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
@@ -90,7 +90,7 @@ impl Side {
         side
     }
 
-    fn has(&self, host: HostRef, builder: &PlanBuilder<'_>) -> bool {
+    fn has(&self, host: HostId, builder: &PlanBuilder<'_>) -> bool {
         let subnet = builder.plan.hosts[host.index()].subnet;
         self.hosts.binary_search(&host).is_ok() || self.subnets.contains(&subnet)
     }

@@ -27,16 +27,16 @@ pub(super) const PAUSE: Keyword<Fault> = keyword(
     },
 );
 
-fn pause_or_resume(host: HostRef, begins: bool, context: &mut ActionContext<'_>) {
+fn pause_or_resume(host: HostId, begins: bool, context: &mut ActionContext<'_>) {
     if !context.hold(host, PAUSED, 0, begins) {
         return;
     }
-    let state = context.world.host(host.id()).state();
+    let state = context.world.host(host).state();
     if !begins {
         context.state.to_pause.remove(&host);
-        context.world.resume(host.id(), context.sched);
+        context.world.resume(host, context.sched);
     } else if matches!(state, HostState::On | HostState::Paused) {
-        context.world.pause(host.id(), context.sched);
+        context.world.pause(host, context.sched);
     } else {
         context.state.to_pause.insert(host);
     }

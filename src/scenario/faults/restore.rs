@@ -23,13 +23,13 @@ pub(super) const RESTORE: Keyword<Fault> = table_keyword(
             }
             let undo = outage::stop_hosts(hit, StopKind::PowerCut, context);
             for host in &hit.hosts {
-                context.world.restore_image(host.id(), taken, context.sched);
+                context.world.restore_image(*host, taken, context.sched);
             }
             undo
         });
         let fault = Fault { hosts: Some(hosts), image_at: Some(taken), ..fault };
         Some(fault.with_no_effect_check(move |hosts, world| {
-            hosts.iter().any(|it| !world.has_image(it.id(), taken)).then_some("not yet imaged")
+            hosts.iter().any(|it| !world.has_image(*it, taken)).then_some("not yet imaged")
         }))
     },
 );

@@ -27,17 +27,16 @@ pub(super) const SERVICE_CRASH: Keyword<Fault> = table_keyword(
         let fault = Fault::for_each_host(hosts, description, move |host, begins, context| {
             if context.hold(host, CRASHED, number, begins) {
                 match begins {
-                    true => context.world.crash_service(host.id(), &name, context.sched),
-                    false => context.world.restart_service(host.id(), &name, context.sched),
+                    true => context.world.crash_service(host, &name, context.sched),
+                    false => context.world.restart_service(host, &name, context.sched),
                 }
             }
         });
         let crashed_service = Some(same.clone());
         let fault = Fault { is_instantaneous: !is_built_in, crashed_service, ..fault };
         Some(fault.with_no_effect_check(move |hosts, world| {
-            let is_stopped = |host: &HostRef| {
-                world.host(host.id()).process_state(&same) == ProgramState::Stopped
-            };
+            let is_stopped =
+                |host: &HostId| world.host(*host).process_state(&same) == ProgramState::Stopped;
             let at_rest = !hosts.is_empty() && hosts.iter().all(is_stopped);
             off_already(hosts, world).or(at_rest.then_some("where the service is not running"))
         }))

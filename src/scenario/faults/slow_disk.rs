@@ -18,7 +18,7 @@ pub(super) const SLOW_DISK: Keyword<Fault> = table_keyword(
         let fault =
             Fault::for_each_host(hosts.clone(), description, move |host, begins, context| {
                 context.hold(host, SLOW, factor, begins);
-                if let Some(server) = context.world.host(host.id()).hardware() {
+                if let Some(server) = context.world.host(host).hardware() {
                     server.disk().set_slow(context.held(host, SLOW).next_back().unwrap_or(1));
                 }
             });

@@ -38,7 +38,7 @@ pub(super) const SLOW_HOST: Keyword<Fault> = table_keyword(
             hit.for_each_host(context, move |host, begins, context| {
                 context.hold(host, SLOW, factor, begins);
                 let largest = context.held(host, SLOW).next_back();
-                context.world.set_cpu_slowdown(host.id(), largest.unwrap_or(1));
+                context.world.set_cpu_slowdown(host, largest.unwrap_or(1));
             })
         });
         Some(Fault { hosts: Some(hosts), ..fault })

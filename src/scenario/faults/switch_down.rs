@@ -27,7 +27,7 @@ pub(super) const SWITCH_DOWN: Keyword<Fault> = keyword(
             builder.report_error(entry.node.span, "expected at least one switch");
         }
         let subnets = (0..builder.plan.subnets.len() as u32).map(SubnetId).collect();
-        let parts = vec![AffectedPart::Hosts(hosts.iter().map(|it| HostRef(it.0)).collect())];
+        let parts = vec![AffectedPart::Hosts(hosts.iter().map(|it| HostId(it.0)).collect())];
         let from = SideMembers { hosts, ..SideMembers::default() };
         let to = SideMembers { subnets, ..SideMembers::default() };
         let effect = RuleEffect::Partition { from, to, both_ways: true };

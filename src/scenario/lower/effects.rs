@@ -6,9 +6,9 @@ use super::plan_builder::NoEffectReason;
 use crate::diagnose::Diagnostic;
 use crate::document::Item;
 use crate::facts::{Boots, Moves};
-use crate::types::HostRef;
 use crate::world_plan::Boot;
 use winstorm_base::SortedMap;
+use winstorm_sim::HostId;
 use winstorm_sim::net::LinkId;
 
 impl PlanBuilder<'_> {
@@ -25,7 +25,7 @@ impl PlanBuilder<'_> {
 
     /// Warns that the current step has no effect if the hosts that perform it are all off for the
     /// whole run. `by` lists those hosts.
-    pub(super) fn warn_if_never_on(&mut self, by: Vec<HostRef>) {
+    pub(super) fn warn_if_never_on(&mut self, by: Vec<HostId>) {
         self.warn_no_effect_if(move |builder| {
             let name = builder.plan.name_of(*by.first()?);
             let message = format!("this step has no effect: `{name}` is never powered on");
@@ -43,7 +43,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Returns whether `host` is off for the whole run.
-    pub fn never_runs(&self, host: HostRef) -> bool {
+    pub fn never_runs(&self, host: HostId) -> bool {
         let mut boots = self.plan.facts::<Boots>();
         self.plan.hosts[host.index()].boot == Boot::Off
             && !boots.any(|(_, boots)| boots.0.contains(&host))

@@ -5,11 +5,11 @@ use super::PlanBuilder;
 use crate::diagnose::Diagnostic;
 use crate::document::{Span, Table};
 use crate::failure_domain::FailureDomainKind;
-use crate::types::HostRef;
+use winstorm_sim::HostId;
 
 impl PlanBuilder<'_> {
     /// Adds `host` to the failure domains that its entry `table` names.
-    pub(super) fn join_failure_domains(&mut self, host: HostRef, table: &Table) {
+    pub(super) fn join_failure_domains(&mut self, host: HostId, table: &Table) {
         for kind in FailureDomainKind::ALL {
             if let Some(name) = table.text(kind.key()) {
                 self.plan.failure_domains.add(kind, name.trim(), host);
@@ -23,7 +23,7 @@ impl PlanBuilder<'_> {
         kind: FailureDomainKind,
         name: &str,
         span: Span,
-    ) -> Option<Vec<HostRef>> {
+    ) -> Option<Vec<HostId>> {
         let (domains, name) = (&self.plan.failure_domains, name.trim());
         if let Some(hosts) = domains.hosts(kind, name) {
             return Some(hosts.clone());

@@ -9,13 +9,14 @@ use crate::document::{Entry, Item, Table, Toml};
 use crate::expand::{ExpandedName, expand, label};
 use crate::language::{CPU_PARAMETERS, DISK_PARAMETERS};
 use crate::plugins::Plugins;
-use crate::types::{GroupRef, HostRef, Span};
+use crate::types::{GroupRef, Span};
 use crate::values;
 use crate::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
 use std::iter::successors;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SortedMap, TimerPhase, sort_by_key};
+use winstorm_sim::HostId;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NameError, NetbiosName, Suffix};
@@ -164,7 +165,7 @@ impl PlanBuilder<'_> {
         let name = NetbiosName::new_in(written, Suffix::SERVER, page);
         let computer = name.as_ref().map_or_else(|_| written.clone(), |name| name.text_in(page));
         let span = || table.span_or("computer", entry.key_span);
-        let host = HostRef(self.plan.hosts.len() as u32);
+        let host = HostId(self.plan.hosts.len() as u32);
         let first_user = *self.hosts_by_computer.or_insert(&computer, host);
         if let Err(error) = name {
             self.refuse_computer_name(span(), &error);
@@ -221,7 +222,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    fn assign_written_addresses(&mut self, table: &Table, hosts: &[HostRef]) {
+    fn assign_written_addresses(&mut self, table: &Table, hosts: &[HostId]) {
         let Some(node) = table.get("address") else { return };
         let addresses = self.addresses_for_hosts(node, hosts.len(), table.get("count").is_some());
         for (host, address) in hosts.iter().map(|host| host.index()).zip(addresses) {
@@ -254,7 +255,7 @@ impl PlanBuilder<'_> {
     /// by its index, the index of its parent, and its hosts, which so far follow the parent.
     ///
     /// All replaced addresses are released first, so that members can swap their addresses.
-    fn readdress_members(&mut self, members: &[(usize, usize, Vec<HostRef>)]) {
+    fn readdress_members(&mut self, members: &[(usize, usize, Vec<HostId>)]) {
         let mut changes = Vec::new();
         for (index, parent, hosts) in members {
             self.check_member(*index, hosts.is_empty());
@@ -289,7 +290,7 @@ impl PlanBuilder<'_> {
 
     /// Moves `hosts` to the subnet of the override `own`, and releases the addresses that the
     /// override replaces. `kept` names the subnets of the additional adapters that do not change.
-    fn release_addresses(&mut self, own: &Table, merged: &Entry, hosts: &[HostRef], kept: &[&str]) {
+    fn release_addresses(&mut self, own: &Table, merged: &Entry, hosts: &[HostId], kept: &[&str]) {
         let subnet = self.primary_subnet(own);
         let kept = Vec::from_iter(kept.iter().filter_map(|name| self.subnet_named(name)));
         let is_replaced = own.get("address").is_some() || self.is_leased(merged.node.keys());
@@ -367,10 +368,10 @@ impl PlanBuilder<'_> {
 
     /// Returns the subnet of `host`, and the host as the owner of an address.
     fn owner_of(&self, host: usize) -> (SubnetId, AddressOwner) {
-        (self.plan.hosts[host].subnet, AddressOwner::Host(HostRef(host as u32)))
+        (self.plan.hosts[host].subnet, AddressOwner::Host(HostId(host as u32)))
     }
 
-    fn assign_remaining_addresses(&mut self, templates: &[(&Table, Vec<HostRef>)]) {
+    fn assign_remaining_addresses(&mut self, templates: &[(&Table, Vec<HostId>)]) {
         let pools = |host| self.plugins.setups().flat_map(move |setup| setup.address_pools(host));
         self.address_pools = self.host_entries.iter().flat_map(|entry| pools(entry.own)).collect();
         sort_by_key(&mut self.address_pools, |pool| pool.0);

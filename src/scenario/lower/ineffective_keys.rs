@@ -6,8 +6,8 @@ use crate::diagnose::Diagnostic;
 use crate::document::{Item, Table};
 use crate::expand::overlaps;
 use crate::paths::split_path;
-use crate::types::HostRef;
 use crate::world_plan::{Boot, HostPlan};
+use winstorm_sim::HostId;
 
 impl<'a> PlanBuilder<'a> {
     pub(super) fn warn_ineffective_keys(&mut self) {
@@ -55,7 +55,7 @@ impl<'a> PlanBuilder<'a> {
 
     /// Returns the host groups whose scenario entry is not changed by any variant of the scenario.
     /// Each group is represented by its first host and its entry.
-    pub fn unchanging_hosts(&self) -> Vec<(HostRef, &'a Table)> {
+    pub fn unchanging_hosts(&self) -> Vec<(HostId, &'a Table)> {
         let mut all = self.first_hosts();
         all.retain(|(host, _)| {
             let template = &self.plan.group_of(*host).template;

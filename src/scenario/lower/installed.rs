@@ -6,15 +6,15 @@ use crate::document::{Entry, Table};
 use crate::installed::{InstalledPlan, InstalledService};
 use crate::keyword::KeywordSelector;
 use crate::setup::ReadPass;
-use crate::types::{DurationRange, GroupRef, HostRef};
+use crate::types::{DurationRange, GroupRef};
 use crate::world_plan::{GroupPlan, HostPlan};
-use winstorm_sim::AdapterSpec;
+use winstorm_sim::{AdapterSpec, HostId};
 
 impl PlanBuilder<'_> {
     /// Creates a host to run the services that a router's entry configures, because a simulated
     /// router cannot run services itself. The host has the router's addresses. Returns `None` if
     /// the entry configures no service.
-    fn host_of_router(&mut self, entry: &Entry) -> Option<HostRef> {
+    fn host_of_router(&mut self, entry: &Entry) -> Option<HostId> {
         let table = entry.node.table()?;
         self.plugins
             .keywords(|p| p.keywords.routers)
@@ -27,7 +27,7 @@ impl PlanBuilder<'_> {
         // No host entry defines this group.
         self.group_entries.push(usize::MAX);
         let interface = |&(subnet, address): &_| AdapterSpec { subnet, address, bound: true };
-        let host = HostRef(self.plan.hosts.len() as u32);
+        let host = HostId(self.plan.hosts.len() as u32);
         let group = GroupRef(self.plan.groups.len() as u32 - 1);
         let plan = HostPlan::new(format!("router {}", entry.key), group, subnet, address);
         self.plan.hosts.push(HostPlan { interfaces: more.iter().map(interface).collect(), ..plan });
@@ -57,7 +57,7 @@ impl PlanBuilder<'_> {
         &mut self,
         table: &Table,
         of: KeywordSelector<InstalledService>,
-        hosts: Vec<HostRef>,
+        hosts: Vec<HostId>,
     ) {
         for entry in &table.entries {
             let Some(keyword) = self.find_keyword(entry, of) else { continue };

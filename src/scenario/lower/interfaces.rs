@@ -3,10 +3,9 @@
 use super::{AddressOwner, PlanBuilder};
 use crate::diagnose::Basis;
 use crate::document::{Item, Span, Table, text_node};
-use crate::types::HostRef;
 use crate::values;
 use std::net::Ipv4Addr;
-use winstorm_sim::AdapterSpec;
+use winstorm_sim::{AdapterSpec, HostId};
 
 /// The maximum number of additional network adapters per host. No computer of the simulated era had
 /// slots for this many.
@@ -23,7 +22,7 @@ impl PlanBuilder<'_> {
     pub(super) fn interfaces(
         &mut self,
         table: &Table,
-        hosts: &[HostRef],
+        hosts: &[HostId],
         given: bool,
         kept: &[&str],
     ) {
@@ -45,7 +44,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    fn interface(&mut self, hosts: &[HostRef], name: &str, span: Span, address: Option<&Item>) {
+    fn interface(&mut self, hosts: &[HostId], name: &str, span: Span, address: Option<&Item>) {
         let Some(subnet) = self.subnet(&text_node(name, span)) else { return };
         let start = address.and_then(|node| node.parse(values::address));
         for (n, host) in hosts.iter().map(|host| host.index()).enumerate() {
@@ -56,7 +55,7 @@ impl PlanBuilder<'_> {
                 self.report_error(span, message);
                 return;
             }
-            let owner = AddressOwner::Host(HostRef(host as u32));
+            let owner = AddressOwner::Host(HostId(host as u32));
             let found = match (address, start) {
                 (Some(node), Some(start)) => {
                     let address = Ipv4Addr::from_bits(start.to_bits().saturating_add(n as u32));

@@ -57,6 +57,7 @@ pub(crate) fn lower(
     read_file: &ReadFile<'_>,
 ) -> Plan {
     let mut plan = Plan {
+        plugins: plugins.clone(),
         title: root.text("title").unwrap_or_default().to_string(),
         opening_comment,
         // An invalid duration has already been reported. Use the maximum, so that no time is also
@@ -70,7 +71,6 @@ pub(crate) fn lower(
     };
     // Structural validation reports an unknown code page.
     plan.code_page = crate::check::code_page(root).unwrap_or_default();
-    plan.parts.of_mut().push(plugins.clone());
     if let Some(span) = root.key_span(crate::include::INCLUDE) {
         // The loader has removed the key from every file, so an override has set it.
         out.refuse_literal(

@@ -6,10 +6,10 @@ use crate::diagnose::{Basis, Diagnostic, listed, nearest};
 use crate::document::{Item, Span, Table, text_node};
 use crate::expand;
 use crate::target::{HostTarget, Selection};
-use crate::types::HostRef;
 use std::net::Ipv4Addr;
 use winstorm_base::{sort_by_key, sorted_by_key};
 use winstorm_registry::services::netbt;
+use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
 
@@ -64,7 +64,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Reads a fixed set of hosts. A random or dynamic selection is an error.
-    pub fn host_set(&mut self, node: &Item) -> Vec<HostRef> {
+    pub fn host_set(&mut self, node: &Item) -> Vec<HostId> {
         let Some(target) = self.target(node) else { return Vec::new() };
         let message = match target.selection {
             Selection::All => return target.hosts,
@@ -95,7 +95,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Reads the `hosts` key of a workload.
-    pub fn clients_in(&mut self, table: &Table) -> Option<Vec<HostRef>> {
+    pub fn clients_in(&mut self, table: &Table) -> Option<Vec<HostId>> {
         let node = table.get("hosts")?;
         let hosts = self.host_set(node);
         self.plugins.setups().for_each(|setup| setup.check_workload_hosts(self, &hosts, node.span));
@@ -104,7 +104,7 @@ impl PlanBuilder<'_> {
 
     /// Returns the hosts that `text` selects, in plan order. Reports an error and returns `None` if
     /// there are none.
-    pub fn select(&mut self, text: &str, span: Span) -> Option<Vec<HostRef>> {
+    pub fn select(&mut self, text: &str, span: Span) -> Option<Vec<HostId>> {
         let text = text.trim();
         if let Some(&host) = self.hosts_by_name.get(text) {
             return Some(vec![host]);
@@ -112,7 +112,7 @@ impl PlanBuilder<'_> {
         if self.selected > SELECTED_MAX {
             return None; // The selector that exceeded the limit has been reported.
         }
-        let mut found: Vec<HostRef> = if let Some(name) = text.strip_prefix("subnet ") {
+        let mut found: Vec<HostId> = if let Some(name) = text.strip_prefix("subnet ") {
             let subnet = self.subnet(&text_node(name.trim(), span))?;
             self.hosts_by_subnet.get(subnet.index()).cloned().unwrap_or_default()
         } else if let Some((kind, name)) = split_selector(text) {
@@ -126,8 +126,7 @@ impl PlanBuilder<'_> {
             self.count_selected(names.len(), span)?;
             return names.iter().map(|made| self.host(&text_node(&made.name, span))).collect();
         } else if text == "hosts" || text == "clients" {
-            let is_meant =
-                |host: &HostRef| text == "hosts" || self.plan.group_of(*host).are_clients;
+            let is_meant = |host: &HostId| text == "hosts" || self.plan.group_of(*host).are_clients;
             self.plan.host_refs().filter(is_meant).collect()
         } else {
             self.hosts_matching(text)
@@ -143,9 +142,9 @@ impl PlanBuilder<'_> {
     }
 
     /// Returns the hosts whose names match `pattern`, in plan order.
-    fn hosts_matching(&mut self, pattern: &str) -> Vec<HostRef> {
+    fn hosts_matching(&mut self, pattern: &str) -> Vec<HostId> {
         let plan = &self.plan;
-        let is_match = |host: &HostRef| expand::matches(pattern, plan.name_of(*host));
+        let is_match = |host: &HostId| expand::matches(pattern, plan.name_of(*host));
         let scan = || Vec::from_iter(plan.host_refs().filter(is_match));
         self.patterns_matched += 1;
         if self.patterns_matched <= PATTERNS_SCANNED_MAX {
@@ -237,7 +236,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Resolves the name of a single host, or reports an error.
-    pub fn host(&mut self, node: &Item) -> Option<HostRef> {
+    pub fn host(&mut self, node: &Item) -> Option<HostId> {
         let text = node.text()?;
         let found = self.hosts_by_name.get(text).copied();
         let is_set = || {
@@ -255,7 +254,7 @@ impl PlanBuilder<'_> {
 
     /// Reads an address, written literally or as the name of a host or virtual server. Also returns
     /// the host that has it, if any.
-    pub fn address_of(&mut self, node: &Item) -> Option<(Ipv4Addr, Option<HostRef>)> {
+    pub fn address_of(&mut self, node: &Item) -> Option<(Ipv4Addr, Option<HostId>)> {
         let text = node.text()?;
         let server = self.plugins.setups().find_map(|setup| setup.virtual_server(&self.plan, text));
         if let Ok(address) = text.parse::<Ipv4Addr>() {
@@ -276,7 +275,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Returns the first host that has `address` in the plan.
-    fn host_with(&self, address: Ipv4Addr) -> Option<HostRef> {
+    fn host_with(&self, address: Ipv4Addr) -> Option<HostId> {
         let search =
             || self.plan.host_refs().find(|h| self.plan.hosts[h.index()].has_address(address));
         let found = match self.addresses.get(&address) {

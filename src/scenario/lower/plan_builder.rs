@@ -6,11 +6,12 @@ use crate::document::{Entry, Item, Span, Table, Toml};
 use crate::explain::Describer;
 use crate::plan::Plan;
 use crate::plugins::Plugins;
-use crate::types::{FaultRef, HostRef, KbPlan, StepRef};
+use crate::types::{FaultRef, KbPlan, StepRef};
 use crate::values::{self, is_article};
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use winstorm_base::{Digest, SimTime, SortedMap, SortedSet, sorted_by_key};
+use winstorm_sim::HostId;
 
 /// The number of bytes after which a scenario cannot read further files.
 const READ_BYTES_MAX: usize = 256 << 20;
@@ -36,7 +37,7 @@ pub(super) struct HostEntry<'a> {
 #[derive(Clone)]
 pub(crate) enum AddressOwner {
     /// A host, one of whose adapters has the address in the plan.
-    Host(HostRef),
+    Host(HostId),
     /// Any other holder, given by the phrase that names it in errors.
     Other(Box<str>),
 }
@@ -58,17 +59,17 @@ pub struct PlanBuilder<'a> {
     /// The index in the plan of each subnet, router and link, by kind and name.
     pub(super) network_parts: SortedMap<&'static str, NameMap<u32>>,
     /// The hosts by their names in the scenario.
-    pub hosts_by_name: NameMap<HostRef>,
+    pub hosts_by_name: NameMap<HostId>,
     /// The hosts by their NetBIOS computer names, in uppercase.
-    pub hosts_by_computer: NameMap<HostRef>,
+    pub hosts_by_computer: NameMap<HostId>,
     /// The hosts whose primary adapter is on each subnet, once the addresses are assigned.
-    pub(super) hosts_by_subnet: Vec<Vec<HostRef>>,
+    pub(super) hosts_by_subnet: Vec<Vec<HostId>>,
     /// The index of each host group with the name of each of its programs, in lowercase.
     pub(super) program_names: SortedSet<(usize, String)>,
     /// The number of patterns, such as `client-*`, that have been matched against the hosts.
     pub(super) patterns_matched: usize,
     /// The hosts in order of their names. The list is filled only if there are many patterns.
-    pub(super) hosts_in_name_order: Vec<HostRef>,
+    pub(super) hosts_in_name_order: Vec<HostId>,
     /// Whether each link is a dead end. Only the checks of the complete plan use this.
     pub(super) dead_end_links: OnceCell<Vec<bool>>,
     /// The last number that was appended to a label to make it unique, by kind and label.
@@ -92,7 +93,7 @@ pub struct PlanBuilder<'a> {
     pub(super) group_entries: Vec<usize>,
     /// While a key that installs a service is being read, the hosts on which that service will be
     /// installed.
-    pub installing: Vec<HostRef>,
+    pub installing: Vec<HostId>,
     /// The faults by label. A fault that has an error is not in the plan, and maps to `None`.
     pub(super) fault_labels: SortedMap<String, Option<FaultRef>>,
     /// The steps by label. A step that has an error is not in the plan, and maps to `None`.
@@ -178,7 +179,7 @@ impl<'a> PlanBuilder<'a> {
 
     /// Returns the file entry that defines `host`, or `None` if the host is part of a router. For
     /// a member of a template that has its own entry, the template's keys are merged in.
-    pub fn entry_of(&self, host: HostRef) -> Option<&'a Entry> {
+    pub fn entry_of(&self, host: HostId) -> Option<&'a Entry> {
         self.host_entry(self.group_entries[self.plan.hosts[host.index()].group.index()])
     }
 
@@ -188,19 +189,19 @@ impl<'a> PlanBuilder<'a> {
     }
 
     /// Returns the location of the file entry that defines `host`.
-    pub fn span_of(&self, host: HostRef) -> Span {
+    pub fn span_of(&self, host: HostId) -> Span {
         self.entry_of(host).map_or(Span::default(), |entry| entry.key_span)
     }
 
     /// Returns the first host of each host group, together with the scenario table that defines the
     /// group.
-    pub fn first_hosts(&self) -> Vec<(HostRef, &'a Table)> {
+    pub fn first_hosts(&self) -> Vec<(HostId, &'a Table)> {
         let entry = |(host, _)| Some((host, self.entry_of(host)?.node.table()?));
         self.plan.by_group().filter_map(entry).collect()
     }
 
     /// Returns each host entry with the hosts that it expands to.
-    pub(super) fn hosts_by_entry(&self) -> Vec<(&'a Table, Vec<HostRef>)> {
+    pub(super) fn hosts_by_entry(&self) -> Vec<(&'a Table, Vec<HostId>)> {
         let entries = (0..).map_while(|index| self.host_entry(index));
         let mut all = Vec::from_iter(entries.map(|entry| (entry.node.keys(), Vec::new())));
         for (host, own) in self.plan.host_refs().zip(&self.plan.hosts) {

@@ -8,7 +8,7 @@ use super::PlanBuilder;
 use crate::diagnose::{Basis, Diagnostic};
 use crate::document::{Item, Span, Table, Toml};
 use crate::registry_file::RegistryFile;
-use crate::types::{DurationRange, HostRef};
+use crate::types::DurationRange;
 use crate::values;
 use std::sync::Arc;
 use winstorm_base::{Odds, SimDuration, SortedMap};
@@ -17,7 +17,7 @@ use winstorm_registry::{
     reg_file_text,
 };
 use winstorm_sim::shared::Flush;
-use winstorm_sim::{ProgramFile, ProgramSpec, ProgramWrite};
+use winstorm_sim::{HostId, ProgramFile, ProgramSpec, ProgramWrite};
 
 /// The default time that a scenario-defined service takes to start or to stop.
 const STARTS_IN: DurationRange = DurationRange::fixed(SimDuration::from_secs(1));
@@ -191,8 +191,8 @@ impl PlanBuilder<'_> {
     }
 
     /// Reports the first of `hosts` that lacks the scenario-defined service `program`.
-    pub fn require_program(&mut self, hosts: &[HostRef], program: &str, span: Span) {
-        let lacks_it = |host: &&HostRef| {
+    pub fn require_program(&mut self, hosts: &[HostId], program: &str, span: Span) {
+        let lacks_it = |host: &&HostId| {
             let group = self.plan.hosts[host.index()].group.index();
             !self.program_names.contains(&(group, program.to_ascii_lowercase()))
         };
@@ -210,7 +210,7 @@ impl PlanBuilder<'_> {
 
     /// Reports the first of `hosts` that has neither a built-in nor a scenario-defined service
     /// called `name`. Returns `true` if the service is a built-in one.
-    pub(crate) fn require_service(&mut self, hosts: &[HostRef], name: &str, span: Span) -> bool {
+    pub(crate) fn require_service(&mut self, hosts: &[HostId], name: &str, span: Span) -> bool {
         let is_it = |own: &str| own.eq_ignore_ascii_case(name);
         let mut is_built_in = false;
         for &host in hosts {

@@ -7,15 +7,15 @@ use super::PlanBuilder;
 use crate::diagnose::{Diagnostic, nearest};
 use crate::registry_file::{RegistryFile, RegistryOrigin, RegistryValues, service_key};
 use crate::setup::IdleService;
-use crate::types::HostRef;
 use winstorm_registry::services::{
     ADDRESS_KEY, ParameterDiagnostic, ServiceEntry, ServiceKey, StartType, UnreadEntry,
 };
 use winstorm_registry::{KeyPath, Registry, Value};
+use winstorm_sim::HostId;
 
 impl PlanBuilder<'_> {
     /// Returns the values that the registry files of `host` set for `service`.
-    pub fn service_values(&self, host: HostRef, service: &str) -> RegistryValues<'static> {
+    pub fn service_values(&self, host: HostId, service: &str) -> RegistryValues<'static> {
         let (mut registry, key) = (Registry::new(), service_key(service));
         for file in &self.plan.group_of(host).registry {
             registry.apply_where(&file.contents, |at| at.is_within(&key) || key.is_within(at));
@@ -120,7 +120,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Returns the services whose registry settings have no effect on `host`, each with the reason.
-    fn idle_services(&self, host: HostRef) -> Vec<IdleService> {
+    fn idle_services(&self, host: HostId) -> Vec<IdleService> {
         self.plugins.setups().flat_map(|setup| setup.idle_services(&self.plan, host)).collect()
     }
 
@@ -174,10 +174,10 @@ impl PlanBuilder<'_> {
     }
 
     /// Warns about registry values written by a step that have no effect, or a surprising one.
-    pub fn check_edit(&mut self, hosts: &[HostRef], values: &RegistryValues<'_>) {
+    pub fn check_edit(&mut self, hosts: &[HostId], values: &RegistryValues<'_>) {
         let idle = hosts.first().map(|&host| self.idle_services(host)).unwrap_or_default();
         for IdleService { service, why } in idle {
-            let everywhere = |&host: &HostRef| {
+            let everywhere = |&host: &HostId| {
                 self.idle_services(host).iter().any(|idle| idle.service == service)
             };
             if hosts.iter().all(everywhere) {

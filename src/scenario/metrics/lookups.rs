@@ -109,7 +109,7 @@ pub struct Lookup {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FailedLookup {
     /// The host that performed the lookup.
-    pub client: crate::types::HostRef,
+    pub client: winstorm_sim::HostId,
     /// The name that was queried.
     pub name: winstorm_wire::NetbiosName,
     /// The time at which the lookup began.

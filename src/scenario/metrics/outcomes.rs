@@ -220,7 +220,7 @@ pub struct FaultSpan {
     pub hit: String,
     /// The hosts that `hit` describes.
     #[serde(skip)]
-    pub hosts: Vec<crate::types::HostRef>,
+    pub hosts: Vec<winstorm_sim::HostId>,
     /// Whether the fault had no effect; `hit` then gives the reason.
     #[serde(skip)]
     pub had_no_effect: bool,

@@ -47,7 +47,7 @@ pub fn has_server(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
 pub(super) fn hits_server(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {
     // Any candidate of a dynamic target may turn out to be the host that is hit.
     let mut hosts = faults.iter().flat_map(|fault| &fault.what.hosts).flat_map(|all| &all.hosts);
-    let is_hit = hosts.any(|&host| plan.plugins().setups().any(|it| it.serves_names(plan, host)));
+    let is_hit = hosts.any(|&host| plan.plugins.setups().any(|it| it.serves_names(plan, host)));
     (!is_hit).then_some("the fault does not affect a WINS server")
 }
 
@@ -67,5 +67,5 @@ fn has_budget(plan: &Plan, withholds: bool) -> Unmet {
 }
 
 fn name_servers(plan: &Plan) -> usize {
-    plan.plugins().setups().map(|setup| setup.name_server_count(plan)).sum()
+    plan.plugins.setups().map(|setup| setup.name_server_count(plan)).sum()
 }

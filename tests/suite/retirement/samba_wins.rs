@@ -63,7 +63,7 @@ struct ServerProbe<'a> {
 
 impl ServerProbe<'_> {
     fn host(&self, server: &str) -> &Host {
-        self.world.host(self.plan.host(server).expect("a host").id())
+        self.world.host(self.plan.host(server).expect("a host"))
     }
 
     /// Sends a request to a copy of `server`, and returns the TTL and addresses in the response.
@@ -265,7 +265,7 @@ fn a_service_that_is_not_modeled_is_refused_or_marked() {
         (with("w2k3", dhcp) + linux, "Linux DHCP client modeled as NT 4.0"),
     ] {
         let plan = try_load(&text, &[]).unwrap_or_else(|errors| panic!("{errors}"));
-        let all = plan.plugins().iter().flat_map(|it| (it.reporting.assumptions)(&plan));
+        let all = plan.plugins.iter().flat_map(|it| (it.reporting.assumptions)(&plan));
         let mut all = all.filter(|it| !it.hosts.is_empty());
         assert!(all.any(|it| it.reason == caveat), "{caveat}");
     }

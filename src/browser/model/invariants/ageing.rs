@@ -9,7 +9,6 @@ use super::violation::{Invariant, Violation};
 use crate::model::events::BrowserId;
 use crate::model::service::list_as_master;
 use winstorm_base::{NameInterner, SimDuration, SimTime, SortedMap, earliest, sorted_by_key};
-use winstorm_scenario::HostRef;
 use winstorm_sim::{HostId, World};
 use winstorm_wire::NetbiosName;
 
@@ -89,7 +88,7 @@ impl ListAges {
                 name.text(),
                 at.since(received)
             );
-            Invariant::AnnouncedServersStay.violated(at, HostRef(id.0.0), description)
+            Invariant::AnnouncedServersStay.violated(at, HostId(id.0.0), description)
         })
     }
 
@@ -111,7 +110,7 @@ impl ListAges {
                         name.text()
                     );
                     let rule = Invariant::SilentServersGo;
-                    found.push(rule.violated(last.gone_by(), HostRef(id.0.0), description));
+                    found.push(rule.violated(last.gone_by(), HostId(id.0.0), description));
                 }
             }
         }

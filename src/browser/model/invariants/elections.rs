@@ -10,7 +10,8 @@ use crate::model::descriptions::describe_electorate;
 use crate::model::events::Electorate;
 use crate::model::plan::BrowserPlanExt;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_scenario::{HostRef, Plan};
+use winstorm_scenario::Plan;
+use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
 /// The duration after which an election is overdue: twice the time a candidate takes to give up
@@ -39,7 +40,7 @@ struct OpenElection {
     /// The cases in the current round in which a candidate ranked itself above a rival. Maps
     /// `[candidate's name, rival's name]` to the candidate's host. Entries are recorded only once
     /// the election is overdue.
-    outranks: SortedMap<[NetbiosName; 2], HostRef>,
+    outranks: SortedMap<[NetbiosName; 2], HostId>,
     is_reported: bool,
 }
 
@@ -47,7 +48,7 @@ impl OpenElections {
     pub(super) fn on_election_step(
         &mut self,
         at: SimTime,
-        host: HostRef,
+        host: HostId,
         electorate: &Electorate,
         step: ElectionStep,
         plan: &Plan,

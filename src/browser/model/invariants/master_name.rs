@@ -8,9 +8,9 @@ use crate::model::events::{BrowserId, BrowserStatus};
 use crate::model::plan::BrowserPlanExt;
 use crate::{BrowserRole, ElectionStep};
 use winstorm_base::{SimTime, SortedMap};
-use winstorm_scenario::{HostRef, Plan};
-use winstorm_sim::World;
+use winstorm_scenario::Plan;
 use winstorm_sim::net::InterfaceId;
+use winstorm_sim::{HostId, World};
 use winstorm_wire::Suffix;
 
 /// All browsers that have won an election since they started.
@@ -56,7 +56,7 @@ impl PastWinners {
                     "refuses to release {} to {}, the election winner, although it stopped being \
                      master browser at {since}",
                     plan.workgroup_of(loser).with_suffix(Suffix::LOCAL_MASTER),
-                    plan.name_of(HostRef(id.0.0)),
+                    plan.name_of(HostId(id.0.0)),
                 );
                 let violation = Invariant::NameGoesWithRole.violated(at, loser, description);
                 return (since < won).then_some(violation);
@@ -69,14 +69,12 @@ impl PastWinners {
     /// Returns the host whose browser on `interface` gave up the master role, and the time at which
     /// it did so. Returns `None` if there is no such browser, or if another adapter of the same
     /// host may still hold the `<1D>` name.
-    fn stepped_down(&self, interface: InterfaceId) -> Option<(HostRef, SimTime)> {
+    fn stepped_down(&self, interface: InterfaceId) -> Option<(HostId, SimTime)> {
         let (host, since) = self.0.iter().find_map(|(id, tenure)| match *tenure {
             Tenure::SteppedDown(since, on) if on == interface => Some((id.0, since)),
             _ => None,
         })?;
         let mut adapters = self.0.range((host, 0)..=(host, u8::MAX));
-        adapters
-            .all(|it| matches!(it.1, Tenure::SteppedDown(..)))
-            .then_some((HostRef(host.0), since))
+        adapters.all(|it| matches!(it.1, Tenure::SteppedDown(..))).then_some((host, since))
     }
 }

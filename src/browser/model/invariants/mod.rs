@@ -21,8 +21,8 @@ use std::sync::Arc;
 use violation::{Invariant, Violation};
 use winstorm_base::{SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::metrics::ExpectationResult;
-use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
-use winstorm_sim::{HostEvent, HostEventKind, World};
+use winstorm_scenario::{Oracle, OracleSink, Plan};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 
 pub(super) const TITLE: &str = "browser invariants hold";
 
@@ -56,7 +56,7 @@ impl Oracle for BrowserOracle {
             self.masters.paused(host);
             self.ages.forget(host);
         } else if let Some(BrowseRequestEvent::Finished(request, outcome)) = what.protocol_event() {
-            let who = self.plan.name_of(HostRef(host.0));
+            let who = self.plan.name_of(host);
             out.request_completed(*request, &|| {
                 Some(format!("{who} {}", describe_browse_outcome(outcome)))
             });
@@ -92,7 +92,7 @@ impl Oracle for BrowserOracle {
 
 impl BrowserOracle {
     fn on_browser_event(&mut self, at: SimTime, id: BrowserId, event: &EventKind, world: &World) {
-        let (host, plan) = (HostRef(id.0.0), &*self.plan);
+        let (host, plan) = (HostId(id.0.0), &*self.plan);
         self.masters.on_browser_event(at, id, event, plan, world);
         match *event {
             EventKind::Sent(kind, _) => self.sent.add(host, kind, at),

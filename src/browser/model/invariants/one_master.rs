@@ -15,7 +15,7 @@ use crate::model::events::{BrowserId, BrowserStatus, EventKind};
 use crate::model::plan::{BrowserPlanExt, ElectorateFilter};
 use crate::wire::browse::FrameKind;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
-use winstorm_scenario::{ExpectKind, HostRef, Plan};
+use winstorm_scenario::{ExpectKind, Plan};
 use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{HostId, World};
 
@@ -104,7 +104,7 @@ impl RivalMasters {
             _ => kind == FrameKind::LocalMasterAnnouncement && !own.is_domain_master,
         };
         let pair = [id.min(other), id.max(other)];
-        let [name, other_name] = pair.map(|id| plan.listed_as(HostRef(id.0.0)));
+        let [name, other_name] = pair.map(|id| plan.listed_as(HostId(id.0.0)));
         // A browser treats frames that carry its own name as an echo.
         if have_met && name != other_name && !self.reported.contains(&pair) {
             self.met.entry(pair).or_insert(at + SETTLED_AFTER);
@@ -118,7 +118,7 @@ impl RivalMasters {
         for (pair, at) in self.met.extract_if(.., |_, until| *until <= now) {
             self.reported.insert(pair);
             let (hosts, electorate) =
-                (pair.map(|id| HostRef(id.0.0)), &self.masters[&pair[0]].electorate);
+                (pair.map(|id| HostId(id.0.0)), &self.masters[&pair[0]].electorate);
             let wanted = plan.expects.iter().filter(|it| !matches!(it.kind, ExpectKind::Never(_)));
             let mut expected = wanted.flat_map(|expect| expect.condition.facts.of());
             let is_expected = expected.any(|SeveralMasters(filter)| filter.matches(electorate));

@@ -1,7 +1,7 @@
 //! The names of the browser invariants, and the record of a violation.
 
 use winstorm_base::SimTime;
-use winstorm_scenario::HostRef;
+use winstorm_sim::HostId;
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Invariant {
@@ -38,7 +38,7 @@ impl Invariant {
     }
 
     /// Returns a violation of this invariant that the scenario does not expect.
-    pub(super) fn violated(self, at: SimTime, host: HostRef, description: String) -> Violation {
+    pub(super) fn violated(self, at: SimTime, host: HostId, description: String) -> Violation {
         Violation { rule: self, at, host, description, is_expected: false }
     }
 }
@@ -47,7 +47,7 @@ impl Invariant {
 pub(super) struct Violation {
     pub rule: Invariant,
     pub at: SimTime,
-    pub host: HostRef,
+    pub host: HostId,
     /// A description of the host's behaviour, without the host's name.
     pub description: String,
     /// Whether the scenario expects the violation, which is then counted but does not fail the run.

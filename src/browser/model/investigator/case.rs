@@ -15,10 +15,10 @@ use winstorm_registry::services::browser::{
 };
 use winstorm_scenario::metrics::{CauseKind, Origin};
 use winstorm_scenario::{
-    CrashedService, HostRef, HostUnavailable, Inquiry, MissingAddress, Plan, Port, Suspect,
-    Unreachable, known_key,
+    CrashedService, HostUnavailable, Inquiry, MissingAddress, Plan, Port, Suspect, Unreachable,
+    known_key,
 };
-use winstorm_sim::World;
+use winstorm_sim::{HostId, World};
 use winstorm_wire::NetbiosName;
 
 /// The time within which a request or a fetch succeeds or fails with the default timers.
@@ -66,7 +66,7 @@ pub(super) struct History {
 /// The browser of one adapter.
 #[derive(Copy, Clone)]
 pub(super) struct Browser<'a> {
-    pub host: HostRef,
+    pub host: HostId,
     pub adapter: u8,
     pub status: &'a BrowserStatus,
 }
@@ -80,7 +80,7 @@ pub(super) struct Case<'a, 'i> {
     pub plan: &'a Plan,
     pub world: &'a World,
     pub now: SimTime,
-    pub histories: &'i SortedMap<HostRef, History>,
+    pub histories: &'i SortedMap<HostId, History>,
     pub inquiry: &'i mut Inquiry<'a>,
 }
 
@@ -89,7 +89,7 @@ impl<'a, 'i> Case<'a, 'i> {
     #[expect(clippy::unnecessary_wraps, reason = "callers return the result as their own")]
     pub(super) fn report(
         &mut self,
-        host: HostRef,
+        host: HostId,
         kind: CauseKind,
         code: &'static str,
         summary: String,
@@ -99,16 +99,16 @@ impl<'a, 'i> Case<'a, 'i> {
         Some(())
     }
 
-    pub(super) fn name(&self, host: HostRef) -> &'a str {
+    pub(super) fn name(&self, host: HostId) -> &'a str {
         self.plan.name_of(host)
     }
 
-    pub(super) fn history(&self, host: HostRef) -> &'i History {
+    pub(super) fn history(&self, host: HostId) -> &'i History {
         &self.histories[&host]
     }
 
     /// Returns the host that appears in browse lists as `name`.
-    pub(super) fn host_listed_as(&self, name: NetbiosName) -> Option<HostRef> {
+    pub(super) fn host_listed_as(&self, name: NetbiosName) -> Option<HostId> {
         self.plan.browsers().find(|&host| self.plan.listed_as(host).base() == name.base())
     }
 
@@ -117,11 +117,7 @@ impl<'a, 'i> Case<'a, 'i> {
         let world = self.world;
         self.plan.browsers().flat_map(move |host| {
             let status = move |adapter| {
-                Some(Browser {
-                    host,
-                    adapter,
-                    status: browser_status((host.id(), adapter), world)?,
-                })
+                Some(Browser { host, adapter, status: browser_status((host, adapter), world)? })
             };
             (0..=u8::MAX).map_while(status)
         })
@@ -140,7 +136,7 @@ impl<'a, 'i> Case<'a, 'i> {
     }
 
     /// Returns the settings with which a host's browser runs, or else those of the plan.
-    pub(super) fn profile(&self, host: HostRef) -> &'a BrowserProfile {
+    pub(super) fn profile(&self, host: HostId) -> &'a BrowserProfile {
         let planned = || &self.plan.browser_of(host).expect("the host has a browser").config;
         &machine_of(host, self.world).map_or_else(planned, |machine| machine.config()).profile
     }
@@ -148,12 +144,12 @@ impl<'a, 'i> Case<'a, 'i> {
     /// Returns a suspect for a key of a host's `browser` table.
     pub(super) fn key(
         &self,
-        host: HostRef,
+        host: HostId,
         key: &str,
         value: impl Display,
         remedy: impl Display,
     ) -> Suspect {
-        let registry = self.world.host(host.id()).system().map(|system| system.registry());
+        let registry = self.world.host(host).system().map(|system| system.registry());
         let stored = REGISTRY_VALUES.iter().find(|(own, path, name)| {
             *own == key
                 && !self.profile(host).nmbd
@@ -167,21 +163,17 @@ impl<'a, 'i> Case<'a, 'i> {
     }
 
     /// Returns a suspect for an interval that is too long.
-    pub(super) fn interval(&self, host: HostRef, key: &str, value: SimDuration) -> Suspect {
+    pub(super) fn interval(&self, host: HostId, key: &str, value: SimDuration) -> Suspect {
         self.key(host, key, value.to_exact_string(), "1min")
     }
 
-    pub(super) fn maintain_server_list(
-        &self,
-        host: HostRef,
-        remedy: MaintainServerList,
-    ) -> Suspect {
+    pub(super) fn maintain_server_list(&self, host: HostId, remedy: MaintainServerList) -> Suspect {
         let value = self.profile(host).maintain_server_list;
         self.key(host, "maintain_server_list", keyword_of(value), keyword_of(remedy))
     }
 
     /// Reports that a host takes no part in browsing now, if that is so.
-    pub(super) fn absent(&mut self, host: HostRef) -> Option<()> {
+    pub(super) fn absent(&mut self, host: HostId) -> Option<()> {
         let (name, reason) = (self.name(host), netbios_unavailable(host, self.world));
         if reason.is_none() && browser_statuses(host, self.world).next().is_some() {
             return self.self_assigned(host);
@@ -205,7 +197,7 @@ impl<'a, 'i> Case<'a, 'i> {
     }
 
     /// Reports why `host` has a self-assigned address, if that separates it from other browsers.
-    pub(super) fn self_assigned(&mut self, host: HostRef) -> Option<()> {
+    pub(super) fn self_assigned(&mut self, host: HostId) -> Option<()> {
         self.browsers().find(|it| it.host == host && it.status.electorate.is_link_local)?;
         self.browsers().find(|it| !it.status.electorate.is_link_local)?;
         let cause = self.inquiry.ask(&MissingAddress(host))?;
@@ -215,7 +207,7 @@ impl<'a, 'i> Case<'a, 'i> {
     }
 
     /// Reports that a fault has crashed the browser service of `host`, if that is so.
-    pub(super) fn crashed(&mut self, host: HostRef, context: &str) -> Option<()> {
+    pub(super) fn crashed(&mut self, host: HostId, context: &str) -> Option<()> {
         let cause = self.inquiry.ask(&CrashedService::new(host, SERVICE, (self.now, self.now)))?;
         cause.summary.insert_str(0, context);
         Some(())
@@ -225,7 +217,7 @@ impl<'a, 'i> Case<'a, 'i> {
     /// sentence that is put before the answer.
     pub(super) fn unreachable(
         &mut self,
-        from: HostRef,
+        from: HostId,
         to: Browser<'_>,
         port: Port,
         (since, until): (SimTime, SimTime),

@@ -7,8 +7,9 @@ use crate::wire::datagram::PORT;
 use crate::{BrowseFailure, ListKind};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::nbt::model::questions::UnresolvedName;
+use winstorm_scenario::Port;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
-use winstorm_scenario::{HostRef, Port};
+use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The time that a browser's response may take to reach the client.
@@ -21,7 +22,7 @@ impl<'a> Case<'a, '_> {
     /// `shows` or, unless `succeeds`, why it did.
     pub(super) fn browsed(
         &mut self,
-        host: HostRef,
+        host: HostId,
         shows: &[NetbiosName],
         succeeds: bool,
     ) -> Option<()> {
@@ -86,7 +87,7 @@ impl<'a> Case<'a, '_> {
 
     /// Reports that the last list that `client` got from one of `keepers` ended at 64 KB, if that
     /// is so.
-    fn truncated(&mut self, client: HostRef, keepers: &[Browser<'_>]) -> Option<()> {
+    fn truncated(&mut self, client: HostId, keepers: &[Browser<'_>]) -> Option<()> {
         let count = Some(self.history(client).browsed_count).filter(|&it| it >= FULL_RESPONSE)?;
         let mut hosts = [client].into_iter().chain(keepers.iter().map(|it| it.host));
         let host = hosts.find(|&it| !self.profile(it).long_lists)?;

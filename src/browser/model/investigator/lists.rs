@@ -12,7 +12,8 @@ use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::questions::UnresolvedName;
 use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
-use winstorm_scenario::{HostRef, MissingName, Port, Suspect, unavailable_reason};
+use winstorm_scenario::{MissingName, Port, Suspect, unavailable_reason};
+use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 impl<'a> Case<'a, '_> {
@@ -164,7 +165,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports that `host`, which belongs to `own`, has another domain or scope than `other`.
-    fn apart(&mut self, host: HostRef, own: &Electorate, other: Browser<'_>) -> Option<()> {
+    fn apart(&mut self, host: HostId, own: &Electorate, other: Browser<'_>) -> Option<()> {
         let (name, theirs) = (self.name(host), &other.status.electorate);
         if own.group != theirs.group {
             let summary = format!(
@@ -190,7 +191,7 @@ impl<'a> Case<'a, '_> {
     /// Reports that `host`, which has the scope `own`, is in another scope than `other`.
     pub(super) fn other_scope(
         &mut self,
-        host: HostRef,
+        host: HostId,
         own: &ScopeId,
         other: Browser<'_>,
     ) -> Option<()> {

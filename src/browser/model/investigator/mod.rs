@@ -24,15 +24,14 @@ use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::{
-    FailedMetric, HostRef, HostTarget, Inquiry, Investigator, MissingName, Plan, UnexpectedEvent,
-    View,
+    FailedMetric, HostTarget, Inquiry, Investigator, MissingName, Plan, UnexpectedEvent, View,
 };
 use winstorm_sim::net::SubnetId;
-use winstorm_sim::{HostEvent, HostEventKind, StopKind};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, StopKind};
 use winstorm_wire::{NetbiosName, Suffix};
 
 struct BrowserInvestigator {
-    histories: SortedMap<HostRef, History>,
+    histories: SortedMap<HostId, History>,
     /// The servers that conditions look for in the results of browse requests.
     looked_for: SortedSet<NetbiosName>,
 }
@@ -47,7 +46,7 @@ pub(super) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
 
 impl Investigator for BrowserInvestigator {
     fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, _: &View<'_>) {
-        let Some(history) = self.histories.get_mut(&HostRef(host.0)) else { return };
+        let Some(history) = self.histories.get_mut(&host) else { return };
         match (kind.protocol_event(), kind.protocol_event()) {
             (Some(BrowseRequestEvent::Started(_)), _) => history.foreign_domain = None,
             (Some(BrowseRequestEvent::Finished(_, outcome)), _) => {
@@ -182,7 +181,7 @@ impl Case<'_, '_> {
         match gap? {
             (it, (_, None)) => self.no_master(&it.electorate),
             (_, (server, Some(id))) => {
-                let browser = self.browsers().find(|it| (it.host.id(), it.adapter) == id)?;
+                let browser = self.browsers().find(|it| (it.host, it.adapter) == id)?;
                 self.missing(browser, (ListKind::Servers, census.names[server]))
             }
         }

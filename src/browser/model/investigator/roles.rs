@@ -14,7 +14,8 @@ use winstorm_base::{SortedMap, keyword_of};
 use winstorm_netbios::nbt::Role;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{HostRef, Port, Suspect, host_name_at, unavailable_reason};
+use winstorm_scenario::{Port, Suspect, host_name_at, unavailable_reason};
+use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
 impl Case<'_, '_> {
@@ -151,7 +152,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports that a host won its last election but was refused the master's name, if that is so.
-    fn name_refused(&mut self, host: HostRef) -> Option<()> {
+    fn name_refused(&mut self, host: HostId) -> Option<()> {
         let (at, ElectionStep::Refused(by)) = self.history(host).contest? else { return None };
         let summary = format!(
             "{} won the election, but could not register {}<1D> at {at}, because {} holds that \
@@ -160,7 +161,7 @@ impl Case<'_, '_> {
             self.plan.workgroup_of(host).text(),
             host_name_at(self.plan, self.world, by)
         );
-        let holder = self.plan.host_refs().find(|it| self.world.host(it.id()).address() == by);
+        let holder = self.plan.host_refs().find(|it| self.world.host(*it).address() == by);
         let holder = holder.filter(|&it| self.plan.nbt_of(it).is_some_and(|nbt| nbt.local_master));
         let suspect =
             holder.map(|it| Suspect::new(self.inquiry.key_of(it, "nbt.local_master"), true, false));
@@ -168,7 +169,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains why a running host does not act as a browser. `context` precedes the reason.
-    fn non_browser(&mut self, host: HostRef, context: &str) -> Option<()> {
+    fn non_browser(&mut self, host: HostId, context: &str) -> Option<()> {
         let name = self.name(host);
         if self.no_server_service(host, context).or_else(|| self.crashed(host, context)).is_some() {
             Some(())
@@ -186,7 +187,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports that a host does not run the Server service, if that is so.
-    pub(super) fn no_server_service(&mut self, host: HostRef, context: &str) -> Option<()> {
+    pub(super) fn no_server_service(&mut self, host: HostId, context: &str) -> Option<()> {
         self.plan.nbt_of(host).filter(|nbt| nbt.role == Role::Minimal)?;
         let summary = format!(
             "{context}{} does not run the Server service (`nbt.role` is no-sharing), so it neither \
@@ -199,7 +200,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains why a host does not have `role`. `None` stands for the domain master.
-    pub(super) fn lacks_role(&mut self, host: HostRef, role: Option<BrowserRole>) -> Option<()> {
+    pub(super) fn lacks_role(&mut self, host: HostId, role: Option<BrowserRole>) -> Option<()> {
         use BrowserRole::{Backup, Master, NonBrowser, Potential};
         if self.absent(host).is_some() {
             return Some(());
@@ -258,7 +259,7 @@ impl Case<'_, '_> {
     /// Explains why `host` is not the master of its electorate. `context` precedes the reason.
     pub(super) fn not_elected(
         &mut self,
-        host: HostRef,
+        host: HostId,
         electorate: &Electorate,
         context: &str,
     ) -> Option<()> {
@@ -328,7 +329,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains why a host that should not be master is one.
-    pub(super) fn is_master(&mut self, host: HostRef) -> Option<()> {
+    pub(super) fn is_master(&mut self, host: HostId) -> Option<()> {
         let status = browser_statuses(host, self.world).find(|it| it.is_master())?;
         let rivals = self
             .browsers()
@@ -360,13 +361,13 @@ impl Case<'_, '_> {
     }
 
     /// Explains why `domain` has no domain master browser. `host` is the master that needs one.
-    pub(super) fn no_domain_master(&mut self, host: HostRef, domain: NetbiosName) -> Option<()> {
+    pub(super) fn no_domain_master(&mut self, host: HostId, domain: NetbiosName) -> Option<()> {
         let plan = self.plan;
         let members = || {
             plan.host_refs()
                 .filter(|&it| plan.nbt_of(it).is_some() && plan.workgroup_of(it) == domain)
         };
-        let is_primary = |&it: &HostRef| {
+        let is_primary = |&it: &HostId| {
             plan.browser_of(it).is_some_and(|own| own.role == DomainRole::PrimaryController)
         };
         let vacant = format!(
@@ -403,7 +404,7 @@ impl Case<'_, '_> {
     }
 
     /// Returns a suspect that makes `host` the domain master browser.
-    fn as_domain_master(&self, host: HostRef) -> Option<Suspect> {
+    fn as_domain_master(&self, host: HostId) -> Option<Suspect> {
         if self.profile(host).nmbd {
             return Some(self.key(host, "domain_master", false, true));
         }

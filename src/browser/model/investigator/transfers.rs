@@ -10,7 +10,8 @@ use winstorm_base::SimTime;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::questions::UnresolvedName;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{HostRef, Port, Suspect};
+use winstorm_scenario::{Port, Suspect};
+use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix, name_service};
 
 impl<'a> Case<'a, '_> {
@@ -20,7 +21,7 @@ impl<'a> Case<'a, '_> {
         &mut self,
         master: Browser<'a>,
         hub: Browser<'a>,
-        fetcher: HostRef,
+        fetcher: HostId,
         name: &str,
     ) -> Option<()> {
         let (host, history, profile) =
@@ -131,7 +132,7 @@ impl<'a> Case<'a, '_> {
         self.report(host, Timer, "browser.exchange-not-due", summary, [suspect])
     }
 
-    fn was_primary_at_start(&self, host: HostRef) -> bool {
+    fn was_primary_at_start(&self, host: HostId) -> bool {
         self.plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController)
     }
 
@@ -162,15 +163,15 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Explains why the last fetch of `host` from the browser `from` failed, if it did.
-    pub(super) fn failed_fetch(&mut self, host: HostRef, from: NetbiosName) -> Option<()> {
+    pub(super) fn failed_fetch(&mut self, host: HostId, from: NetbiosName) -> Option<()> {
         let &(at, outcome) = self.history(host).fetches.get(&from)?;
         self.fetch_failure(host, self.host_listed_as(from)?, at, outcome.err()?)
     }
 
     pub(super) fn fetch_failure(
         &mut self,
-        host: HostRef,
-        server: HostRef,
+        host: HostId,
+        server: HostId,
         at: SimTime,
         why: FetchFailure,
     ) -> Option<()> {

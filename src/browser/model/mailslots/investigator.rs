@@ -12,10 +12,8 @@ use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::questions::UnresolvedName;
 use winstorm_netbios::nbt::{NameState, NameUse};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{
-    HostRef, HostUnavailable, Inquiry, Investigator, Port, Suspect, Unreachable, View,
-};
-use winstorm_sim::{HostEvent, HostEventKind};
+use winstorm_scenario::{HostUnavailable, Inquiry, Investigator, Port, Suspect, Unreachable, View};
+use winstorm_sim::{HostEvent, HostEventKind, HostId};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The time after a step within which its datagram is sent, including the name lookup.
@@ -24,17 +22,17 @@ const SENDING: SimDuration = SimDuration::from_secs(30);
 #[derive(Default)]
 pub(super) struct DatagramInvestigator {
     /// The last datagram to each name that a host could not send.
-    unsent: SortedMap<(HostRef, NetbiosName), (SimTime, DatagramNotSent)>,
+    unsent: SortedMap<(HostId, NetbiosName), (SimTime, DatagramNotSent)>,
     /// The time at which each host last booted.
-    boots: SortedMap<HostRef, SimTime>,
+    boots: SortedMap<HostId, SimTime>,
 }
 
 impl Investigator for DatagramInvestigator {
     fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, _: &View<'_>) {
         match (kind, kind.protocol_event()) {
-            (HostEventKind::Up, _) => _ = self.boots.insert(HostRef(host.0), at),
+            (HostEventKind::Up, _) => _ = self.boots.insert(host, at),
             (_, Some(&DatagramEvent::NotSent(to, why))) => {
-                self.unsent.insert((HostRef(host.0), to), (at, why));
+                self.unsent.insert((host, to), (at, why));
             }
             _ => {}
         }
@@ -51,12 +49,12 @@ impl DatagramInvestigator {
     fn missing(&self, check: &DatagramCheck, inquiry: &mut Inquiry<'_>) -> Option<()> {
         let view = inquiry.view;
         let has_too_few =
-            |&host: &HostRef| check.within.at_least > Some(check.counted.received_by(host, &view));
+            |&host: &HostId| check.within.at_least > Some(check.counted.received_by(host, &view));
         let receiver = check.hosts.iter().copied().find(has_too_few)?;
         let sent = view.plan.facts().flat_map(|(at, SendsDatagram(hosts, to))| {
             hosts.iter().map(move |&sender| (at, sender, *to))
         });
-        let counts = |&(_, sender, to): &(SimTime, HostRef, NetbiosName)| {
+        let counts = |&(_, sender, to): &(SimTime, HostId, NetbiosName)| {
             view.plan.identity(sender).is_ok_and(|it| check.counted.include(it.computer, to))
         };
         let (mut due, later): (Vec<_>, Vec<_>) =
@@ -82,9 +80,9 @@ impl DatagramInvestigator {
     fn stopped(
         &self,
         at: SimTime,
-        sender: HostRef,
+        sender: HostId,
         to: NetbiosName,
-        receiver: HostRef,
+        receiver: HostId,
         inquiry: &mut Inquiry<'_>,
     ) -> Option<()> {
         let View { plan, world, .. } = inquiry.view;
@@ -116,7 +114,7 @@ impl DatagramInvestigator {
             }
             return Some(());
         }
-        let mut names = world.host(receiver.id()).nbt()?.owned_names();
+        let mut names = world.host(receiver).nbt()?.owned_names();
         let held =
             names.find(|it| it.name == to && matches!(it.state, NameState::Registered { .. }));
         let scope = |host| plan.nbt_of(host).and_then(|nbt| nbt.scope.clone()).unwrap_or_default();
@@ -146,8 +144,7 @@ impl DatagramInvestigator {
             );
             inquiry.stopped(sender, Setting, "datagram.broadcast-only", summary);
         } else {
-            let (address, until) =
-                (world.host(receiver.id()).address(), inquiry.at.min(at + SENDING));
+            let (address, until) = (world.host(receiver).address(), inquiry.at.min(at + SENDING));
             let port = Port::Udp(PORT);
             if inquiry
                 .ask(&Unreachable { from: sender, to: address, port, since: at, until })
@@ -169,8 +166,8 @@ impl DatagramInvestigator {
 }
 
 /// Returns whether `receiver` has an adapter on the subnet of `sender`.
-fn is_near(sender: HostRef, receiver: HostRef, view: &View<'_>) -> bool {
-    let subnet = view.world.host(sender.id()).subnet();
-    view.world.host(receiver.id()).subnet() == subnet
+fn is_near(sender: HostId, receiver: HostId, view: &View<'_>) -> bool {
+    let subnet = view.world.host(sender).subnet();
+    view.world.host(receiver).subnet() == subnet
         || view.plan.hosts[receiver.index()].address_on(subnet).is_some()
 }

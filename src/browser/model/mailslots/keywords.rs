@@ -11,9 +11,10 @@ use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Spec, key, required_key, spec};
 use winstorm_scenario::{
-    Condition, ConditionEvaluation, CountRange, HostRef, Keyword, PerHostCondition, PlanBuilder,
-    Step, View, first_mismatch, table_keyword,
+    Condition, ConditionEvaluation, CountRange, Keyword, PerHostCondition, PlanBuilder, Step, View,
+    first_mismatch, table_keyword,
 };
+use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
 /// The default message length in bytes, roughly that of a logon request.
@@ -99,9 +100,8 @@ pub(super) struct CountedDatagrams {
 
 impl CountedDatagrams {
     /// Returns the number of selected datagrams that `host` has received.
-    pub(super) fn received_by(&self, host: HostRef, view: &View<'_>) -> u64 {
-        let all =
-            view.seen::<DatagramCollector>().map_or(&[][..], |seen| seen.received_by(host.id()));
+    pub(super) fn received_by(&self, host: HostId, view: &View<'_>) -> u64 {
+        let all = view.seen::<DatagramCollector>().map_or(&[][..], |seen| seen.received_by(host));
         all.iter().filter(|(from, to)| self.include(*from, *to)).count() as u64
     }
 
@@ -111,11 +111,11 @@ impl CountedDatagrams {
 }
 
 /// Marks a step with the hosts that send a datagram, and with its destination.
-pub(super) struct SendsDatagram(pub Vec<HostRef>, pub NetbiosName);
+pub(super) struct SendsDatagram(pub Vec<HostId>, pub NetbiosName);
 
 /// The question why a `received_datagrams` condition does not hold.
 pub(super) struct DatagramCheck {
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
     pub counted: CountedDatagrams,
     pub within: CountRange,
 }
@@ -145,7 +145,7 @@ fn send(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let description = format!("{who} {sends} a datagram of {bytes} bytes to {name}");
     let step = Step::at_each(&hosts, description, netbios_unavailable, move |host, context| {
         if netbios_unavailable(host, context.world).is_none() {
-            context.world.with(host.id(), context.sched, |program: &mut MailslotProgram, cx| {
+            context.world.with(host, context.sched, |program: &mut MailslotProgram, cx| {
                 program.send(to, &message, cx);
             });
         }
@@ -173,7 +173,7 @@ fn received(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
         describer.hosts(&hosts),
         within.describe(|n| n.to_string()),
     );
-    let count = move |host: HostRef, view: &View<'_>| counted.received_by(host, view);
+    let count = move |host: HostId, view: &View<'_>| counted.received_by(host, view);
     let all = hosts.clone();
     let found = move |view: &View<'_>| {
         let host = first_mismatch(&all, |host| within.holds(count(host, view)))?;

@@ -68,7 +68,7 @@ impl Setup for MailslotSetup {
         for host in builder.plan.host_refs() {
             let Some(nbt) = builder.plan.nbt_of(host) else { continue };
             let program = MailslotProgram::new(builder.plan.identity(host)?.computer, &nbt.profile);
-            builder.world.add_service(host.id(), Box::new(program));
+            builder.world.add_service(host, Box::new(program));
         }
         Ok(())
     }

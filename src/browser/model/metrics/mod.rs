@@ -29,7 +29,7 @@ use winstorm_scenario::metrics::{
     Caption, Collector, Heading, LaneTone, Metric, Readings, TimeLane,
 };
 use winstorm_scenario::serving::Isolated;
-use winstorm_scenario::{FaultPlan, HostRef, Plan};
+use winstorm_scenario::{FaultPlan, Plan};
 use winstorm_sim::{HostEvent, HostEventKind};
 use winstorm_wire::NetbiosName;
 
@@ -298,7 +298,7 @@ impl BrowserCollector {
         }
         for it in all {
             let terms = it.mastership.terms.iter();
-            let terms = terms.map(|(host, terms)| (self.plan.name_of(HostRef(host.0)), terms));
+            let terms = terms.map(|(host, terms)| (self.plan.name_of(*host), terms));
             out.lanes.extend(master_lane(
                 &name(&it.electorate),
                 terms.clone().map(|(who, terms)| (who, terms.points())),

@@ -7,7 +7,7 @@ use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::Metric;
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::{FaultPlan, HostRef, Plan};
+use winstorm_scenario::{FaultPlan, Plan};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
@@ -38,7 +38,7 @@ pub(in crate::model) struct BrowseRequests {
     open: SortedMap<(HostId, u32), SimTime>,
     /// The result of each host's latest browse request. A successful result contains only the
     /// server names that are also in `looked_for`.
-    pub latest: SortedMap<HostRef, Result<SortedSet<NetbiosName>, BrowseFailure>>,
+    pub latest: SortedMap<HostId, Result<SortedSet<NetbiosName>, BrowseFailure>>,
     times: Distribution,
     ended: u64,
     succeeded: u64,
@@ -62,7 +62,7 @@ impl BrowseRequests {
                     true => SortedSet::new(),
                     false => shown.names().filter(|name| self.looked_for.contains(name)).collect(),
                 });
-                self.latest.insert(HostRef(host.0), kept.map_err(|why| *why));
+                self.latest.insert(host, kept.map_err(|why| *why));
             }
         }
     }

@@ -12,8 +12,8 @@ use std::fmt::Display;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::document::{quoted_key, quoted_list};
 use winstorm_scenario::metrics::{CauseKind, Origin};
-use winstorm_scenario::{HostRef, Inquiry, Suspect, View};
-use winstorm_sim::{HostState, ProgramSpec, World, same_program};
+use winstorm_scenario::{Inquiry, Suspect, View};
+use winstorm_sim::{HostId, HostState, ProgramSpec, World, same_program};
 
 /// An inquiry into one cluster. The methods that explain something return `Some(())` if they have
 /// reported a cause.
@@ -78,7 +78,7 @@ impl<'a, 'i> Case<'a, 'i> {
         name_of(id, self.site, self.world)
     }
 
-    pub(super) fn node_of(&self, host: HostRef) -> Option<NodeId> {
+    pub(super) fn node_of(&self, host: HostId) -> Option<NodeId> {
         self.plan.config.node_ids().find(|&node| self.plan.host(node) == host)
     }
 
@@ -90,11 +90,11 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Returns `true` if the node's host is running.
     pub(super) fn is_on(&self, node: NodeId) -> bool {
-        self.world.host(self.plan.host(node).id()).state() == HostState::On
+        self.world.host(self.plan.host(node)).state() == HostState::On
     }
 
     pub(super) fn is_member(&self, node: NodeId) -> bool {
-        let service = service(self.plan.host(node).id(), self.world);
+        let service = service(self.plan.host(node), self.world);
         self.is_on(node) && service.is_some_and(|it| it.is_member())
     }
 
@@ -104,7 +104,7 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Returns the current configuration of a group.
     pub(super) fn group(&self, group: GroupId) -> GroupConfig {
-        let mut services = self.plan.hosts.iter().filter_map(|it| service(it.id(), self.world));
+        let mut services = self.plan.hosts.iter().filter_map(|it| service(*it, self.world));
         let groups = services.find(|it| it.is_member()).map(|it| it.database().groups());
         let current = groups.into_iter().flatten().find(|it| it.0 == group).map(|it| it.1);
         current.unwrap_or_else(|| self.plan.config.groups[usize::from(group.0)].clone())

@@ -232,7 +232,7 @@ impl Case<'_, '_> {
         let (node, host) = (event.node, self.plan.host(event.node));
         let failed =
             format!("{} could not restore {key} at {} (event 1024)", self.name(node), event.at);
-        let registry = self.world.host(host.id()).system()?.registry();
+        let registry = self.world.host(host).system()?.registry();
         let mut programs = self.inquiry.view.plan.group_of(host).programs.iter();
         if !registry.allows(&key, CALLER.account, Rights::FULL) {
             let summary = format!("{failed}: the key's permissions exclude the cluster service.");
@@ -280,7 +280,7 @@ impl Case<'_, '_> {
         let Some(node) = self.site.owner(config.group) else {
             return self.group_offline(config.group, None);
         };
-        let registry = self.world.host(self.plan.host(node).id()).system()?.registry();
+        let registry = self.world.host(self.plan.host(node)).system()?.registry();
         let keys = self.checkpoints().into_iter().filter(|it| it.0 == id).map(|it| it.2);
         let keys = Vec::from_iter(keys);
         if keys.is_empty() {
@@ -339,8 +339,7 @@ impl Case<'_, '_> {
     fn with_checkpoint(&self, id: ResourceId, key: &KeyPath) -> Option<Suspect> {
         let keys = || self.plan.resource(id).checkpoints.iter().map(String::as_str);
         let exists = |key: &KeyPath| {
-            let mut systems =
-                self.plan.hosts.iter().filter_map(|it| self.world.host(it.id()).system());
+            let mut systems = self.plan.hosts.iter().filter_map(|it| self.world.host(*it).system());
             systems.any(|it| it.registry().exists(key))
         };
         let all = self.checkpoints();

@@ -126,12 +126,8 @@ impl Case<'_, '_> {
             }
             (ResourceKind::NetworkName { name }, None | Some(52)) => {
                 let holder = plan.host_refs().find(|host| {
-                    let mut names = self
-                        .world
-                        .host(host.id())
-                        .nbt()
-                        .into_iter()
-                        .flat_map(|it| it.owned_names());
+                    let mut names =
+                        self.world.host(*host).nbt().into_iter().flat_map(|it| it.owned_names());
                     names.any(|it| {
                         it.name.text() == *name && matches!(it.state, NameState::Registered { .. })
                     })

@@ -52,8 +52,7 @@ impl Case<'_, '_> {
                 return Some(());
             }
             self.passed(owner, "cluster.group-owned", format!("{name} owns {what}"));
-            if service(self.plan.host(owner).id(), self.world)?.resources_of(group).next().is_none()
-            {
+            if service(self.plan.host(owner), self.world)?.resources_of(group).next().is_none() {
                 let summary = format!("The cluster counts {what} as offline: it has no resources.");
                 return self.report(owner, Setting, "cluster.empty-group", summary, []);
             }

@@ -47,7 +47,7 @@ impl Case<'_, '_> {
                 None => self.event(node, "cluster.node-not-started", format!("{name} {is}.")),
             };
         }
-        if self.world.host(host.id()).cluster()?.hung {
+        if self.world.host(host).cluster()?.hung {
             let summary = format!(
                 "A step made the cluster service on {name} hang. Its driver still sends \
                  heartbeats, so no other node takes over (Q257901)."

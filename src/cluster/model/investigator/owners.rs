@@ -105,7 +105,7 @@ impl<'a> Case<'a, '_> {
     /// Reports a resource that counts as online although its service has ended.
     fn unnoticed_crash(&mut self, group: GroupId) -> Option<()> {
         let (owner, profile) = (self.site.owner(group)?, &self.plan.config.profile);
-        let system = self.world.host(self.plan.host(owner).id()).system()?;
+        let system = self.world.host(self.plan.host(owner)).system()?;
         let (id, config) = self.resources().find(|&(id, config)| {
             let has_ended =
                 |name: &str| system.programs().any(|it| it == (name, ProgramState::Stopped));
@@ -140,7 +140,7 @@ impl<'a> Case<'a, '_> {
         if !self.is_member(node) {
             return self.unavailable(node);
         }
-        service(self.plan.host(node).id(), self.world).filter(|it| it.is_paused(node))?;
+        service(self.plan.host(node), self.world).filter(|it| it.is_paused(node))?;
         let (name, what) = (self.name(node), self.group_name(group));
         let summary = format!("{name} does not accept {what}: a step has paused the node.");
         self.event(node, "cluster.node-paused", summary)

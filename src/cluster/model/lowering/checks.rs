@@ -6,9 +6,10 @@ use crate::model::explain::describe_profile;
 use crate::{ClusterVersion, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_registry::KeyPath;
+use winstorm_scenario::PlanBuilder;
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span};
-use winstorm_scenario::{HostRef, PlanBuilder};
+use winstorm_sim::HostId;
 
 /// Reads and validates the quorum setting.
 pub(super) fn read_quorum(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
@@ -286,7 +287,7 @@ fn warn_unused_checkpoints(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     id: ResourceId,
-    hosts: &[HostRef],
+    hosts: &[HostId],
     service: &str,
 ) {
     let checkpoints = &draft.config().resources[usize::from(id.0)].checkpoints;

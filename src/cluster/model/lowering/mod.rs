@@ -34,7 +34,8 @@ use winstorm_base::{SimDuration, SortedMap};
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Entry, Item, Span, Table, text_node};
 use winstorm_scenario::language::DISK_PARAMETERS;
-use winstorm_scenario::{DurationRange, HostRef, PlanBuilder, netbios_uppercase, values};
+use winstorm_scenario::{DurationRange, PlanBuilder, netbios_uppercase, values};
+use winstorm_sim::HostId;
 use winstorm_sim::disk::DiskParams;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -339,12 +340,12 @@ fn node_list(builder: &mut PlanBuilder<'_>, cluster: &ClusterPlan, node: &Item) 
 pub(crate) fn node_of(
     builder: &mut PlanBuilder<'_>,
     cluster: &ClusterPlan,
-    host: HostRef,
+    host: HostId,
     span: Span,
 ) -> Option<NodeId> {
     let place = cluster.hosts.iter().position(|&h| h == host);
     if place.is_none() {
-        let name = |h: &HostRef| builder.plan.hosts[h.index()].name.as_str();
+        let name = |h: &HostId| builder.plan.hosts[h.index()].name.as_str();
         let nodes: Vec<&str> = cluster.hosts.iter().map(name).collect();
         let message = format!("host `{}` is not a node of cluster `{}`", name(&host), cluster.name);
         let diagnostic = Diagnostic::new(span, message);

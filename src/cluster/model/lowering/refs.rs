@@ -14,8 +14,9 @@ use std::sync::Arc;
 use winstorm_scenario::diagnose::{Basis, Diagnostic, listed, nearest};
 use winstorm_scenario::document::{Item, Span, text_node};
 use winstorm_scenario::{
-    DynamicTarget, HostRef, HostTarget, KeywordMatch, PlanBuilder, Reported, Selection,
+    DynamicTarget, HostTarget, KeywordMatch, PlanBuilder, Reported, Selection,
 };
+use winstorm_sim::HostId;
 
 /// The maximum number of names listed in a diagnostic.
 const LISTED: usize = 24;
@@ -163,7 +164,7 @@ pub(crate) fn node_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluste
 }
 
 /// Finds the cluster that has `host` as a node, or reports an error.
-fn node_anywhere(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) -> InCluster<NodeId> {
+fn node_anywhere(builder: &mut PlanBuilder<'_>, host: HostId, span: Span) -> InCluster<NodeId> {
     for (place, cluster) in builder.plan.clusters().iter().enumerate() {
         if let Some(at) = cluster.hosts.iter().position(|h| *h == host) {
             return Some((ClusterRef(place as u32), NodeId(at as u8 + 1)));
@@ -258,7 +259,7 @@ fn owner_target(
     let who = DynamicTarget {
         description: format!("{}the owner of {owned}", if others { &but } else { "" }),
         matches: Box::new(move |host, world| {
-            (owner_now(site, group, world) == Some(host.id())) != others
+            (owner_now(site, group, world) == Some(host)) != others
         }),
         is_settled: Box::new(move |world| is_owned(site, group, world)),
     };

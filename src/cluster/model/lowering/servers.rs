@@ -8,7 +8,8 @@ use winstorm_netbios::wins::model::plan::{ClusteredWins, WinsPlanExt};
 use winstorm_netbios::wins::model::server_config::read_wins_server;
 use winstorm_netbios::wins::model::warnings::warn_unused_partner_settings;
 use winstorm_scenario::document::Table;
-use winstorm_scenario::{HostRef, PlanBuilder, WorldPlan};
+use winstorm_scenario::{PlanBuilder, WorldPlan};
+use winstorm_sim::HostId;
 
 /// Reads the partners, parameters and mappings of each cluster's WINS server.
 pub(crate) fn clustered_servers(builder: &mut PlanBuilder<'_>) {
@@ -79,7 +80,7 @@ pub(crate) fn wins_tables<'a>(builder: &PlanBuilder<'a>) -> Vec<(usize, &'a Tabl
 ///
 /// `text` may be the server's address, a network name in its group, the group's name or the
 /// resource's name. A group or resource name may be prefixed with the cluster's name.
-pub(crate) fn clustered_server(plan: &WorldPlan, text: &str) -> Option<HostRef> {
+pub(crate) fn clustered_server(plan: &WorldPlan, text: &str) -> Option<HostId> {
     let text = text.trim();
     let address = text.parse::<Ipv4Addr>().ok();
     let all = plan.clusters().iter().filter(|cluster| cluster.wins.is_some());

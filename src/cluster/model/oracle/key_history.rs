@@ -118,7 +118,7 @@ impl KeyReader {
 
     fn read(&mut self, view: &HostView<'_>, out: &mut NameEntries) {
         let site = &view.world.clusters()[self.cluster.index()];
-        let Some(node) = site.spec().hosts.iter().position(|&it| it == view.me.id()) else {
+        let Some(node) = site.spec().hosts.iter().position(|&it| it == view.me) else {
             return;
         };
         self.read_registry(node, view, out);

@@ -37,9 +37,9 @@ use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::serving::{BootAborted, is_silent_change};
-use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
+use winstorm_scenario::{Oracle, OracleSink, Plan};
 use winstorm_sim::shared::BusViolation;
-use winstorm_sim::{HostEvent, HostEventKind, HostState, World};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, HostState, World};
 
 /// The maximum number of outages recorded per group.
 const OUTAGES_MAX: usize = 65_536;
@@ -118,7 +118,7 @@ pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
 
 impl Oracle for ClusterOracle {
     fn on_event(&mut self, event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
-        let host = HostRef(event.host.0);
+        let host = event.host;
         let Some((site, node)) = self.nodes[host.index()] else { return };
         if let Some(&ClusterProtocolEvent::Answer { request, error }) = event.kind.protocol_event()
         {
@@ -137,7 +137,7 @@ impl Oracle for ClusterOracle {
         observed.emit_findings(host, out);
     }
 
-    fn settled(&mut self, at: SimTime, _: Option<HostRef>, world: &World, _: &mut dyn OracleSink) {
+    fn settled(&mut self, at: SimTime, _: Option<HostId>, world: &World, _: &mut dyn OracleSink) {
         for site in 0..self.sites.len() {
             if self.sites[site].keys.has_changes() {
                 let (observed, now) = self.site(site, at, world);
@@ -173,7 +173,7 @@ impl Oracle for ClusterOracle {
         Some(describe::cause(event.kind.protocol_event()?, host, config))
     }
 
-    fn shows_registry(&self, host: HostRef) -> bool {
+    fn shows_registry(&self, host: HostId) -> bool {
         self.nodes[host.index()].is_some()
     }
 
@@ -333,7 +333,7 @@ impl ObservedCluster {
         }
     }
 
-    fn emit_findings(&mut self, host: HostRef, out: &mut dyn OracleSink) {
+    fn emit_findings(&mut self, host: HostId, out: &mut dyn OracleSink) {
         for findings in [&mut self.pending_findings, &mut self.keys.pending_findings] {
             for found in findings.iter() {
                 out.emit(host, HostEventKind::from_protocol_event(found));

@@ -14,9 +14,9 @@ use crate::model::{ClusterHost, ClusterSite, ClusterWorld, ClusteredHost};
 use crate::{ClusterObservation, Database, GroupId, NodeId};
 use winstorm_base::keyword_of;
 use winstorm_registry::{KeyPath, RegKey};
+use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
 use winstorm_scenario::serving::is_silent_change;
-use winstorm_scenario::{HostRef, HostView};
 use winstorm_sim::HostEventKind;
 
 const NODES: StateTableHeader =
@@ -32,13 +32,13 @@ pub(in crate::model) fn state(view: &HostView<'_>, out: &mut StateTables) {
 }
 
 fn node_state(view: &HostView<'_>, out: &mut StateTables) {
-    let (world, me) = (view.world, view.me.id());
+    let (world, me) = (view.world, view.me);
     let Some(site) = site_of(view) else { return };
     let Some(node) = service(me, world).filter(|node| node.is_member()) else {
         let is = if service(me, world).is_some() { "not a member" } else { "stopped" };
         return out.row(NODES, &[&is, &"-", &"-", &"-"]);
     };
-    let name = |id: NodeId| site.host(id).map_or("?", |host| view.plan.name_of(HostRef(host.0)));
+    let name = |id: NodeId| site.host(id).map_or("?", |host| view.plan.name_of(host));
     let (members, database) =
         (Vec::from_iter(node.members().iter().map(name)).join(" "), node.database());
     let quorum_owner = node.quorum_owner().map_or("none", name);
@@ -105,7 +105,7 @@ pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &m
     let groups: Vec<GroupId> = match event.protocol_event() {
         Some(&Observed(GroupTaken(id) | GroupGiven(id) | Reloaded(Some(id)))) => vec![id],
         Some(&Observed(Resource { resource: id, .. })) => {
-            let config = service(view.me.id(), view.world).and_then(|node| node.resource(id));
+            let config = service(view.me, view.world).and_then(|node| node.resource(id));
             Vec::from_iter(config.map(|config| config.group))
         }
         _ if is_service_exit(event) => {
@@ -117,7 +117,7 @@ pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &m
     for id in groups {
         // A group that was created during the run has no lane.
         let Some(group) = plan.config.groups.get(usize::from(id.0)) else { continue };
-        let owner = site.owner_host(id).map(|host| view.plan.name_of(HostRef(host.0)));
+        let owner = site.owner_host(id).map(|host| view.plan.name_of(host));
         let (tone, label) = match owner {
             None => (LaneTone::Off, "no owner".into()),
             Some(owner) if group_serves(id, site, view.world) => {
@@ -133,5 +133,5 @@ pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &m
 }
 
 fn site_of<'a>(view: &HostView<'a>) -> Option<&'a ClusterSite> {
-    view.world.clusters().iter().find(|site| site.spec().hosts.contains(&view.me.id()))
+    view.world.clusters().iter().find(|site| site.spec().hosts.contains(&view.me))
 }

@@ -15,8 +15,9 @@ use winstorm_scenario::amounts::clock;
 use winstorm_scenario::document::{quoted, quoted_key, quoted_list};
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::{
-    CrashedService, HostRef, HostUnavailable, Port, Unreachable, host_at, host_name_at,
+    CrashedService, HostUnavailable, Port, Unreachable, host_at, host_name_at,
 };
+use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 
 /// A period that includes all transmissions of a client's attempt to find a server.
@@ -29,7 +30,7 @@ impl Case<'_, '_> {
     pub(super) fn explain_wait(&mut self, wait: &Wait) {
         let (client, who) = (wait.client, self.name(wait.client));
         let subnet = &self.plan.subnets[wait.subnet.index()];
-        let (host, is_over) = (self.world.host(client.id()), wait.until <= self.inquiry.at);
+        let (host, is_over) = (self.world.host(client), wait.until <= self.inquiry.at);
         if let Some(lease) =
             lease_of(host).filter(|it| !is_over && !subnet.prefix.contains(it.address))
         {
@@ -88,18 +89,18 @@ impl Case<'_, '_> {
     }
 
     /// Returns the relay agents on `subnet`, each with its servers.
-    fn relays(&self, subnet: SubnetId) -> Vec<(HostRef, Vec<Ipv4Addr>)> {
+    fn relays(&self, subnet: SubnetId) -> Vec<(HostId, Vec<Ipv4Addr>)> {
         let all = facts::<RelayFact>(self.plan)
             .flat_map(|(hosts, it)| hosts.iter().map(|&host| (host, it.servers.clone())));
         all.filter(|(host, _)| self.is_on(*host, subnet)).collect()
     }
 
-    fn is_on(&self, host: HostRef, subnet: SubnetId) -> bool {
-        self.world.adapters(host.id()).any(|(_, on, _)| on == subnet)
+    fn is_on(&self, host: HostId, subnet: SubnetId) -> bool {
+        self.world.adapters(host).any(|(_, on, _)| on == subnet)
     }
 
     /// Returns the addresses at which `server` may receive requests, the most likely one first.
-    fn addresses_of(&self, server: HostRef) -> Vec<Ipv4Addr> {
+    fn addresses_of(&self, server: HostId) -> Vec<Ipv4Addr> {
         match self.plan.failover_set_of(server).filter(|_| self.service(server).is_clustered) {
             Some(cluster) => cluster.addresses.iter().rev().copied().collect(),
             None => self.plan.hosts[server.index()].adapters().map(|it| it.1).collect(),
@@ -122,7 +123,7 @@ impl Case<'_, '_> {
         let (who, subnet, servers) =
             (self.name(wait.client), &self.plan.subnets[wait.subnet.index()], self.servers());
         let relayed = Vec::from_iter(self.relays(wait.subnet).into_iter().flat_map(|it| it.1));
-        let is_asked = |it: &&HostRef| {
+        let is_asked = |it: &&HostId| {
             self.is_on(**it, wait.subnet)
                 || self.addresses_of(**it).iter().any(|it| relayed.contains(it))
         };
@@ -240,7 +241,7 @@ impl Case<'_, '_> {
         &mut self,
         scope: Scope<'_>,
         wait: &Wait,
-        relay: Option<(HostRef, Ipv4Addr)>,
+        relay: Option<(HostId, Ipv4Addr)>,
     ) -> bool {
         let (client, server, who) = (wait.client, scope.server, self.name(wait.client));
         let has_expired = matches!(wait.loss, Some((_, LossReason::Expired)));
@@ -302,16 +303,16 @@ impl Case<'_, '_> {
     }
 
     /// Reports that a scope of `server` ran out of addresses, and what uses them.
-    pub(super) fn exhausted(&mut self, server: HostRef, subnet: ScopeSubnet) {
+    pub(super) fn exhausted(&mut self, server: HostId, subnet: ScopeSubnet) {
         let scope = self.scope(server, subnet.address).expect("the server has reported this scope");
-        let (config, host) = (scope.config, self.world.host(server.id()));
+        let (config, host) = (scope.config, self.world.host(server));
         let is_reserved = |address| config.reservations.iter().any(|it| it.address == address);
         let (mut users, mut absent, mut bad) = (Vec::new(), 0, 0);
         for (address, lease) in server_of(host).iter().flat_map(|it| it.leases()) {
             match lease.holder.as_ref().and_then(|it| host_of(it.client.as_bytes())) {
                 _ if !subnet.contains(address) || is_reserved(address) => {}
                 None => bad += 1,
-                Some(holder) if self.world.host(holder.id()).address() == address => {
+                Some(holder) if self.world.host(holder).address() == address => {
                     users.push(self.name(holder))
                 }
                 Some(_) => absent += 1,

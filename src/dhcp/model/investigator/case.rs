@@ -9,24 +9,24 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::document::{quoted_key, write_value};
 use winstorm_scenario::metrics::{BlamedSetting, CauseKind, Origin};
-use winstorm_scenario::{HostRef, Inquiry, Plan, host_at};
+use winstorm_scenario::{Inquiry, Plan, host_at};
 use winstorm_sim::net::SubnetId;
-use winstorm_sim::{HostEvent, HostEventKind, World};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 
 #[derive(Default)]
 pub(super) struct History {
     /// The running clients that have no leased address.
-    pub waiting: SortedMap<HostRef, Wait>,
+    pub waiting: SortedMap<HostId, Wait>,
     /// The longest wait that has ended.
     pub longest_wait: Option<Wait>,
     /// The first time that a running client lost its address, as a wait that ends at once.
     pub first_loss: Option<Wait>,
     /// The time at which each client last got a response that confirmed its lease.
-    pub confirmed: SortedMap<HostRef, SimTime>,
+    pub confirmed: SortedMap<HostId, SimTime>,
     /// The first and last time at which each scope of each server had no free address.
-    pub exhausted: SortedMap<(HostRef, ScopeSubnet), (SimTime, SimTime)>,
+    pub exhausted: SortedMap<(HostId, ScopeSubnet), (SimTime, SimTime)>,
     /// The latest DHCPNAK to each client.
-    pub refusals: SortedMap<HostRef, Refused>,
+    pub refusals: SortedMap<HostId, Refused>,
     /// The latest conflict over each address.
     pub conflicts: SortedMap<Ipv4Addr, Conflict>,
 }
@@ -34,7 +34,7 @@ pub(super) struct History {
 /// A period in which a running client has no leased address.
 #[derive(Clone)]
 pub(super) struct Wait {
-    pub client: HostRef,
+    pub client: HostId,
     pub subnet: SubnetId,
     pub since: SimTime,
     /// The end, or [`SimTime::MAX`] if the client is still waiting.
@@ -46,25 +46,25 @@ pub(super) struct Wait {
 }
 
 pub(super) struct Refused {
-    pub server: HostRef,
-    pub client: HostRef,
+    pub server: HostId,
+    pub client: HostId,
     pub address: Ipv4Addr,
     pub reason: Refusal,
 }
 
 /// An address that a server offered although a host was using it.
 pub(super) struct Conflict {
-    pub server: HostRef,
+    pub server: HostId,
     pub address: Ipv4Addr,
     /// The host that was using the address, or `None` for a router.
-    pub user: Option<HostRef>,
+    pub user: Option<HostId>,
     /// The server from which that host had leased the address, if any.
     pub lessor: Option<Ipv4Addr>,
 }
 
 impl History {
     pub(super) fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, world: &World) {
-        let (subnet, host) = (world.host(host).subnet(), HostRef(host.0));
+        let (subnet, host) = (world.host(host).subnet(), host);
         let new = Wait {
             client: host,
             subnet,
@@ -104,14 +104,14 @@ impl History {
             }
             Some(&ServerEvent::InUse { address, .. }) => {
                 let user = host_at(address, world);
-                let lessor = user.and_then(|it| lease_of(world.host(it.id()))).map(|it| it.server);
+                let lessor = user.and_then(|it| lease_of(world.host(it))).map(|it| it.server);
                 self.conflicts.insert(address, Conflict { server: host, address, user, lessor });
             }
             _ => {}
         }
     }
 
-    fn end_wait(&mut self, host: HostRef, until: SimTime) {
+    fn end_wait(&mut self, host: HostId, until: SimTime) {
         let ended = self.waiting.remove(&host).map(|wait| Wait { until, ..wait });
         let both = self.longest_wait.take().into_iter().chain(ended);
         self.longest_wait = both.max_by_key(|wait| wait.until.since(wait.since));
@@ -128,7 +128,7 @@ pub(super) struct Case<'i, 'a> {
 /// A scope of a server.
 #[derive(Copy, Clone)]
 pub(super) struct Scope<'a> {
-    pub server: HostRef,
+    pub server: HostId,
     pub config: &'a ScopeConfig,
     /// The position in the server's `scopes`, counted from 1.
     number: usize,
@@ -142,24 +142,24 @@ impl Scope<'_> {
 }
 
 impl<'a> Case<'_, 'a> {
-    pub(super) fn name(&self, host: HostRef) -> &'a str {
+    pub(super) fn name(&self, host: HostId) -> &'a str {
         self.plan.name_of(host)
     }
 
     /// Returns the service of the DHCP server on `host`, which must have one.
-    pub(super) fn service(&self, host: HostRef) -> &'a ServerService {
-        self.world.host(host.id()).service().expect("a DHCP server")
+    pub(super) fn service(&self, host: HostId) -> &'a ServerService {
+        self.world.host(host).service().expect("a DHCP server")
     }
 
     /// Returns the configuration in effect on a server.
-    pub(super) fn config(&self, server: HostRef) -> &'a DhcpConfig {
-        let running = server_of(self.world.host(server.id()));
+    pub(super) fn config(&self, server: HostId) -> &'a DhcpConfig {
+        let running = server_of(self.world.host(server));
         running.map_or(&self.service(server).config, |it| it.config())
     }
 
     /// Returns the DHCP servers. A clustered server is represented by the node on which it runs, or
     /// else by its first node.
-    pub(super) fn servers(&self) -> Vec<HostRef> {
+    pub(super) fn servers(&self) -> Vec<HostId> {
         let mut all = Vec::from_iter(ServerFact::of(self.plan).flat_map(|it| it.0.iter().copied()));
         all.retain(|&host| {
             let cluster =
@@ -175,12 +175,12 @@ impl<'a> Case<'_, 'a> {
         all
     }
 
-    pub(super) fn is_running(&self, server: HostRef) -> bool {
-        server_of(self.world.host(server.id())).is_some()
+    pub(super) fn is_running(&self, server: HostId) -> bool {
+        server_of(self.world.host(server)).is_some()
     }
 
     /// Returns the scope of `server` whose subnet contains `address`.
-    pub(super) fn scope(&self, server: HostRef, address: Ipv4Addr) -> Option<Scope<'a>> {
+    pub(super) fn scope(&self, server: HostId, address: Ipv4Addr) -> Option<Scope<'a>> {
         let mut scopes = self.config(server).scopes.iter().zip(1..);
         let (config, number) = scopes.find(|(it, _)| it.subnet.contains(address))?;
         Some(Scope { server, config, number })
@@ -192,7 +192,7 @@ impl<'a> Case<'_, 'a> {
     }
 
     /// Returns the path of a key of a host, or of the router whose services `host` runs.
-    pub(super) fn path(&self, host: HostRef, key: &str) -> String {
+    pub(super) fn path(&self, host: HostId, key: &str) -> String {
         match self.name(host).strip_prefix("router ") {
             Some(router) => format!("router.{}.{key}", quoted_key(router)),
             // The nodes of a clustered server share their settings.
@@ -222,7 +222,7 @@ impl<'a> Case<'_, 'a> {
     /// Reports that the setting at `path` is the cause, and suggests the value `wanted`.
     pub(super) fn blame(
         &mut self,
-        host: HostRef,
+        host: HostId,
         code: &'static str,
         summary: String,
         path: String,

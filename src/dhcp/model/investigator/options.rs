@@ -8,9 +8,8 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, keyword_of};
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::{CauseKind, Origin};
-use winstorm_scenario::{
-    HostRef, LeaseOption, MissingAddress, Port, Unreachable, host_at, host_name_at,
-};
+use winstorm_scenario::{LeaseOption, MissingAddress, Port, Unreachable, host_at, host_name_at};
+use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
 
 /// The options that a scenario can set: the code, the key and the meaning.
@@ -28,7 +27,7 @@ impl Case<'_, '_> {
         &mut self,
         &LeaseOption { host, option, ref wanted }: &LeaseOption,
     ) {
-        let Some(lease) = lease_of(self.world.host(host.id())) else {
+        let Some(lease) = lease_of(self.world.host(host)) else {
             self.inquiry.ask(&MissingAddress(host));
             return;
         };
@@ -147,7 +146,7 @@ impl Case<'_, '_> {
     /// describes the two values.
     fn outdated_lease(
         &mut self,
-        host: HostRef,
+        host: HostId,
         lease: &Lease,
         scope: Scope<'_>,
         changed: SimTime,

@@ -14,8 +14,8 @@ use winstorm_base::SimTime;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::document::{quoted, quoted_key, quoted_list, write_value};
 use winstorm_scenario::metrics::{CauseKind, Origin};
-use winstorm_scenario::{HostRef, Inquiry, LeaseOption, Plan, host_name_at};
-use winstorm_sim::World;
+use winstorm_scenario::{Inquiry, LeaseOption, Plan, host_name_at};
+use winstorm_sim::{HostId, World};
 use winstorm_wire::{NetbiosName, Suffix};
 
 pub(super) const SERVERS: &str = "dns.servers";
@@ -31,7 +31,7 @@ pub(super) struct Case<'i, 'a> {
 /// The host that has a name, which is a node if the name belongs to a cluster.
 #[derive(Copy, Clone)]
 pub(super) struct Owner {
-    pub host: HostRef,
+    pub host: HostId,
     /// The address that the name should resolve to.
     pub address: Ipv4Addr,
 }
@@ -73,7 +73,7 @@ pub(super) fn zone_key(index: usize, key: &str) -> String {
 }
 
 impl<'a> Case<'_, 'a> {
-    pub(super) fn name(&self, host: HostRef) -> &'a str {
+    pub(super) fn name(&self, host: HostId) -> &'a str {
         self.plan.name_of(host)
     }
 
@@ -82,31 +82,31 @@ impl<'a> Case<'_, 'a> {
     }
 
     /// Returns the host that has `address` now, or else by the scenario.
-    pub(super) fn host_at(&self, address: Ipv4Addr) -> Option<HostRef> {
+    pub(super) fn host_at(&self, address: Ipv4Addr) -> Option<HostId> {
         winstorm_scenario::host_at(address, self.world).or_else(|| {
             self.plan.host_refs().find(|it| self.plan.hosts[it.index()].has_address(address))
         })
     }
 
-    pub(super) fn resolver(&self, host: HostRef) -> Option<&'a ResolverState> {
-        Some(&self.world.host(host.id()).service::<ResolverService>()?.machine.state)
+    pub(super) fn resolver(&self, host: HostId) -> Option<&'a ResolverState> {
+        Some(&self.world.host(host).service::<ResolverService>()?.machine.state)
     }
 
     /// Returns the DNS server on `host`, which must have one.
-    pub(super) fn server(&self, host: HostRef) -> &'a DnsServer {
-        &self.world.host(host.id()).service::<DnsService>().expect("a DNS server").machine
+    pub(super) fn server(&self, host: HostId) -> &'a DnsServer {
+        &self.world.host(host).service::<DnsService>().expect("a DNS server").machine
     }
 
-    pub(super) fn server_at(&self, address: Ipv4Addr) -> Option<HostRef> {
+    pub(super) fn server_at(&self, address: Ipv4Addr) -> Option<HostId> {
         self.host_at(address).filter(|&host| self.plan.dns_server_of(host).is_some())
     }
 
-    pub(super) fn servers(&self) -> Vec<HostRef> {
+    pub(super) fn servers(&self) -> Vec<HostId> {
         self.plan.dns_servers().map(|(host, _)| host).collect()
     }
 
     /// Returns the index of the zone that holds `name` on `server`, unless the name is forwarded.
-    pub(super) fn zone_of(&self, server: HostRef, name: &DnsName) -> Option<usize> {
+    pub(super) fn zone_of(&self, server: HostId, name: &DnsName) -> Option<usize> {
         match self.server(server).config.authority(name) {
             Authority::Zone(index) => Some(index),
             Authority::Forwarders(_) => None,
@@ -114,7 +114,7 @@ impl<'a> Case<'_, 'a> {
     }
 
     /// Returns a server with a record of `name`, and that record.
-    pub(super) fn find_record(&self, name: &DnsName) -> Option<(HostRef, &'a ZoneData)> {
+    pub(super) fn find_record(&self, name: &DnsName) -> Option<(HostId, &'a ZoneData)> {
         self.servers().into_iter().find_map(|server| {
             let zone = &self.server(server).config.zones[self.zone_of(server, name)?];
             Some((server, zone.records.get(name)?))
@@ -122,7 +122,7 @@ impl<'a> Case<'_, 'a> {
     }
 
     /// Returns a server that has the first label of `name` in its GlobalNames zone.
-    pub(super) fn find_global(&self, name: &DnsName) -> Option<(HostRef, &'a ZoneData)> {
+    pub(super) fn find_global(&self, name: &DnsName) -> Option<(HostId, &'a ZoneData)> {
         let find = |server| {
             Some((server, self.server(server).config.global_names.get(&name.first_label())?))
         };
@@ -130,7 +130,7 @@ impl<'a> Case<'_, 'a> {
     }
 
     /// Returns a server with a record that consists of `label` and any suffix, and its name.
-    pub(super) fn find_label(&self, label: &DnsName) -> Option<(HostRef, &'a DnsName)> {
+    pub(super) fn find_label(&self, label: &DnsName) -> Option<(HostId, &'a DnsName)> {
         self.servers().into_iter().find_map(|server| {
             let mut names = self.server(server).config.zones.iter().flat_map(|zone| {
                 let rest = zone.records.range::<DnsName>(label..).map(|(name, _)| name);
@@ -156,9 +156,9 @@ impl<'a> Case<'_, 'a> {
     pub(super) fn owner(&self, name: &DnsName) -> Option<Owner> {
         let name = self.netbios_name(name)?;
         let computer = name.text_in(self.plan.code_page);
-        let has_name = |it: &HostRef| self.plan.hosts[it.index()].computer == computer;
+        let has_name = |it: &HostId| self.plan.hosts[it.index()].computer == computer;
         if let Some(host) = self.plan.host_refs().find(has_name) {
-            return Some(Owner { host, address: self.world.host(host.id()).address() });
+            return Some(Owner { host, address: self.world.host(host).address() });
         }
         let server = &self.plan.virtual_servers()[self.plan.virtual_server_named(&name)?.index()];
         let address = (server.state_now)(server.id, self.world).address?;
@@ -173,7 +173,7 @@ impl<'a> Case<'_, 'a> {
     /// Returns the time of the latest step so far that changed a zone of `server` and `matches`.
     pub(super) fn changed_at(
         &self,
-        server: HostRef,
+        server: HostId,
         matches: impl Fn(&ZoneChange) -> bool,
     ) -> Option<SimTime> {
         let steps = self.plan.facts::<ZoneChange>().filter(|(at, _)| *at <= self.inquiry.at);
@@ -181,7 +181,7 @@ impl<'a> Case<'_, 'a> {
     }
 
     /// Returns the key of the record of `name` on `server`, whether or not the record exists.
-    pub(super) fn record_key(&self, server: HostRef, name: &DnsName) -> Option<String> {
+    pub(super) fn record_key(&self, server: HostId, name: &DnsName) -> Option<String> {
         let index = self.zone_of(server, name)?;
         let key = |name: &str| zone_key(index, &format!("records.{}", quoted_key(name)));
         let suffix = format!(".{}", self.server(server).config.zones[index].name);
@@ -193,7 +193,7 @@ impl<'a> Case<'_, 'a> {
     }
 
     /// Returns the override that gives `name` a static record with its owner's address.
-    pub(super) fn add_record(&self, server: HostRef, name: &DnsName) -> Option<String> {
+    pub(super) fn add_record(&self, server: HostId, name: &DnsName) -> Option<String> {
         Some(self.set(server, &self.record_key(server, name)?, &self.right_address(name)?))
     }
 
@@ -202,12 +202,12 @@ impl<'a> Case<'_, 'a> {
         Some(quoted(&self.owner(name)?.address.to_string()))
     }
 
-    pub(super) fn is_set(&self, host: HostRef, key: &str) -> bool {
+    pub(super) fn is_set(&self, host: HostId, key: &str) -> bool {
         self.plan.source.get(&self.inquiry.key_of(host, key)).is_some()
     }
 
     /// Returns the override that sets `key` for `host` and the other hosts of its template.
-    pub(super) fn set(&self, host: HostRef, key: &str, value: &str) -> String {
+    pub(super) fn set(&self, host: HostId, key: &str, value: &str) -> String {
         format!("host.{}.{key}={value}", quoted_key(&self.plan.group_of(host).template))
     }
 
@@ -215,7 +215,7 @@ impl<'a> Case<'_, 'a> {
     /// the cause is the option on the DHCP server.
     pub(super) fn blame(
         &mut self,
-        host: HostRef,
+        host: HostId,
         code: &'static str,
         summary: String,
         blame: Blame,
@@ -248,7 +248,7 @@ impl<'a> Case<'_, 'a> {
     }
 
     /// Reports a cause that is an event.
-    pub(super) fn event(&mut self, host: HostRef, code: &'static str, summary: String) {
+    pub(super) fn event(&mut self, host: HostId, code: &'static str, summary: String) {
         self.inquiry.stopped(host, CauseKind::Event, code, summary);
     }
 

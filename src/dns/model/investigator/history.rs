@@ -6,29 +6,28 @@ use crate::{CallerKind, DnsName, DnsServerEvent, DnsStatus, QueryStep, UpdateRef
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_netbios::nbt::model::NbtProtocolEvent;
-use winstorm_scenario::HostRef;
-use winstorm_sim::{DiskWiped, HostEvent};
+use winstorm_sim::{DiskWiped, HostEvent, HostId};
 use winstorm_wire::NetbiosName;
 
 #[derive(Default)]
 pub(super) struct History {
     /// The lookups in progress, by request number and client.
-    open: SortedMap<(u32, HostRef), Attempt>,
+    open: SortedMap<(u32, HostId), Attempt>,
     /// The lookups that finished last, all at the same time. A lookup is investigated at the time
     /// at which it finishes, so earlier ones are not needed.
-    finished: Vec<(HostRef, Attempt)>,
+    finished: Vec<(HostId, Attempt)>,
     /// The server that last responded to each resolver, indexed by host.
     pub responders: Vec<Option<Ipv4Addr>>,
     /// The latest response of each server for each name.
-    pub answers: SortedMap<(HostRef, DnsName), (SimTime, DnsStatus)>,
+    pub answers: SortedMap<(HostId, DnsName), (SimTime, DnsStatus)>,
     /// The result of the latest WINS lookup of each server for each name.
-    pub wins: SortedMap<(HostRef, DnsName), (SimTime, DnsServerEvent)>,
+    pub wins: SortedMap<(HostId, DnsName), (SimTime, DnsServerEvent)>,
     /// The names that each server has ever obtained from WINS.
-    pub found_in_wins: SortedSet<(HostRef, DnsName)>,
+    pub found_in_wins: SortedSet<(HostId, DnsName)>,
     /// The latest dynamic update of each name: its time, the server and the result.
-    pub updates: SortedMap<DnsName, (SimTime, HostRef, Result<(), UpdateRefusal>)>,
+    pub updates: SortedMap<DnsName, (SimTime, HostId, Result<(), UpdateRefusal>)>,
     /// The time at which each host's disk was last wiped.
-    pub wiped: SortedMap<HostRef, SimTime>,
+    pub wiped: SortedMap<HostId, SimTime>,
 }
 
 /// A lookup that went through a resolver.
@@ -55,13 +54,12 @@ impl History {
     }
 
     /// Returns the lookup of `name` that `client` has just finished, if it went through a resolver.
-    pub(super) fn attempt(&self, client: HostRef, name: NetbiosName) -> Option<&Attempt> {
+    pub(super) fn attempt(&self, client: HostId, name: NetbiosName) -> Option<&Attempt> {
         let found = self.finished.iter().rfind(|(host, it)| (*host, it.name) == (client, name));
         found.map(|(_, attempt)| attempt)
     }
 
     pub(super) fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>) {
-        let host = HostRef(host.0);
         if let Some(event) = kind.protocol_event() {
             self.on_resolver_event(at, host, event);
         } else if let Some(&NbtProtocolEvent::Resolved { request, .. }) = kind.protocol_event()
@@ -78,7 +76,7 @@ impl History {
         }
     }
 
-    fn on_resolver_event(&mut self, at: SimTime, host: HostRef, event: &ResolverEvent) {
+    fn on_resolver_event(&mut self, at: SimTime, host: HostId, event: &ResolverEvent) {
         match *event {
             ResolverEvent::Started(request, name, caller) => {
                 let attempt = Attempt { name, caller, started: at, ended: at, queries: Vec::new() };
@@ -100,13 +98,7 @@ impl History {
         }
     }
 
-    fn on_server_event(
-        &mut self,
-        at: SimTime,
-        host: HostRef,
-        name: DnsName,
-        event: DnsServerEvent,
-    ) {
+    fn on_server_event(&mut self, at: SimTime, host: HostId, name: DnsName, event: DnsServerEvent) {
         match event {
             DnsServerEvent::Answered(status) => _ = self.answers.insert((host, name), (at, status)),
             DnsServerEvent::WinsAnswered(_) | DnsServerEvent::WinsSilent => {

@@ -15,11 +15,12 @@ use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::{FailedLookup, HostRef, HostUnavailable, MissingAddress, MissingName};
+use winstorm_scenario::{FailedLookup, HostUnavailable, MissingAddress, MissingName};
+use winstorm_sim::HostId;
 
 /// A lookup under investigation.
 pub(super) struct Lookup<'l> {
-    pub client: HostRef,
+    pub client: HostId,
     pub failed: &'l FailedLookup,
     pub attempt: &'l Attempt,
     pub resolver: &'l ResolverState,
@@ -89,12 +90,12 @@ impl Case<'_, '_> {
     }
 
     /// Reports why `host` is not on the network, if it is not.
-    fn is_unavailable(&mut self, host: HostRef) -> bool {
+    fn is_unavailable(&mut self, host: HostId) -> bool {
         self.inquiry.ask(&HostUnavailable(host)).is_some()
             || self.inquiry.ask(&MissingAddress(host)).is_some()
     }
 
-    fn no_resolver(&mut self, client: HostRef, label: &DnsName) {
+    fn no_resolver(&mut self, client: HostId, label: &DnsName) {
         let Some((server, name)) = self.find_label(label) else { return };
         let (who, holder) = (self.name(client), self.name(server));
         let summary = format!(
@@ -129,7 +130,7 @@ impl Case<'_, '_> {
         {
             return;
         }
-        let subnet = |host: HostRef| self.world.host(host.id()).subnet();
+        let subnet = |host: HostId| self.world.host(host).subnet();
         let neighbor = owner.map(|it| it.host).filter(|&it| subnet(it) == subnet(client));
         let has_zones = !self.servers().is_empty();
         let has_servers = !lookup.resolver.servers().is_empty();
@@ -160,7 +161,7 @@ impl Case<'_, '_> {
         }
         // After a DNS cause, NetBIOS is a second cause only for a client that relies on WINS.
         let relies_on_wins =
-            self.world.host(client.id()).nbt().is_some_and(|it| it.current_server().is_some());
+            self.world.host(client).nbt().is_some_and(|it| it.current_server().is_some());
         if lookup.uses_netbios() && (!is_dns_first || relies_on_wins) {
             self.ask_netbios(lookup);
         } else if !is_dns_first {
@@ -181,7 +182,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains why neither LLMNR nor mDNS found `owner`, if the client can use them.
-    fn link_failure(&mut self, lookup: &Lookup<'_>, owner: HostRef, is_neighbor: bool) {
+    fn link_failure(&mut self, lookup: &Lookup<'_>, owner: HostId, is_neighbor: bool) {
         let (client, who, whom) = (lookup.client, self.name(lookup.client), self.name(owner));
         let asks =
             lookup.sources.iter().any(|it| matches!(it, NameSource::Llmnr | NameSource::Mdns));
@@ -208,7 +209,7 @@ impl Case<'_, '_> {
         &self,
         lookup: &Lookup<'_>,
         query: &Query,
-    ) -> Option<(HostRef, SimTime)> {
+    ) -> Option<(HostId, SimTime)> {
         let (address, since) = match query.step.0 {
             QueryStep::Sent => return None,
             QueryStep::Cached => (self.history.responders[lookup.client.index()]?, SimTime::ZERO),
@@ -267,7 +268,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains why the client did not ask DNS for the name that a server has, or for any name.
-    fn not_queried(&mut self, lookup: &Lookup<'_>, record: Option<(HostRef, &DnsName)>) {
+    fn not_queried(&mut self, lookup: &Lookup<'_>, record: Option<(HostId, &DnsName)>) {
         let (client, who, resolver) = (lookup.client, self.name(lookup.client), lookup.resolver);
         let has =
             record.map_or(String::new(), |(at, name)| format!("; {} has {name}", self.name(at)));
@@ -384,8 +385,8 @@ impl Case<'_, '_> {
     pub(super) fn silent_servers(&mut self, lookup: &Lookup<'_>, query: &Query) {
         let [first, ref others @ ..] = lookup.resolver.servers()[..] else { return };
         self.silent_server(lookup.client, first, &query.name, lookup.period(query));
-        let is_up = |host: HostRef| self.world.host(host.id()).is_up();
-        let can_answer = |&it: &HostRef| is_up(it) && self.zone_of(it, &query.name).is_some();
+        let is_up = |host: HostId| self.world.host(host).is_up();
+        let can_answer = |&it: &HostId| is_up(it) && self.zone_of(it, &query.name).is_some();
         if let Some(down) = self.server_at(first).filter(|&it| others.is_empty() && !is_up(it))
             && let Some(spare) = self.servers().into_iter().find(can_answer)
         {

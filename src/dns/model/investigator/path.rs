@@ -11,8 +11,8 @@ use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_netbios::nbt::model::questions::MissingRecord;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::document::quoted_list;
-use winstorm_scenario::{CrashedService, HostRef, Port, Unreachable};
-use winstorm_sim::Service;
+use winstorm_scenario::{CrashedService, Port, Unreachable};
+use winstorm_sim::{HostId, Service};
 use winstorm_wire::name_service;
 
 /// The number of aliases and forwarders after which a path counts as a loop.
@@ -21,18 +21,18 @@ const HOPS_MAX: usize = 16;
 /// The path of a query through the servers.
 pub(super) struct Trail {
     /// The last server on the path.
-    pub server: HostRef,
+    pub server: HostId,
     /// The name that the last server was asked for, after aliases.
     pub name: DnsName,
     pub end: End,
     /// The server with the first alias on the path, and the name of that alias.
-    pub alias: Option<(HostRef, DnsName)>,
+    pub alias: Option<(HostId, DnsName)>,
     /// The server that answered from its cache, and the time at which the entry expires.
-    pub cached: Option<(HostRef, SimTime)>,
+    pub cached: Option<(HostId, SimTime)>,
     /// The first server whose preferred forwarder did not respond, and that forwarder.
-    pub skipped: Option<(HostRef, Ipv4Addr)>,
+    pub skipped: Option<(HostId, Ipv4Addr)>,
     /// The hops that worked, each with its server, code and description.
-    pub hops: Vec<(HostRef, &'static str, String)>,
+    pub hops: Vec<(HostId, &'static str, String)>,
 }
 
 /// The place where a [`Trail`] ends.
@@ -54,7 +54,7 @@ pub(super) enum End {
 
 impl Case<'_, '_> {
     /// Follows a query for `name` that reached `server` at `since`.
-    pub(super) fn follow(&self, server: HostRef, name: &DnsName, mut since: SimTime) -> Trail {
+    pub(super) fn follow(&self, server: HostId, name: &DnsName, mut since: SimTime) -> Trail {
         let (alias, cached, skipped, hops) = Default::default();
         let (name, end) = (name.clone(), End::Loop);
         let mut trail = Trail { server, name, end, alias, cached, skipped, hops };
@@ -113,7 +113,7 @@ impl Case<'_, '_> {
         all: &[Ipv4Addr],
         name: &DnsName,
         since: SimTime,
-    ) -> Option<HostRef> {
+    ) -> Option<HostId> {
         let answers = all.iter().filter_map(|&address| {
             let host = self.server_at(address)?;
             let &(at, status) = self.history.answers.get(&(host, name.clone()))?;
@@ -126,7 +126,7 @@ impl Case<'_, '_> {
     /// reached. Returns `false` if the server is running and the network has no explanation.
     pub(super) fn unreachable_server(
         &mut self,
-        (from, key): (HostRef, &str),
+        (from, key): (HostId, &str),
         to: Ipv4Addr,
         name: &DnsName,
         (since, until): (SimTime, SimTime),
@@ -148,7 +148,7 @@ impl Case<'_, '_> {
         {
             return true;
         }
-        let machine = self.world.host(host.id());
+        let machine = self.world.host(host);
         let is_running = machine.is_up()
             && machine.service::<DnsService>().is_some_and(|it| it.listens_on(PORT));
         if !is_running {
@@ -164,7 +164,7 @@ impl Case<'_, '_> {
     /// Explains why `client` got no usable response for `name` from the server at `to`.
     pub(super) fn silent_server(
         &mut self,
-        client: HostRef,
+        client: HostId,
         to: Ipv4Addr,
         name: &DnsName,
         period: (SimTime, SimTime),
@@ -213,7 +213,7 @@ impl Case<'_, '_> {
 
     fn silent_forwarder(
         &mut self,
-        server: HostRef,
+        server: HostId,
         to: Ipv4Addr,
         name: &DnsName,
         period: (SimTime, SimTime),
@@ -228,7 +228,7 @@ impl Case<'_, '_> {
     }
 
     /// Returns the key of the forwarders that `server` uses for `name`.
-    pub(super) fn forwarders_key(&self, server: HostRef, name: &DnsName) -> String {
+    pub(super) fn forwarders_key(&self, server: HostId, name: &DnsName) -> String {
         let zones = self.server(server).config.zones.iter().enumerate();
         let zone = zones
             .filter(|(_, it)| name.is_in(&it.name))
@@ -237,7 +237,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains a trail from `first`, a server of `client`, that ends with [`End::NoZone`].
-    pub(super) fn no_zone(&mut self, client: HostRef, first: HostRef, trail: &Trail) {
+    pub(super) fn no_zone(&mut self, client: HostId, first: HostId, trail: &Trail) {
         let &Trail { server, ref name, .. } = trail;
         let (who, domain) = (self.name(server), name.parent().unwrap_or(name.clone()));
         let holder = self.find_record(name).map(|(holder, _)| self.name(holder));
@@ -284,7 +284,7 @@ impl Case<'_, '_> {
     }
 
     /// Returns the index of the zone of `name`, and a sentence that says that it asks WINS.
-    fn describe_wins_lookup(&self, server: HostRef, name: &DnsName) -> (usize, String) {
+    fn describe_wins_lookup(&self, server: HostId, name: &DnsName) -> (usize, String) {
         let index = self.zone_of(server, name).expect("only a zone asks WINS");
         let (zone, who) = (&self.server(server).config.zones[index].name, self.name(server));
         let was_found = self.history.found_in_wins.contains(&(server, name.clone()));
@@ -294,26 +294,26 @@ impl Case<'_, '_> {
     }
 
     /// Reports that a zone depends on WINS for `name`.
-    pub(super) fn used_wins_lookup(&mut self, server: HostRef, name: &DnsName) {
+    pub(super) fn used_wins_lookup(&mut self, server: HostId, name: &DnsName) {
         let (index, summary) = self.describe_wins_lookup(server, name);
         let blame = Blame::key(zone_key(index, "wins")).or(self.add_record(server, name));
         self.blame(server, "dns.wins-lookup", summary, blame);
     }
 
     /// Explains why the zone's latest WINS lookup of `name` returned no address, or a wrong one.
-    pub(super) fn failed_wins_lookup(&mut self, server: HostRef, name: &DnsName) {
+    pub(super) fn failed_wins_lookup(&mut self, server: HostId, name: &DnsName) {
         let (index, context) = self.describe_wins_lookup(server, name);
         let lookup = &self.server(server).config.zones[index].wins;
         let (Some(&to), Some(netbios)) = (lookup.servers.first(), self.netbios_name(name)) else {
             return self.used_wins_lookup(server, name);
         };
-        let is_wins = |host: &HostRef| {
+        let is_wins = |host: &HostId| {
             self.plan.wins_of(*host).is_some() || self.plan.failover_set_of(*host).is_some()
         };
         let hosts = Vec::from_iter(
             lookup.servers.iter().filter_map(|&it| self.host_at(it)).filter(is_wins),
         );
-        let running = hosts.iter().find(|it| self.world.host(it.id()).wins().is_some());
+        let running = hosts.iter().find(|it| self.world.host(**it).wins().is_some());
         let (whom, record) = (self.names_at(&lookup.servers), self.add_record(server, name));
         let Some(&wins) = running.or(hosts.first()) else {
             let summary = format!("{context} It asks {whom}, which is not a WINS server.");

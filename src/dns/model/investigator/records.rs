@@ -13,7 +13,8 @@ use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::document::{quoted, quoted_key, quoted_list, write_value};
 use winstorm_scenario::metrics::CauseKind;
-use winstorm_scenario::{HostRef, Port, Unreachable};
+use winstorm_scenario::{Port, Unreachable};
+use winstorm_sim::HostId;
 
 /// A period that includes the latest attempt of a host that keeps retrying its dynamic update.
 const RETRY_PERIOD: SimDuration = SimDuration::from_mins(6);
@@ -104,7 +105,7 @@ impl Case<'_, '_> {
         } else if is_service {
             let summary = format!("{lacks}, the service record that lists the domain controllers.");
             let controller =
-                self.plan.host_refs().find(|it| self.world.host(it.id()).is_primary_controller());
+                self.plan.host_refs().find(|it| self.world.host(*it).is_primary_controller());
             let wanted = controller.map(|it| quoted(&self.plan.hosts[it.index()].computer));
             self.blame(server, "dns.no-controller-record", summary, Blame::key(key).wanted(wanted));
         } else if !self.wrong_alias(trail) {
@@ -182,7 +183,7 @@ impl Case<'_, '_> {
         let is_registered =
             matches!(record, Some(ZoneData::Registered(all, _)) if all == addresses);
         let is_static = matches!(record, Some(ZoneData::Addresses(all)) if all == addresses);
-        let is_down = owner.is_none_or(|it| !self.world.host(it.host.id()).is_up());
+        let is_down = owner.is_none_or(|it| !self.world.host(it.host).is_up());
         let Some(owner) = owner.filter(|_| !is_down) else {
             let summary = format!(
                 "{has} although its owner is down, because DNS keeps a record when its host stops."
@@ -233,7 +234,7 @@ impl Case<'_, '_> {
 
     /// Explains why the dynamic record of `name` on `from` has not reached `to`. `state` is a
     /// clause that says what `to` has instead.
-    fn not_replicated(&mut self, from: HostRef, to: HostRef, name: &DnsName, state: &str) {
+    fn not_replicated(&mut self, from: HostId, to: HostId, name: &DnsName, state: &str) {
         let index = self.zone_of(to, name).expect("the server has the zone");
         let (source, zone) = (self.name(from), &self.server(to).config.zones[index]);
         let since = self.history.updates.get(name).map_or(SimTime::ZERO, |update| update.0);
@@ -267,7 +268,7 @@ impl Case<'_, '_> {
     }
 
     /// Returns the zones of `server`, with a conditional forwarder for the domain of `name` added.
-    fn with_forwarder(&self, server: HostRef, name: &DnsName) -> Option<String> {
+    fn with_forwarder(&self, server: HostId, name: &DnsName) -> Option<String> {
         let zones = self.plan.source.get(&self.inquiry.key_of(server, "dns_server.zones"))?;
         let mut zones = Vec::from_iter(zones.items().iter().map(write_value));
         zones.push(format!(
@@ -279,7 +280,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports that `server` lost the registered record of `name` with its disk, if it did.
-    fn lost_in_wipe(&mut self, server: HostRef, name: &DnsName, state: &str) -> bool {
+    fn lost_in_wipe(&mut self, server: HostId, name: &DnsName, state: &str) -> bool {
         let updated = self.history.updates.get(name).filter(|update| update.2.is_ok());
         let wiped =
             self.history.wiped.get(&server).filter(|&&at| updated.is_some_and(|it| it.0 < at));
@@ -299,7 +300,7 @@ impl Case<'_, '_> {
     pub(super) fn not_registered(
         &mut self,
         owner: Owner,
-        server: HostRef,
+        server: HostId,
         name: &DnsName,
         state: &str,
     ) {
@@ -358,9 +359,9 @@ impl Case<'_, '_> {
     /// Explains why the update that `host` sends to `to` has had no effect on `server`.
     fn failed_update(
         &mut self,
-        host: HostRef,
+        host: HostId,
         to: Ipv4Addr,
-        server: HostRef,
+        server: HostId,
         name: &DnsName,
         state: &str,
     ) {
@@ -399,7 +400,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports that `server` refused the dynamic update of `name`.
-    pub(super) fn refused_update(&mut self, server: HostRef, name: &DnsName, why: UpdateRefusal) {
+    pub(super) fn refused_update(&mut self, server: HostId, name: &DnsName, why: UpdateRefusal) {
         let summary =
             format!("{} refused the dynamic update of {name}, because {why}.", self.name(server));
         let (code, blame) = match why {
@@ -429,7 +430,7 @@ impl Case<'_, '_> {
         self.blame(server, code, summary, blame);
     }
 
-    fn updates_disabled(&mut self, server: HostRef, name: &DnsName, summary: String) {
+    fn updates_disabled(&mut self, server: HostId, name: &DnsName, summary: String) {
         let key = zone_key(
             self.zone_of(server, name).expect("the server has the zone"),
             "dynamic_update",

@@ -29,10 +29,11 @@ use winstorm_scenario::document::{Span, Table, text_node};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, key};
 use winstorm_scenario::{
-    Describer, EntityKind, ExplainSections, HostRef, IdleService, KeywordMatch, Keywords,
-    MemoryUse, Plan, PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Reporting, Setup,
-    WorldBuilder, WorldPlan, host_row,
+    Describer, EntityKind, ExplainSections, IdleService, KeywordMatch, Keywords, MemoryUse, Plan,
+    PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Reporting, Setup, WorldBuilder, WorldPlan,
+    host_row,
 };
+use winstorm_sim::HostId;
 use winstorm_wire::NameError;
 
 /// The plugin for the functionality that the NetBT client and the WINS server share, such as the
@@ -187,7 +188,7 @@ impl Setup for NameSetup {
         host.is_on("wins") || host.get("wins").is_some_and(|node| node.table().is_some())
     }
 
-    fn read_host(&self, builder: &mut PlanBuilder<'_>, host: HostRef, entry: &Table, number: &str) {
+    fn read_host(&self, builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table, number: &str) {
         let (runs_wins, group) =
             (self.configures_individually(entry), builder.plan.hosts[host.index()].group);
         if runs_wins {
@@ -222,7 +223,7 @@ impl Setup for NameSetup {
         builder: &mut PlanBuilder<'_>,
         text: &str,
         span: Span,
-    ) -> KeywordMatch<Vec<HostRef>> {
+    ) -> KeywordMatch<Vec<HostId>> {
         if SERVERS.contains(&text) {
             let all = builder.plan.host_refs();
             return Some(Ok(all.filter(|&host| builder.plan.own_wins(host).is_some()).collect()));
@@ -235,13 +236,13 @@ impl Setup for NameSetup {
         SERVERS.contains(&text) && matches!(kind, EntityKind::Host | EntityKind::HostComposite)
     }
 
-    fn check_workload_hosts(&self, builder: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) {
+    fn check_workload_hosts(&self, builder: &mut PlanBuilder<'_>, hosts: &[HostId], span: Span) {
         if let Some(&host) = hosts.iter().find(|&&host| !builder.plan.can_resolve_names(host)) {
             needs_netbt(builder, host, span);
         }
     }
 
-    fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
+    fn idle_services(&self, plan: &WorldPlan, host: HostId) -> Vec<IdleService> {
         let mut idle = Vec::new();
         // A cluster node is exempt, because checkpoints carry the values from node to node.
         if plan.own_wins(host).is_none() && plan.failover_set_of(host).is_none() {
@@ -258,7 +259,7 @@ impl Setup for NameSetup {
     fn check_edit(
         &self,
         builder: &mut PlanBuilder<'_>,
-        hosts: &[HostRef],
+        hosts: &[HostId],
         written: &RegistryValues<'_>,
     ) {
         check_client_edit(builder, hosts, written);
@@ -278,7 +279,7 @@ impl Setup for NameSetup {
         plan.wins_servers().count()
     }
 
-    fn process_name(&self, plan: &WorldPlan, host: HostRef) -> Option<&'static str> {
+    fn process_name(&self, plan: &WorldPlan, host: HostId) -> Option<&'static str> {
         plan.server_on(host).map(|_| wins::SERVICE)
     }
 
@@ -286,7 +287,7 @@ impl Setup for NameSetup {
         Some(winstorm_wire::name_service::PORT)
     }
 
-    fn serves_names(&self, plan: &WorldPlan, host: HostRef) -> bool {
+    fn serves_names(&self, plan: &WorldPlan, host: HostId) -> bool {
         plan.server_on(host).is_some()
     }
 
@@ -302,7 +303,7 @@ impl Setup for NameSetup {
         (all.len() > 1).then(|| format!("{{ lookups = {{ {keys} }}, estimated = true }}"))
     }
 
-    fn resolves_for_others(&self, plan: &WorldPlan, host: HostRef) -> bool {
+    fn resolves_for_others(&self, plan: &WorldPlan, host: HostId) -> bool {
         plan.nbt_of(host).is_some_and(|nbt| nbt.profile.proxy)
     }
 
@@ -334,13 +335,13 @@ impl Setup for NameSetup {
         open_ports(builder.world);
         for (first, hosts) in plan.by_group().filter(|it| !plan.runs_program(it.0)) {
             let shared = plan.nbt_of(first).map(shared_client);
-            for (host, own) in (first.0..).map(HostRef).zip(hosts) {
+            for (host, own) in (first.0..).map(HostId).zip(hosts) {
                 let nbt =
                     shared.as_ref().map(|client| plan.identity(host).map(client)).transpose()?;
                 let wins = plan.own_wins(host).map(|wins| wins_install(plan, wins, own.address));
                 let wins = wins.map(|wins| (wins, plan.group_of(host).hardware()));
                 let path = format!("host/{}", own.name);
-                install_names(builder.world, host.id(), &path, nbt, wins, builder.sched);
+                install_names(builder.world, host, &path, nbt, wins, builder.sched);
             }
         }
         Ok(())

@@ -14,9 +14,10 @@ use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::{Setting, set_parameters};
 use winstorm_scenario::{
-    HostProfile, HostRef, KEEPS_OLD_VALUE, ParameterOverride, PlanBuilder, RegistryOrigin,
-    RegistryValues, known_key, netbios_uppercase, values,
+    HostProfile, KEEPS_OLD_VALUE, ParameterOverride, PlanBuilder, RegistryOrigin, RegistryValues,
+    known_key, netbios_uppercase, values,
 };
+use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{ParsedName, ScopeId, Suffix};
 
@@ -80,12 +81,7 @@ pub fn read_domain(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<DomainR
 /// Sets up NetBT for a newly declared host. Unless NetBT is disabled, the host gets the default
 /// client configuration of its Windows version. Also records the user name and any extra names that
 /// the host registers.
-pub(crate) fn new_client(
-    builder: &mut PlanBuilder<'_>,
-    host: HostRef,
-    table: &Table,
-    number: &str,
-) {
+pub(crate) fn new_client(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table, number: &str) {
     if table.switch("nbt") != Some(false) && builder.plan.nbt_of(host).is_none() {
         let fresh = fresh_client(builder.plan.group_of(host).profile, table.text("profile"));
         builder.plan.set_part_of_group(host, fresh);
@@ -110,7 +106,7 @@ pub(crate) fn new_client(
 }
 
 /// Configures the client of a host and of the other hosts in its group.
-pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
     let own = builder.plan.hosts[host.index()].address;
     let runs_wins = builder.plan.own_wins(host).is_some();
     let Some(mut nbt) = builder.plan.nbt_of(host).cloned() else { return };
@@ -203,7 +199,7 @@ fn read_tags(builder: &mut PlanBuilder<'_>, nbt: &NbtPlan, table: &Table) -> Vec
 /// the node type and the servers that the registry sets, if any.
 fn client_from_registry(
     builder: &mut PlanBuilder<'_>,
-    host: HostRef,
+    host: HostId,
     plan: &mut NbtPlan,
     table: &Table,
 ) -> (Option<NodeType>, Vec<Ipv4Addr>) {
@@ -242,7 +238,7 @@ fn client_from_registry(
 /// would reject or ignore.
 pub(crate) fn check_client_edit(
     builder: &mut PlanBuilder<'_>,
-    hosts: &[HostRef],
+    hosts: &[HostId],
     values: &RegistryValues<'_>,
 ) {
     let (origin, written) = (values.origin, &values.registry);
@@ -281,7 +277,7 @@ pub(crate) fn scope_of_name(builder: &mut PlanBuilder<'_>, table: &Table) -> (Sc
 }
 
 /// Reports an error if `host` has no NetBT client.
-pub fn needs_netbt(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) {
+pub fn needs_netbt(builder: &mut PlanBuilder<'_>, host: HostId, span: Span) {
     if builder.plan.nbt_of(host).is_none() {
         let name = builder.plan.hosts[host.index()].name.clone();
         let message = match builder.plan.runs_program(host) {
@@ -293,7 +289,7 @@ pub fn needs_netbt(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) {
 }
 
 /// Resolves the hosts that `node` names, and reports an error for each that has no NetBT client.
-pub fn netbt_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
+pub fn netbt_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostId> {
     let hosts = builder.host_set(node);
     hosts.iter().for_each(|&host| needs_netbt(builder, host, node.span));
     hosts
@@ -303,7 +299,7 @@ pub fn netbt_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
 ///
 /// If the key is absent, returns all clients that can resolve names. If there are no such clients,
 /// returns all servers that can resolve names.
-pub(crate) fn querying_hosts(builder: &mut PlanBuilder<'_>, table: &Table) -> Vec<HostRef> {
+pub(crate) fn querying_hosts(builder: &mut PlanBuilder<'_>, table: &Table) -> Vec<HostId> {
     if let Some(node) = table.get("hosts") {
         return builder.host_set(node);
     }

@@ -18,11 +18,11 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{
-    Amount, CompletedLookup, Condition, ConditionEvaluation, HostRef, Keyword, PerHostCondition,
+    Amount, CompletedLookup, Condition, ConditionEvaluation, Keyword, PerHostCondition,
     PlanBuilder, Tally, View, amounts, first_mismatch, hosts_by_name, keyword, table_keyword,
     values,
 };
-use winstorm_sim::HostEventKind;
+use winstorm_sim::{HostEventKind, HostId};
 use winstorm_wire::NetbiosName;
 
 /// The shortest `window` allowed in a `lookup_success` condition. A minimum is needed because each
@@ -184,8 +184,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let (who, which) =
                 (builder.describer().hosts(&hosts), describe_server(&builder.describer(), server));
             let wanted = builder.plan.server_address(server);
-            let used = |host: HostRef, view: &View<'_>| {
-                view.world.host(host.id()).nbt().and_then(|nbt| nbt.current_server())
+            let used = |host: HostId, view: &View<'_>| {
+                view.world.host(host).nbt().and_then(|nbt| nbt.current_server())
             };
             let concerns = |what: &HostEventKind| match what.protocol_event() {
                 Some(NbtProtocolEvent::ServerSwitched { .. } | NbtProtocolEvent::HasServer(_)) => {
@@ -369,7 +369,7 @@ fn is_power_or_move(event: &HostEventKind) -> bool {
 /// given.
 fn lookup_condition(
     description: String,
-    hosts: Vec<HostRef>,
+    hosts: Vec<HostId>,
     name: Option<NetbiosName>,
     holds: impl Fn(&CompletedLookup<'_>) -> bool + Send + Sync + 'static,
 ) -> Condition {
@@ -377,7 +377,7 @@ fn lookup_condition(
         hosts.clone(),
         Box::new(move |ended| {
             let asked = name.is_none_or(|name| name == ended.name);
-            (asked && HostRef(ended.lookup.client).index_in(&hosts).is_some()).then(|| holds(ended))
+            (asked && HostId(ended.lookup.client).index_in(&hosts).is_some()).then(|| holds(ended))
         }),
     );
     Condition::new(description, Vec::new(), evaluation)
@@ -387,11 +387,11 @@ fn lookup_condition(
 /// the required fraction of the hosts.
 fn per_host_condition(
     description: String,
-    hosts: Vec<HostRef>,
+    hosts: Vec<HostId>,
     at_least: Odds,
     concerns: fn(&HostEventKind) -> bool,
-    holds: impl Fn(HostRef, &View<'_>) -> bool + Copy + Send + Sync + 'static,
-    found: impl Fn(HostRef, &View<'_>) -> String + Send + Sync + 'static,
+    holds: impl Fn(HostId, &View<'_>) -> bool + Copy + Send + Sync + 'static,
+    found: impl Fn(HostId, &View<'_>) -> String + Send + Sync + 'static,
 ) -> Condition {
     let all = hosts.clone();
     let found = Box::new(move |view: &View<'_>| {
@@ -467,9 +467,9 @@ fn answer(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     Some(lookup_condition(description, hosts, Some(name), holds).with_fact(question))
 }
 
-fn describe_missing_names(host: HostRef, view: &View<'_>) -> String {
+fn describe_missing_names(host: HostId, view: &View<'_>) -> String {
     let name = view.plan.name_of(host);
-    let there = view.world.host(host.id());
+    let there = view.world.host(host);
     let Some(nbt) = there.nbt().filter(|_| there.is_running()) else {
         let why = if there.is_running() {
             "has no valid address for its subnet"

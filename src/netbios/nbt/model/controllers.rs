@@ -9,8 +9,8 @@ use crate::nbt::Role;
 use winstorm_scenario::document::Item;
 use winstorm_scenario::grammar::Kind::Ref;
 use winstorm_scenario::grammar::key;
-use winstorm_scenario::{HostRef, Keyword, PlanBuilder, Step, keyword};
-use winstorm_sim::World;
+use winstorm_scenario::{Keyword, PlanBuilder, Step, keyword};
+use winstorm_sim::{HostId, World};
 use winstorm_wire::Suffix;
 
 pub(super) const PROMOTE: Keyword<Step> = keyword(
@@ -32,13 +32,11 @@ pub(super) const PROMOTE: Keyword<Step> = keyword(
             for &other in &others {
                 let reaches =
                     |(_, _, address)| connects(host, address, context.now(), context.world);
-                if is_primary(other, context.world)
-                    && context.world.adapters(other.id()).any(reaches)
-                {
-                    context.world.set_primary_controller(other.id(), false, context.sched);
+                if is_primary(other, context.world) && context.world.adapters(other).any(reaches) {
+                    context.world.set_primary_controller(other, false, context.sched);
                 }
             }
-            context.world.set_primary_controller(host.id(), true, context.sched);
+            context.world.set_primary_controller(host, true, context.sched);
         });
         Some(step.with_fact(NameAssignment { name, group: false, holder: Assignee::Host(host) }))
     },
@@ -56,17 +54,17 @@ pub(super) const DEMOTE: Keyword<Step> = keyword(
                 .or((!is_primary(host, world)).then_some("is already a backup domain controller"))
         };
         Some(Step::at_each(&[host], description, why, |host, context| {
-            context.world.set_primary_controller(host.id(), false, context.sched);
+            context.world.set_primary_controller(host, false, context.sched);
         }))
     },
 );
 
-fn is_primary(host: HostRef, world: &World) -> bool {
-    world.host(host.id()).is_primary_controller()
+fn is_primary(host: HostId, world: &World) -> bool {
+    world.host(host).is_primary_controller()
 }
 
 /// Resolves the host of a step, and reports an error unless it is a domain controller.
-fn controller(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<HostRef> {
+fn controller(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<HostId> {
     let host = builder.host(node)?;
     let role = builder.plan.nbt_of(host).map(|nbt| nbt.role);
     if matches!(role, Some(Role::BackupController | Role::PrimaryController)) {

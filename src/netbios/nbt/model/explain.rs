@@ -5,10 +5,11 @@ use super::possible_holders::LookupTarget;
 use crate::nbt::{NameUse, Role};
 use crate::wins::model::descriptions::describe_server;
 use winstorm_scenario::amounts::plural;
-use winstorm_scenario::{Cells, Describer, HostRef, WorldPlan, changes};
+use winstorm_scenario::{Cells, Describer, WorldPlan, changes};
+use winstorm_sim::HostId;
 
 pub(crate) fn describe_targets(describer: &Describer<'_>, targets: &[LookupTarget]) -> String {
-    let hosts: Vec<HostRef> = targets.iter().filter_map(|t| t.host).collect();
+    let hosts: Vec<HostId> = targets.iter().filter_map(|t| t.host).collect();
     let bare = targets.iter().filter(|t| t.host.is_none());
     let mut names: Vec<String> =
         bare.clone().take(Describer::LISTED).map(|t| t.name.to_string()).collect();
@@ -35,14 +36,14 @@ pub fn domains(plan: &WorldPlan) -> Vec<Cells> {
 
 /// Returns the lines that describe the configuration of a host's NetBT client. `whose` is the text
 /// that introduces the list of parameters that the scenario overrides.
-pub(crate) fn client_lines(describer: &Describer<'_>, host: HostRef, whose: &str) -> Vec<String> {
+pub(crate) fn client_lines(describer: &Describer<'_>, host: HostId, whose: &str) -> Vec<String> {
     let Some(nbt) = describer.plan.nbt_of(host) else {
         return vec!["NetBIOS over TCP/IP disabled".to_string()];
     };
     [client(describer, host, nbt)].into_iter().chain(changes(whose, &nbt.changed)).collect()
 }
 
-fn client(describer: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
+fn client(describer: &Describer<'_>, host: HostId, nbt: &NbtPlan) -> String {
     let mut text = format!("{:?}-node", nbt.node_type);
     let has_lease = describer.plan.hosts[host.index()].address.is_unspecified();
     if has_lease && !nbt.profile.follows_dhcp {
@@ -87,7 +88,7 @@ fn client(describer: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
 /// Describes the user name and extra names that `host` registers, or returns `None` if it has none.
 /// `count` is the number of hosts in the same scenario entry. If there are several, the description
 /// names `host`.
-pub fn more_names(describer: &Describer<'_>, host: HostRef, count: usize) -> Option<String> {
+pub fn more_names(describer: &Describer<'_>, host: HostId, count: usize) -> Option<String> {
     let more = describer.plan.identity(host).ok()?;
     let mut names = Vec::from_iter(more.user.map(|user| format!("user {user}")));
     for (name, kind) in &more.extra {

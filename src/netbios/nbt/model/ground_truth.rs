@@ -27,8 +27,8 @@ use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet, hash_bytes};
 use winstorm_scenario::host_at;
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::{Boot, HostRef, Plan};
-use winstorm_sim::World;
+use winstorm_scenario::{Boot, Plan};
+use winstorm_sim::{HostId, World};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -73,7 +73,7 @@ impl NameGroundTruth {
     }
 
     /// Records the new address of `host`.
-    pub(super) fn set_address(&mut self, host: HostRef, address: Ipv4Addr) {
+    pub(super) fn set_address(&mut self, host: HostId, address: Ipv4Addr) {
         let old = std::mem::replace(&mut self.address[host.index()], address);
         if old != address && !old.is_unspecified() {
             self.past.entry(host.0).or_default().push(old);
@@ -94,9 +94,9 @@ impl NameGroundTruth {
     }
 
     /// Returns whether `address` is or was an address of `host`.
-    fn has_had(&self, host: HostRef, address: Ipv4Addr, world: &World) -> bool {
+    fn has_had(&self, host: HostId, address: Ipv4Addr, world: &World) -> bool {
         self.address[host.index()] == address
-            || world.adapters(host.id()).any(|(.., own)| own == address)
+            || world.adapters(host).any(|(.., own)| own == address)
             || self.past.get(&host.0).is_some_and(|past| past.contains(&address))
     }
 
@@ -126,7 +126,7 @@ struct LookupFacts<'a> {
     found: &'a [Ipv4Addr],
     /// The address in `found` that the client uses.
     used: Option<Ipv4Addr>,
-    client: HostRef,
+    client: HostId,
     now: SimTime,
     world: &'a World,
 }
@@ -141,7 +141,7 @@ impl NameGroundTruth {
     /// Classifies a lookup that returned the addresses `found`.
     pub(super) fn classify(
         &self,
-        client: HostRef,
+        client: HostId,
         target: &LookupTarget,
         found: &[Ipv4Addr],
         now: SimTime,
@@ -154,7 +154,7 @@ impl NameGroundTruth {
         }
         let (is_up, address) = match (target.host, target.resource) {
             (Some(host), _) => {
-                let host = world.host(host.id());
+                let host = world.host(host);
                 (host.is_running(), Some(host.address()))
             }
             (None, Some(server)) => {
@@ -166,7 +166,7 @@ impl NameGroundTruth {
         };
         let leads = |used: Ipv4Addr| match (target.host, address) {
             (Some(host), _) => {
-                let own = world.adapters(host.id()).any(|(.., own)| own == used);
+                let own = world.adapters(host).any(|(.., own)| own == used);
                 own && !is_in_other_scope(client, host, world)
                     && is_best_address(client, host, used, now, world)
             }
@@ -196,7 +196,7 @@ impl NameGroundTruth {
     /// Returns the address in `found` that the client's version would use.
     fn selected_address(
         &self,
-        client: HostRef,
+        client: HostId,
         found: &[Ipv4Addr],
         now: SimTime,
         world: &World,
@@ -204,7 +204,7 @@ impl NameGroundTruth {
         let Some(nbt) = (found.len() > 1).then(|| self.plan.nbt_of(client)).flatten() else {
             return found.first().copied();
         };
-        let adapters = world.adapters(client.id()).map(|(_, on, _)| world.net.prefix(on));
+        let adapters = world.adapters(client).map(|(_, on, _)| world.net.prefix(on));
         let own: Vec<OwnSubnet> = adapters
             .map(|subnet| OwnSubnet { network: subnet.network(), mask: subnet.netmask() })
             .collect();
@@ -249,8 +249,8 @@ impl NameGroundTruth {
     /// Returns whether the looked-up name currently has a live holder. If any possible holder
     /// shares the client's NetBIOS scope, hosts in other scopes are ignored.
     fn is_currently_held(&self, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
-        let scope = asked.world.host(asked.client.id()).netbios_scope();
-        let shares_scope = |host: HostRef| match asked.world.host(host.id()).nbt() {
+        let scope = asked.world.host(asked.client).netbios_scope();
+        let shares_scope = |host: HostId| match asked.world.host(host).nbt() {
             Some(nbt) => nbt.config().scope == scope,
             None => {
                 self.plan.nbt_of(host).and_then(|nbt| nbt.scope.clone()).unwrap_or_default()
@@ -272,7 +272,7 @@ impl NameGroundTruth {
 fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &LookupFacts<'_>) -> bool {
     let is_foreign = |host| is_in_other_scope(asked.client, host, asked.world);
     if address.is_broadcast() && !holders.hosts.is_empty() {
-        let subnet = |host: HostRef| asked.world.host(host.id()).subnet();
+        let subnet = |host: HostId| asked.world.host(host).subnet();
         let is_near = |host| subnet(host) == subnet(asked.client) && !is_foreign(host);
         return holders.hosts.iter().any(|&host| is_near(host) && holds(host, holders, asked));
     }
@@ -282,8 +282,7 @@ fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &LookupFacts<'_>
             is_best_address(asked.client, host, address, asked.now, asked.world)
         }
         Some(host) => {
-            is_manually_assigned(holders, address, asked.now)
-                && asked.world.host(host.id()).is_running()
+            is_manually_assigned(holders, address, asked.now) && asked.world.host(host).is_running()
         }
         None => is_manually_assigned(holders, address, asked.now),
     }
@@ -298,8 +297,8 @@ fn is_manually_assigned(holders: &Holders, address: Ipv4Addr, now: SimTime) -> b
 }
 
 /// Returns whether `client` and `host` both run NetBT and have different NetBIOS scopes.
-fn is_in_other_scope(client: HostRef, host: HostRef, world: &World) -> bool {
-    let scope = |host: HostRef| Some(&world.host(host.id()).nbt()?.config().scope);
+fn is_in_other_scope(client: HostId, host: HostId, world: &World) -> bool {
+    let scope = |host: HostId| Some(&world.host(host).nbt()?.config().scope);
     let differ = || scope(client).zip(scope(host)).is_some_and(|(one, other)| one != other);
     // Few scenarios have scopes, and the other host's state is rarely in the processor's cache.
     let has_scopes = world.shared::<ScopesInUse>().is_some();
@@ -308,22 +307,22 @@ fn is_in_other_scope(client: HostRef, host: HostRef, world: &World) -> bool {
 }
 
 /// Returns whether `client` can currently reach `address` from any of its adapters.
-pub(crate) fn connects(client: HostRef, address: Ipv4Addr, now: SimTime, world: &World) -> bool {
+pub(crate) fn connects(client: HostId, address: Ipv4Addr, now: SimTime, world: &World) -> bool {
     world.net.interface_at(address).is_some_and(|there| {
-        world.adapters(client.id()).any(|(from, ..)| world.net.can_deliver(from, there, now))
+        world.adapters(client).any(|(from, ..)| world.net.can_deliver(from, there, now))
     })
 }
 
 /// Returns whether `address` is an acceptable choice among the addresses of `host`. The choice is
 /// bad only if `client` cannot reach `address` but can reach another address of `host`.
 fn is_best_address(
-    client: HostRef,
-    host: HostRef,
+    client: HostId,
+    host: HostId,
     address: Ipv4Addr,
     now: SimTime,
     world: &World,
 ) -> bool {
-    let mut others = world.adapters(host.id()).filter(|(.., own)| *own != address);
+    let mut others = world.adapters(host).filter(|(.., own)| *own != address);
     !others.any(|(.., other)| connects(client, other, now, world))
         || connects(client, address, now, world)
 }
@@ -332,7 +331,7 @@ fn is_best_address(
 /// address `address`. A Network Name resource may have several addresses, so such an address is
 /// also a correct answer.
 fn is_sibling_virtual_address(used: Ipv4Addr, address: Ipv4Addr, world: &World) -> bool {
-    let own = |host: HostRef| world.adapters(host.id()).any(|(.., own)| own == used);
+    let own = |host: HostId| world.adapters(host).any(|(.., own)| own == used);
     host_at(used, world).is_some_and(|host| Some(host) == host_at(address, world) && !own(host))
 }
 
@@ -341,8 +340,8 @@ fn is_sibling_virtual_address(used: Ipv4Addr, address: Ipv4Addr, world: &World) 
 /// Normally the name must be in the host's name table. If the name is an alias for the host, or the
 /// host's NetBIOS is switched off, it is enough that the host is up, has an address, and is listed
 /// in `holders`.
-fn holds(host: HostRef, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
-    let live = asked.world.host(host.id());
+fn holds(host: HostId, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
+    let live = asked.world.host(host);
     if !live.is_running() {
         return false;
     }
@@ -356,8 +355,8 @@ fn holds(host: HostRef, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
 }
 
 /// Returns whether `host` is running, has at least one name, and has registered all of its names.
-pub fn has_all_names(host: HostRef, world: &World) -> bool {
-    let host = world.host(host.id());
+pub fn has_all_names(host: HostId, world: &World) -> bool {
+    let host = world.host(host);
     let is_complete =
         |nbt: &NbtClient| nbt.owned_names().next().is_some() && unregistered_name(nbt).is_none();
     host.is_running() && host.nbt().is_some_and(is_complete)

@@ -3,9 +3,8 @@
 
 use crate::nameserver::model::operations::NetbiosHostExt;
 use winstorm_base::{NameInterner, SortedMap};
-use winstorm_scenario::HostRef;
-use winstorm_sim::World;
 use winstorm_sim::net::SubnetId;
+use winstorm_sim::{HostId, World};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// An index of the live hosts that hold each registered unique name.
@@ -14,16 +13,16 @@ pub(crate) struct UniqueNameHolders {
     numbers: NameInterner,
     /// The longest-standing holder of each name, by name number. Nearly every name has only one
     /// holder and needs no list.
-    first: Vec<Option<HostRef>>,
+    first: Vec<Option<HostId>>,
     /// All holders of the names that have more than one.
-    several: SortedMap<NetbiosName, Vec<HostRef>>,
+    several: SortedMap<NetbiosName, Vec<HostId>>,
     /// For each host index, the names that the host holds, as IDs from the `numbers` interner.
     by_host: Vec<Vec<u32>>,
 }
 
 impl UniqueNameHolders {
     /// Returns the hosts that hold `name`.
-    pub(super) fn of(&self, name: &NetbiosName) -> &[HostRef] {
+    pub(super) fn of(&self, name: &NetbiosName) -> &[HostId] {
         let number = || self.numbers.find(name.as_bytes());
         let only = || number().map_or(&[][..], |number| self.first[number].as_slice());
         self.several.get(name).map_or_else(only, Vec::as_slice)
@@ -34,7 +33,7 @@ impl UniqueNameHolders {
     }
 
     /// Returns the names that `host` holds.
-    pub(super) fn names_of(&self, host: HostRef) -> Vec<NetbiosName> {
+    pub(super) fn names_of(&self, host: HostId) -> Vec<NetbiosName> {
         let numbers = self.by_host.get(host.index()).into_iter().flatten();
         numbers.map(|&number| self.name(number as usize)).collect()
     }
@@ -50,7 +49,7 @@ impl UniqueNameHolders {
     }
 
     /// Records that `host` holds `name`.
-    pub(super) fn hold(&mut self, host: HostRef, name: NetbiosName) {
+    pub(super) fn hold(&mut self, host: HostId, name: NetbiosName) {
         let number = self.numbers.intern(name.as_bytes());
         self.first.resize(self.numbers.names().len(), None);
         self.by_host.resize_with(self.by_host.len().max(host.index() + 1), Vec::new);
@@ -65,7 +64,7 @@ impl UniqueNameHolders {
     }
 
     /// Records that `host` no longer holds `name`.
-    pub(super) fn release(&mut self, host: HostRef, name: NetbiosName) {
+    pub(super) fn release(&mut self, host: HostId, name: NetbiosName) {
         let Some(number) = self.numbers.find(name.as_bytes()) else { return };
         let holds = |own: &&mut Vec<u32>| own.contains(&(number as u32));
         let Some(own) = self.by_host.get_mut(host.index()).filter(holds) else { return };
@@ -92,12 +91,12 @@ impl UniqueNameHolders {
     pub(crate) fn is_contested(&self, name: &NetbiosName, world: &World) -> bool {
         let mut places: Vec<(ScopeId, Option<SubnetId>)> = Vec::new();
         for holder in self.several.get(name).into_iter().flatten() {
-            let host = world.host(holder.id());
+            let host = world.host(*holder);
             if name.suffix() != Suffix::LOCAL_MASTER {
                 places.push((host.netbios_scope(), None));
                 continue;
             }
-            for (adapter, (_, on, _)) in (0..=u8::MAX).zip(world.adapters(holder.id())) {
+            for (adapter, (_, on, _)) in (0..=u8::MAX).zip(world.adapters(*holder)) {
                 if host.nbt().is_some_and(|nbt| nbt.holds_on(name, Some(adapter))) {
                     places.push((host.netbios_scope(), Some(on)));
                 }

@@ -17,10 +17,10 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
 use winstorm_scenario::{
-    ActionContext, HostRef, Keyword, NamesWanted, NextWork, PerformsLookups, PlanBuilder, Probe,
+    ActionContext, Keyword, NamesWanted, NextWork, PerformsLookups, PlanBuilder, Probe,
     ProbeSource, Step, WorkPace, Workload, WorldPlan, keyword, table_keyword, unavailable_reason,
 };
-use winstorm_sim::{HostState, World};
+use winstorm_sim::{HostId, HostState, World};
 use winstorm_wire::Suffix;
 use winstorm_wire::name_calls::CallerKind;
 
@@ -44,7 +44,7 @@ pub(crate) const LOOKUP: Keyword<Step> = table_keyword(
             format!("{} {look} up {}", builder.describer().hosts(&hosts), target.name);
         let by = program(builder, table, &hosts, &[target]);
         let has_resolver =
-            |host: &HostRef| builder.plan.part_of_group::<ResolverHook>(*host).is_some();
+            |host: &HostId| builder.plan.part_of_group::<ResolverHook>(*host).is_some();
         let with_resolver = SortedSet::from_iter(hosts.iter().copied().filter(has_resolver));
         let why_not = move |host, world: &World| match with_resolver.contains(&host) {
             true => unavailable_reason(host, world),
@@ -162,7 +162,7 @@ const BY: Key = key(
 fn program(
     builder: &mut PlanBuilder<'_>,
     table: &Table,
-    hosts: &[HostRef],
+    hosts: &[HostId],
     targets: &[LookupTarget],
 ) -> Option<CallerKind> {
     let by = table.value("by")?;
@@ -192,14 +192,14 @@ fn program(
 /// Returns whether the NetBIOS domain name in `target` denotes the domain that `host` belongs to. A
 /// host can look up only its own domain through DNS, because it knows other domains only by their
 /// NetBIOS names.
-fn is_own_domain(plan: &WorldPlan, world: &World, host: HostRef, target: LookupTarget) -> bool {
+fn is_own_domain(plan: &WorldPlan, world: &World, host: HostId, target: LookupTarget) -> bool {
     let (asked, own) =
         (target.name.text_in(plan.code_page), plan.nbt_of(host).and_then(|nbt| nbt.domain));
     let hook = plan.part_of_group::<ResolverHook>(host);
     match own {
         Some(_) => plan.domain_name(own) == asked,
         None => {
-            hook.is_some_and(|hook| (hook.is_in_domain)(host.id(), &asked, world))
+            hook.is_some_and(|hook| (hook.is_in_domain)(host, &asked, world))
                 || plan.domains().iter().all(|it| it.workgroup || it.netbios == asked)
         }
     }
@@ -240,7 +240,7 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
     let all = targets.clone();
     let owned = targets.iter().enumerate().filter_map(|(i, target)| Some((target.host?, i)));
     let owned = sorted_by_key(owned, |&(host, _)| host);
-    let work = move |host: HostRef, context: &mut ActionContext<'_>, stream: &mut RngStream| {
+    let work = move |host: HostId, context: &mut ActionContext<'_>, stream: &mut RngStream| {
         if context.now() >= pace.until {
             return NextWork::default();
         }
@@ -276,7 +276,7 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
 /// first.
 pub(super) fn look_up(
     context: &mut ActionContext<'_>,
-    client: HostRef,
+    client: HostId,
     target: LookupTarget,
     by: Option<CallerKind>,
     use_cache: bool,
@@ -287,30 +287,30 @@ pub(super) fn look_up(
         _ => CallerKind::Netbios,
     };
     let by = by.unwrap_or(usual);
-    if context.world.host(client.id()).state() != HostState::On {
+    if context.world.host(client).state() != HostState::On {
         if context.state.is_down_by_fault(client, context.world) {
             let missed = NbtProtocolEvent::LookupMissed(target, by);
-            context.world.events.emit(context.now(), client.id(), missed);
+            context.world.events.emit(context.now(), client, missed);
         }
         return;
     }
     let request = context.next_request();
     let started = NbtProtocolEvent::LookupStarted(request, target, by);
-    context.world.events.emit(context.now(), client.id(), started);
+    context.world.events.emit(context.now(), client, started);
     context.track_request(request);
     if !use_cache {
-        context.world.send_netbt_input(client.id(), NbtInput::Purge, context.sched);
+        context.world.send_netbt_input(client, NbtInput::Purge, context.sched);
     }
     // A host without an address cannot use its resolver.
     if let Some(hook) = context.plan.part_of_group::<ResolverHook>(client)
-        && !context.world.host(client.id()).address().is_unspecified()
+        && !context.world.host(client).address().is_unspecified()
     {
         let is_foreign = by == CallerKind::Locator
             && !is_own_domain(context.plan, context.world, client, target);
         let program = if is_foreign { usual } else { by };
         let lookup = LookupRequest { request, name: target.name, program, use_cache };
-        return (hook.resolve)(client.id(), lookup, context.world, context.sched);
+        return (hook.resolve)(client, lookup, context.world, context.sched);
     }
     let input = NbtInput::Resolve { request, name: target.name };
-    context.world.send_netbt_input(client.id(), input, context.sched);
+    context.world.send_netbt_input(client, input, context.sched);
 }

@@ -8,7 +8,7 @@ use winstorm_base::SimTime;
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{Collector, Counts, Heading, Readings};
-use winstorm_scenario::{FaultPlan, HostRef, Plan};
+use winstorm_scenario::{FaultPlan, Plan};
 use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
 
 metrics! {
@@ -59,8 +59,7 @@ pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
 
 impl Collector for NbtClientCollector {
     fn on_event(&mut self, HostEvent { at, host, kind: what }: &HostEvent<'_>) -> Option<String> {
-        let host = HostRef(host.0);
-        if matches!(what, HostEventKind::Up) && self.plan.nbt_of(host).is_some() {
+        if matches!(what, HostEventKind::Up) && self.plan.nbt_of(*host).is_some() {
             self.booted[host.index()] = Some(*at);
         } else if let Some(RegistrationWaitEnded { is_registered: false }) = what.protocol_event() {
             self.register_time.record_pending(at.since(self.booted[host.index()].take()?));

@@ -17,8 +17,8 @@ use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::metrics::lookups::LookupResult::ClientDown;
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
-use winstorm_scenario::{CompletedLookup, HostRef, Oracle, OracleSink, Plan};
-use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, World};
+use winstorm_scenario::{CompletedLookup, Oracle, OracleSink, Plan};
+use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId, World};
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome};
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -28,13 +28,13 @@ const FEW_SERVERS_MAX: usize = 16;
 
 pub(super) struct NbtOracle {
     plan: Arc<Plan>,
-    servers: Vec<HostRef>,
+    servers: Vec<HostId>,
     pub(super) held: UniqueNameHolders,
     /// The names that no server has a record of, as of the most recent report.
     unknown: SortedSet<NetbiosName>,
     /// For each known name, a server that knows it; obsolete entries are harmless. The set is empty
     /// if there are few servers.
-    known_by: SortedSet<(HostRef, NetbiosName)>,
+    known_by: SortedSet<(HostId, NetbiosName)>,
     /// The held names that are being registered again, possibly in another scope, and have not been
     /// checked since. The set is empty if there are few servers.
     unchecked: SortedSet<NetbiosName>,
@@ -42,12 +42,12 @@ pub(super) struct NbtOracle {
     has_running_server: bool,
     truth: NameGroundTruth,
     /// The servers that have lost their database and have not started since.
-    wiped: SortedSet<HostRef>,
+    wiped: SortedSet<HostId>,
     asked: OutstandingLookups,
 }
 
 /// A host and the number of its request.
-type LookupKey = (HostRef, u32);
+type LookupKey = (HostId, u32);
 
 /// The target of a lookup, the kind of program that asks, and the start time.
 type StartedLookup = (LookupTarget, CallerKind, SimTime);
@@ -100,13 +100,13 @@ pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
 
 impl Oracle for NbtOracle {
     fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
-        let host = HostRef(host_event.host.0);
+        let host = host_event.host;
         if let Some(event) = host_event.kind.protocol_event() {
             return self.on_nbt_event(host_event.at, host, event, world, out);
         }
         match (host_event.kind, host_event.kind.protocol_event()) {
             (HostEventKind::Up | HostEventKind::Moved, _) => {
-                self.truth.set_address(host, world.host(host.id()).address());
+                self.truth.set_address(host, world.host(host).address());
                 self.update_all(self.held.names_of(host), world, out);
             }
             (HostEventKind::Down(_), _) => {
@@ -159,7 +159,7 @@ impl Oracle for NbtOracle {
         out: &mut dyn OracleSink,
     ) -> Vec<ExpectationResult> {
         for ((host, _), asked) in std::mem::take(self.asked.all()) {
-            match world.host(host.id()).is_running() {
+            match world.host(host).is_running() {
                 true => out.lookup_unfinished(&self.unanswered(
                     host,
                     asked,
@@ -173,7 +173,7 @@ impl Oracle for NbtOracle {
             }
         }
         for host in self.plan.host_refs() {
-            if world.host(host.id()).nbt().and_then(unregistered_name).is_some() {
+            if world.host(host).nbt().and_then(unregistered_name).is_some() {
                 let ended = RegistrationWaitEnded { is_registered: false };
                 out.emit(host, HostEventKind::from_protocol_event(&ended));
             }
@@ -208,7 +208,7 @@ impl NbtOracle {
     fn on_nbt_event(
         &mut self,
         at: SimTime,
-        host: HostRef,
+        host: HostId,
         event: &NbtProtocolEvent,
         world: &World,
         out: &mut dyn OracleSink,
@@ -226,8 +226,8 @@ impl NbtOracle {
                 let Some((asked, program, _)) = self.asked.remove((host, request)) else { return };
                 let found = &world.events.addresses[first as usize..end as usize];
                 let answer = self.truth.classify(host, &asked, found, at, world);
-                let (site, target) = (world.host(host.id()).subnet().0, self.truth.number(&asked));
-                let started = world.host(host.id()).clock().sim_time(started);
+                let (site, target) = (world.host(host).subnet().0, self.truth.number(&asked));
+                let started = world.host(host).clock().sim_time(started);
                 let lookup = Lookup { client: host.0, site, target, started, ended: at, answer };
                 let (name, method) = (asked.name, way);
                 out.lookup_completed(&CompletedLookup { lookup, name, found, method, program });
@@ -235,7 +235,7 @@ impl NbtOracle {
                 out.request_completed(request, &describe);
             }
             NbtProtocolEvent::Name(name, NameState::Registered { .. }) => {
-                let Some(nbt) = world.host(host.id()).nbt() else { return };
+                let Some(nbt) = world.host(host).nbt() else { return };
                 if nbt.owned_names().any(|own| own.name == name && own.kind == NameUse::Unique) {
                     self.held.hold(host, name);
                     self.update_known(&name, world, out);
@@ -247,7 +247,7 @@ impl NbtOracle {
             }
             NbtProtocolEvent::Name(name, NameState::Conflict | NameState::Released) => {
                 // Another adapter may still have it.
-                if world.host(host.id()).nbt().is_some_and(|nbt| nbt.holds_on(&name, None)) {
+                if world.host(host).nbt().is_some_and(|nbt| nbt.holds_on(&name, None)) {
                     return;
                 }
                 self.held.release(host, name);
@@ -263,7 +263,7 @@ impl NbtOracle {
             }
             NbtProtocolEvent::ServerSwitched { from, .. } => out.detected(&|hit| {
                 let server = self.plan.server_on(hit).map(|one| self.plan.server_address(one));
-                world.host(hit.id()).address() == from || server == Some(from)
+                world.host(hit).address() == from || server == Some(from)
             }),
         }
     }
@@ -271,13 +271,13 @@ impl NbtOracle {
     /// Describes a lookup by `host` that has no answer at the time `ended`.
     fn unanswered(
         &self,
-        host: HostRef,
+        host: HostId,
         (asked, program, started): StartedLookup,
         ended: SimTime,
         answer: LookupResult,
         world: &World,
     ) -> CompletedLookup<'static> {
-        let (site, target) = (world.host(host.id()).subnet().0, self.truth.number(&asked));
+        let (site, target) = (world.host(host).subnet().0, self.truth.number(&asked));
         let lookup = Lookup { client: host.0, site, target, started, ended, answer };
         let method = LookupOutcome::DnsNotAsked;
         CompletedLookup { lookup, name: asked.name, found: &[], method, program }
@@ -285,7 +285,7 @@ impl NbtOracle {
 
     /// Checks the names that may depend on the server on `host`, which has started or stopped, or has
     /// lost its database.
-    fn on_server_change(&mut self, host: HostRef, world: &World, out: &mut dyn OracleSink) {
+    fn on_server_change(&mut self, host: HostId, world: &World, out: &mut dyn OracleSink) {
         let running = |server| running_wins_at(server, &self.plan, world);
         let runs_now = self.servers.iter().any(|&server| running(server).is_some());
         let ran_before = std::mem::replace(&mut self.has_running_server, runs_now);
@@ -317,13 +317,13 @@ impl NbtOracle {
         let holder = self.held.of(name).iter().find_map(|host| {
             // Check the live client instead of the plan, because a lease may have supplied its
             // servers.
-            let nbt = world.host(host.id()).nbt()?;
+            let nbt = world.host(*host).nbt()?;
             Some((host, nbt, nbt.current_server()?))
         });
         let known = holder.is_none_or(|(holder, nbt, current)| {
-            let leads = |address| world.adapters(holder.id()).any(|(.., own)| own == address);
+            let leads = |address| world.adapters(*holder).any(|(.., own)| own == address);
             // Begin with the holder's own server, which is the most likely to have the record.
-            let is_current = |one: &HostRef| world.host(one.id()).address() == current;
+            let is_current = |one: &HostId| world.host(*one).address() == current;
             let (before, rest) =
                 self.servers.split_at(self.servers.iter().position(is_current).unwrap_or(0));
             let running = rest

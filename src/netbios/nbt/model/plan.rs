@@ -6,7 +6,8 @@ use crate::nbt::{Identity, Lmhosts, NameUse, NamedService, NbtConfig, NbtProfile
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::index_type;
-use winstorm_scenario::{HostRef, ParameterOverride, WorldPlan};
+use winstorm_scenario::{ParameterOverride, WorldPlan};
+use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NameError, NetbiosName, ScopeId, Suffix};
 
@@ -35,7 +36,7 @@ pub struct NbtPlan {
     /// other server uses itself (Q150737).
     pub server_addresses: Vec<Ipv4Addr>,
     /// The host at each server address, in the same order, or `None` if no host has the address.
-    pub server_hosts: Vec<Option<HostRef>>,
+    pub server_hosts: Vec<Option<HostId>>,
     /// The servers of each of Samba's tags.
     pub tags: Vec<Vec<Ipv4Addr>>,
     /// Whether the scenario gives an empty list of servers, which overrides a DHCP lease.
@@ -125,13 +126,13 @@ pub trait NbtPlanExt {
     fn domains(&self) -> &[DomainPlan];
 
     /// Returns the NetBT configuration of `host`, or `None` if the host has no NetBT.
-    fn nbt_of(&self, host: HostRef) -> Option<&NbtPlan>;
+    fn nbt_of(&self, host: HostId) -> Option<&NbtPlan>;
 
     /// Returns whether `host` can look up names through NetBT or DNS.
-    fn can_resolve_names(&self, host: HostRef) -> bool;
+    fn can_resolve_names(&self, host: HostId) -> bool;
 
     /// Returns whether `host` is configured with a WINS server.
-    fn uses_wins(&self, host: HostRef) -> bool;
+    fn uses_wins(&self, host: HostId) -> bool;
 
     /// Returns whether any host has NetBT.
     fn has_nbt(&self) -> bool;
@@ -141,7 +142,7 @@ pub trait NbtPlanExt {
     fn domain_name(&self, domain: Option<DomainRef>) -> &str;
 
     /// Returns the hosts that belong to `domain`.
-    fn members_of(&self, domain: DomainRef) -> impl Iterator<Item = HostRef>;
+    fn members_of(&self, domain: DomainRef) -> impl Iterator<Item = HostId>;
 
     /// Returns the NetBIOS identity of `host`.
     ///
@@ -149,7 +150,7 @@ pub trait NbtPlanExt {
     ///
     /// Returns an error if the computer name or domain is not a valid NetBIOS name. The scenario
     /// loader rejects such names.
-    fn identity(&self, host: HostRef) -> Result<Identity, NameError>;
+    fn identity(&self, host: HostId) -> Result<Identity, NameError>;
 }
 
 impl NbtPlanExt for WorldPlan {
@@ -157,15 +158,15 @@ impl NbtPlanExt for WorldPlan {
         self.parts.of()
     }
 
-    fn nbt_of(&self, host: HostRef) -> Option<&NbtPlan> {
+    fn nbt_of(&self, host: HostId) -> Option<&NbtPlan> {
         self.part_of_group(host)
     }
 
-    fn can_resolve_names(&self, host: HostRef) -> bool {
+    fn can_resolve_names(&self, host: HostId) -> bool {
         self.nbt_of(host).is_some() || self.part_of_group::<ResolverHook>(host).is_some()
     }
 
-    fn uses_wins(&self, host: HostRef) -> bool {
+    fn uses_wins(&self, host: HostId) -> bool {
         self.nbt_of(host).is_some_and(|nbt| !nbt.server_addresses.is_empty())
     }
 
@@ -177,12 +178,12 @@ impl NbtPlanExt for WorldPlan {
         domain.map_or("WORKGROUP", |domain| &self.domains()[domain.index()].netbios)
     }
 
-    fn members_of(&self, domain: DomainRef) -> impl Iterator<Item = HostRef> {
+    fn members_of(&self, domain: DomainRef) -> impl Iterator<Item = HostId> {
         self.host_refs()
             .filter(move |&host| self.nbt_of(host).and_then(|nbt| nbt.domain) == Some(domain))
     }
 
-    fn identity(&self, host: HostRef) -> Result<Identity, NameError> {
+    fn identity(&self, host: HostId) -> Result<Identity, NameError> {
         let nbt = self.nbt_of(host);
         let domain = self.domain_name(nbt.and_then(|nbt| nbt.domain));
         let role = nbt.map(|nbt| nbt.role).unwrap_or_default();

@@ -11,7 +11,8 @@ use crate::wins::model::plan::WinsPlanExt;
 use std::net::Ipv4Addr;
 use std::ops::Range;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
-use winstorm_scenario::{Boot, Boots, HostRef, Plan, VirtualServerRef};
+use winstorm_scenario::{Boot, Boots, Plan, VirtualServerRef};
+use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// A name to look up, with its expected owner.
@@ -20,7 +21,7 @@ pub struct LookupTarget {
     pub name: NetbiosName,
     /// The host that should hold the name, if it is a host's name. That host's address is the
     /// correct answer.
-    pub host: Option<HostRef>,
+    pub host: Option<HostId>,
     /// The cluster's Network Name resource that should hold the name, or `None` if the name does
     /// not belong to a cluster. A correct lookup returns the address of this resource.
     pub resource: Option<VirtualServerRef>,
@@ -48,7 +49,7 @@ pub struct NameAssignment {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Assignee {
     /// A host that claims the name.
-    Host(HostRef),
+    Host(HostId),
     /// An address to which the name is mapped manually.
     Address(Ipv4Addr),
 }
@@ -56,7 +57,7 @@ pub enum Assignee {
 /// A declaration in the plan that a name is an alias for a host. The name refers to the host,
 /// whatever its current address, although the name is not in the host's name table.
 #[derive(Debug)]
-pub struct NetbiosAlias(pub NetbiosName, pub HostRef);
+pub struct NetbiosAlias(pub NetbiosName, pub HostId);
 
 /// A declaration that a step releases this name or deletes its WINS record. Attached to the step as
 /// a fact.
@@ -66,9 +67,9 @@ pub(crate) struct NameWithdrawal(pub NetbiosName);
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Holders {
     /// The hosts that claim the name, in plan order.
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
     /// The hosts that the name refers to as an alias. These hosts do not claim the name themselves.
-    pub aliased: Vec<HostRef>,
+    pub aliased: Vec<HostId>,
     /// The addresses to which the name is assigned manually. Such an address represents a host
     /// outside the scenario, or software that registers its own names.
     pub addresses: Vec<ManualAddress>,
@@ -172,7 +173,7 @@ impl NameHoldersExt for Plan {
     fn visit_holders(&self, visit: &mut HolderVisitor<'_>) {
         let mut at_start =
             |name, group, holder| visit(NameAssignment { name, group, holder }, SimTime::ZERO);
-        let booted: SortedSet<HostRef> =
+        let booted: SortedSet<HostId> =
             self.facts::<Boots>().flat_map(|(_, boots)| boots.0.iter().copied()).collect();
         for (host, plan) in self.host_refs().zip(&self.hosts) {
             if self.nbt_of(host).is_none() || plan.boot == Boot::Off && !booted.contains(&host) {

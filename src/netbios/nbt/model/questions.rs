@@ -2,14 +2,15 @@
 
 use crate::wins::{NameRecord, RecordState};
 use std::net::Ipv4Addr;
-use winstorm_scenario::{CountRange, HostRef};
+use winstorm_scenario::CountRange;
+use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The question why a host cannot resolve a NetBIOS name. The answer is based on the current
 /// state.
 pub struct UnresolvedName {
     /// The host that needs the name.
-    pub client: HostRef,
+    pub client: HostId,
     /// The name to resolve.
     pub name: NetbiosName,
 }
@@ -17,7 +18,7 @@ pub struct UnresolvedName {
 /// The question why a WINS server has no active record of a name.
 pub struct MissingRecord {
     /// The host that runs the server.
-    pub server: HostRef,
+    pub server: HostId,
     /// The name of the record.
     pub name: NetbiosName,
 }
@@ -27,32 +28,32 @@ pub(crate) type RecordFilter = Box<dyn Fn(Option<&NameRecord>) -> bool + Send + 
 
 /// The question why a condition of NetBT or WINS does not hold.
 pub(crate) enum NameCondition {
-    DatabasesAgree(Vec<HostRef>),
+    DatabasesAgree(Vec<HostId>),
     /// `server_knows` or `server_lacks`. `addresses` is empty unless the condition lists some.
     Record {
-        servers: Vec<HostRef>,
+        servers: Vec<HostId>,
         name: NetbiosName,
         scope: ScopeId,
         fits: RecordFilter,
         addresses: Vec<Ipv4Addr>,
     },
     RecordCount {
-        servers: Vec<HostRef>,
+        servers: Vec<HostId>,
         owner: Option<Ipv4Addr>,
         state: Option<RecordState>,
         within: CountRange,
     },
     OwnerKnown {
-        servers: Vec<HostRef>,
+        servers: Vec<HostId>,
         owner: Ipv4Addr,
         within: CountRange,
     },
     OneHolder(Option<NetbiosName>),
     CurrentServer {
-        hosts: Vec<HostRef>,
-        server: HostRef,
+        hosts: Vec<HostId>,
+        server: HostId,
     },
-    Registered(Vec<HostRef>),
+    Registered(Vec<HostId>),
 }
 
 /// The addresses that a condition expects from each lookup of a name.

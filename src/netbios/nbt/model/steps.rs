@@ -14,9 +14,9 @@ use winstorm_scenario::document::Table;
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Spec, key, required_key, spec};
 use winstorm_scenario::{
-    HostRef, Keyword, Plan, PlanBuilder, Step, keyword, table_keyword, unavailable_reason,
+    Keyword, Plan, PlanBuilder, Step, keyword, table_keyword, unavailable_reason,
 };
-use winstorm_sim::World;
+use winstorm_sim::{HostId, World};
 use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{NbFlags, NodeType, PORT, compose};
 use winstorm_wire::{NetbiosName, Suffix};
@@ -45,7 +45,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let host = client(builder, table)?;
             let name = NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?;
             let owns = move |world: &World| {
-                let nbt = world.host(host.id()).nbt();
+                let nbt = world.host(host).nbt();
                 nbt.is_some_and(|nbt| nbt.owned_names().any(|own| own.name == name))
             };
             let why = move |host, world: &World| {
@@ -83,8 +83,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let hosts = netbt_hosts(builder, &entry.node);
             let who = builder.describer().hosts(&hosts);
             let description = format!("all names of {who} are released and registered again");
-            let why = |host: HostRef, world: &World| {
-                let profile = world.host(host.id()).nbt().map(|nbt| &nbt.config().profile);
+            let why = |host: HostId, world: &World| {
+                let profile = world.host(host).nbt().map(|nbt| &nbt.config().profile);
                 let is_too_old = profile.is_some_and(|profile| profile.release_refresh.is_none());
                 netbios_unavailable(host, world)
                     .or(is_too_old.then_some("does not support nbtstat -RR"))
@@ -156,7 +156,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let description =
                 format!("NetBIOS is disabled on {}", builder.describer().hosts(&hosts));
             Some(Step::at_each(&hosts, description, unavailable_reason, |host, context| {
-                context.world.switch_netbios_off(host.id(), context.sched);
+                context.world.switch_netbios_off(host, context.sched);
             }))
         },
     ),
@@ -230,13 +230,13 @@ static SET_SERVERS: Spec = spec(
 /// Builds a step that passes `input` to the NetBT client of each of `hosts`. `why_not` returns the
 /// reason why the step has no effect on a host, if there is one.
 fn input_step(
-    hosts: &[HostRef],
+    hosts: &[HostId],
     description: String,
-    why_not: impl Fn(HostRef, &World) -> Option<&'static str> + Send + Sync + 'static,
+    why_not: impl Fn(HostId, &World) -> Option<&'static str> + Send + Sync + 'static,
     input: NbtInput<'static>,
 ) -> Step {
     Step::at_each(hosts, description, why_not, move |host, context| {
-        context.world.send_netbt_input(host.id(), input.clone(), context.sched);
+        context.world.send_netbt_input(host, input.clone(), context.sched);
     })
 }
 
@@ -248,12 +248,12 @@ fn set_servers(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let description =
         format!("the WINS servers of {} are set to {which}", builder.describer().hosts(&hosts));
     Some(Step::at_each(&hosts, description, unavailable_reason, move |host, context| {
-        context.world.set_wins_servers(host.id(), &servers, context.sched);
+        context.world.set_wins_servers(host, &servers, context.sched);
     }))
 }
 
 /// Resolves the host of a step, and reports an error if it has no NetBT client.
-fn client(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
+fn client(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostId> {
     let node = table.get("host")?;
     let host = builder.host(node)?;
     needs_netbt(builder, host, node.span);
@@ -261,15 +261,15 @@ fn client(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
 }
 
 /// Returns the reason why `host` cannot send NetBIOS packets, or `None` if it can.
-pub fn netbios_unavailable(host: HostRef, world: &World) -> Option<&'static str> {
-    let live = world.host(host.id());
+pub fn netbios_unavailable(host: HostId, world: &World) -> Option<&'static str> {
+    let live = world.host(host);
     unavailable_reason(host, world)
         .or(live.address().is_unspecified().then_some("has no IP address"))
         .or(live.nbt().is_none().then_some("has NetBIOS disabled"))
 }
 
 /// Returns whether `host` may hold `name`, with any suffix, at some time during the run.
-fn may_hold(plan: &Plan, host: HostRef, name: &NetbiosName) -> bool {
+fn may_hold(plan: &Plan, host: HostId, name: &NetbiosName) -> bool {
     let Ok(own) = plan.identity(host) else { return true };
     let extra = own.extra.iter().map(|(name, _)| *name);
     let later =
@@ -314,7 +314,7 @@ fn claim(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             "multihomed" => compose::multihomed_registration(&claim, &mut bytes),
             _ => compose::registration(&claim, &mut bytes),
         }
-        context.world.send_datagram(host.id(), server, PORT, &bytes, context.sched);
+        context.world.send_datagram(host, server, PORT, &bytes, context.sched);
     });
     let holder = Assignee::Address(address);
     Some(match release {

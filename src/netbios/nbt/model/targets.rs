@@ -2,9 +2,10 @@
 
 use super::possible_holders::{LookupTarget, NameHoldersExt};
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_scenario::PlanBuilder;
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span};
-use winstorm_scenario::{HostRef, PlanBuilder};
+use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// A reference to a name in the scenario file, recorded while the file is read.
@@ -143,7 +144,7 @@ fn targets_of(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<Look
     }
     // `select` has reported any error.
     let hosts = builder.select(text, span).unwrap_or_default();
-    let target = |host: HostRef| {
+    let target = |host: HostId| {
         let computer = &builder.plan.hosts[host.index()].computer;
         let name = NetbiosName::new_in(computer, Suffix::SERVER, builder.plan.code_page).ok()?;
         Some(LookupTarget { name, host: Some(host), resource: None })

@@ -8,7 +8,8 @@ use crate::nbt::Role;
 use winstorm_base::SortedSet;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::Table;
-use winstorm_scenario::{Edits, HostRef, PlanBuilder};
+use winstorm_scenario::{Edits, PlanBuilder};
+use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::name_service::{ENTRIES_MAX, NodeType};
 
@@ -63,7 +64,7 @@ pub(crate) fn warn_about_clients(builder: &mut PlanBuilder<'_>) {
 /// Warns if the scenario has more primary domain controllers than fit in a WINS server's response
 /// to `*<1B>`, the query that lists all domains.
 fn warn_too_many_domains(builder: &mut PlanBuilder<'_>) {
-    let is_primary = |host: &HostRef| {
+    let is_primary = |host: &HostId| {
         builder.plan.nbt_of(*host).is_some_and(|nbt| nbt.role == Role::PrimaryController)
     };
     let Some(host) = builder.plan.host_refs().filter(is_primary).nth(ENTRIES_MAX) else { return };
@@ -77,7 +78,7 @@ fn warn_misplaced_users(builder: &mut PlanBuilder<'_>) {
     for (first, table) in builder.first_hosts() {
         let users = table.inner("user");
         for entry in &users.entries {
-            let template = |host: &HostRef| &builder.plan.group_of(*host).template;
+            let template = |host: &HostId| &builder.plan.group_of(*host).template;
             if builder.hosts_by_name.get(&entry.key).map(template) != Some(template(&first)) {
                 builder.warn_no_effect(users, &entry.key, "this entry has no host of that name");
             }
@@ -111,7 +112,7 @@ fn warn_idle_lookups(builder: &mut PlanBuilder<'_>) {
             let hint = "boot one of the hosts in a step, or choose other hosts";
             builder.out.warn(Diagnostic::new(entry.key_span, message).hint(hint));
         }
-        let own = |host: &&HostRef| targets.iter().all(|t| t.host == Some(**host));
+        let own = |host: &&HostId| targets.iter().all(|t| t.host == Some(**host));
         if let Some(host) = workload.workload.hosts.iter().find(own).filter(|_| !targets.is_empty())
         {
             let name = builder.plan.name_of(*host);
@@ -126,7 +127,7 @@ fn warn_idle_lookups(builder: &mut PlanBuilder<'_>) {
 
 /// Warns about server settings on a client that never uses servers, and broadcast settings on a
 /// client that never broadcasts.
-fn warn_unused_node_settings(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+fn warn_unused_node_settings(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
     let Some(nbt) = builder.plan.nbt_of(host) else { return };
     let has_lease = builder.plan.hosts[host.index()].address.is_unspecified();
     let (keys, why) = match nbt.node_type {
@@ -145,7 +146,7 @@ fn warn_unused_node_settings(builder: &mut PlanBuilder<'_>, host: HostRef, table
 
 /// Warns about NetBT settings that have no effect because the client lacks the feature that they
 /// control, such as LMHOSTS settings without an LMHOSTS file.
-fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
     let Some(nbt) = builder.plan.nbt_of(host) else { return };
     let has_lease = builder.plan.hosts[host.index()].address.is_unspecified();
     let is_multihomed = builder.plan.hosts[host.index()].adapters().count() > 1;

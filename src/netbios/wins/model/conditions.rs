@@ -22,10 +22,10 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
 use winstorm_scenario::{
-    AffectedNames, Condition, CountRange, HostRef, Keyword, Plan, PlanBuilder, View, amounts,
+    AffectedNames, Condition, CountRange, Keyword, Plan, PlanBuilder, View, amounts,
     first_mismatch, keyword, table_keyword,
 };
-use winstorm_sim::HostEventKind;
+use winstorm_sim::{HostEventKind, HostId};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The WINS condition keywords, most frequently used first.
@@ -52,7 +52,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let who = describe_servers(&builder.describer(), &servers);
             let description = format!("the databases of {who} have the same active records");
             let all = Vec::from_iter(builder.plan.wins_servers());
-            let place = |server: &HostRef| all.binary_search(server).ok();
+            let place = |server: &HostId| all.binary_search(server).ok();
             let places: Vec<usize> = servers.iter().filter_map(place).collect();
             let now = move |view: &View<'_>| {
                 Some(view.seen::<WinsCollector>()?.convergence.agree(&places))
@@ -266,11 +266,11 @@ fn affected_names(what: &HostEventKind) -> AffectedNames {
 }
 
 /// Returns the hosts that can run `servers`. A clustered server can run on any of its nodes.
-fn hosts_of(servers: &[HostRef], plan: &Plan) -> Vec<HostRef> {
+fn hosts_of(servers: &[HostId], plan: &Plan) -> Vec<HostId> {
     servers.iter().flat_map(|server| plan.server_hosts(server)).copied().collect()
 }
 
-fn all_run(servers: &[HostRef], view: &View<'_>) -> bool {
+fn all_run(servers: &[HostId], view: &View<'_>) -> bool {
     servers.iter().all(|server| running_wins_at(*server, view.plan, view.world).is_some())
 }
 
@@ -281,7 +281,7 @@ fn all_run(servers: &[HostRef], view: &View<'_>) -> bool {
 fn record_condition(
     builder: &PlanBuilder<'_>,
     description: String,
-    servers: Vec<HostRef>,
+    servers: Vec<HostId>,
     key: (NetbiosName, ScopeId),
     addresses: Option<Vec<Ipv4Addr>>,
     fits: impl Fn(Option<&NameRecord>) -> bool + Clone + Send + Sync + 'static,
@@ -320,7 +320,7 @@ fn record_condition(
 fn count_condition(
     builder: &PlanBuilder<'_>,
     description: String,
-    servers: Vec<HostRef>,
+    servers: Vec<HostId>,
     within: CountRange,
     count: impl Fn(&WinsServer) -> u64 + Copy + Send + Sync + 'static,
     found: impl Fn(String, u64) -> String + Send + Sync + 'static,
@@ -387,7 +387,7 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
 }
 
 fn record_at<'a>(
-    server: HostRef,
+    server: HostId,
     (name, scope): &(NetbiosName, ScopeId),
     view: &View<'a>,
 ) -> Option<Cow<'a, NameRecord>> {
@@ -397,13 +397,13 @@ fn record_at<'a>(
 /// Compares the database of the first server in `servers` with each other server's database, and
 /// describes the first record that differs, in name order. Returns `None` if all the databases
 /// agree.
-fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
-    let is_stopped = |it: &&HostRef| running_wins_at(**it, view.plan, view.world).is_none();
+fn difference(servers: &[HostId], view: &View<'_>) -> Option<String> {
+    let is_stopped = |it: &&HostId| running_wins_at(**it, view.plan, view.world).is_none();
     if let Some(stopped) = servers.iter().find(is_stopped) {
         return Some(format!("WINS is not running on {}", view.plan.server_name(*stopped)));
     }
     // A released record is compared in its active form, which is what partners still see.
-    let fingerprints = |server: HostRef| -> SortedMap<(NetbiosName, ScopeId), u64> {
+    let fingerprints = |server: HostId| -> SortedMap<(NetbiosName, ScopeId), u64> {
         let names =
             running_wins_at(server, view.plan, view.world).map(|wins| wins.core().names.iter());
         let entry = |record: Cow<'_, NameRecord>| {
@@ -425,7 +425,7 @@ fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
 
 /// Describes a server's record for a name, as in `wins-a has 10.1.0.5 (active, version 12 of
 /// wins-a)`.
-fn describe_record(server: HostRef, name: &(NetbiosName, ScopeId), view: &View<'_>) -> String {
+fn describe_record(server: HostId, name: &(NetbiosName, ScopeId), view: &View<'_>) -> String {
     let View { plan, world, .. } = view;
     let own = plan.server_name(server);
     if running_wins_at(server, plan, world).is_none() {

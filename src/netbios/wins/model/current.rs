@@ -5,21 +5,21 @@ use super::plan::{ClusteredWins, WinsPlanExt};
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::wins::{Owner, RecordState, WinsServer};
 use std::net::Ipv4Addr;
-use winstorm_scenario::{HostRef, HostView, WorldPlan};
+use winstorm_scenario::{HostView, WorldPlan};
 use winstorm_sim::cpu::NAME_CHANGES;
 use winstorm_sim::{Host, HostId, World};
 
 /// Returns the host that currently runs `server`. For a clustered server that is not running, this
 /// is the first node.
-pub(crate) fn current_host(server: HostRef, plan: &WorldPlan, world: &World) -> HostId {
+pub(crate) fn current_host(server: HostId, plan: &WorldPlan, world: &World) -> HostId {
     let nodes = plan.wins_cluster(server).map_or(&[][..], |cluster| &cluster.hosts);
     let runs = |host: &HostId| world.host(*host).wins().is_some();
-    nodes.iter().map(|node| node.id()).find(runs).unwrap_or(server.id())
+    nodes.iter().copied().find(runs).unwrap_or(server)
 }
 
 /// Returns the state machine of `server`, or `None` if it is not running.
 pub(crate) fn wins_at<'a>(
-    server: HostRef,
+    server: HostId,
     plan: &WorldPlan,
     world: &'a World,
 ) -> Option<&'a WinsServer> {
@@ -37,12 +37,12 @@ pub(crate) fn describe_server_at(view: &HostView<'_>, address: Ipv4Addr) -> Stri
 
 /// Returns the state machine of `server`, or `None` if it is not running or its host is paused.
 pub(crate) fn running_wins_at<'a>(
-    server: HostRef,
+    server: HostId,
     plan: &WorldPlan,
     world: &'a World,
 ) -> Option<&'a WinsServer> {
     // A paused node keeps its instance after another node has taken over the server.
-    let hosts = plan.server_hosts(&server).iter().map(|host| world.host(host.id()));
+    let hosts = plan.server_hosts(&server).iter().map(|host| world.host(*host));
     hosts.filter(|host| host.is_running()).find_map(NetbiosHostExt::wins)
 }
 

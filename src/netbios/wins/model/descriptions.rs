@@ -6,15 +6,16 @@ use crate::wins::{PullPartner, PushPartner, StaticMapping, WinsVersion};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, keyword_of};
 use winstorm_scenario::amounts::{clock, plural, time};
-use winstorm_scenario::{Describer, HostRef, changes};
+use winstorm_scenario::{Describer, changes};
+use winstorm_sim::HostId;
 
 /// Returns the name of a WINS server: its host name, or its network name if it is clustered.
-pub fn describe_server(describer: &Describer<'_>, server: HostRef) -> String {
+pub fn describe_server(describer: &Describer<'_>, server: HostId) -> String {
     describer.plan.server_name(server)
 }
 
 /// Returns the names of several WINS servers as a list.
-pub(crate) fn describe_servers(describer: &Describer<'_>, servers: &[HostRef]) -> String {
+pub(crate) fn describe_servers(describer: &Describer<'_>, servers: &[HostId]) -> String {
     if servers.iter().all(|server| describer.plan.wins_cluster(*server).is_none()) {
         return describer.hosts(servers);
     }

@@ -11,9 +11,7 @@ use crate::wins::{CommitMode, Core, NameRecord, Observation, Owner, RequestKind,
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
 use winstorm_base::{NameInterner, SimTime, SortedMap};
-use winstorm_scenario::{
-    HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, Plan,
-};
+use winstorm_scenario::{Invariant, InvariantChecker, InvariantContext, InvariantSet, Plan};
 use winstorm_sim::{HostEvent, HostId};
 use winstorm_wire::{NetbiosName, ScopeId};
 
@@ -75,7 +73,7 @@ fn has_strict_server(plan: &Plan) -> bool {
 #[inline]
 fn lost_writes(host_event: &HostEvent<'_>, plan: &Plan) -> Option<(Owner, SimTime)> {
     let since = host_event.kind.disk_lost_since()?;
-    let server = plan.server_on(HostRef(host_event.host.0))?;
+    let server = plan.server_on(host_event.host)?;
     plan.wins_cluster(server).is_none().then(|| (Owner(plan.server_address(server)), since))
 }
 
@@ -119,7 +117,7 @@ impl InvariantChecker for VersionChecker {
 struct GrantChecker {
     grants: SortedMap<Owner, SortedMap<NetbiosName, Grant>>,
     /// The server at each address seen so far. Finding one in the plan visits every host group.
-    servers: SortedMap<Ipv4Addr, Option<HostRef>>,
+    servers: SortedMap<Ipv4Addr, Option<HostId>>,
 }
 
 /// A registration that a server has acknowledged.

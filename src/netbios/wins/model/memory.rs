@@ -3,7 +3,8 @@
 use super::plan::WinsPlanExt;
 use crate::nbt::model::plan::{AdditionalNames, NbtPlanExt};
 use petgraph::unionfind::UnionFind;
-use winstorm_scenario::{HostRef, MemoryUse, WorldPlan};
+use winstorm_scenario::{MemoryUse, WorldPlan};
+use winstorm_sim::HostId;
 
 /// The usual number of unique names of a host, and of records for one static mapping.
 const NAMES_EACH: u64 = 3;
@@ -18,7 +19,7 @@ struct Replicas {
 /// Lists what the WINS servers hold once they have replicated all records.
 pub(crate) fn wins_memory(plan: &WorldPlan) -> Vec<MemoryUse> {
     let servers = Vec::from_iter(plan.wins_servers());
-    let index_of = |host: HostRef| servers.binary_search(&plan.server_on(host)?).ok();
+    let index_of = |host: HostId| servers.binary_search(&plan.server_on(host)?).ok();
     let settings = servers.iter().filter_map(|&server| plan.wins_of(server)).enumerate();
     let (mut connected, mut partners) = (UnionFind::new(servers.len()), 0);
     for (index, wins) in settings.clone() {

@@ -9,13 +9,13 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::convergence::Convergence;
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::losses::LostNames;
 use winstorm_scenario::metrics::{Collector, Counts, Heading, Metric, Readings};
-use winstorm_scenario::{HostRef, Plan};
-use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 
 metrics! {
@@ -121,11 +121,11 @@ pub(super) struct WinsCollector {
 }
 
 /// A sorted map from each host that can run a WINS server to the index of that server.
-pub(super) struct ServerIndex(Vec<(HostRef, u32)>);
+pub(super) struct ServerIndex(Vec<(HostId, u32)>);
 
 impl ServerIndex {
     /// Builds the map, or returns `None` if there are no servers.
-    pub(super) fn of(plan: &Plan, servers: &[HostRef]) -> Option<ServerIndex> {
+    pub(super) fn of(plan: &Plan, servers: &[HostId]) -> Option<ServerIndex> {
         let hosts = (0..).zip(servers).flat_map(|(place, server)| {
             plan.server_hosts(server).iter().map(move |&host| (host, place))
         });
@@ -139,7 +139,7 @@ impl ServerIndex {
     /// The method searches a short list of server hosts, because a table indexed by host would
     /// cause a cache miss for each client event.
     #[inline]
-    pub(super) fn get(&self, host: HostRef) -> Option<u32> {
+    pub(super) fn get(&self, host: HostId) -> Option<u32> {
         self.0.binary_search_by_key(&host, |it| it.0).ok().map(|at| self.0[at].1)
     }
 }
@@ -172,7 +172,7 @@ impl Collector for WinsCollector {
     fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String> {
         let &HostEvent { at, host, kind: ref what } = host_event;
         // Most events are irrelevant, so their kind is tested before their host.
-        let server = || self.places.get(HostRef(host.0)).map(|index| index as usize);
+        let server = || self.places.get(host).map(|index| index as usize);
         if let Some(event) = what.protocol_event() {
             return match *event {
                 WinsProtocolEvent::Record { .. }

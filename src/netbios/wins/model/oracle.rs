@@ -12,14 +12,14 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::ExpectationResult;
-use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
+use winstorm_scenario::{Oracle, OracleSink, Plan};
 use winstorm_sim::cpu::NAME_CHANGES;
-use winstorm_sim::{HostEvent, HostEventKind, StopKind, World};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, StopKind, World};
 use winstorm_wire::NetbiosName;
 
 struct WinsOracle {
     plan: Arc<Plan>,
-    servers: Vec<HostRef>,
+    servers: Vec<HostId>,
     places: ServerIndex,
     /// Whether each server belongs to a cluster.
     is_clustered: Vec<bool>,
@@ -27,14 +27,14 @@ struct WinsOracle {
     waiting: Vec<f64>,
     /// The host whose server's queue length was most recently sampled while handling the current
     /// event, if any.
-    seen: Option<HostRef>,
+    seen: Option<HostId>,
     /// The highest version that each server has of each owner, by server index. It is recorded
     /// during the run, because the database of a stopped server cannot be inspected.
     known: Vec<SortedMap<Owner, VersionId>>,
 }
 
 pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
-    let servers: Vec<HostRef> = plan.wins_servers().collect();
+    let servers: Vec<HostId> = plan.wins_servers().collect();
     let waiting = vec![f64::NAN; servers.len()];
     let places = ServerIndex::of(plan, &servers)?;
     Some(Box::new(WinsOracle {
@@ -50,7 +50,7 @@ pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
 
 impl Oracle for WinsOracle {
     fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
-        let host = HostRef(host_event.host.0);
+        let host = host_event.host;
         match (&host_event.kind, host_event.kind.protocol_event()) {
             (_, Some(WinsProtocolEvent::Up)) => self.on_start(host, world, out),
             (_, Some(WinsProtocolEvent::Down)) => {
@@ -74,7 +74,7 @@ impl Oracle for WinsOracle {
                 }
                 self.settled(host_event.at, Some(host), world, out);
             }
-            (HostEventKind::Paused(_), _) if world.host(host.id()).wins().is_some() => {
+            (HostEventKind::Paused(_), _) if world.host(host).wins().is_some() => {
                 let Some(place) = self.places.get(host) else { return };
                 report(host, ServerFinding::Paused, out);
                 self.report_running_instance(place, world, out);
@@ -86,7 +86,7 @@ impl Oracle for WinsOracle {
     fn settled(
         &mut self,
         _: SimTime,
-        worked: Option<HostRef>,
+        worked: Option<HostId>,
         world: &World,
         out: &mut dyn OracleSink,
     ) {
@@ -106,7 +106,7 @@ impl Oracle for WinsOracle {
         let senders = self.senders();
         for (place, server) in (0..).zip(&self.servers) {
             let hosts = self.plan.server_hosts(server).iter();
-            let hardware = hosts.filter_map(|host| world.host(host.id()).hardware());
+            let hardware = hosts.filter_map(|host| world.host(*host).hardware());
             let longest = hardware.map(|one| one.cpu().peak_lengths[NAME_CHANGES]).max();
             report(*server, ServerFinding::LongestQueue(longest.unwrap_or(0) as u64), out);
             for source in sources_of(place as usize, &senders) {
@@ -135,7 +135,7 @@ impl Oracle for WinsOracle {
         Some(self.plan.server_name(*server))
     }
 
-    fn shows_registry(&self, host: HostRef) -> bool {
+    fn shows_registry(&self, host: HostId) -> bool {
         self.places.get(host).is_some()
     }
 }
@@ -143,9 +143,8 @@ impl Oracle for WinsOracle {
 impl WinsOracle {
     /// Reports the database of the server that has started on `host`, unless the server has already
     /// stopped again.
-    fn on_start(&mut self, host: HostRef, world: &World, out: &mut dyn OracleSink) {
-        let (Some(place), Some(wins)) = (self.places.get(host), world.host(host.id()).wins())
-        else {
+    fn on_start(&mut self, host: HostId, world: &World, out: &mut dyn OracleSink) {
+        let (Some(place), Some(wins)) = (self.places.get(host), world.host(host).wins()) else {
             return;
         };
         let names = &wins.core().names;
@@ -155,7 +154,7 @@ impl WinsOracle {
 
     fn observed(
         &mut self,
-        host: HostRef,
+        host: HostId,
         seen: &Observation,
         world: &World,
         out: &mut dyn OracleSink,
@@ -184,7 +183,7 @@ impl WinsOracle {
     }
 
     /// Reports the versions of `source` that the server `place` has not received.
-    fn report_missing(&self, place: u32, source: HostRef, world: &World, out: &mut dyn OracleSink) {
+    fn report_missing(&self, place: u32, source: HostId, world: &World, out: &mut dyn OracleSink) {
         let (server, owner) =
             (self.servers[place as usize], Owner(self.plan.server_address(source)));
         let running = |server| running_wins_at(server, &self.plan, world);
@@ -209,7 +208,7 @@ impl WinsOracle {
         let server = self.servers[place];
         let host = match self.is_clustered[place] {
             true => current_host(server, &self.plan, world),
-            false => server.id(),
+            false => server,
         };
         let now = queue_length(world.host(host));
         if std::mem::replace(&mut self.waiting[place], now) != now || now > 0.0 {
@@ -219,7 +218,7 @@ impl WinsOracle {
 
     /// Returns for each server the indexes of the servers that it pulls from or that notify it.
     fn senders(&self) -> Vec<Vec<usize>> {
-        let index_of = |server: HostRef| self.servers.binary_search(&server).ok();
+        let index_of = |server: HostId| self.servers.binary_search(&server).ok();
         let mut senders = vec![Vec::new(); self.servers.len()];
         for (index, &server) in self.servers.iter().enumerate() {
             let wins = self.plan.wins_of(server).expect("a server has a configuration");
@@ -251,14 +250,14 @@ fn sources_of(server: usize, senders: &[Vec<usize>]) -> impl Iterator<Item = usi
 
 /// Adds a conflict between a replica owned by `incoming` and a stored record to the timeline.
 fn note_conflict(
-    host: HostRef,
+    host: HostId,
     name: NetbiosName,
     incoming: Owner,
     kept: bool,
     world: &World,
     out: &mut dyn OracleSink,
 ) {
-    let record = world.host(host.id()).wins().and_then(|wins| record_of(wins, name));
+    let record = world.host(host).wins().and_then(|wins| record_of(wins, name));
     // A normal group is owned by whichever server was pulled last (MS-WINSRA figure 5), so such
     // conflicts are routine.
     if record.is_none_or(|record| record.kind != NameKind::Group) {
@@ -270,6 +269,6 @@ fn note_conflict(
     }
 }
 
-fn report(host: HostRef, finding: ServerFinding, out: &mut dyn OracleSink) {
+fn report(host: HostId, finding: ServerFinding, out: &mut dyn OracleSink) {
     out.emit(host, HostEventKind::from_protocol_event(&finding));
 }

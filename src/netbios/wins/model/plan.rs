@@ -9,7 +9,8 @@ use crate::wins::{
 use std::fmt;
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
-use winstorm_scenario::{Assumption, HostProfile, HostRef, ParameterOverride, Plan, WorldPlan};
+use winstorm_scenario::{Assumption, HostProfile, ParameterOverride, Plan, WorldPlan};
+use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 
 /// Samba's WINS servers, by their values of the key `software`.
@@ -72,12 +73,12 @@ impl fmt::Debug for WinsPlan {
 
 impl WinsPlan {
     /// Returns `true` if this server is configured to pull from `server`.
-    pub(super) fn pulls_from(&self, server: HostRef) -> bool {
+    pub(super) fn pulls_from(&self, server: HostId) -> bool {
         self.pull_from.iter().any(|pull| pull.host == server)
     }
 
     /// Returns `true` if this server is configured to notify `server`.
-    pub(super) fn pushes_to(&self, server: HostRef) -> bool {
+    pub(super) fn pushes_to(&self, server: HostId) -> bool {
         self.push_to.iter().any(|push| push.host == server)
     }
 }
@@ -86,7 +87,7 @@ impl WinsPlan {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartnerPlan<S> {
     /// The partner server.
-    pub host: HostRef,
+    pub host: HostId,
     /// The pull or push settings.
     pub settings: S,
 }
@@ -106,11 +107,11 @@ pub struct StaticFile {
 
 /// A marker in the plan that records that a scenario step changes the replication partners of this
 /// WINS server.
-pub(crate) struct NewPartners(pub HostRef);
+pub(crate) struct NewPartners(pub HostId);
 
 /// A marker in the plan for a WINS server whose `dns_proxy` could change the results.
 #[derive(Debug)]
-pub(super) struct UnsimulatedDnsProxy(pub HostRef);
+pub(super) struct UnsimulatedDnsProxy(pub HostId);
 
 /// A WINS server that runs as a cluster resource. The cluster plugin adds it to the plan's parts.
 #[derive(Debug)]
@@ -122,7 +123,7 @@ pub struct ClusteredWins {
     /// The virtual address at which the server answers; `None` only in a scenario with errors.
     pub address: Option<Ipv4Addr>,
     /// The nodes that can run the server. The first node stands for the server in the plan.
-    pub hosts: Vec<HostRef>,
+    pub hosts: Vec<HostId>,
     /// The subnets of the cluster's networks.
     pub subnets: Vec<SubnetId>,
     /// The WINS configuration, taken from the node that is preferred to run the server.
@@ -132,92 +133,92 @@ pub struct ClusteredWins {
 /// Looks up the WINS servers of a [`WorldPlan`] and the names that their static mappings create.
 pub trait WinsPlanExt {
     /// Returns the WINS service configured on `host` itself, ignoring any on its cluster.
-    fn own_wins(&self, host: HostRef) -> Option<&WinsPlan>;
+    fn own_wins(&self, host: HostId) -> Option<&WinsPlan>;
 
     /// Returns the WINS servers in host order.
     ///
     /// Throughout a plan, a server is identified by its host. A clustered server is identified by
     /// the cluster's first node, whichever node runs it.
-    fn wins_servers(&self) -> impl Iterator<Item = HostRef> + '_;
+    fn wins_servers(&self) -> impl Iterator<Item = HostId> + '_;
 
     /// Returns the configuration of `server`, or `None` if that host does not identify a server.
-    fn wins_of(&self, server: HostRef) -> Option<&WinsPlan>;
+    fn wins_of(&self, server: HostId) -> Option<&WinsPlan>;
 
     /// Returns the cluster that `node` belongs to, if that cluster has a WINS server.
-    fn wins_cluster(&self, node: HostRef) -> Option<&ClusteredWins>;
+    fn wins_cluster(&self, node: HostId) -> Option<&ClusteredWins>;
 
     /// Returns the hosts that can run `server`: the nodes of its cluster, or else its own host.
-    fn server_hosts<'a>(&'a self, server: &'a HostRef) -> &'a [HostRef];
+    fn server_hosts<'a>(&'a self, server: &'a HostId) -> &'a [HostId];
 
     /// Returns the WINS server that `host` runs, or that it can run as a cluster node.
-    fn server_on(&self, host: HostRef) -> Option<HostRef>;
+    fn server_on(&self, host: HostId) -> Option<HostId>;
 
     /// Returns the address of `server`: its host's address, or the virtual address if it is
     /// clustered.
-    fn server_address(&self, server: HostRef) -> Ipv4Addr;
+    fn server_address(&self, server: HostId) -> Ipv4Addr;
 
     /// Returns the server with the given address.
-    fn server_at(&self, address: Ipv4Addr) -> Option<HostRef>;
+    fn server_at(&self, address: Ipv4Addr) -> Option<HostId>;
 
     /// Returns the name of `server`: its host name, or the network name of its resource if it is
     /// clustered.
-    fn server_name(&self, server: HostRef) -> String;
+    fn server_name(&self, server: HostId) -> String;
 
     /// Returns the name and address pairs that `mapping` creates on `server`.
-    fn mapped_names(&self, server: HostRef, mapping: &StaticMapping) -> Vec<NameAssignment>;
+    fn mapped_names(&self, server: HostId, mapping: &StaticMapping) -> Vec<NameAssignment>;
 
     /// Returns the name and address pairs that the LMHOSTS `file` creates on `server`.
-    fn names_in(&self, server: HostRef, file: &StaticFile) -> Vec<NameAssignment>;
+    fn names_in(&self, server: HostId, file: &StaticFile) -> Vec<NameAssignment>;
 }
 
 impl WinsPlanExt for WorldPlan {
-    fn own_wins(&self, host: HostRef) -> Option<&WinsPlan> {
+    fn own_wins(&self, host: HostId) -> Option<&WinsPlan> {
         self.part_of_group(host)
     }
 
-    fn wins_servers(&self) -> impl Iterator<Item = HostRef> + '_ {
+    fn wins_servers(&self) -> impl Iterator<Item = HostId> + '_ {
         // Skip whole groups, because this runs for each owner in each traced message.
         let groups = self.by_group().map(|(first, hosts)| first.0..first.0 + hosts.len() as u32);
         let groups = groups.filter(|hosts| {
             let mut nodes = self.parts.of::<ClusteredWins>().iter().flat_map(|it| &it.hosts);
-            self.own_wins(HostRef(hosts.start)).is_some() || nodes.any(|it| hosts.contains(&it.0))
+            self.own_wins(HostId(hosts.start)).is_some() || nodes.any(|it| hosts.contains(&it.0))
         });
-        groups.flatten().map(HostRef).filter(|&host| self.wins_of(host).is_some())
+        groups.flatten().map(HostId).filter(|&host| self.wins_of(host).is_some())
     }
 
-    fn wins_of(&self, server: HostRef) -> Option<&WinsPlan> {
+    fn wins_of(&self, server: HostId) -> Option<&WinsPlan> {
         let clustered = self.wins_cluster(server).filter(|c| c.hosts.first() == Some(&server));
         clustered.map(|c| &c.settings).or(self.own_wins(server))
     }
 
-    fn wins_cluster(&self, node: HostRef) -> Option<&ClusteredWins> {
+    fn wins_cluster(&self, node: HostId) -> Option<&ClusteredWins> {
         self.parts.of::<ClusteredWins>().iter().find(|c| c.hosts.contains(&node))
     }
 
-    fn server_hosts<'a>(&'a self, server: &'a HostRef) -> &'a [HostRef] {
+    fn server_hosts<'a>(&'a self, server: &'a HostId) -> &'a [HostId] {
         self.wins_cluster(*server).map_or(std::slice::from_ref(server), |cluster| &cluster.hosts)
     }
 
-    fn server_on(&self, host: HostRef) -> Option<HostRef> {
+    fn server_on(&self, host: HostId) -> Option<HostId> {
         let clustered = self.wins_cluster(host).and_then(|c| c.hosts.first().copied());
         clustered.or_else(|| self.own_wins(host).is_some().then_some(host))
     }
 
-    fn server_address(&self, server: HostRef) -> Ipv4Addr {
+    fn server_address(&self, server: HostId) -> Ipv4Addr {
         let own = self.hosts[server.index()].address;
         self.wins_cluster(server).and_then(|c| c.address).unwrap_or(own)
     }
 
-    fn server_at(&self, address: Ipv4Addr) -> Option<HostRef> {
+    fn server_at(&self, address: Ipv4Addr) -> Option<HostId> {
         self.wins_servers().find(|&server| self.server_address(server) == address)
     }
 
-    fn server_name(&self, server: HostRef) -> String {
+    fn server_name(&self, server: HostId) -> String {
         let clustered = self.wins_cluster(server).map(|c| c.name.clone());
         clustered.unwrap_or_else(|| self.hosts[server.index()].name.clone())
     }
 
-    fn mapped_names(&self, server: HostRef, mapping: &StaticMapping) -> Vec<NameAssignment> {
+    fn mapped_names(&self, server: HostId, mapping: &StaticMapping) -> Vec<NameAssignment> {
         let version = self.wins_of(server).map_or(WinsVersion::Nt40, |wins| wins.profile.version);
         let group = mapping.kind.kind().is_group();
         // A normal group stores no members and resolves to the broadcast address (Q130232).
@@ -231,7 +232,7 @@ impl WinsPlanExt for WorldPlan {
         mapping.names(version).flat_map(each).collect()
     }
 
-    fn names_in(&self, server: HostRef, file: &StaticFile) -> Vec<NameAssignment> {
+    fn names_in(&self, server: HostId, file: &StaticFile) -> Vec<NameAssignment> {
         // Parse errors in the file have already been reported.
         let (entries, _) = parse_lmhosts(&file.text, self.code_page).unwrap_or_default();
         let mappings = entries.into_iter().map(|entry| StaticMapping {
@@ -290,7 +291,7 @@ pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
 }
 
 /// Returns an assumption that marks the results about the databases of the servers `hosts`.
-fn server_assumption(plan: &Plan, hosts: Vec<HostRef>, reason: &'static str) -> Assumption {
+fn server_assumption(plan: &Plan, hosts: Vec<HostId>, reason: &'static str) -> Assumption {
     let shared = ["wins.", "replication.", "databases.", "fault.LABEL.convergence_time"];
     let own = hosts.iter().map(|&server| format!("server.{}.", plan.server_name(server)));
     let metrics = shared.map(String::from).into_iter().chain(own).collect();

@@ -13,9 +13,10 @@ use winstorm_registry::services::wins::{ConsistencyCheck, WinsParameters, WinsSe
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::Table;
 use winstorm_scenario::{
-    HostRef, KEEPS_OLD_VALUE, ParameterOverride, PlanBuilder, RegistryOrigin, RegistryValues,
-    known_key, service_key,
+    KEEPS_OLD_VALUE, ParameterOverride, PlanBuilder, RegistryOrigin, RegistryValues, known_key,
+    service_key,
 };
+use winstorm_sim::HostId;
 
 /// The scenario keys that have a registry equivalent. Each entry consists of the scenario key, the
 /// path of the registry key, and the name of the registry value.
@@ -81,8 +82,8 @@ pub(crate) fn registry_value_of(
 /// `host` is the node that runs it.
 pub(super) fn wins_from_registry(
     builder: &mut PlanBuilder<'_>,
-    own: HostRef,
-    host: HostRef,
+    own: HostId,
+    host: HostId,
     plan: &mut WinsPlan,
     table: &Table,
 ) {
@@ -140,7 +141,7 @@ fn warn_ignored_wins_values(builder: &mut PlanBuilder<'_>, text: &RegistryValues
 /// has already configured them.
 fn registry_partners(
     builder: &mut PlanBuilder<'_>,
-    own: HostRef,
+    own: HostId,
     origin: RegistryOrigin<'_>,
     plan: &mut WinsPlan,
     partners: &[Partner],
@@ -196,7 +197,7 @@ pub(super) fn registry_limit(
 /// Validates the WINS values that a step writes to the registries of `hosts`.
 pub(crate) fn check_server_edit(
     builder: &mut PlanBuilder<'_>,
-    hosts: &[HostRef],
+    hosts: &[HostId],
     text: &RegistryValues<'_>,
 ) {
     let (origin, written) = (text.origin, &text.registry);

@@ -5,7 +5,8 @@ use crate::wins::WinsVersion;
 use winstorm_base::SimDuration;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Span, Table};
-use winstorm_scenario::{HostProfile, HostRef, PlanBuilder};
+use winstorm_scenario::{HostProfile, PlanBuilder};
+use winstorm_sim::HostId;
 
 /// The keys of a partner entry that have an equivalent in Samba's `wins_config.ldb`.
 pub const SAMBA_PARTNER_KEYS: [&str; 3] = ["host", "interval", "after_changes"];
@@ -27,13 +28,13 @@ pub(super) fn samba_server(profile: HostProfile, entry: &Table) -> Option<WinsVe
     }
 }
 
-fn version_of(builder: &PlanBuilder<'_>, server: HostRef) -> Option<WinsVersion> {
+fn version_of(builder: &PlanBuilder<'_>, server: HostId) -> Option<WinsVersion> {
     builder.plan.own_wins(server).map(|wins| wins.profile.version)
 }
 
 /// Reports an error if one of `servers`, which are meant to replicate, is nmbd.
-pub(super) fn refuse_nmbd(builder: &mut PlanBuilder<'_>, servers: &[HostRef], span: Span) {
-    let is_nmbd = |server: &&HostRef| version_of(builder, **server) == Some(WinsVersion::Nmbd);
+pub(super) fn refuse_nmbd(builder: &mut PlanBuilder<'_>, servers: &[HostId], span: Span) {
+    let is_nmbd = |server: &&HostId| version_of(builder, **server) == Some(WinsVersion::Nmbd);
     if let Some(&server) = servers.iter().find(is_nmbd) {
         let name = builder.plan.server_name(server);
         let message = format!("`{name}` runs Samba's nmbd, which cannot replicate");
@@ -47,7 +48,7 @@ pub(super) fn refuse_nmbd(builder: &mut PlanBuilder<'_>, servers: &[HostRef], sp
 /// warns about those keys.
 pub(super) fn without_windows_keys(
     builder: &mut PlanBuilder<'_>,
-    server: HostRef,
+    server: HostId,
     entry: &Table,
 ) -> Option<Table> {
     version_of(builder, server).filter(|version| version.is_samba())?;
@@ -63,7 +64,7 @@ pub(super) fn without_windows_keys(
 }
 
 /// Warns about the harmful and the unsimulated behavior of the server `host`.
-pub(super) fn warn_about_samba(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
+pub(super) fn warn_about_samba(builder: &mut PlanBuilder<'_>, host: HostId, wins: &WinsPlan) {
     let (name, profile) = (builder.plan.server_name(host), &wins.profile);
     let span = builder.span_of(host);
     for pull in wins.pull_from.iter().filter(|_| profile.static_stops_pull) {

@@ -18,7 +18,8 @@ use winstorm_base::{SortedSet, keyword_of};
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::set_parameters;
-use winstorm_scenario::{HostProfile, HostRef, NeedsFixedAddress, PlanBuilder, values};
+use winstorm_scenario::{HostProfile, NeedsFixedAddress, PlanBuilder, values};
+use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{ParsedName, Suffix};
 
@@ -26,7 +27,7 @@ use winstorm_wire::{ParsedName, Suffix};
 const SKIPS_SHOWN: usize = 5;
 
 /// Gives a new host the default WINS server for its operating system or its `software`.
-pub(crate) fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+pub(crate) fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
     let profile = builder.plan.group_of(host).profile;
     if table.switch("nbt") == Some(false) {
         builder.report_error(table.span("nbt"), "a WINS server needs NetBIOS over TCP/IP");
@@ -47,7 +48,7 @@ pub(crate) fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, tabl
 }
 
 /// Resolves a reference to one WINS server, either standalone or clustered.
-pub(crate) fn wins_host(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<HostRef> {
+pub(crate) fn wins_host(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<HostId> {
     if let Some(server) = clustered_named(builder, node) {
         return Some(server);
     }
@@ -56,9 +57,9 @@ pub(crate) fn wins_host(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Ho
 }
 
 /// Resolves a reference to any number of WINS servers.
-pub(crate) fn wins_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
+pub(crate) fn wins_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostId> {
     if matches!(node.text(), Some("wins-servers" | "wins servers")) {
-        let all: Vec<HostRef> = builder.plan.wins_servers().collect();
+        let all: Vec<HostId> = builder.plan.wins_servers().collect();
         if !all.is_empty() {
             return all;
         }
@@ -80,7 +81,7 @@ pub(crate) fn wins_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<Host
 /// Resolves WINS servers whose service is to be started or stopped by hand.
 ///
 /// Reports an error for a clustered server, because the cluster controls its service.
-pub(crate) fn wins_services(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
+pub(crate) fn wins_services(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostId> {
     let servers = wins_hosts(builder, node);
     if let Some(&clustered) = servers.iter().find(|&&s| builder.plan.wins_cluster(s).is_some()) {
         let name = builder.plan.server_name(clustered);
@@ -92,14 +93,14 @@ pub(crate) fn wins_services(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<H
 }
 
 /// Returns the clustered server that `node` names, unless a host has the same name.
-fn clustered_named(builder: &PlanBuilder<'_>, node: &Item) -> Option<HostRef> {
+fn clustered_named(builder: &PlanBuilder<'_>, node: &Item) -> Option<HostId> {
     let text = node.text().filter(|text| !builder.hosts_by_name.contains_key(text))?;
     let server =
         builder.plugins.setups().find_map(|setup| setup.virtual_server(&builder.plan, text));
     server.map(|(_, host)| host)
 }
 
-fn require_wins(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) -> bool {
+fn require_wins(builder: &mut PlanBuilder<'_>, host: HostId, span: Span) -> bool {
     if builder.plan.own_wins(host).is_some() {
         return true;
     }
@@ -128,8 +129,8 @@ fn require_wins(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) -> boo
 /// Checks that `server` runs WINS and that `client` can reach it at `address`.
 pub(crate) fn check_server(
     builder: &mut PlanBuilder<'_>,
-    client: HostRef,
-    server: HostRef,
+    client: HostId,
+    server: HostId,
     address: Ipv4Addr,
     span: Span,
 ) {
@@ -151,8 +152,8 @@ pub(crate) fn check_server(
 /// Checks that at least one adapter of `from` has a route to subnet `b`, on which `to` is located.
 fn check_wins_route(
     builder: &mut PlanBuilder<'_>,
-    from: HostRef,
-    to: HostRef,
+    from: HostId,
+    to: HostId,
     b: SubnetId,
     span: Span,
 ) {
@@ -169,7 +170,7 @@ fn check_wins_route(
 }
 
 /// Returns the subnet of a host or, for a clustered server, of its virtual address.
-fn subnet_of(builder: &PlanBuilder<'_>, host: HostRef) -> SubnetId {
+fn subnet_of(builder: &PlanBuilder<'_>, host: HostId) -> SubnetId {
     let own = builder.plan.hosts[host.index()].subnet;
     let address = builder.plan.server_address(host);
     let virtual_subnet = builder.plan.wins_cluster(host).and_then(|cluster| {
@@ -185,7 +186,7 @@ fn subnet_of(builder: &PlanBuilder<'_>, host: HostRef) -> SubnetId {
 /// each node.
 pub fn read_wins_server(
     builder: &mut PlanBuilder<'_>,
-    [own, host]: [HostRef; 2],
+    [own, host]: [HostId; 2],
     wins: &mut WinsPlan,
     table: &Table,
 ) {
@@ -233,7 +234,7 @@ pub fn read_wins_server(
 /// and `push_after_changes` apply to each partner that does not set its own value.
 pub(super) fn read_partners(
     builder: &mut PlanBuilder<'_>,
-    own: HostRef,
+    own: HostId,
     table: &Table,
 ) -> (Vec<PullPlan>, Vec<PushPlan>) {
     let interval = table.parse("pull_interval", values::interval).unwrap_or(PULL_INTERVAL);
@@ -264,7 +265,7 @@ pub(super) fn read_partners(
 /// the list named by `key`. The function `read_settings` reads each partner's settings.
 fn partners_for_direction<S>(
     builder: &mut PlanBuilder<'_>,
-    own: HostRef,
+    own: HostId,
     table: &Table,
     key: &str,
     read_settings: impl Fn(&mut PlanBuilder<'_>, &Table) -> S,
@@ -285,7 +286,7 @@ fn partners_for_direction<S>(
     all
 }
 
-fn read_partner(builder: &mut PlanBuilder<'_>, own: HostRef, node: &Item) -> Vec<HostRef> {
+fn read_partner(builder: &mut PlanBuilder<'_>, own: HostId, node: &Item) -> Vec<HostId> {
     let pattern = node.text().is_some_and(|t| t.contains(['*', '{']));
     let mut found = Vec::new();
     for host in wins_hosts(builder, node) {

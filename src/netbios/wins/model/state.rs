@@ -10,8 +10,8 @@ use crate::wins::{NameRecord, Observation, RecordState, WinsProfile};
 use winstorm_base::figures::pluralize;
 use winstorm_base::{ActorId, SortedMap, SortedSet, hash_bytes, keyword_of};
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables, Topology};
-use winstorm_scenario::{HostRef, HostView, NameReader, Plan};
-use winstorm_sim::HostEventKind;
+use winstorm_scenario::{HostView, NameReader, Plan};
+use winstorm_sim::{HostEventKind, HostId};
 use winstorm_wire::{ParsedName, ScopeId, Suffix};
 
 const SERVERS: StateTableHeader = ("WINS servers", &["service", "records"]);
@@ -127,7 +127,7 @@ pub(super) fn name_reader(plan: &Plan, text: &str) -> Option<NameReader> {
 /// Returns the WINS servers, and the directions in which their records replicate.
 pub(super) fn topology(plan: &Plan) -> Topology {
     let mut topology = Topology { title: "WINS replication partners", ..Topology::default() };
-    let named = |server: HostRef| (ActorId(server.0), plan.server_name(server));
+    let named = |server: HostId| (ActorId(server.0), plan.server_name(server));
     for server in plan.wins_servers() {
         let hosts = plan.server_hosts(&server).iter();
         topology.roles.extend(hosts.map(|host| (ActorId(host.0), "WINS server".to_string())));

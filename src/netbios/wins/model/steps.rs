@@ -17,9 +17,7 @@ use winstorm_scenario::document::Table;
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
-use winstorm_scenario::{
-    HostRef, Keyword, PlanBuilder, Step, keyword, table_keyword, unavailable_reason,
-};
+use winstorm_scenario::{Keyword, PlanBuilder, Step, keyword, table_keyword, unavailable_reason};
 use winstorm_sim::{HostId, HostState, World};
 use winstorm_wire::NetbiosName;
 
@@ -163,7 +161,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                     .or((!runs_wins(host, world)).then_some("is not running WINS"))
             };
             let step = Step::at_each(&hosts, description, why_not, |host, context| {
-                context.world.stop_service(host.id(), context.sched);
+                context.world.stop_service(host, context.sched);
             });
             Some(step.with_removal_check(move |w| !hosts.iter().any(|host| runs_wins(*host, w))))
         },
@@ -179,7 +177,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                     .or(runs_wins(host, world).then_some("is already running WINS"))
             };
             Some(Step::at_each(&hosts, description, why_not, |host, context| {
-                context.world.start_service(host.id(), context.sched);
+                context.world.start_service(host, context.sched);
             }))
         },
     ),
@@ -188,7 +186,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
 /// A marker on a scenario step that adds a record to a WINS server or removes one.
 pub(crate) struct RecordChanged {
     /// The server whose database changes.
-    pub server: HostRef,
+    pub server: HostId,
     /// The name of the record.
     pub name: NetbiosName,
     /// `true` if the record is added, `false` if it is deleted or tombstoned.
@@ -197,7 +195,7 @@ pub(crate) struct RecordChanged {
 
 /// A marker on a scenario step that performs an administrator's action on a WINS server.
 pub(crate) struct Operation {
-    pub server: HostRef,
+    pub server: HostId,
     pub action: OperatorAction,
 }
 
@@ -335,11 +333,11 @@ static PUT_RECORD: Spec = spec(
 );
 static CHECK: Spec = spec("a consistency check", &[WHERE]);
 
-fn runs_wins(host: HostRef, world: &World) -> bool {
-    world.host(host.id()).wins().is_some()
+fn runs_wins(host: HostId, world: &World) -> bool {
+    world.host(host).wins().is_some()
 }
 
-fn server_of(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
+fn server_of(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostId> {
     wins_host(builder, table.get("server")?)
 }
 
@@ -357,7 +355,7 @@ fn remove_record(builder: &mut PlanBuilder<'_>, table: &Table, tombstone: bool) 
 }
 
 /// Creates a step that performs `action` on whichever host runs `server` at that time.
-fn operation(server: HostRef, description: String, action: OperatorAction) -> Step {
+fn operation(server: HostId, description: String, action: OperatorAction) -> Step {
     let fact = Operation { server, action: action.clone() };
     Step::new(description, move |context| {
         let host = current_host(server, context.plan, context.world);
@@ -373,7 +371,7 @@ fn operation(server: HostRef, description: String, action: OperatorAction) -> St
 /// `wins-a: CLIENT#20 deleted`.
 fn at_server(
     builder: &PlanBuilder<'_>,
-    server: HostRef,
+    server: HostId,
     what: String,
     action: OperatorAction,
 ) -> Step {

@@ -10,9 +10,10 @@ use crate::nbt::model::possible_holders::{Assignee, NameAssignment};
 use crate::nbt::{NameUse, Role};
 use crate::wins::{MEMBERS_MAX, StaticType};
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_scenario::PlanBuilder;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Span, Table};
-use winstorm_scenario::{HostRef, PlanBuilder};
+use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// Emits the WINS warnings for the finished plan.
@@ -33,7 +34,7 @@ pub(crate) fn warn_about_wins_servers(builder: &mut PlanBuilder<'_>) {
 
 /// Warns about a WINS server's replication settings that have no effect because they apply to none
 /// of its partners.
-pub fn warn_unused_partner_settings(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
+pub fn warn_unused_partner_settings(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
     let Some(wins) = builder.plan.wins_of(host) else { return };
     let all = !table.items("partners").is_empty();
     // An entry that sets its own value does not use the server-wide default.
@@ -76,8 +77,8 @@ fn warn_citing_article(
 ///
 /// A WINS record holds only 25 addresses, so different servers then list different members.
 fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
-    let mut lists: SortedMap<NetbiosName, SortedSet<HostRef>> = SortedMap::new();
-    let mut add = |name: NetbiosName, group: bool, host: HostRef| {
+    let mut lists: SortedMap<NetbiosName, SortedSet<HostId>> = SortedMap::new();
+    let mut add = |name: NetbiosName, group: bool, host: HostId| {
         if group && name.suffix() == Suffix::DOMAIN_CONTROLLERS {
             lists.entry(name).or_default().insert(host);
         }
@@ -85,7 +86,7 @@ fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
     let registers = |host| builder.plan.uses_wins(host);
     // Building an identity is slow, and few hosts have more than a workstation's names.
     let additional = builder.plan.parts.of::<AdditionalNames>();
-    let may_join = |host: &HostRef| {
+    let may_join = |host: &HostId| {
         additional.get(host.index()).is_some_and(|names| !names.extra.is_empty())
             || builder.plan.nbt_of(*host).is_some_and(|nbt| {
                 matches!(nbt.role, Role::BackupController | Role::PrimaryController)
@@ -104,7 +105,7 @@ fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
         }
     }
     for (name, members) in lists.into_iter().filter(|(_, all)| all.len() > MEMBERS_MAX) {
-        let role = |host: &HostRef| builder.plan.nbt_of(*host).map(|nbt| nbt.role);
+        let role = |host: &HostId| builder.plan.nbt_of(*host).map(|nbt| nbt.role);
         let controls =
             |host| matches!(role(host), Some(Role::BackupController | Role::PrimaryController));
         let what = if members.iter().all(controls) { "controllers" } else { "members" };
@@ -123,11 +124,11 @@ fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
     }
 }
 
-fn warn_about_partners(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
+fn warn_about_partners(builder: &mut PlanBuilder<'_>, host: HostId, wins: &WinsPlan) {
     let span = builder.span_of(host);
     let own = builder.plan.server_name(host);
     // Clustered partners are not checked.
-    let theirs = |other: HostRef| builder.plan.own_wins(other);
+    let theirs = |other: HostId| builder.plan.own_wins(other);
     let knows_it = |other: &WinsPlan| other.pulls_from(host) || other.pushes_to(host);
     let mut found = Vec::new();
     for pull in &wins.pull_from {
@@ -180,7 +181,7 @@ fn warn_about_partners(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &Wins
 
 /// Warns about static mappings for hosts that also register the same name themselves. The server
 /// refuses such a host's registration because of the mapping.
-fn warn_about_statics(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
+fn warn_about_statics(builder: &mut PlanBuilder<'_>, host: HostId, wins: &WinsPlan) {
     for mapping in wins.statics.iter().filter(|m| m.kind == StaticType::Unique) {
         let base = String::from_utf8_lossy(mapping.name.base()).into_owned();
         let Some(&holder) = builder.hosts_by_computer.get(&base) else { continue };
@@ -198,7 +199,7 @@ fn warn_about_statics(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsP
 
 /// Warns that a WINS server with several adapters does not use all of them equally. Depending on
 /// its version, the server listens, responds or replicates only on its first adapter.
-fn warn_multihomed_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
+fn warn_multihomed_wins_server(builder: &mut PlanBuilder<'_>, host: HostId, wins: &WinsPlan) {
     let own = &builder.plan.hosts[host.index()];
     let mut bound = own.interfaces.iter().filter(|i| i.bound);
     let Some(other) = bound.next().map(|adapter| adapter.address) else { return };
@@ -228,7 +229,7 @@ fn warn_multihomed_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, win
 
 /// Warns if a host that runs WINS registers its own names with another WINS server. The host's
 /// names then end up split between the servers.
-fn warn_split_registration(builder: &mut PlanBuilder<'_>, host: HostRef) {
+fn warn_split_registration(builder: &mut PlanBuilder<'_>, host: HostId) {
     let address = builder.plan.hosts[host.index()].address;
     let Some(nbt) = builder.plan.nbt_of(host) else { return };
     if nbt.server_addresses.iter().any(|server| *server != address) {

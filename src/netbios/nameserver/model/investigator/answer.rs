@@ -70,7 +70,7 @@ impl<'a> Case<'a, '_> {
             return self.report(cause.fix(setting, corrected));
         }
         if let Some(owner) = holders.iter().find(|it| it.nbt.has_address(address))
-            && self.world.adapters(owner.host.id()).count() > 1
+            && self.world.adapters(owner.host).count() > 1
             && !connects(client, address, self.at, self.world)
         {
             let other = self.name(owner.host);

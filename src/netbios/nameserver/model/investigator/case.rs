@@ -17,10 +17,10 @@ use winstorm_registry::services::wins::SERVICE;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind};
 use winstorm_scenario::{
-    CrashedService, HostRef, HostUnavailable, Inquiry, MissingAddress, MissingName, Plan, Port,
-    StepPlan, Unreachable, amounts, host_at,
+    CrashedService, HostUnavailable, Inquiry, MissingAddress, MissingName, Plan, Port, StepPlan,
+    Unreachable, amounts, host_at,
 };
-use winstorm_sim::{HostState, World};
+use winstorm_sim::{HostId, HostState, World};
 use winstorm_wire::name_service::PORT;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -33,14 +33,14 @@ pub(super) struct Case<'a, 'i> {
     /// The time of the failure.
     pub at: SimTime,
     /// The servers whose outage has been reported.
-    outages: Vec<HostRef>,
+    outages: Vec<HostId>,
     /// The results of [`Case::holders`], each of which takes a visit to every host.
     known_holders: RefCell<SortedMap<NetbiosName, Vec<Holder<'a>>>>,
 }
 
 /// A cause that has not been reported yet.
 pub(super) struct Reason {
-    host: HostRef,
+    host: HostId,
     kind: CauseKind,
     code: &'static str,
     summary: String,
@@ -51,7 +51,7 @@ pub(super) struct Reason {
 /// A NetBT client that has a name in its name table.
 #[derive(Copy, Clone)]
 pub(super) struct Holder<'a> {
-    pub host: HostRef,
+    pub host: HostId,
     pub nbt: &'a NbtClient,
     pub name: NetbiosName,
     pub kind: NameUse,
@@ -59,12 +59,7 @@ pub(super) struct Holder<'a> {
 }
 
 /// Creates the reason why the path stopped at `host`.
-pub(super) fn reason(
-    host: HostRef,
-    kind: CauseKind,
-    code: &'static str,
-    summary: String,
-) -> Reason {
+pub(super) fn reason(host: HostId, kind: CauseKind, code: &'static str, summary: String) -> Reason {
     Reason { host, kind, code, summary, settings: Vec::new(), candidates: Vec::new() }
 }
 
@@ -144,42 +139,37 @@ impl<'a, 'i> Case<'a, 'i> {
     }
 
     /// Records a hop that works, and returns `false`.
-    pub(super) fn passed(
-        &mut self,
-        host: HostRef,
-        code: &'static str,
-        description: String,
-    ) -> bool {
+    pub(super) fn passed(&mut self, host: HostId, code: &'static str, description: String) -> bool {
         self.inquiry.passed(host, code, description);
         false
     }
 
-    pub(super) fn name(&self, host: HostRef) -> &'a str {
+    pub(super) fn name(&self, host: HostId) -> &'a str {
         self.plan.name_of(host)
     }
 
     /// Returns the host that currently runs `server`.
-    pub(super) fn node(&self, server: HostRef) -> HostRef {
-        HostRef(current_host(server, self.plan, self.world).0)
+    pub(super) fn node(&self, server: HostId) -> HostId {
+        HostId(current_host(server, self.plan, self.world).0)
     }
 
     /// Converts a reading of the monotonic clock of `host` to simulation time.
-    pub(super) fn sim_time(&self, host: HostRef, reading: SimTime) -> SimTime {
-        self.world.host(host.id()).clock().sim_time(reading)
+    pub(super) fn sim_time(&self, host: HostId, reading: SimTime) -> SimTime {
+        self.world.host(host).clock().sim_time(reading)
     }
 
-    pub(super) fn wins(&self, server: HostRef) -> Option<&'a WinsServer> {
+    pub(super) fn wins(&self, server: HostId) -> Option<&'a WinsServer> {
         wins_at(server, self.plan, self.world)
     }
 
     /// Returns the history of `server`, or `None` if its host has never started.
-    pub(super) fn past(&self, server: HostRef) -> Option<&'a ServerHistory> {
+    pub(super) fn past(&self, server: HostId) -> Option<&'a ServerHistory> {
         self.history.servers.get(&server)
     }
 
     /// Returns the WINS server that has `address` on any of its adapters.
-    pub(super) fn server_at(&self, address: Ipv4Addr) -> Option<HostRef> {
-        let standalone = |host: &HostRef| self.plan.own_wins(*host).is_some();
+    pub(super) fn server_at(&self, address: Ipv4Addr) -> Option<HostId> {
+        let standalone = |host: &HostId| self.plan.own_wins(*host).is_some();
         self.plan.server_at(address).or(host_at(address, self.world).filter(standalone))
     }
 
@@ -198,7 +188,7 @@ impl<'a, 'i> Case<'a, 'i> {
 
     pub(super) fn record(
         &self,
-        server: HostRef,
+        server: HostId,
         name: NetbiosName,
         scope: &ScopeId,
     ) -> Option<NameRecord> {
@@ -208,27 +198,27 @@ impl<'a, 'i> Case<'a, 'i> {
     /// Returns the record if `server` uses it to answer queries.
     pub(super) fn active_record(
         &self,
-        server: HostRef,
+        server: HostId,
         name: NetbiosName,
         scope: &ScopeId,
     ) -> Option<NameRecord> {
         let core = self.wins(server)?.core();
-        let wall = self.world.host(self.node(server).id()).wall(self.at);
+        let wall = self.world.host(self.node(server)).wall(self.at);
         let is_live = |it: &NameRecord| it.live_members(core.own, wall).next().is_some();
         self.record(server, name, scope).filter(|it| core.is_active(it, wall) && is_live(it))
     }
 
     /// Returns the names in the name tables of `host`, including those of its cluster addresses.
-    pub(super) fn names_of(&self, host: HostRef) -> Vec<Holder<'a>> {
+    pub(super) fn names_of(&self, host: HostId) -> Vec<Holder<'a>> {
         self.names_where(host, |_| true)
     }
 
     fn names_where(
         &self,
-        host: HostRef,
+        host: HostId,
         is_wanted: impl Fn(NetbiosName) -> bool,
     ) -> Vec<Holder<'a>> {
-        let service = self.world.host(host.id()).service::<NetbiosNameService>();
+        let service = self.world.host(host).service::<NetbiosNameService>();
         let mut names = Vec::new();
         for nbt in service.into_iter().flat_map(NetbiosNameService::netbt_clients) {
             for it in nbt.owned_names().filter(|it| is_wanted(it.name)) {
@@ -252,19 +242,19 @@ impl<'a, 'i> Case<'a, 'i> {
     }
 
     /// Returns the step that `host` performed at `at`.
-    pub(super) fn step_by(&self, host: HostRef, at: SimTime) -> Option<&'a StepPlan> {
+    pub(super) fn step_by(&self, host: HostId, at: SimTime) -> Option<&'a StepPlan> {
         self.plan.steps.iter().find(|it| it.at == at && it.action.performed_by.contains(&host))
     }
 
     /// Returns the question why name service packets have not arrived since `since`.
-    pub(super) fn unreachable(&self, from: HostRef, to: Ipv4Addr, since: SimTime) -> Unreachable {
+    pub(super) fn unreachable(&self, from: HostId, to: Ipv4Addr, since: SimTime) -> Unreachable {
         Unreachable { from, to, port: Port::Udp(PORT), since, until: self.at }
     }
 
     /// Reports why `host` is not running or has no routable address, if that is so. `consequence`
     /// is a sentence.
-    pub(super) fn host_down(&mut self, host: HostRef, consequence: &str) -> bool {
-        let state = self.world.host(host.id());
+    pub(super) fn host_down(&mut self, host: HostId, consequence: &str) -> bool {
+        let state = self.world.host(host);
         let is = match state.state() {
             HostState::On if state.address().is_link_local() => {
                 return self.ask(&MissingAddress(host), consequence);
@@ -281,9 +271,9 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Reports why `server` is not running, if that is so. `consequence` is a sentence. An outage
     /// is reported only once.
-    pub(super) fn server_down(&mut self, server: HostRef, consequence: &str) -> bool {
+    pub(super) fn server_down(&mut self, server: HostId, consequence: &str) -> bool {
         let (node, wins) = (self.node(server), self.wins(server));
-        let is_on = self.world.host(node.id()).state() == HostState::On;
+        let is_on = self.world.host(node).state() == HostState::On;
         if is_on && wins.is_some_and(WinsServer::is_running) {
             return false;
         } else if self.outages.contains(&server) {
@@ -340,7 +330,7 @@ impl<'a, 'i> Case<'a, 'i> {
     /// anything prevented it. `consequence` is a sentence.
     pub(super) fn server_silent(
         &mut self,
-        host: HostRef,
+        host: HostId,
         address: Ipv4Addr,
         since: SimTime,
         consequence: &str,
@@ -386,7 +376,7 @@ impl<'a, 'i> Case<'a, 'i> {
     }
 
     /// Reports that `server` has dropped requests, if it has.
-    pub(super) fn overloaded(&mut self, server: HostRef) -> bool {
+    pub(super) fn overloaded(&mut self, server: HostId) -> bool {
         let Some(at) = self.past(server).and_then(|past| past.queue_full) else { return false };
         let (own, at) = (self.plan.server_name(server), clock(at));
         let summary = format!(

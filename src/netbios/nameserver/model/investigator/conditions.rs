@@ -10,8 +10,9 @@ use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{NameKind, NameRecord, Owner, RecordState};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of};
+use winstorm_scenario::CountRange;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{CountRange, HostRef};
+use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -86,7 +87,7 @@ impl<'a> Case<'a, '_> {
         self.plan.host_refs().flat_map(|host| self.names_of(host))
     }
 
-    fn records(&self, server: HostRef) -> Vec<NameRecord> {
+    fn records(&self, server: HostId) -> Vec<NameRecord> {
         let all = self.wins(server).into_iter().flat_map(|wins| wins.core().names.iter());
         all.map(|record| record.into_owned()).collect()
     }
@@ -95,7 +96,7 @@ impl<'a> Case<'a, '_> {
     /// `addresses` are those that the record should have, if the condition lists them.
     fn unexpected_record(
         &mut self,
-        server: HostRef,
+        server: HostId,
         name: NetbiosName,
         scope: &ScopeId,
         fits: &RecordFilter,
@@ -150,7 +151,7 @@ impl<'a> Case<'a, '_> {
     /// Reports why the active `record` of `server` lacks `address`.
     pub(super) fn missing_address(
         &mut self,
-        server: HostRef,
+        server: HostId,
         record: &NameRecord,
         address: Ipv4Addr,
     ) -> bool {
@@ -187,7 +188,7 @@ impl<'a> Case<'a, '_> {
 
     /// Returns, for each of `servers` that differs from another, the oldest record that it has not
     /// received. The oldest record comes first.
-    fn differences(&self, servers: &[HostRef]) -> Vec<(NameRecord, HostRef)> {
+    fn differences(&self, servers: &[HostId]) -> Vec<(NameRecord, HostId)> {
         let is_visible = |it: &NameRecord| it.state != RecordState::Tombstone;
         let covers = |a: &NameRecord, b: &NameRecord| b.addresses().all(|it| a.has_address(it));
         let is_alike = |a: &NameRecord, b: Option<&NameRecord>| match b.filter(|b| is_visible(b)) {
@@ -274,7 +275,7 @@ impl<'a> Case<'a, '_> {
     /// Reports why the number of matching records on `server` is not `within` its limits.
     fn wrong_count(
         &mut self,
-        server: HostRef,
+        server: HostId,
         owner: Option<Ipv4Addr>,
         state: Option<RecordState>,
         within: &CountRange,
@@ -314,7 +315,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports why `server` knows too few versions of `owner`, if that is so.
-    fn owner_behind(&mut self, server: HostRef, owner: Owner, within: &CountRange) -> bool {
+    fn owner_behind(&mut self, server: HostId, owner: Owner, within: &CountRange) -> bool {
         let Some(wins) = self.wins(server) else { return self.server_down(server, "") };
         let known = wins.core().owner_versions().find(|it| it.0 == owner).map_or(0, |it| it.1.0);
         let mut elsewhere = self.plan.wins_servers().flat_map(|it| self.records(it));
@@ -329,7 +330,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports why `host` has not registered all its names.
-    fn lacks_names(&mut self, host: HostRef) -> bool {
+    fn lacks_names(&mut self, host: HostId) -> bool {
         if self.netbt_down(host, "") {
             return true;
         }
@@ -349,8 +350,8 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports why `host` does not use `server`, if that is so.
-    fn other_server(&mut self, host: HostRef, server: HostRef) -> bool {
-        let Some(nbt) = self.world.host(host.id()).nbt() else { return self.netbt_down(host, "") };
+    fn other_server(&mut self, host: HostId, server: HostId) -> bool {
+        let Some(nbt) = self.world.host(host).nbt() else { return self.netbt_down(host, "") };
         let (who, own) = (self.name(host), self.plan.server_name(server));
         let (address, list) = (self.plan.server_address(server), nbt.server_list());
         let Some(current) = nbt.current_server() else {

@@ -9,22 +9,22 @@ use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{NameRecord, Observation, Owner, RecordState, RequestKind, VersionId, WinsEvent};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
-use winstorm_scenario::{HostRef, View};
-use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostState, LogEntry};
+use winstorm_scenario::View;
+use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId, HostState, LogEntry};
 use winstorm_wire::NetbiosName;
 
 /// The past of all NetBT clients and WINS servers.
 #[derive(Default)]
 pub(super) struct History {
-    pub servers: SortedMap<HostRef, ServerHistory>,
+    pub servers: SortedMap<HostId, ServerHistory>,
     /// The names that hosts were refused or lost.
-    pub conflicts: SortedMap<(HostRef, NetbiosName), Conflict>,
+    pub conflicts: SortedMap<(HostId, NetbiosName), Conflict>,
     /// When running hosts released their names.
-    pub releases: SortedMap<(HostRef, NetbiosName), SimTime>,
+    pub releases: SortedMap<(HostId, NetbiosName), SimTime>,
     /// When each WINS client last fell back to registering a name by broadcast.
-    pub fallbacks: SortedMap<HostRef, SimTime>,
+    pub fallbacks: SortedMap<HostId, SimTime>,
     /// When each client last changed its WINS server.
-    pub switches: SortedMap<HostRef, SimTime>,
+    pub switches: SortedMap<HostId, SimTime>,
     /// The pulls that brought new records, in order.
     pub deliveries: Vec<Wait>,
 }
@@ -89,8 +89,8 @@ pub(super) struct PullFailure {
 /// A period in which the server `from` had a record that its partner `to` lacked.
 #[derive(Copy, Clone)]
 pub(super) struct Wait {
-    pub from: HostRef,
-    pub to: HostRef,
+    pub from: HostId,
+    pub to: HostId,
     pub since: SimTime,
     /// The time of the pull that ended the wait, or `None` if the wait continues.
     pub until: Option<SimTime>,
@@ -109,8 +109,8 @@ impl ServerHistory {
 impl History {
     /// Keeps what later questions need to know about `host_event`.
     pub(super) fn record(&mut self, host_event: &HostEvent<'_>, view: &View<'_>) {
-        let (at, host, kind) = (host_event.at, HostRef(host_event.host.0), &host_event.kind);
-        let state = view.world.host(host.id());
+        let (at, host, kind) = (host_event.at, host_event.host, &host_event.kind);
+        let state = view.world.host(host);
         match kind.protocol_event() {
             // Lookups are by far the most frequent events, and leave nothing to record.
             Some(NbtProtocolEvent::LookupStarted(..) | NbtProtocolEvent::Resolved { .. }) => return,
@@ -159,7 +159,7 @@ impl History {
         }
     }
 
-    fn observed(&mut self, server: HostRef, seen: Observation, at: SimTime, view: &View<'_>) {
+    fn observed(&mut self, server: HostId, seen: Observation, at: SimTime, view: &View<'_>) {
         let past = self.servers.entry(server).or_default();
         match seen {
             Observation::VersionAssigned { owner, version, .. }

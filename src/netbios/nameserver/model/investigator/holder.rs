@@ -13,7 +13,8 @@ use winstorm_base::{SimDuration, SimTime, SortedSet, keyword_of};
 use winstorm_scenario::document::quoted_list;
 use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{HostRef, LeaseOption, MissingName, Unreachable};
+use winstorm_scenario::{LeaseOption, MissingName, Unreachable};
+use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -25,8 +26,8 @@ const OVERLOAD_MEMORY: SimDuration = SimDuration::from_secs(120);
 
 impl Case<'_, '_> {
     /// Reports why NetBT is not running on `host`, if that is so. `consequence` is a sentence.
-    pub(super) fn netbt_down(&mut self, host: HostRef, consequence: &str) -> bool {
-        let state = self.world.host(host.id());
+    pub(super) fn netbt_down(&mut self, host: HostId, consequence: &str) -> bool {
+        let state = self.world.host(host);
         let switch = state.service::<NetbiosNameService>().map(|it| it.switch).unwrap_or_default();
         let disabled = format!("NetBIOS over TCP/IP is disabled on {}", self.name(host));
         let summary = |by| format!("{disabled}{by}. {consequence}").trim_end().to_string();
@@ -105,7 +106,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports why `host` does not register its computer name with the suffix of `name`.
-    fn missing_suffix(&mut self, host: HostRef, name: NetbiosName) -> bool {
+    fn missing_suffix(&mut self, host: HostId, name: NetbiosName) -> bool {
         let Some(nbt) = self.plan.nbt_of(host) else { return self.netbt_down(host, "") };
         let who = self.name(host);
         let cause = |why| {
@@ -127,7 +128,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports why no host holds `name`, which `asker` needs.
-    pub(super) fn no_holder(&mut self, asker: HostRef, name: NetbiosName) -> bool {
+    pub(super) fn no_holder(&mut self, asker: HostId, name: NetbiosName) -> bool {
         if self.ask(&MissingName(name), "") {
             return true;
         }
@@ -182,7 +183,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports who refused `name` to `host`, and what was in the way.
-    pub(super) fn refused(&mut self, host: HostRef, name: NetbiosName) -> bool {
+    pub(super) fn refused(&mut self, host: HostId, name: NetbiosName) -> bool {
         let Some(conflict) = self.history.conflicts.get(&(host, name)) else { return false };
         let (who, at) = (self.name(host), clock(conflict.at));
         let rivals = self
@@ -211,7 +212,7 @@ impl Case<'_, '_> {
 
     /// Reports why `holder` has not registered its name with any WINS server. `wanted` is a server
     /// that needs the name.
-    pub(super) fn not_at_server(&mut self, holder: Holder<'_>, wanted: Option<HostRef>) -> bool {
+    pub(super) fn not_at_server(&mut self, holder: Holder<'_>, wanted: Option<HostId>) -> bool {
         let Holder { host, nbt, name, .. } = holder;
         let consequence = format!("it does not register {name} with WINS");
         if holder.state == NameState::Conflict {
@@ -306,7 +307,7 @@ impl Case<'_, '_> {
 
     /// Reports why one of `holders` did not defend its name when `server` challenged it, if that is
     /// so. `both` is a clause that states the duplicate.
-    fn undefended(&mut self, server: HostRef, holders: [Holder<'_>; 2], both: &str) -> bool {
+    fn undefended(&mut self, server: HostId, holders: [Holder<'_>; 2], both: &str) -> bool {
         let Holder { name, nbt, .. } = holders[0];
         let challenged = self.past(server).and_then(|past| past.undefended.get(&name));
         let record = self.record(server, name, &nbt.config().scope);
@@ -335,8 +336,8 @@ impl Case<'_, '_> {
     }
 
     /// Returns whether a broadcast by one host can reach the other.
-    pub(super) fn shares_subnet(&self, one: HostRef, other: HostRef) -> bool {
-        let subnets = |host: HostRef| self.world.adapters(host.id()).map(|adapter| adapter.1);
+    pub(super) fn shares_subnet(&self, one: HostId, other: HostId) -> bool {
+        let subnets = |host: HostId| self.world.adapters(host).map(|adapter| adapter.1);
         subnets(one).any(|here| subnets(other).any(|there| here == there))
     }
 }

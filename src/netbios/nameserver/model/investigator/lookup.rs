@@ -10,10 +10,11 @@ use crate::wins::NameRecord;
 use crate::wins::model::plan::WinsPlanExt;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::FailedLookup;
 use winstorm_scenario::document::{Item, quoted_list};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::{FailedLookup, HostRef};
+use winstorm_sim::HostId;
 use winstorm_wire::name_calls::LookupOutcome;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -21,7 +22,7 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// A client's attempt to resolve a name.
 #[derive(Copy, Clone)]
 pub(super) struct Attempt<'a> {
-    pub client: HostRef,
+    pub client: HostId,
     pub nbt: &'a NbtClient,
     pub name: NetbiosName,
     /// The start of the lookup, or `None` if the attempt is judged by the current state alone.
@@ -38,11 +39,11 @@ fn suspension(nbt: &NbtClient, at: SimTime) -> Option<(SimTime, SimTime)> {
 impl<'a> Case<'a, '_> {
     pub(super) fn attempt(
         &self,
-        client: HostRef,
+        client: HostId,
         name: NetbiosName,
         started: Option<SimTime>,
     ) -> Option<Attempt<'a>> {
-        Some(Attempt { client, nbt: self.world.host(client.id()).nbt()?, name, started })
+        Some(Attempt { client, nbt: self.world.host(client).nbt()?, name, started })
     }
 
     /// Reports why `lookup` failed, was slow, or had the wrong result. A lookup that went through
@@ -88,7 +89,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports why `client` would not get the right address for `name` now.
-    pub(super) fn unresolved_name(&mut self, client: HostRef, name: NetbiosName) -> bool {
+    pub(super) fn unresolved_name(&mut self, client: HostId, name: NetbiosName) -> bool {
         if self.netbt_down(
             client,
             &format!("{} cannot look up {name} through NetBIOS.", self.name(client)),
@@ -130,7 +131,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Returns the first of the client's servers that has an active record of the name.
-    pub(super) fn answering_record(&self, attempt: Attempt<'_>) -> Option<(HostRef, NameRecord)> {
+    pub(super) fn answering_record(&self, attempt: Attempt<'_>) -> Option<(HostId, NameRecord)> {
         self.servers_of(attempt).into_iter().find_map(|address| {
             let server = self.server_at(address)?;
             Some((server, self.active_record(server, attempt.name, &attempt.nbt.config().scope)?))
@@ -190,7 +191,7 @@ impl<'a> Case<'a, '_> {
         let server = self.servers_of(attempt).first().copied();
         let has_servers = server.is_some();
         // A server that is not running has no records, but it still has its static mappings.
-        let has_mapping = |&server: &HostRef| {
+        let has_mapping = |&server: &HostId| {
             let statics = self.plan.wins_of(server).into_iter().flat_map(|it| &it.statics);
             let mut statics = statics.filter(|it| it.scope == config.scope);
             !has_servers
@@ -257,7 +258,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Returns the WINS proxy that hears the client's broadcasts, unless the client is one itself.
-    pub(super) fn proxy_of(&self, Attempt { client, nbt, .. }: Attempt<'_>) -> Option<HostRef> {
+    pub(super) fn proxy_of(&self, Attempt { client, nbt, .. }: Attempt<'_>) -> Option<HostId> {
         let is_proxy = |host| self.plan.nbt_of(host).is_some_and(|it| it.profile.proxy);
         let needs_one = nbt.node_type() != NodeType::P && !is_proxy(client);
         self.plan
@@ -271,7 +272,7 @@ impl<'a> Case<'a, '_> {
         &mut self,
         attempt: Attempt<'a>,
         holder: Option<Holder<'_>>,
-        knows: Option<HostRef>,
+        knows: Option<HostId>,
     ) -> bool {
         let Attempt { client, nbt, name, .. } = attempt;
         let who = self.name(client);
@@ -400,14 +401,14 @@ impl<'a> Case<'a, '_> {
         if found {
             let is_alone =
                 first.is_none() && matches!(servers[..], [only] if self.server_at(only).is_some());
-            let is_spare = |&it: &HostRef| {
+            let is_spare = |&it: &HostId| {
                 let address = self.plan.server_address(it);
                 !servers.contains(&address)
                     && self.active_record(it, name, &config.scope).is_some()
                     && connects(client, address, self.at, self.world)
             };
             let is_ignored =
-                |it: &HostRef| nbt.ignored_servers().contains(&self.plan.server_address(*it));
+                |it: &HostId| nbt.ignored_servers().contains(&self.plan.server_address(*it));
             let ignored = self.plan.wins_servers().filter(is_ignored).find(is_spare);
             if let Some(spare) = ignored.filter(|_| first.is_none()) {
                 let summary = format!(

@@ -9,19 +9,20 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{HostRef, Port, Unreachable};
+use winstorm_scenario::{Port, Unreachable};
+use winstorm_sim::HostId;
 
 /// The pull intervals that are suggested as fixes, in seconds.
 const INTERVALS: [u64; 5] = [1800, 600, 120, 30, 5];
 
 impl Case<'_, '_> {
     /// Returns the interval at which `to` pulls from `from`, if it does so periodically.
-    pub(super) fn pull_interval(&self, from: HostRef, to: HostRef) -> Option<SimDuration> {
+    pub(super) fn pull_interval(&self, from: HostId, to: HostId) -> Option<SimDuration> {
         self.partner(to, from)?.pull?.interval.filter(|interval| !interval.is_zero())
     }
 
     /// Returns the setting for the interval at which `to` pulls from `from`.
-    fn interval_setting(&self, from: HostRef, to: HostRef) -> BlamedSetting {
+    fn interval_setting(&self, from: HostId, to: HostId) -> BlamedSetting {
         let path = self.entry_path(to, "pull_from", from, "interval");
         let path = path.unwrap_or_else(|| self.wins_path(to, "pull_interval"));
         let is_set = |key| self.plan.source.get(&self.wins_path(to, key)).is_some();

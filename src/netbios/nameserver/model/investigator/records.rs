@@ -8,15 +8,16 @@ use crate::wins::{MEMBERS_MAX, NameKind, NameRecord, OperatorAction, RecordState
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime, SortedSet, keyword_of};
+use winstorm_scenario::MissingName;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{HostRef, MissingName};
+use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 impl Case<'_, '_> {
     /// Returns the time of the latest step so far that performed a matching action on `server`.
     pub(super) fn operated(
         &self,
-        server: HostRef,
+        server: HostId,
         matches: impl Fn(&OperatorAction) -> bool,
     ) -> Option<SimTime> {
         let all = self.plan.facts::<Operation>().filter(|(at, _)| *at <= self.at);
@@ -24,14 +25,14 @@ impl Case<'_, '_> {
     }
 
     /// Returns since when `server` has had this version of `record`.
-    pub(super) fn had_since(&self, server: HostRef, record: &NameRecord) -> Option<SimTime> {
+    pub(super) fn had_since(&self, server: HostId, record: &NameRecord) -> Option<SimTime> {
         self.past(server)?.known_since(record.owner, record.version)
     }
 
     /// Reports why `server` has no active record of `name`, if that is so.
     pub(super) fn missing_record(
         &mut self,
-        server: HostRef,
+        server: HostId,
         name: NetbiosName,
         scope: &ScopeId,
     ) -> bool {
@@ -79,7 +80,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports a static mapping that was meant to provide `name` but does not.
-    fn missing_mapping(&mut self, server: HostRef, name: NetbiosName, scope: &ScopeId) -> bool {
+    fn missing_mapping(&mut self, server: HostId, name: NetbiosName, scope: &ScopeId) -> bool {
         let plan = self.plan;
         for other in [server].into_iter().chain(plan.wins_servers().filter(|&it| it != server)) {
             let own = self.plan.server_name(other);
@@ -108,7 +109,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports why `server` has no record with the address of `holder`.
-    pub(super) fn undelivered(&mut self, holder: Holder<'_>, server: HostRef) -> bool {
+    pub(super) fn undelivered(&mut self, holder: Holder<'_>, server: HostId) -> bool {
         let Holder { host, nbt, name, .. } = holder;
         let NameState::Registered { by: Registrar::Wins(address) } = holder.state else {
             return self.not_at_server(holder, Some(server));
@@ -137,7 +138,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports that the member list of `record` is full, if it is.
-    pub(super) fn list_full(&mut self, server: HostRef, record: &NameRecord) -> bool {
+    pub(super) fn list_full(&mut self, server: HostId, record: &NameRecord) -> bool {
         let Some(limit) = self.wins(server).map(|it| it.core().profile.members_max) else {
             return false;
         };
@@ -153,7 +154,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports the step that removed the record of `name` from `server`, if one did.
-    pub(super) fn removed_by_step(&mut self, server: HostRef, name: NetbiosName) -> bool {
+    pub(super) fn removed_by_step(&mut self, server: HostId, name: NetbiosName) -> bool {
         let Some(removal) = self.past(server).and_then(|past| past.removals.get(&name)) else {
             return false;
         };
@@ -175,7 +176,7 @@ impl Case<'_, '_> {
 
     /// Reports that `server` has lost its database since `since`, if it has. `consequence` is a
     /// sentence.
-    pub(super) fn wiped(&mut self, server: HostRef, since: SimTime, consequence: &str) -> bool {
+    pub(super) fn wiped(&mut self, server: HostId, since: SimTime, consequence: &str) -> bool {
         let wiped = self.past(server).and_then(|past| past.wiped).filter(|&at| at >= since);
         let Some(at) = wiped.map(clock) else { return false };
         let own = self.plan.server_name(server);
@@ -188,7 +189,7 @@ impl Case<'_, '_> {
     /// `consequence` is a sentence.
     pub(super) fn restored(
         &mut self,
-        server: HostRef,
+        server: HostId,
         period: (SimTime, SimTime),
         consequence: &str,
     ) -> bool {
@@ -204,7 +205,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports why `server` has no active record of a name that it granted to `holder`.
-    fn lost_record(&mut self, Holder { host, nbt, name, .. }: Holder<'_>, server: HostRef) -> bool {
+    fn lost_record(&mut self, Holder { host, nbt, name, .. }: Holder<'_>, server: HostId) -> bool {
         let (Some(past), Some(wins)) = (self.past(server), self.wins(server)) else { return false };
         let (who, own) = (self.name(host), self.plan.server_name(server));
         let [granted, next] =
@@ -301,7 +302,7 @@ impl Case<'_, '_> {
     /// `server` that states what the record causes, or is empty if the record itself is unwanted.
     pub(super) fn static_mapping(
         &mut self,
-        server: HostRef,
+        server: HostId,
         record: &NameRecord,
         effect: &str,
     ) -> bool {
@@ -352,7 +353,7 @@ impl Case<'_, '_> {
     /// Reports why the active `record` of `server` has the unwanted `address`.
     pub(super) fn wrong_record(
         &mut self,
-        server: HostRef,
+        server: HostId,
         record: &NameRecord,
         address: Ipv4Addr,
     ) -> bool {
@@ -391,7 +392,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports why `record` has not yet moved on to its next state, although no host holds it.
-    pub(super) fn lingering(&mut self, server: HostRef, record: &NameRecord) -> bool {
+    pub(super) fn lingering(&mut self, server: HostId, record: &NameRecord) -> bool {
         let (own, name) = (self.plan.server_name(server), record.name);
         let owner = self.server_at(record.owner.0);
         if record.is_active() && owner != Some(server) {
@@ -441,7 +442,7 @@ impl Case<'_, '_> {
                 "stays a tombstone",
             ),
         };
-        let wall = self.world.host(self.node(server).id()).wall(self.at);
+        let wall = self.world.host(self.node(server)).wall(self.at);
         let subject = format!("The record of {name} on {own}");
         if self.static_mapping(server, record, "") {
             return true;

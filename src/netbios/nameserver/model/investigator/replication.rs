@@ -10,15 +10,15 @@ use crate::wins::{
 use std::collections::VecDeque;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimTime, SortedSet, keyword_of};
-use winstorm_scenario::HostRef;
 use winstorm_scenario::document::{Item, quoted_list};
 use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting};
+use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
 impl<'a> Case<'a, '_> {
     /// Returns the entry for `other` in the partner list of `server`.
-    pub(super) fn partner(&self, server: HostRef, other: HostRef) -> Option<Partner> {
+    pub(super) fn partner(&self, server: HostId, other: HostId) -> Option<Partner> {
         let is_other = |it: &&Partner| it.address == self.plan.server_address(other);
         match self.wins(server) {
             Some(wins) => wins.replication().partners().iter().find(is_other).cloned(),
@@ -32,25 +32,25 @@ impl<'a> Case<'a, '_> {
         }
     }
 
-    pub(super) fn profile(&self, server: HostRef) -> &'a WinsProfile {
+    pub(super) fn profile(&self, server: HostId) -> &'a WinsProfile {
         let planned = || &self.plan.wins_of(server).expect("the host is a server").profile;
         self.wins(server).map_or_else(planned, |wins| &wins.core().profile)
     }
 
     /// Returns whether `server` accepts replication requests from `other`.
-    fn admits(&self, server: HostRef, other: HostRef) -> bool {
+    fn admits(&self, server: HostId, other: HostId) -> bool {
         self.partner(server, other).is_some() || !self.profile(server).only_configured_partners
     }
 
     /// Returns whether the partner lists let records flow from `from` to `to`.
-    fn can_flow(&self, from: HostRef, to: HostRef) -> bool {
+    fn can_flow(&self, from: HostId, to: HostId) -> bool {
         self.partner(to, from).is_some_and(|it| it.pull.is_some()) && self.admits(from, to)
             || self.partner(from, to).is_some_and(|it| it.push.is_some()) && self.admits(to, from)
     }
 
     /// Returns the first hop of the shortest partner path to `target` from a server for which `has`
     /// is true. Paths that work are preferred to those that are configured in part.
-    fn first_hop(&self, has: impl Fn(HostRef) -> bool, target: HostRef) -> Option<[HostRef; 2]> {
+    fn first_hop(&self, has: impl Fn(HostId) -> bool, target: HostId) -> Option<[HostId; 2]> {
         let servers = Vec::from_iter(self.plan.wins_servers());
         let is_listed = |a, b| self.partner(a, b).or(self.partner(b, a)).is_some();
         [false, true].into_iter().find_map(|is_partial| {
@@ -71,7 +71,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports why `target` has not received `record`, which another server has.
-    pub(super) fn not_replicated(&mut self, record: &NameRecord, target: HostRef) -> bool {
+    pub(super) fn not_replicated(&mut self, record: &NameRecord, target: HostId) -> bool {
         let name = record.name;
         let copy = |server| {
             self.record(server, name, &record.scope).filter(|it| {
@@ -117,8 +117,8 @@ impl<'a> Case<'a, '_> {
     pub(super) fn stranded(
         &mut self,
         name: NetbiosName,
-        registrar: HostRef,
-        target: HostRef,
+        registrar: HostId,
+        target: HostId,
     ) -> bool {
         let hop = self.first_hop(|server| server == registrar, target);
         let [from, to] = hop.unwrap_or([registrar, target]);
@@ -131,7 +131,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Returns the override that adds `other` to the list `key` of `server`.
-    pub(super) fn add_partner(&self, server: HostRef, key: &str, other: HostRef) -> String {
+    pub(super) fn add_partner(&self, server: HostId, key: &str, other: HostId) -> String {
         let path = self.wins_path(server, key);
         let listed = self.plan.source.get(&path).map_or(&[][..], Item::items).iter();
         let listed = listed.filter_map(|it| it.or_key("host")?.text()).map(String::from);
@@ -139,7 +139,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports the partner lists if one of `hosts` has just taken part in a refused pull.
-    pub(super) fn refused_pull(&mut self, hosts: &[HostRef]) -> bool {
+    pub(super) fn refused_pull(&mut self, hosts: &[HostId]) -> bool {
         let mut refusals = self.history.servers.iter().flat_map(|(&from, past)| {
             past.refused.iter().map(move |(&peer, &at)| (from, peer, at))
         });
@@ -154,7 +154,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports the partner lists if they keep `subject` from flowing from `from` to `to`.
-    fn not_partners(&mut self, from: HostRef, to: HostRef, subject: &str) -> bool {
+    fn not_partners(&mut self, from: HostId, to: HostId, subject: &str) -> bool {
         let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
         let (there, here) = (self.partner(from, to), self.partner(to, from));
         let pulls = here.as_ref().is_some_and(|it| it.pull.is_some());
@@ -203,9 +203,9 @@ impl<'a> Case<'a, '_> {
     /// scenario sets that key.
     pub(super) fn entry_path(
         &self,
-        server: HostRef,
+        server: HostId,
         list: &str,
-        other: HostRef,
+        other: HostId,
         key: &str,
     ) -> Option<String> {
         let (path, name) = (self.wins_path(server, list), self.plan.server_name(other));
@@ -221,9 +221,9 @@ impl<'a> Case<'a, '_> {
     /// does not set the key, describes the whole list, which may come from the `registry` value.
     pub(super) fn entry_setting(
         &self,
-        server: HostRef,
+        server: HostId,
         list: &str,
-        other: HostRef,
+        other: HostId,
         key: &str,
         registry: &str,
     ) -> BlamedSetting {
@@ -232,11 +232,11 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports a setting that excludes `record` from replication between `from` and `to`.
-    fn filtered(&mut self, from: HostRef, to: HostRef, record: &NameRecord) -> bool {
+    fn filtered(&mut self, from: HostId, to: HostId, record: &NameRecord) -> bool {
         let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
         let (name, owner) = (record.name, self.server_label(record.owner.0));
         let (profile, there) = (self.profile(to), self.partner(from, to));
-        let is_partial = |&(server, other): &(HostRef, HostRef)| {
+        let is_partial = |&(server, other): &(HostId, HostId)| {
             let (profile, partner) = (self.profile(server), self.partner(server, other));
             let is_limited = partner.is_some_and(|it| it.replicates != ReplicationScope::All);
             profile.knows_replication_type && (profile.only_domain_names || is_limited)
@@ -314,7 +314,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports the static record at which the pulls of `to` from `from` fail, if there is one.
-    fn blocked(&mut self, from: HostRef, to: HostRef, subject: &str) -> bool {
+    fn blocked(&mut self, from: HostId, to: HostId, subject: &str) -> bool {
         let blocker = self.past(to).and_then(|it| it.blockers.get(&self.plan.server_address(from)));
         let Some(&(name, owner)) = blocker else { return false };
         let holder = self.server_at(owner.0).unwrap_or(from);
@@ -330,7 +330,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports why `to` lacks `record` although it already knows that version ID, if it does.
-    fn rejected(&mut self, from: HostRef, to: HostRef, record: &NameRecord) -> bool {
+    fn rejected(&mut self, from: HostId, to: HostId, record: &NameRecord) -> bool {
         let Some(core) = self.wins(to).map(|it| it.core()) else { return false };
         let (name, version) = (record.name, record.version);
         let known = if core.own == record.owner {

@@ -18,7 +18,8 @@ use winstorm_registry::services::netbt::{NetBtParameters, PARAMETERS};
 use winstorm_scenario::document::{quoted, quoted_key, quoted_list, write_value};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 use winstorm_scenario::metrics::{BlamedSetting, Origin};
-use winstorm_scenario::{HostRef, LeaseOption, known_key};
+use winstorm_scenario::{LeaseOption, known_key};
+use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId};
 
@@ -31,7 +32,7 @@ const OPTION_SCOPE: u8 = 47;
 impl Case<'_, '_> {
     /// Returns the path of a host's key. Unless the host has a value of its own, the path names the
     /// whole entry that defines the host, so that a fix applies to all hosts with the same fault.
-    pub(super) fn host_path(&self, host: HostRef, key: &str) -> String {
+    pub(super) fn host_path(&self, host: HostId, key: &str) -> String {
         match self.plan.source.entry_of_host(self.name(host)) {
             Some(entry) => format!("host.{}.{key}", quoted_key(&entry)),
             None => self.inquiry.key_of(host, key),
@@ -39,7 +40,7 @@ impl Case<'_, '_> {
     }
 
     /// Returns the path of a key of a standalone or clustered server.
-    pub(super) fn wins_path(&self, server: HostRef, key: &str) -> String {
+    pub(super) fn wins_path(&self, server: HostId, key: &str) -> String {
         match self.plan.wins_cluster(server) {
             Some(cluster) => format!("{}.{key}", cluster.path),
             None => self.host_path(server, &format!("wins.{key}")),
@@ -64,11 +65,11 @@ impl Case<'_, '_> {
     /// Describes a key in the `nbt` table of `host`.
     pub(super) fn nbt_setting(
         &self,
-        host: HostRef,
+        host: HostId,
         key: &str,
         value: Option<&dyn Display>,
     ) -> BlamedSetting {
-        let system = self.world.host(host.id()).system();
+        let system = self.world.host(host).system();
         let is_set = |name: &&str| {
             key_of(name) == Some(key)
                 && system
@@ -86,7 +87,7 @@ impl Case<'_, '_> {
     /// Describes a key in the `wins` table of `server`.
     pub(super) fn wins_setting(
         &self,
-        server: HostRef,
+        server: HostId,
         key: &str,
         value: Option<&dyn Display>,
     ) -> BlamedSetting {
@@ -96,8 +97,8 @@ impl Case<'_, '_> {
     }
 
     /// Returns the NetBIOS options that `host` has taken from its DHCP lease, if any.
-    fn lease(&self, host: HostRef) -> Option<&LeaseOptions> {
-        self.world.host(host.id()).service::<NetbiosNameService>()?.lease.as_deref()
+    fn lease(&self, host: HostId) -> Option<&LeaseOptions> {
+        self.world.host(host).service::<NetbiosNameService>()?.lease.as_deref()
     }
 
     /// Reports a cause for which an option of a lease is to blame. `own` is the host's setting that
@@ -122,8 +123,8 @@ impl Case<'_, '_> {
     }
 
     /// Returns whether the node type of `host` comes from its lease.
-    fn has_leased_node_type(&self, host: HostRef) -> bool {
-        let host = self.world.host(host.id());
+    fn has_leased_node_type(&self, host: HostId) -> bool {
+        let host = self.world.host(host);
         let registry = host.system().map(|it| it.registry());
         let origin =
             host.service().and_then(|it: &NetbiosNameService| it.node_type_origin(registry));
@@ -134,7 +135,7 @@ impl Case<'_, '_> {
     /// override that the fix needs.
     pub(super) fn wrong_node_type(
         &mut self,
-        (host, node_type): (HostRef, NodeType),
+        (host, node_type): (HostId, NodeType),
         code: &'static str,
         mut summary: String,
         also: Option<String>,
@@ -156,7 +157,7 @@ impl Case<'_, '_> {
 
     /// Returns a value for `nbt.servers` that lists `first` and then the other servers, up to two
     /// in all.
-    pub(super) fn server_list(&self, first: impl IntoIterator<Item = HostRef>) -> Option<String> {
+    pub(super) fn server_list(&self, first: impl IntoIterator<Item = HostId>) -> Option<String> {
         let first = Vec::from_iter(first);
         let others = self.plan.wins_servers().filter(|server| !first.contains(server));
         let label = |server| match self.plan.wins_cluster(server) {
@@ -171,10 +172,10 @@ impl Case<'_, '_> {
     /// should use.
     pub(super) fn wrong_servers(
         &mut self,
-        host: HostRef,
+        host: HostId,
         code: &'static str,
         summary: String,
-        wanted: impl IntoIterator<Item = HostRef>,
+        wanted: impl IntoIterator<Item = HostId>,
     ) -> bool {
         let switched = self.history.switches.get(&host);
         if let Some(step) = switched.and_then(|&at| self.step_by(host, at)) {
@@ -212,10 +213,10 @@ impl Case<'_, '_> {
     /// completes the sentence "..., so", and `wanted` is a server that would help.
     pub(super) fn not_using_wins(
         &mut self,
-        host: HostRef,
+        host: HostId,
         nbt: &NbtClient,
         consequence: &str,
-        wanted: Option<HostRef>,
+        wanted: Option<HostId>,
     ) -> bool {
         let (who, config) = (self.name(host), nbt.config());
         let has_servers = nbt.current_server().is_some();
@@ -251,8 +252,8 @@ impl Case<'_, '_> {
     pub(super) fn other_scope(
         &mut self,
         name: NetbiosName,
-        (holder, has): (HostRef, &ScopeId),
-        (client, wanted): (Option<HostRef>, &ScopeId),
+        (holder, has): (HostId, &ScopeId),
+        (client, wanted): (Option<HostId>, &ScopeId),
     ) -> bool {
         let phrase = |scope: &ScopeId| match scope.is_none() {
             true => " without a scope".to_string(),
@@ -270,7 +271,7 @@ impl Case<'_, '_> {
         // The side to blame has the rarer scope or, in a tie, is the one that has a scope at all.
         let clients = self.plan.host_refs().filter(|&it| self.plan.server_on(it).is_none());
         let scopes = Vec::from_iter(
-            clients.filter_map(|it| Some(&self.world.host(it.id()).nbt()?.config().scope)),
+            clients.filter_map(|it| Some(&self.world.host(it).nbt()?.config().scope)),
         );
         let rank = |own: &ScopeId| (scopes.iter().filter(|it| **it == own).count(), own.is_none());
         let (host, own, other) = match client {
