@@ -61,6 +61,7 @@ const STEPS: &[Step] = &[
     step("dhcp-precedence", Always, Background(&["tests/dhcp/precedence.py"])),
     step("faults", Always, Background(&["tests/faults/run.sh"])),
     step("scenarios", Always, Foreground(scenarios::run_twice)),
+    step("snapshots", Always, Foreground(crate::snapshots::check)),
     step("pages", Always, Foreground(pages)),
     step("view", Always, Foreground(view)),
     step("tables", Always, Foreground(tables)),

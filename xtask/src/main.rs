@@ -10,6 +10,7 @@ mod measure;
 mod process;
 mod release;
 mod scenarios;
+mod snapshots;
 mod tools;
 mod web;
 
@@ -22,6 +23,7 @@ use xshell::{Shell, cmd};
 const USAGE: &str = "\
 usage: cargo xtask ci [--full] [--only STEP,..] [--skip STEP,..] [--list]
        cargo xtask regenerate
+       cargo xtask snapshots
        cargo xtask screenshots
        cargo xtask playground
        cargo xtask release [--profile NAME] [--max-events N]
@@ -46,6 +48,7 @@ fn run() -> Result<()> {
     match args[..] {
         ["ci", ref options @ ..] => ci::run(&sh, options),
         ["regenerate"] => regenerate(&sh),
+        ["snapshots"] => snapshots::save(&sh),
         ["screenshots"] => {
             Ok(web::browser_script(&sh, "screenshots", &winstorm(&sh, "release")?).run()?)
         }
@@ -74,7 +77,7 @@ fn regenerate(sh: &Shell) -> Result<()> {
     if first_pass.is_err() || sweeps_changed {
         tests().args(generators).run()?;
     }
-    Ok(())
+    snapshots::save(sh)
 }
 
 /// Returns the root of the workspace.

@@ -104,7 +104,7 @@ pub(crate) fn book_sweeps(sh: &Shell, save: bool) -> Result<Vec<String>> {
 }
 
 /// Lists the scenarios that must pass. Regressions are left to the tests, because some must fail.
-fn shipped(sh: &Shell) -> Result<Vec<String>> {
+pub(crate) fn shipped(sh: &Shell) -> Result<Vec<String>> {
     let all = cmd!(sh, "find scenarios -name '*.toml'").read()?;
     let must_pass = |path: &&str| {
         *path != REFUSED

@@ -1,0 +1,145 @@
+//! A compact record of the verdicts, metrics and causes of the shipped scenarios.
+//!
+//! `tests/digests.txt` shows when a run changes. `tests/snapshots.txt` shows when winstorm reports
+//! something else about the same run. Review its changes with `git diff --word-diff`.
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+use xshell::{Shell, cmd};
+
+use crate::scenarios::{MILLION, shipped};
+
+const FILE: &str = "tests/snapshots.txt";
+
+const HEADER: &str = "\
+# The verdicts, metrics and causes of the shipped scenarios, of each knowledge base scenario with its
+# `harm`, and of each injected bug. Written by `cargo xtask snapshots`.
+# A distribution is COUNT*MEDIAN..MAXIMUM, and `+` marks a lower bound. Counts of zero are left out.
+";
+
+/// One run that the snapshots record.
+struct Case {
+    scenario: String,
+    /// Further arguments of `winstorm run`.
+    arguments: Vec<String>,
+    /// What distinguishes the run from the plain one, or `None` for the plain run. Only plain runs
+    /// have their metrics recorded.
+    variant: Option<String>,
+}
+
+/// Rewrites the snapshots.
+pub(crate) fn save(sh: &Shell) -> Result<()> {
+    Ok(sh.write_file(FILE, take(sh)?)?)
+}
+
+/// Checks that the snapshots are current.
+pub(crate) fn check(sh: &Shell) -> Result<()> {
+    let (saved, current) = (sh.read_file(FILE)?, take(sh)?);
+    if let Some((old, new)) = saved.lines().zip(current.lines()).find(|(old, new)| old != new) {
+        println!("first difference:\n-{old}\n+{new}");
+    }
+    ensure!(saved == current, "{FILE} is out of date; run `cargo xtask snapshots` and review it");
+    Ok(())
+}
+
+fn take(sh: &Shell) -> Result<String> {
+    let winstorm = crate::winstorm(sh, "release")?;
+    let mut text = HEADER.to_string();
+    for Case { scenario, arguments, variant } in cases(sh)? {
+        let run = cmd!(sh, "{winstorm} run {scenario} --format json {arguments...}");
+        let output = run.quiet().ignore_status().output()?;
+        let summary: Value = serde_json::from_slice(&output.stdout)
+            .with_context(|| format!("{scenario}: {}", String::from_utf8_lossy(&output.stderr)))?;
+        let suffix = variant.as_ref().map_or(String::new(), |variant| format!(" with {variant}"));
+        writeln!(text, "\n{scenario}{suffix}")?;
+        write_verdicts(&summary, &mut text)?;
+        if variant.is_none() {
+            write_metrics(&summary, &mut text)?;
+        }
+        let mut causes = Vec::new();
+        collect_causes(&summary, &mut causes);
+        if !causes.is_empty() {
+            writeln!(text, "  causes: {}", causes.join(", "))?;
+        }
+    }
+    Ok(text)
+}
+
+fn cases(sh: &Shell) -> Result<Vec<Case>> {
+    let mut cases = Vec::new();
+    for scenario in shipped(sh)?.into_iter().filter(|scenario| scenario != MILLION) {
+        let file: toml::Table = toml::from_str(&sh.read_file(&scenario)?)?;
+        cases.push(Case { scenario: scenario.clone(), arguments: Vec::new(), variant: None });
+        if let Some(harm) = file.get("kb").and_then(|kb| kb.get("harm")?.as_array()) {
+            let overrides = harm.iter().filter_map(toml::Value::as_str);
+            let arguments = overrides.map(|setting| format!("--set={setting}")).collect();
+            cases.push(Case { scenario, arguments, variant: Some("its harm".into()) });
+        }
+    }
+    let bugs: toml::Table = toml::from_str(&sh.read_file("tests/injected_bugs.toml")?)?;
+    for (name, bug) in bugs {
+        let scenario = bug["scenario"].as_str().context("a bug names its scenario")?.to_string();
+        let arguments = vec![format!("--set=vary.bug={name}"), format!("--seed={}", bug["seed"])];
+        cases.push(Case { scenario, arguments, variant: Some(name) });
+    }
+    Ok(cases)
+}
+
+/// Writes the verdicts in the order of the file. A violated invariant is listed with its name.
+fn write_verdicts(summary: &Value, text: &mut String) -> Result<()> {
+    text.push_str("  verdicts:");
+    for expectation in summary["expectations"].as_array().context("no expectations")? {
+        match expectation["verdict"].as_str().context("no verdict")? {
+            "pass" => text.push_str(" pass"),
+            verdict => write!(text, " {verdict}({})", expectation["name"])?,
+        }
+    }
+    Ok(writeln!(text)?)
+}
+
+/// Writes the metrics, with one line for each first word of their names.
+fn write_metrics(summary: &Value, text: &mut String) -> Result<()> {
+    let mut lines: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for (name, metric) in summary["metrics"].as_object().context("no metrics")? {
+        let (family, rest) = name.split_once('.').context("a metric's name has a dot")?;
+        let [median, maximum] = [&metric["p50"], &metric["max"]].map(rounded);
+        let bound = if metric["is_lower_bound"] == true { "+" } else { "" };
+        let value = match metric["n"].as_u64().context("a metric has a count")? {
+            1 if maximum == "0" && metric["unit"] != "s" && metric["unit"] != "%" => continue,
+            1 => maximum,
+            count => format!("{count}*{median}..{maximum}"),
+        };
+        lines.entry(family).or_default().push(format!("{rest}={value}{bound}"));
+    }
+    for (family, mut metrics) in lines {
+        metrics.sort();
+        writeln!(text, "  {family}: {}", metrics.join(" "))?;
+    }
+    Ok(())
+}
+
+/// Formats a number with at most three decimals.
+fn rounded(number: &Value) -> String {
+    let text = format!("{:.3}", number.as_f64().unwrap_or(f64::NAN));
+    text.trim_end_matches('0').trim_end_matches('.').to_string()
+}
+
+/// Adds the code and host of each cause in `value`, whether of a failure or of an impact table.
+fn collect_causes(value: &Value, causes: &mut Vec<String>) {
+    if let (Some(code), Some(host)) = (value["code"].as_str(), value["host"].as_str())
+        && value["summary"].is_string()
+    {
+        let cause = if host.is_empty() { code.to_string() } else { format!("{code} at {host}") };
+        if !causes.contains(&cause) {
+            causes.push(cause);
+        }
+        return;
+    }
+    let fields = value.as_object().into_iter().flat_map(|object| object.values());
+    for inner in fields.chain(value.as_array().into_iter().flatten()) {
+        collect_causes(inner, causes);
+    }
+}
