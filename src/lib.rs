@@ -93,14 +93,15 @@ pub mod plugin {
     pub use winstorm_scenario::metrics::catalogue::InvariantGroup;
     pub use winstorm_scenario::serving::is_serving;
     pub use winstorm_scenario::{
-        ActionContext, BuiltinInvariants, CompletedLookup, Condition, ConditionEvaluation,
-        Describer, DynamicTarget, EffectCheck, EntityKind, EventFilter, ExplainSections, Facts,
-        Fault, FaultPlan, HostPlan, HostTarget, HostView, IdleService, InstalledPlan,
-        InstalledService, Instrumentation, IntervalCondition, Invariant, InvariantChecker,
-        InvariantContext, InvariantSet, KeywordMatch, Keywords, Level, MemoryUse, MetricCondition,
-        NextWork, Occurrence, Oracle, OracleSink, PerHostCondition, Plan, PlanBuilder, PlanPart,
-        Plugin, Port, Probe, ProbeSource, ReadPass, RegistryValues, Reporting, Selection, Setup,
-        Step, Tally, Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan,
+        ActionContext, BuiltinInvariants, Checking, CompletedLookup, Condition,
+        ConditionEvaluation, Describer, Detail, DynamicTarget, EffectCheck, EntityKind,
+        EventFilter, ExplainSections, Facts, Fault, FaultPlan, History, HostHistory, HostOutage,
+        HostPlan, HostTarget, HostView, IdleService, InstalledPlan, InstalledService,
+        Instrumentation, IntervalCondition, Invariant, InvariantLog, InvariantSet, KeywordMatch,
+        Keywords, Level, LostDisks, MemoryUse, MetricCondition, NextWork, Occurrence, Oracle,
+        OracleSink, PerHostCondition, Plan, PlanBuilder, PlanPart, Plugin, Port, Probe,
+        ProbeSource, ReadPass, Recording, RegistryValues, Reporting, Selection, Setup, Step, Tally,
+        Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan,
     };
     pub use winstorm_wire::NameError;
 }
@@ -126,9 +127,9 @@ pub mod metrics {
     pub use winstorm_scenario::metrics::distribution::Distribution;
     pub use winstorm_scenario::metrics::lookups::LookupResult;
     pub use winstorm_scenario::metrics::{
-        Caption, Collector, Counts, Heading, Histogram, IncidentKind, LaneMarker, LaneTone, Metric,
-        NameEntries, NameEntry, PacketDescription, PacketFields, PlaceUpdate, ProgramIdentity,
-        Rank, Readings, Series, StateTableHeader, StateTables,
+        Caption, Collector, Counts, Excuse, Failover, Heading, Histogram, IncidentKind, LaneMarker,
+        LaneTone, Metric, NameEntries, NameEntry, PacketDescription, PacketFields, PlaceUpdate,
+        ProgramIdentity, Rank, Readings, Series, StateTableHeader, StateTables, Violation,
     };
     pub use winstorm_scenario::{Annotation, EventFormatter, NameReader};
 }

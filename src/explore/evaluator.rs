@@ -290,7 +290,7 @@ impl Evaluator {
         }
     }
 
-    /// Returns the verdict of each expectation. `on` holds `None` for each host that was never on.
+    /// Returns the verdict of each expectation.
     pub(super) fn verdicts(
         &self,
         end: SimTime,
@@ -298,7 +298,6 @@ impl Evaluator {
         metric_caveats: &SortedMap<String, String>,
         assumptions: &[Assumption],
         view: &View<'_>,
-        on: &[Option<bool>],
     ) -> Vec<ExpectationResult> {
         let result = |one: &Expectation| {
             let (condition, until) = (&one.plan.condition, one.until(&self.plan));
@@ -313,7 +312,8 @@ impl Evaluator {
                 evaluated = one.cut_short(evaluated, (end, until), metrics, view);
             }
             let about = &condition.about;
-            let never_on = !about.is_empty() && about.iter().all(|host| on[host.index()].is_none());
+            let never_on =
+                !about.is_empty() && about.iter().all(|&host| view.hosts.first_up(host).is_none());
             if evaluated.0 == Verdict::Pass && !one.awaits.is_empty() {
                 // The state before the step says nothing about the time after it.
                 evaluated = (Verdict::Inconclusive, "the step never took effect".into());
@@ -367,7 +367,10 @@ fn value_of(level: &Level, expect: &ExpectPlan, view: &View<'_>) -> Option<bool>
 }
 
 /// Describes the event that made a condition true or false.
-fn cause(host_event: &HostEvent<'_>, View { plan, oracles, world, .. }: &View<'_>) -> String {
+fn cause(
+    host_event: &HostEvent<'_>,
+    View { plan, oracles, histories, world, .. }: &View<'_>,
+) -> String {
     let me = host_event.host;
     let host = plan.name_of(me);
     if let Some(&Reachable(is_reachable)) = host_event.kind.protocol_event() {
@@ -400,6 +403,8 @@ fn cause(host_event: &HostEvent<'_>, View { plan, oracles, world, .. }: &View<'_
         HostEventKind::Registry => format!("the registry of {host} changes"),
         _ => {
             let reported = oracles.iter().find_map(|oracle| oracle.cause(host_event, host));
+            let reported = reported
+                .or_else(|| histories.iter().find_map(|history| history.cause(host_event, host)));
             reported.unwrap_or_else(|| format!("an event on {host}"))
         }
     }
@@ -574,7 +579,7 @@ impl Expectation {
         let suspect = self.suspect_lookups.iter().find(|it| Some(it.ended.lookup.ended) == at);
         let (described, lookup) = suspect.map(describe).unzip();
         let description = found.flatten().or(described).unwrap_or(detail.into());
-        Violation { at: at.unwrap_or(end), invariant: None, description, lookup }
+        Violation { lookup, ..Violation::at(at.unwrap_or(end), description) }
     }
 
     /// Returns the last time that is relevant to the expectation.

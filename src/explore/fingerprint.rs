@@ -55,7 +55,7 @@ impl Fingerprint {
             true => FaultPhase::DuringFault,
             false => FaultPhase::AfterHeal,
         });
-        let invariant = violation.and_then(|it| it.invariant.clone());
+        let invariant = violation.and_then(|it| it.invariant).map(String::from);
         Fingerprint {
             violated: invariant.unwrap_or_else(|| failure.title()),
             roles: roles_in(words, plan),

@@ -41,17 +41,21 @@ impl Investigation {
     }
 
     pub(super) fn new(plan: &Arc<Plan>, select: Option<LookupSelector>) -> Investigation {
-        let investigators = plan.plugins.iter().filter_map(|it| (it.reporting.investigator)(plan));
+        let mut investigators: Vec<Box<dyn Investigator>> = Vec::new();
+        let mut histories = 0;
+        for plugin in plan.plugins.iter() {
+            investigators.extend((plugin.reporting.investigator)(plan));
+            if (plugin.instrumentation.history)(plan, winstorm_scenario::Detail::Metrics).is_some()
+            {
+                investigators.push(Box::new(HistoryAt(histories)));
+                histories += 1;
+            }
+        }
         Investigation {
             investigators: winstorm_base::sorted_by_key(investigators, |it| !it.is_asked_first()),
             select,
             ..Investigation::default()
         }
-    }
-
-    /// Returns `true` if any investigator can find the cause of a violated invariant.
-    pub(super) fn explains_invariants(&self) -> bool {
-        self.investigators.iter().any(|it| it.explains_invariants())
     }
 
     pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, view: &View<'_>) {
@@ -97,5 +101,14 @@ impl Investigation {
         let mut inquiry = Inquiry::new(*view, at, true, &self.investigators).with_faults(faults);
         ask(&mut inquiry);
         inquiry.finish()
+    }
+}
+
+/// Passes questions to the history with this index, until every investigator is a history.
+struct HistoryAt(usize);
+
+impl Investigator for HistoryAt {
+    fn answer(&self, question: &dyn std::any::Any, inquiry: &mut Inquiry<'_>) {
+        inquiry.view.histories[self.0].answer(question, inquiry);
     }
 }

@@ -24,6 +24,7 @@ mod fingerprint;
 mod firing;
 mod formatting;
 mod guesses;
+mod histories;
 mod impact;
 mod investigation;
 mod lanes;

@@ -4,6 +4,7 @@
 use super::driver::Driver;
 use super::evaluator::Evaluator;
 use super::formatting::describe_lookup;
+use super::histories::Histories;
 use super::investigation::Investigation;
 use super::lanes::LaneRecorder;
 use super::probes::Probes;
@@ -12,10 +13,11 @@ use super::suspects::FaultView;
 use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
-use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::metrics::{ExpectationResult, Readings};
 use winstorm_scenario::{
-    CompletedLookup, EventFormatter, Occurrence, Oracle, OracleSink, Plan, View,
+    CompletedLookup, Detail, EventFormatter, History, HostHistory, Occurrence, Oracle, OracleSink,
+    Plan, Recording, RecordingOutputs, View,
 };
 use winstorm_sim::trace::Dispatched;
 use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
@@ -27,6 +29,7 @@ const OVERLAPS_MAX: usize = 64;
 /// All observers of a run.
 pub(super) struct RunObservers {
     plan: Arc<Plan>,
+    pub(super) histories: Histories,
     oracles: Vec<Box<dyn Oracle>>,
     /// The event formatters; empty unless tracing is on.
     pub(super) formatters: Vec<Box<dyn EventFormatter>>,
@@ -67,8 +70,10 @@ impl RunObservers {
         plan: Arc<Plan>,
         occurrences: &[Occurrence],
         evaluator: Evaluator,
+        detail: Detail,
     ) -> RunObservers {
         RunObservers {
+            histories: Histories::new(&plan, detail),
             oracles: oracles(&plan),
             formatters: Vec::new(),
             investigation: None,
@@ -88,7 +93,27 @@ impl RunObservers {
         act: impl FnOnce(&mut Evaluator, &View<'_>) -> T,
     ) -> T {
         let (oracles, collectors) = (&self.oracles, &self.metrics.collectors);
-        act(&mut self.evaluator, &View { plan: &self.plan, world, oracles, collectors })
+        let view = View { oracles, collectors, ..self.histories.view(&self.plan, world) };
+        act(&mut self.evaluator, &view)
+    }
+
+    /// Returns the metrics and chart data of a run that has [ended](RunObservers::end) at `end`.
+    pub(super) fn readings(&mut self, end: SimTime, driver: &Driver, world: &World) -> Readings {
+        let view = self.histories.view(&self.plan, world);
+        self.metrics.end(end, &driver.occurrences, &world.net.totals(), &view)
+    }
+
+    /// Calls the histories whose deadlines lie before `now`. The world has not changed since the
+    /// last event, so its current state is also its state at those deadlines.
+    #[cold]
+    pub(super) fn meet_deadlines(&mut self, now: SimTime, driver: &mut Driver, world: &World) {
+        while let Some((at, index)) = self.histories.take_deadline_before(now) {
+            self.for_each_history(at, driver, world, |history, run| {
+                if run.outputs.history == index {
+                    history.on_deadline(run);
+                }
+            });
+        }
     }
 
     /// Passes the host events produced by one kernel event to all observers. If the kernel event
@@ -103,6 +128,11 @@ impl RunObservers {
         for host_event in world.events.iter() {
             if matches!(host_event.kind, HostEventKind::Protocol(_, it) if it.is_for_investigators())
             {
+                if self.histories.detail == Detail::Full {
+                    self.for_each_history(now, driver, world, |history, run| {
+                        history.record(&host_event, run)
+                    });
+                }
                 self.investigate(world, |it, view| it.on_event(&host_event, view));
                 continue;
             }
@@ -110,6 +140,15 @@ impl RunObservers {
             if matches!(host_event.kind, HostEventKind::Up) {
                 driver.action_state.host_came_up(host);
             }
+            if self.timeline.incidents.is_some() {
+                let view = self.histories.view(&self.plan, world);
+                for annotation in
+                    view.histories.iter().filter_map(|history| history.describe(&host_event, &view))
+                {
+                    self.timeline.trace(at, ActorId(host.0), || annotation);
+                }
+            }
+            self.histories.hosts.record(&host_event);
             let formatters = self.formatters.iter_mut();
             for annotation in formatters.filter_map(|it| it.describe(&host_event, world)) {
                 self.timeline.trace(at, ActorId(host.0), || annotation);
@@ -122,6 +161,9 @@ impl RunObservers {
             self.for_each_oracle(at, driver, world, |oracle, out| {
                 oracle.on_event(&host_event, world, out)
             });
+            self.for_each_history(at, driver, world, |history, run| {
+                history.record(&host_event, run)
+            });
             if self.evaluator.may_be_concerned_by(&host_event.kind) {
                 self.with_evaluator(world, |evaluator, view| evaluator.on_event(&host_event, view));
             }
@@ -130,6 +172,7 @@ impl RunObservers {
         self.for_each_oracle(now, driver, world, |oracle, out| {
             oracle.settled(now, worked, world, out)
         });
+        self.for_each_history(now, driver, world, |history, run| history.settle(worked, run));
         self.lanes.settle(now, world);
         self.investigate(world, |it, view| it.settle(now, view, &driver.occurrences));
     }
@@ -160,9 +203,43 @@ impl RunObservers {
         self.for_each_oracle(end, driver, world, |oracle, out| {
             violations.extend(oracle.end(end, world, out))
         });
+        self.for_each_history(end, driver, world, |history, run| history.end(run));
+        violations.extend(self.histories.invariants.failures());
         let (occurrences, actions) = (&driver.occurrences[..], &driver.action_state);
         self.metrics.inspect_faults(end, FaultView { occurrences, actions, world });
         violations
+    }
+
+    #[inline]
+    fn for_each_history(
+        &mut self,
+        now: SimTime,
+        driver: &mut Driver,
+        world: &World,
+        mut call: impl FnMut(&mut dyn History, &mut Recording<'_>),
+    ) {
+        let RunObservers { plan, histories, metrics, timeline, probes, lanes, evaluator, .. } =
+            self;
+        let Histories { hosts, protocols, invariants, deadlines, detail } = histories;
+        let investigation = self.investigation.as_deref_mut();
+        let sink = &mut ObserverSink {
+            at: now,
+            hosts,
+            driver,
+            world,
+            metrics,
+            timeline,
+            probes,
+            lanes,
+            evaluator,
+            investigation,
+        };
+        let outputs = RecordingOutputs { history: 0, deadlines, invariants, sink };
+        let mut run = Recording { now, plan, world, hosts, detail: *detail, outputs };
+        for (index, history) in protocols.iter_mut().enumerate() {
+            run.outputs.history = index;
+            call(&mut **history, &mut run);
+        }
     }
 
     #[inline]
@@ -177,6 +254,7 @@ impl RunObservers {
         let investigation = self.investigation.as_deref_mut();
         let mut sink = ObserverSink {
             at,
+            hosts: &self.histories.hosts,
             driver,
             world,
             metrics,
@@ -193,6 +271,7 @@ impl RunObservers {
 /// Forwards the findings of the oracles to the other observers.
 struct ObserverSink<'a> {
     at: SimTime,
+    hosts: &'a HostHistory,
     driver: &'a mut Driver,
     world: &'a World,
     metrics: &'a mut RunMetrics,
@@ -229,7 +308,11 @@ impl OracleSink for ObserverSink<'_> {
             // The client was shut down on purpose, so it no longer needs the answer.
             return;
         }
-        self.metrics.looked_up(ended, FaultView { occurrences, actions, world: self.world });
+        self.metrics.looked_up(
+            ended,
+            self.hosts,
+            FaultView { occurrences, actions, world: self.world },
+        );
         self.timeline.trace(self.at, ActorId(ended.lookup.client), || describe_lookup(ended));
         self.probes.looked_up(ended);
         self.lanes.looked_up(ended);

@@ -21,7 +21,7 @@ use winstorm_base::{
 use winstorm_scenario::metrics::cost::charge_interruptions;
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
 use winstorm_scenario::metrics::{Coverage, EventOrigin, Readings, RunResult, faults};
-use winstorm_scenario::{DrawnActions, EntryRef, Occurrence, Plan, StepRef};
+use winstorm_scenario::{Detail, DrawnActions, EntryRef, Occurrence, Plan, StepRef};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
@@ -79,6 +79,9 @@ struct RunState {
 
 impl kernel::Actors for RunState {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
+        if event.time > self.observers.histories.next_deadline() {
+            self.observers.meet_deadlines(event.time, &mut self.driver, &self.world);
+        }
         if event.time > self.observers.probes.next {
             self.observers.probes.sample(event.time, &self.world);
         }
@@ -292,7 +295,9 @@ fn execute<O: Observer>(
         *world.shared_mut() = CoverageRecorder::enabled();
     }
     let evaluator = Evaluator::new(plan.clone(), &Moments::new(plan, &occurrences, &step_times));
-    let mut observers = RunObservers::new(plan.clone(), &occurrences, evaluator);
+    let is_explained = options.investigation.is_some() || !options.tracers.is_empty();
+    let detail = if is_explained { Detail::Full } else { Detail::Metrics };
+    let mut observers = RunObservers::new(plan.clone(), &occurrences, evaluator, detail);
     if options.lanes {
         observers.lanes = LaneRecorder::new(plan, &occurrences, options.details);
     }
@@ -367,6 +372,7 @@ fn execute<O: Observer>(
         }
         events_by_time.push((at, kernel.events_dispatched()));
     }
+    state.observers.meet_deadlines(at + SimDuration(1), &mut state.driver, &state.world);
     monitor.iter_mut().for_each(|it| it.end(at, &state.observers));
     if let Some(at_end) = &mut options.at_end {
         at_end(&state.world);
@@ -433,7 +439,8 @@ fn evaluate(
         lanes,
         mut warnings,
         impact,
-    } = observers.metrics.end(end, occurrences, &world.net.totals());
+        failovers: _,
+    } = observers.readings(end, &driver, world);
     let mut metrics: Vec<_> =
         metrics.into_values().flatten().chain(driver.budgets.metrics(plan, occurrences)).collect();
     metrics
@@ -442,9 +449,8 @@ fn evaluate(
     let assumptions = assumptions(plan);
     mark_assumed_metrics(&mut metric_caveats, &metrics, &assumptions, plan);
     observers.probes.charts(&mut series);
-    let on = std::mem::take(&mut observers.metrics.on);
     let mut expectations = observers.with_evaluator(world, |evaluator, view| {
-        evaluator.verdicts(end, &metrics, &metric_caveats, &assumptions, view, &on)
+        evaluator.verdicts(end, &metrics, &metric_caveats, &assumptions, view)
     });
     expectations.extend(violations);
     driver.budgets.excuse(&mut expectations);

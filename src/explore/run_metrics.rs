@@ -13,7 +13,7 @@ use winstorm_scenario::metrics::{
     Collector, Heading, Metric, Readings, catalogue, faults, impact, network,
 };
 use winstorm_scenario::serving::{endpoint, is_serving};
-use winstorm_scenario::{CompletedLookup, Occurrence, Plan};
+use winstorm_scenario::{CompletedLookup, HostHistory, Occurrence, Plan, View};
 use winstorm_sim::net::MediumCounters;
 use winstorm_sim::{HostEvent, HostEventKind, HostId, LogEntry};
 
@@ -31,8 +31,6 @@ pub(super) struct RunMetrics {
     disturbing: Vec<usize>,
     /// The faults in `disturbing` that hit a server or the path between two servers.
     obstructing: Vec<usize>,
-    /// Whether each host is on, or `None` if it has never been on.
-    pub(super) on: Vec<Option<bool>>,
     /// For each event ID, the number of log entries and one sample of each distinct message.
     logged: SortedMap<u16, (u64, Vec<LogEntry>)>,
     pub(super) collectors: Vec<Box<dyn Collector>>,
@@ -50,7 +48,6 @@ impl RunMetrics {
             damage: Damages::new(plan.clone(), occurrences),
             disturbing: Vec::new(),
             obstructing: Vec::new(),
-            on: vec![None; plan.hosts.len()],
             logged: SortedMap::new(),
             collectors,
             plan,
@@ -74,11 +71,7 @@ impl RunMetrics {
     fn on_common_event(&mut self, host_event: &HostEvent<'_>) {
         let host = host_event.host.0;
         match host_event.kind {
-            HostEventKind::Up => self.on[host as usize] = Some(true),
-            HostEventKind::Down(_) => {
-                self.on[host as usize] = Some(false);
-                self.losses.client_down(host, host_event.at);
-            }
+            HostEventKind::Down(_) => self.losses.client_down(host, host_event.at),
             HostEventKind::Logged(entry) => {
                 let (count, samples) = self.logged.entry(entry.id).or_default();
                 *count += 1;
@@ -90,7 +83,12 @@ impl RunMetrics {
         }
     }
 
-    pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>, run: FaultView<'_>) {
+    pub(super) fn looked_up(
+        &mut self,
+        ended: &CompletedLookup<'_>,
+        hosts: &HostHistory,
+        run: FaultView<'_>,
+    ) {
         let lookup = &ended.lookup;
         if lookup.answer == LookupResult::ClientDown {
             self.lookups.record(lookup);
@@ -100,7 +98,8 @@ impl RunMetrics {
             impact.looked_up(&self.plan, ended);
             impact.check_addresses(ended, |host| {
                 let address = || run.world.host(host).address();
-                self.on.get(host.index()) == Some(&Some(true))
+                host.index() < self.plan.hosts.len()
+                    && hosts.is_up(host)
                     && (address().is_unspecified() || address().is_link_local())
             });
         }
@@ -126,8 +125,9 @@ impl RunMetrics {
         end: SimTime,
         occurrences: &[Occurrence],
         net: &MediumCounters,
+        view: &View<'_>,
     ) -> Readings {
-        let open = self.lookups.end(end, |client| self.on[client as usize] == Some(true));
+        let open = self.lookups.end(end, |client| view.hosts.is_up(HostId(client)));
         for (pair, outage) in self.lookups.failing_pairs().zip(open) {
             self.damage.still_failing(pair, outage);
         }
@@ -149,7 +149,7 @@ impl RunMetrics {
         // So far, this heading has only the metrics of lookups.
         let of_lookups = out.metrics.entry(Heading::NAMES).or_default();
         mark_lookup_metrics(&mut out.metric_caveats, of_lookups, &self.plan);
-        self.fault_metrics(end, occurrences, net.sent, &mut out);
+        self.fault_metrics(end, occurrences, net.sent, view, &mut out);
         for (&id, (count, samples)) in &self.logged {
             let metric = network::EVENTS.count(&[&id.to_string()], *count as f64);
             out.labels.insert(metric.name.clone(), catalogue::describe_event(id.into(), samples));
@@ -160,6 +160,9 @@ impl RunMetrics {
         all.push(network::BYTES.count(&[], net.bytes as f64));
         all.push(network::DROPPED.count(&[], net.dropped_total() as f64));
         self.collectors.iter_mut().for_each(|collector| collector.end(end, &mut out));
+        for history in view.histories {
+            history.metrics(end, view, &mut out);
+        }
         out
     }
 
@@ -229,6 +232,7 @@ impl RunMetrics {
         end: SimTime,
         occurrences: &[Occurrence],
         sent: u64,
+        view: &View<'_>,
         out: &mut Readings,
     ) {
         let Readings { metrics, metric_caveats, .. } = out;
@@ -248,6 +252,9 @@ impl RunMetrics {
                 let period = (occurrence.from, occurrence.until.filter(|&until| until <= end));
                 let recoveries =
                     self.collectors.iter().filter_map(|it| it.after_fault(of[0], period, end));
+                let histories = view.histories.iter();
+                let recoveries = recoveries
+                    .chain(histories.filter_map(|history| history.after_fault(of[0], period, end)));
                 for metric in Vec::from_iter(recoveries) {
                     out.extend(self.attribute_recovery(metric, occurrence, occurrences, end));
                 }

@@ -199,6 +199,11 @@ pub fn begin(
         let plugins = combined.plugins.iter();
         let all = plugins.filter_map(|plugin| plugin.instrumentation.builtin_invariants);
         rules.extend(all.filter(|one| (one.apply_to)(&combined)).map(|one| one.group.title));
+        for set in combined.plugins.invariant_sets().filter(|set| (set.apply_to)(&combined)) {
+            if let winstorm_scenario::Checking::Always { title, .. } = set.checking {
+                rules.insert(title);
+            }
+        }
         let values = choice.iter().zip(&plan.plan.vary);
         let alternatives = values.clone().map(|(&i, axis)| &axis.values[i]);
         let named = alternatives.filter(|value| value.pick.starts_with("vary."));

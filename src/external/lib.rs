@@ -45,11 +45,12 @@ pub static EXTERNAL: Plugin = Plugin {
             group: InvariantGroup {
                 title: observers::INVARIANT_TITLE,
                 names: &[observers::INVARIANT],
+                invariants: &[],
                 violations: &observers::FAILURES,
             },
             apply_to: |plan| plan.has_programs(),
         }),
-        packet_invariant_sets: invariants::SETS,
+        invariant_sets: invariants::SETS,
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

@@ -2,6 +2,9 @@
 //! with the built-in actions and by the protocol plugins.
 
 use super::facts::Facts;
+use super::history::History;
+use super::host_history::HostHistory;
+use super::invariant::InvariantLog;
 use super::limits::{Figure, Limit};
 use super::oracle::{CompletedLookup, Oracle};
 use super::plan::Plan;
@@ -164,13 +167,19 @@ pub struct IntervalCondition {
     pub is_final: Box<dyn Fn(bool) -> bool + Send + Sync>,
 }
 
-/// Read-only access to the world and to the history kept by oracles and collectors.
+/// Read-only access to the world and to the histories of the run.
 #[derive(Copy, Clone)]
 pub struct View<'a> {
     /// The plan being run.
     pub plan: &'a Plan,
     /// The current state of the world.
     pub world: &'a World,
+    /// The history of the hosts.
+    pub hosts: &'a HostHistory,
+    /// The checks and violations of the invariants so far.
+    pub invariants: &'a InvariantLog,
+    /// The histories of the protocols. See [`View::history`].
+    pub histories: &'a [Box<dyn History>],
     /// The oracles, which track the ground truth.
     pub oracles: &'a [Box<dyn Oracle>],
     /// The metric collectors.
@@ -178,6 +187,11 @@ pub struct View<'a> {
 }
 
 impl<'a> View<'a> {
+    /// Returns the history of type `T`, or `None` if the plan does not use its protocol.
+    pub fn history<T: History>(&self) -> Option<&'a T> {
+        self.histories.iter().find_map(|history| (&**history as &dyn Any).downcast_ref())
+    }
+
     /// Returns the oracle or collector of type `T`, if there is one.
     pub fn seen<T: Any>(&self) -> Option<&'a T> {
         let oracle = self.oracles.iter().find_map(|one| (&**one as &dyn Any).downcast_ref());

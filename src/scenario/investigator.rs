@@ -15,7 +15,7 @@ use super::condition::View;
 use super::occurrence::Occurrence;
 use super::types::Port;
 use crate::amounts::clock;
-use crate::metrics::{Cause, CauseKind, Findings, Hop};
+use crate::metrics::{Cause, CauseKind, Findings, Hop, Violation};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
@@ -31,12 +31,6 @@ pub trait Investigator {
     /// Handles a host event of the replay. Keep only what the state of the world will not show
     /// later, and keep it as data rather than text.
     fn on_event(&mut self, _host_event: &HostEvent<'_>, _view: &View<'_>) {}
-
-    /// Returns `true` if [`Investigator::answer`] answers [`FailedInvariant`]. Unless some
-    /// investigator does, a sweep does not replay the runs that violate an invariant.
-    fn explains_invariants(&self) -> bool {
-        false
-    }
 
     /// Returns `true` if questions go to this investigator before those of earlier plugins.
     fn is_asked_first(&self) -> bool {
@@ -54,6 +48,9 @@ pub struct Inquiry<'a> {
     pub view: View<'a>,
     /// The time of the failure.
     pub at: SimTime,
+    /// The failure that is being explained, with its hosts, objects and period. `None` while a
+    /// single lookup is investigated.
+    pub violation: Option<Violation>,
     /// `true` if the condition should have held, and `false` if it should not have (`never`).
     pub is_wanted: bool,
     investigators: &'a [Box<dyn Investigator>],
@@ -71,7 +68,16 @@ impl<'a> Inquiry<'a> {
         investigators: &'a [Box<dyn Investigator>],
     ) -> Inquiry<'a> {
         let (occurrences, depth, findings) = Default::default();
-        Inquiry { view, at, is_wanted, investigators, occurrences, depth, findings }
+        Inquiry {
+            view,
+            at,
+            violation: None,
+            is_wanted,
+            investigators,
+            occurrences,
+            depth,
+            findings,
+        }
     }
 
     /// Supplies the fault occurrences of the run, in order of their start.
@@ -173,9 +179,8 @@ impl<'a> Inquiry<'a> {
 /// The question why the metric with this name is outside its limit.
 pub struct FailedMetric(pub String);
 
-/// The question why the invariant with this name was violated. See
-/// [`Investigator::explains_invariants`].
-pub struct FailedInvariant(pub String);
+/// The question why the invariant with this name was violated.
+pub struct FailedInvariant(pub &'static str);
 
 /// The question why the event with this ID has just been logged on one of these hosts, although it
 /// must not be.

@@ -8,6 +8,7 @@ use super::condition::Condition;
 use super::document::{Entry, Table};
 use super::fault::Fault;
 use super::grammar::{Key, Synonyms};
+use super::history::{Detail, History};
 use super::host_view::{HostView, NameReader};
 use super::installed::InstalledService;
 use super::invariant::InvariantSet;
@@ -118,6 +119,8 @@ impl Keywords {
 
 /// The means by which a plugin measures and checks a run.
 pub struct Instrumentation {
+    /// Creates the protocol's history, or returns `None` if the plan does not use the protocol.
+    pub history: fn(&Arc<Plan>, Detail) -> Option<Box<dyn History>>,
     /// Creates the oracle, or returns `None` if the plan needs none.
     pub oracle: fn(&Arc<Plan>) -> Option<Box<dyn Oracle>>,
     /// Creates the metric collector, or returns `None` if the plan has nothing to measure.
@@ -126,11 +129,8 @@ pub struct Instrumentation {
     pub metrics: &'static [(Heading, &'static [&'static MetricDefinition])],
     /// The invariants that the oracle checks in every run.
     pub builtin_invariants: Option<BuiltinInvariants>,
-    /// The invariants that are checked only if the scenario requests them.
+    /// The plugin's invariants.
     pub invariant_sets: &'static [InvariantSet],
-    /// Like `invariant_sets`, for checkers that need [`ObservedPacket`](winstorm_sim::ObservedPacket)
-    /// events. `invariants_hold = true` includes them only if the scenario has external programs.
-    pub packet_invariant_sets: &'static [InvariantSet],
     /// The state machines whose coverage the plugin records.
     pub state_machines: &'static [&'static StateMachine],
 }
@@ -138,12 +138,12 @@ pub struct Instrumentation {
 impl Instrumentation {
     /// Instrumentation that observes nothing, for use with struct update syntax.
     pub const EMPTY: Instrumentation = Instrumentation {
+        history: |_, _| None,
         oracle: |_| None,
         collector: |_| None,
         metrics: &[],
         builtin_invariants: None,
         invariant_sets: &[],
-        packet_invariant_sets: &[],
         state_machines: &[],
     };
 }

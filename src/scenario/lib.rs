@@ -47,6 +47,8 @@ mod failure_domain;
 mod fault;
 mod faults;
 pub mod grammar;
+mod history;
+mod host_history;
 mod host_templates;
 mod host_view;
 mod include;
@@ -115,9 +117,11 @@ pub use facts::{
 pub use failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerState};
 pub use failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};
 pub use fault::{Fault, FaultPlan, FaultSchedule, off_already};
+pub use history::{CloneHistory, Deadlines, Detail, History, Recording, RecordingOutputs};
+pub use host_history::{HostHistory, HostOutage, LostDisks};
 pub use host_view::{HostView, NameReader};
 pub use installed::{InstalledPlan, InstalledService};
-pub use invariant::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
+pub use invariant::{Checking, Invariant, InvariantLog, InvariantSet};
 pub use investigator::{
     CrashedService, FailedInvariant, FailedMetric, HostUnavailable, Inquiry, Investigator,
     LeaseOption, MissingAddress, MissingName, UnexpectedEvent, Unreachable,

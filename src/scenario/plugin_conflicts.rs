@@ -7,6 +7,7 @@ use crate::grammar::{Key, KeywordKind, Spec, Vocabulary};
 use crate::keyword::{KeywordSelector, Plugin};
 use crate::language::{add_tables, all_tables};
 use crate::metrics::Catalogue;
+use crate::metrics::catalogue::InvariantGroup;
 use crate::plugins::Plugins;
 use crate::setup::Setup;
 use crate::types::Port;
@@ -55,7 +56,12 @@ impl Plugins {
             list.iter().flat_map(|it| it.reporting.ranks),
             list.iter().flat_map(|it| it.reporting.charts),
             list.iter().flat_map(|it| (it.reporting.events)()),
-            list.iter().filter_map(|it| Some(it.instrumentation.builtin_invariants?.group)),
+            list.iter().flat_map(|plugin| {
+                let sets = plugin.instrumentation.invariant_sets.iter();
+                let builtin =
+                    plugin.instrumentation.builtin_invariants.map(|builtin| builtin.group);
+                sets.filter_map(InvariantGroup::of).chain(builtin)
+            }),
         );
         catalogue.state_machines =
             list.iter().flat_map(|it| it.instrumentation.state_machines).copied().collect();
@@ -133,12 +139,7 @@ fn check_plugins(list: &[&'static Plugin], vocabulary: &Vocabulary) -> Result<()
 
     let invariants = |i: usize| {
         let own = &list[i].instrumentation;
-        let optional = own
-            .invariant_sets
-            .iter()
-            .chain(own.packet_invariant_sets)
-            .flat_map(|set| set.invariants)
-            .map(|it| it.name);
+        let optional = own.invariant_sets.iter().flat_map(|set| set.invariants).map(|it| it.name);
         let builtin = own.builtin_invariants.iter().flat_map(|it| it.group.names).copied();
         optional.chain(builtin).collect()
     };

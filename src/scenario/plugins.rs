@@ -4,6 +4,7 @@
 //! order is the order in which services are installed and keys are listed, so digests depend on it.
 
 use crate::grammar::Vocabulary;
+use crate::invariant::InvariantSet;
 use crate::keyword::{Keyword, KeywordSelector, Plugin};
 use crate::metrics::ProgramIdentity;
 use crate::metrics::catalogue::Catalogue;
@@ -54,6 +55,11 @@ impl Plugins {
         of: KeywordSelector<T>,
     ) -> impl Iterator<Item = &'static Keyword<T>> + use<T> {
         self.iter().flat_map(of)
+    }
+
+    /// Iterates over the invariant sets of all plugins.
+    pub fn invariant_sets(&self) -> impl Iterator<Item = &'static InvariantSet> + use<> {
+        self.iter().flat_map(|plugin| plugin.instrumentation.invariant_sets)
     }
 
     /// Iterates over the [`Setup`] hooks of the plugins that have any.

@@ -90,10 +90,8 @@ fn there_are_twenty_in_all_protocols_and_each_swarm_serves_five() {
 fn each_is_found_by_its_invariant() {
     on_two_threads(&sample(catalogue()), |(name, it)| {
         let (_, result) = run_with(name, &it.scenario, it.seed);
-        let rule = result
-            .first_failure()
-            .and_then(|failure| failure.violation.as_ref()?.invariant.as_ref());
-        assert_eq!(rule, Some(&it.rule), "{name}, seed {}", it.seed);
+        let rule = result.first_failure().and_then(|failure| failure.violation.as_ref()?.invariant);
+        assert_eq!(rule, Some(it.rule.as_str()), "{name}, seed {}", it.seed);
     });
 }
 

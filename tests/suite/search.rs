@@ -143,7 +143,7 @@ fn invariants_are_checked_even_if_the_scenario_does_not_ask() {
     assert!(key == "grant-kept" && reproduction.runs > 1, "findings with one cause are grouped");
     let again = run(&scenario_of(&search, reproduction));
     assert_eq!(
-        again.first_failure().unwrap().violation.as_ref().unwrap().invariant.as_deref(),
+        again.first_failure().unwrap().violation.as_ref().unwrap().invariant,
         Some("grant-kept")
     );
 }

@@ -6,10 +6,10 @@ use crate::service::{Synchronized, TimeService};
 use std::sync::Arc;
 use winstorm::language::{Keyword, Kind, Spec, key, keyword, spec, table_keyword, values};
 use winstorm::machine::{SimDuration, SimTime};
-use winstorm::metrics::{Collector, Heading, PacketDescription, Readings, metrics};
+use winstorm::metrics::{Collector, Heading, PacketDescription, Readings, Violation, metrics};
 use winstorm::plugin::{
-    Fault, FaultPlan, InstalledService, Instrumentation, Invariant, InvariantChecker,
-    InvariantContext, InvariantSet, Keywords, Plan, Plugin, Port, Reporting,
+    Checking, Fault, FaultPlan, History, InstalledService, Instrumentation, Invariant,
+    InvariantSet, Keywords, Plan, Plugin, Port, Recording, Reporting,
 };
 use winstorm::sim::HostEvent;
 use winstorm::sim::HostId;
@@ -26,7 +26,8 @@ pub static NTP: Plugin = Plugin {
         invariant_sets: &[InvariantSet {
             invariants: &[ACCURATE],
             apply_to: is_used,
-            new_checker: || Box::new(AccuracyChecker),
+            checking: Checking::OnRequest,
+            ledger: Some(|| Box::new(AccuracyChecker)),
         }],
         state_machines: &[&CLIENT],
         ..Instrumentation::EMPTY
@@ -149,17 +150,19 @@ const ACCURATE: Invariant = Invariant {
 };
 
 /// Compares what clients learn with the true time, which only the simulator knows.
+#[derive(Clone)]
 struct AccuracyChecker;
 
-impl InvariantChecker for AccuracyChecker {
-    fn on_event(&mut self, event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+impl History for AccuracyChecker {
+    fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
         let Some(Synchronized(time)) = event.kind.protocol_event() else { return };
+        run.checked(ACCURATE);
         let truth = SimDuration::from_secs(run.plan.epoch_unix_s) + event.at.since(SimTime::ZERO);
         let error = SimDuration(time.0.abs_diff(truth.0));
         if error > SimDuration::from_secs(1) {
             let found =
                 format!("{} accepted a time that is off by {error}", run.name_of(event.host));
-            (run.report_violation)(ACCURATE, event.at, found);
+            run.violated(Violation::of(ACCURATE, event.at, found));
         }
     }
 }

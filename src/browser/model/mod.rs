@@ -64,6 +64,7 @@ pub static BROWSERS: Plugin = Plugin {
             group: InvariantGroup {
                 title: invariants::TITLE,
                 names: &invariants::NAMES,
+                invariants: &[],
                 violations: &metrics::VIOLATIONS,
             },
             apply_to: |plan| plan.browsers().next().is_some(),

@@ -75,6 +75,7 @@ pub static CLUSTER: Plugin = Plugin {
             group: InvariantGroup {
                 title: "cluster invariants hold",
                 names: metrics::RULES,
+                invariants: &[],
                 violations: &metrics::VIOLATIONS,
             },
             apply_to: |plan| !plan.clusters().is_empty(),

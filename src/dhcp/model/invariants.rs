@@ -8,7 +8,8 @@ use super::server::{LeasesRead, ServerService, server_of};
 use crate::{ClientId, DhcpServer, HardwareAddress, Lease, ServerEvent};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, WallTime};
-use winstorm_scenario::{Invariant, InvariantChecker, InvariantContext, InvariantSet, Setup};
+use winstorm_scenario::metrics::Violation;
+use winstorm_scenario::{Checking, History, Invariant, InvariantSet, Recording, Setup};
 use winstorm_sim::{HostEvent, HostEventKind, HostId};
 
 /// A DHCP server must still know every lease that it has granted after it restarts (RFC 2131
@@ -42,22 +43,24 @@ pub(super) static INVARIANT_SETS: &[InvariantSet] = &[
     InvariantSet {
         invariants: &[LEASE_KEPT, ONE_LEASE, BAD_ADDRESS_RESTS],
         apply_to: |plan| DhcpSetup.is_used_by(plan),
-        new_checker: || Box::<LeaseChecker>::default(),
+        checking: Checking::OnRequest,
+        ledger: Some(|| Box::<LeaseChecker>::default()),
     },
     InvariantSet {
         invariants: &[LEASED_ONLY],
         apply_to: |plan| DhcpSetup.is_used_by(plan),
-        new_checker: || Box::<ExpiryChecker>::default(),
+        checking: Checking::OnRequest,
+        ledger: Some(|| Box::<ExpiryChecker>::default()),
     },
 ];
 
 /// Checks the invariants of DHCP servers by recording the leases that each server reports. The map
 /// is keyed by the server's host. A clustered server is keyed by the first node of its cluster.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct LeaseChecker(SortedMap<HostId, LeaseLedger>);
 
 /// The leases and bad addresses that a server has reported and not withdrawn.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct LeaseLedger {
     /// The client to which each address was leased, and when.
     leased: SortedMap<Ipv4Addr, (HardwareAddress, SimTime)>,
@@ -69,8 +72,8 @@ struct LeaseLedger {
     bad: SortedMap<Ipv4Addr, (SimTime, WallTime)>,
 }
 
-impl InvariantChecker for LeaseChecker {
-    fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+impl History for LeaseChecker {
+    fn record(&mut self, host_event: &HostEvent<'_>, run: &mut Recording<'_>) {
         let &HostEvent { at, host, kind: what } = host_event;
         let Some(service) = run.world.host(host).service::<ServerService>() else { return };
         let cluster = run.plan.failover_set_of(host).filter(|_| service.is_clustered);
@@ -84,24 +87,28 @@ impl InvariantChecker for LeaseChecker {
             // Bad addresses may be lost in a restart, because the server does not wait for them to
             // become durable.
             ledger.bad.clear();
+            if !ledger.leased.is_empty() {
+                run.checked(LEASE_KEPT);
+            }
             let lost = ledger.leased.extract_if(.., |&of, to| !is_leased_to(server, of, to.0));
             for (address, (to, then)) in lost {
                 let to = client_name(to, run);
                 let what = format!(
                     "{name} has lost the lease of {address}, which it granted to {to} at {then}"
                 );
-                (run.report_violation)(LEASE_KEPT, at, what);
+                run.violated(Violation::of(LEASE_KEPT, at, what));
             }
         }
         match what.protocol_event().copied() {
             Some(ServerEvent::Leased { address, client, .. }) => {
+                run.checked(ONE_LEASE);
                 if let Some((first, then)) = ledger.lease(server, address, client, at) {
                     let [first, second] = [first, client].map(|one| client_name(one, run));
                     let what = format!(
                         "{name} leases {address} to {second}, but already leased it to \
                              {first} at {then}"
                     );
-                    (run.report_violation)(ONE_LEASE, at, what);
+                    run.violated(Violation::of(ONE_LEASE, at, what));
                 }
             }
             Some(ServerEvent::Offered { address, client }) => {
@@ -113,10 +120,11 @@ impl InvariantChecker for LeaseChecker {
                         "{name} offers {address} to {to}, although it found the address in \
                              use at {then}"
                     );
-                    (run.report_violation)(BAD_ADDRESS_RESTS, at, what);
+                    run.violated(Violation::of(BAD_ADDRESS_RESTS, at, what));
                 }
             }
             Some(ServerEvent::InUse { address, .. }) => {
+                run.checked(BAD_ADDRESS_RESTS);
                 ledger.leased.remove(&address);
                 ledger.bad.insert(address, (at, wall + service.config.profile.bad_for));
             }
@@ -162,12 +170,12 @@ fn is_leased_to(server: &DhcpServer, address: Ipv4Addr, client: HardwareAddress)
     holder.is_some_and(|holder| holder.client == ClientId::from_hardware(client))
 }
 
-fn client_name(client: HardwareAddress, run: &InvariantContext<'_>) -> String {
+fn client_name(client: HardwareAddress, run: &Recording<'_>) -> String {
     owner_of(client.as_bytes(), run.plan).unwrap_or_else(|| "a client".into())
 }
 
 /// Checks that hosts stop using their addresses when their leases expire.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct ExpiryChecker {
     /// The lease of each running host. An entry holds the leased address, the lease's expiry in
     /// simulated time, and the same expiry by the host's own clock.
@@ -176,8 +184,8 @@ struct ExpiryChecker {
     ends: SortedSet<(SimTime, HostId)>,
 }
 
-impl InvariantChecker for ExpiryChecker {
-    fn on_event(&mut self, event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+impl History for ExpiryChecker {
+    fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
         let &HostEvent { at, host, kind: what } = event;
         let uses_lease = match (what, what.protocol_event()) {
             (HostEventKind::Paused(false), _)
@@ -195,11 +203,14 @@ impl InvariantChecker for ExpiryChecker {
             let end = at + SimDuration(by_clock.0.saturating_sub(machine.wall(at).0));
             self.leases.insert(host, (lease.address, end, by_clock));
             self.ends.insert((end, host));
+            run.set_deadline(end + SLACK);
+            run.checked(LEASED_ONLY);
         }
     }
 
-    fn time_passed(&mut self, now: SimTime, run: &mut InvariantContext<'_>) {
-        while let Some(&(end, host)) = self.ends.first().filter(|first| first.0 + SLACK < now) {
+    fn on_deadline(&mut self, run: &mut Recording<'_>) {
+        let now = run.now;
+        while let Some(&(end, host)) = self.ends.first().filter(|first| first.0 + SLACK <= now) {
             self.ends.pop_first();
             // Setting the host's clock back legitimately extends its lease.
             if let Some((address, _, by_clock)) = self.leases.remove(&host)
@@ -208,7 +219,7 @@ impl InvariantChecker for ExpiryChecker {
                 let name = run.name_of(host);
                 let what =
                     format!("{name} still uses {address}, although its lease expired at {end}");
-                (run.report_violation)(LEASED_ONLY, end + SLACK, what);
+                run.violated(Violation::of(LEASED_ONLY, end + SLACK, what));
             }
         }
     }

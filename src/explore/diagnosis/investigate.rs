@@ -31,10 +31,6 @@ impl Diagnosis<'_> {
     ///
     /// Returns a [`DiagnosisError`] if the replay is interrupted or cannot be built.
     pub fn causes(&self) -> Result<Findings, DiagnosisError> {
-        let is_invariant = self.violation.lookup.is_none() && self.violation.invariant.is_some();
-        if is_invariant && !Investigation::new(self.plan, None).explains_invariants() {
-            return Ok(Findings::default());
-        }
         let ((), findings) = self.investigating(|options| {
             self.rerun(RunOptions { skips_evaluation: true, ..options }).map(drop)
         })?;
@@ -53,6 +49,7 @@ impl Diagnosis<'_> {
         let mut investigation = Investigation::new(&self.timed_plan(), select);
         investigation.last_questions = Some(Box::new(move |inquiry| {
             inquiry.is_wanted = is_wanted;
+            inquiry.violation = Some(violation.clone());
             ask_first_questions(&violation, expect.as_deref(), inquiry);
         }));
         let (until, attached) = (Some(self.violation.at), Some(&mut investigation));
@@ -86,8 +83,8 @@ fn ask_first_questions(
 ) {
     if let Some(lookup) = &violation.lookup {
         inquiry.ask(lookup);
-    } else if let Some(invariant) = &violation.invariant {
-        inquiry.ask(&FailedInvariant(invariant.clone()));
+    } else if let Some(invariant) = violation.invariant {
+        inquiry.ask(&FailedInvariant(invariant));
     } else if let Some(expect) = expect {
         for fact in expect.condition.facts.iter() {
             inquiry.ask(fact);

@@ -686,7 +686,7 @@ impl Trial {
             // The failure is a finding even if its cause cannot be determined.
             investigated => investigated.ok().and_then(Result::ok).flatten(),
         };
-        let invariant = failure.violation.as_ref().and_then(|it| it.invariant.clone());
+        let invariant = failure.violation.as_ref().and_then(|it| it.invariant).map(String::from);
         let violated = invariant.clone().unwrap_or_else(|| failure.title());
         let (signature, cause) = cause.unzip();
         let key = invariant.or(signature).unwrap_or_else(|| failure.title());

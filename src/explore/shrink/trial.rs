@@ -388,7 +388,7 @@ fn wording(found: &str) -> SortedSet<&str> {
 }
 
 fn is_about(one: &ExpectationResult, counterexample: &Counterexample) -> bool {
-    let rule = one.violation.as_ref().and_then(|violation| violation.invariant.clone());
+    let rule = one.violation.as_ref().and_then(|violation| violation.invariant).map(String::from);
     rule.unwrap_or_else(|| one.title()) == counterexample.fingerprint.violated
 }
 

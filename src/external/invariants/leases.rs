@@ -4,7 +4,8 @@ use crate::plan::describe;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, WallTime};
 use winstorm_dhcp::{DhcpMessage, HardwareAddress, MessageType, OptionCode, SERVER_PORT};
-use winstorm_scenario::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
+use winstorm_scenario::metrics::Violation;
+use winstorm_scenario::{Checking, History, Invariant, InvariantSet, Recording};
 use winstorm_sim::{HostEvent, HostId, ObservedPacket, PacketStage};
 
 const LEASED_ONCE: Invariant = Invariant {
@@ -18,17 +19,18 @@ const TOLERANCE: SimDuration = SimDuration::from_secs(5);
 pub(super) const SET: InvariantSet = InvariantSet {
     invariants: &[LEASED_ONCE],
     apply_to: |plan| plan.has_programs() || plan.hosts.iter().any(|it| it.obtains_address),
-    new_checker: || Box::<LeaseChecker>::default(),
+    checking: Checking::FromPackets,
+    ledger: Some(|| Box::<LeaseChecker>::default()),
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct LeaseChecker {
     leases: SortedMap<Ipv4Addr, Lease>,
     /// The host that uses each hardware address, and the address of its latest lease.
     clients: SortedMap<HardwareAddress, (HostId, Option<Ipv4Addr>)>,
-    has_checked: bool,
 }
 
+#[derive(Clone)]
 struct Lease {
     client: HostId,
     server: HostId,
@@ -37,12 +39,8 @@ struct Lease {
     ends: WallTime,
 }
 
-impl InvariantChecker for LeaseChecker {
-    fn on_event(
-        &mut self,
-        &HostEvent { at, host, kind }: &HostEvent<'_>,
-        run: &mut InvariantContext<'_>,
-    ) {
+impl History for LeaseChecker {
+    fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, run: &mut Recording<'_>) {
         if let Some(since) = kind.disk_lost_since() {
             self.leases.retain(|_, it| it.server != host || it.granted < since);
         }
@@ -78,7 +76,8 @@ impl InvariantChecker for LeaseChecker {
         let Some(seconds) = seconds else { return };
         let wall = |server| run.world.host(server).wall(at);
         let ends = wall(host) + SimDuration::from_secs(seconds.into());
-        (*address, self.has_checked) = (Some(message.yours), true);
+        *address = Some(message.yours);
+        run.checked(LEASED_ONCE);
         let old = self
             .leases
             .insert(message.yours, Lease { client: *client, server: host, granted: at, ends });
@@ -92,11 +91,7 @@ impl InvariantChecker for LeaseChecker {
                 run.name_of(old.server),
                 old.granted
             );
-            (run.report_violation)(LEASED_ONCE, at, found);
+            run.violated(Violation::of(LEASED_ONCE, at, found));
         }
-    }
-
-    fn has_checked(&self, _: Invariant) -> bool {
-        self.has_checked
     }
 }

@@ -4,7 +4,8 @@ use crate::plan::describe;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_browser::wire::browse::{BrowseFrame, peek_frame};
 use winstorm_browser::wire::datagram::PORT;
-use winstorm_scenario::{Invariant, InvariantChecker, InvariantContext, InvariantSet, host_at};
+use winstorm_scenario::metrics::Violation;
+use winstorm_scenario::{Checking, History, Invariant, InvariantSet, Recording, host_at};
 use winstorm_sim::{HostEvent, HostEventKind, HostId, ObservedPacket, PacketStage};
 use winstorm_wire::NetbiosName;
 
@@ -20,16 +21,17 @@ const SETTLED_AFTER: SimDuration = SimDuration::from_mins(1);
 pub(super) const SET: InvariantSet = InvariantSet {
     invariants: &[ONE_MASTER],
     apply_to: |_| true,
-    new_checker: || Box::<MasterChecker>::default(),
+    checking: Checking::FromPackets,
+    ledger: Some(|| Box::<MasterChecker>::default()),
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct MasterChecker {
     /// The hosts that have announced themselves as master of a workgroup since their last election.
     masters: SortedMap<(HostId, NetbiosName), Master>,
-    has_checked: bool,
 }
 
+#[derive(Clone)]
 struct Master {
     since: SimTime,
     latest_announcement: SimTime,
@@ -37,12 +39,8 @@ struct Master {
     heard: SortedMap<HostId, SimTime>,
 }
 
-impl InvariantChecker for MasterChecker {
-    fn on_event(
-        &mut self,
-        &HostEvent { at, host, kind }: &HostEvent<'_>,
-        run: &mut InvariantContext<'_>,
-    ) {
+impl History for MasterChecker {
+    fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, run: &mut Recording<'_>) {
         if matches!(kind, HostEventKind::Down(_) | HostEventKind::Moved) {
             self.forget(host);
         }
@@ -72,10 +70,6 @@ impl InvariantChecker for MasterChecker {
             _ => {}
         }
     }
-
-    fn has_checked(&self, _: Invariant) -> bool {
-        self.has_checked
-    }
 }
 
 impl MasterChecker {
@@ -89,11 +83,11 @@ impl MasterChecker {
         host: HostId,
         group: NetbiosName,
         at: SimTime,
-        run: &mut InvariantContext<'_>,
+        run: &mut Recording<'_>,
     ) {
         let new = Master { since: at, latest_announcement: at, heard: SortedMap::new() };
         self.masters.entry((host, group)).or_insert(new).latest_announcement = at;
-        self.has_checked = true;
+        run.checked(ONE_MASTER);
         for (&other, &heard) in &self.masters[&(host, group)].heard {
             let rival = self.masters.get(&(other, group));
             if rival.is_some_and(|it| {
@@ -105,7 +99,7 @@ impl MasterChecker {
                      although the first heard the second at {heard}",
                     group.text()
                 );
-                (run.report_violation)(ONE_MASTER, at, found);
+                run.violated(Violation::of(ONE_MASTER, at, found));
             }
         }
     }

@@ -11,9 +11,8 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, WallTime};
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_netbios::wins::model::{DatabaseEdited, WinsProtocolEvent};
-use winstorm_scenario::{
-    Invariant, InvariantChecker, InvariantContext, InvariantSet, Plan, host_at,
-};
+use winstorm_scenario::metrics::Violation;
+use winstorm_scenario::{Checking, History, Invariant, InvariantSet, Plan, Recording, host_at};
 use winstorm_sim::{HostEvent, HostEventKind, HostId, ObservedPacket, PacketStage};
 use winstorm_wire::name_service::{NamePacket, Opcode, PORT, Rcode, TYPE_NBSTAT};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -47,7 +46,8 @@ const TOLERANCE: SimDuration = SimDuration::from_secs(5);
 pub(super) const SET: InvariantSet = InvariantSet {
     invariants: &[GRANTED, RELEASED, HOLDER, CONVERGE],
     apply_to: |plan| plan.host_refs().any(|host| is_wins_server(plan, host)),
-    new_checker: || Box::<NameChecker>::default(),
+    checking: Checking::FromPackets,
+    ledger: Some(|| Box::<NameChecker>::default()),
 };
 
 /// Returns whether `host` runs a simulated or external WINS server.
@@ -100,7 +100,7 @@ impl NameMessage {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct NameChecker {
     names: SortedMap<(NetbiosName, ScopeId), Name>,
     servers: SortedMap<HostId, Server>,
@@ -112,10 +112,9 @@ struct NameChecker {
     unanswered: SortedMap<(HostId, NetbiosName), (SimTime, NameMessage)>,
     /// The sender and ID of each query that was meant for the name table of a server's own host.
     direct_queries: SortedSet<(Ipv4Addr, u16)>,
-    checked: SortedSet<&'static str>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Server {
     started: SimTime,
     /// The time since which the server has been running without a pause, or [`SimTime::MAX`].
@@ -126,7 +125,7 @@ struct Server {
     is_edited: bool,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Name {
     /// The latest grant to each address.
     grants: SortedMap<Ipv4Addr, Grant>,
@@ -138,6 +137,7 @@ struct Name {
     releasing: SortedSet<Ipv4Addr>,
 }
 
+#[derive(Clone)]
 struct Grant {
     server: HostId,
     holder: Option<HostId>,
@@ -157,12 +157,8 @@ struct Grant {
     had_rival: bool,
 }
 
-impl InvariantChecker for NameChecker {
-    fn on_event(
-        &mut self,
-        &HostEvent { at, host, kind }: &HostEvent<'_>,
-        run: &mut InvariantContext<'_>,
-    ) {
+impl History for NameChecker {
+    fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, run: &mut Recording<'_>) {
         if matches!(kind, HostEventKind::Down(_) | HostEventKind::Moved) {
             self.interrupted.insert(host, at);
         }
@@ -222,22 +218,22 @@ impl InvariantChecker for NameChecker {
                 PacketStage::Unclaimed
                     if (message.opcode, message.result) != (Opcode::Query, None) => {}
                 PacketStage::Received | PacketStage::Unclaimed => {
-                    self.on_received(server, &message, *packet.header.source.ip(), at)
+                    self.on_received(server, &message, *packet.header.source.ip(), at);
+                    if !self.unanswered.is_empty() {
+                        run.set_deadline(at + ANSWER_WAIT);
+                    }
                 }
             }
         }
     }
 
-    fn time_passed(&mut self, now: SimTime, run: &mut InvariantContext<'_>) {
+    fn on_deadline(&mut self, run: &mut Recording<'_>) {
+        let now = run.now;
         let overdue = self.unanswered.extract_if(.., |_, it| it.0 + ANSWER_WAIT <= now);
         for ((server, _), (_, query)) in Vec::from_iter(overdue) {
             self.expire(&query);
             self.on_answer(server, &query, now, run);
         }
-    }
-
-    fn has_checked(&self, invariant: Invariant) -> bool {
-        self.checked.contains(invariant.name)
     }
 }
 
@@ -282,7 +278,7 @@ impl NameChecker {
         message: &NameMessage,
         to: Ipv4Addr,
         at: SimTime,
-        run: &mut InvariantContext<'_>,
+        run: &mut Recording<'_>,
     ) {
         if message.result.is_some() {
             self.unanswered.remove(&(server, message.key.0));
@@ -323,7 +319,7 @@ impl NameChecker {
         message: &NameMessage,
         address: Ipv4Addr,
         at: SimTime,
-        run: &mut InvariantContext<'_>,
+        run: &mut Recording<'_>,
     ) {
         let holder = host_at(address, run.world);
         let action = format!("grants {} to {address}", message.key.0);
@@ -369,7 +365,7 @@ impl NameChecker {
         server: HostId,
         message: &NameMessage,
         at: SimTime,
-        run: &mut InvariantContext<'_>,
+        run: &mut Recording<'_>,
     ) {
         let (who, what) = (describe(run.plan, server), message.key.0);
         let action = match message.addresses.first() {
@@ -382,7 +378,7 @@ impl NameChecker {
         self.check_grants(server, message, &action, at, run);
         let (name, own) = (&self.names[&message.key], &self.servers[&server]);
         for (address, &(_, released)) in name.releases.iter().filter(|it| it.1.0 == server) {
-            self.checked.insert(RELEASED.name);
+            run.checked(RELEASED);
             if message.addresses.contains(address) {
                 let restart = if own.started > released {
                     format!(", before its restart at {}", own.started)
@@ -392,7 +388,7 @@ impl NameChecker {
                 let found = format!(
                     "{who} {action}, although it confirmed the release at {released}{restart}"
                 );
-                (run.report_violation)(RELEASED, at, found);
+                run.violated(Violation::of(RELEASED, at, found));
             }
         }
         // Partners may disagree about a name that several hosts hold.
@@ -412,14 +408,14 @@ impl NameChecker {
             if at.0.saturating_sub(quiet_since.0) / INTERVALS_TO_CONVERGE >= interval.0
                 && grant.confirmed >= source.started
             {
-                self.checked.insert(CONVERGE.name);
+                run.checked(CONVERGE);
                 if !message.addresses.contains(address) {
                     let partner = run.plan.name_of(grant.server);
                     let found = format!(
                         "{who} {action}, although its partner {partner} granted it to {address} at {}",
                         grant.since
                     );
-                    (run.report_violation)(CONVERGE, at, found);
+                    run.violated(Violation::of(CONVERGE, at, found));
                 }
             }
         }
@@ -432,7 +428,7 @@ impl NameChecker {
         message: &NameMessage,
         action: &str,
         at: SimTime,
-        run: &mut InvariantContext<'_>,
+        run: &mut Recording<'_>,
     ) {
         let (Name { grants, releasing, .. }, started) =
             (self.names.entry(message.key.clone()).or_default(), self.servers[&server].started);
@@ -455,7 +451,9 @@ impl NameChecker {
                 _ => is_live.then_some(HOLDER),
             };
             if message.addresses.iter().any(|it| it == address || is_holder(it)) {
-                self.checked.extend(invariant.filter(|_| is_query).map(|it| it.name));
+                if let Some(invariant) = invariant.filter(|_| is_query) {
+                    run.checked(invariant);
+                }
                 // A refresh can create the record anew.
                 grant.since = if !is_query && grant.confirmed < started { at } else { grant.since };
                 grant.confirmed = at;
@@ -473,8 +471,8 @@ impl NameChecker {
                     "{who} {action}, although at {} it granted the name to {holder}, {rest}",
                     grant.renewed
                 );
-                self.checked.insert(invariant.name);
-                (run.report_violation)(invariant, at, found);
+                run.checked(invariant);
+                run.violated(Violation::of(invariant, at, found));
             }
             false
         });

@@ -13,7 +13,7 @@ pub(crate) use investigator::running_offender;
 pub(crate) use questions::MissingValue;
 pub use questions::{FailedService, UnreplicatedValue, UnstartedService, VacantRole};
 
-use crate::{Instrumentation, Keywords, Plugin, Reporting};
+use crate::{Keywords, Plugin, Reporting};
 
 /// The plugin for the faults, steps, workloads and conditions of hosts and the network.
 pub static COMMON: Plugin = Plugin {
@@ -24,7 +24,6 @@ pub static COMMON: Plugin = Plugin {
         conditions: conditions::CONDITIONS,
         ..Keywords::EMPTY
     },
-    instrumentation: Instrumentation { oracle: invariants::oracle, ..Instrumentation::EMPTY },
     reporting: Reporting {
         investigator: crate::causes::investigator,
         // The TCP segments without data, and the packets that no plugin recognizes.

@@ -2,6 +2,7 @@
 
 use super::definition::{MetricDefinition, Prominence};
 use super::{Caption, Heading, Rank};
+use crate::invariant::{Checking, Invariant, InvariantSet};
 use std::sync::{Arc, LazyLock};
 use winstorm_base::{StateMachine, sort_by_key};
 use winstorm_sim::{LOST_DELAYED_WRITE, LogEntry};
@@ -26,8 +27,23 @@ pub struct InvariantGroup {
     pub title: &'static str,
     /// The short names of the invariants.
     pub names: &'static [&'static str],
+    /// The invariants.
+    pub invariants: &'static [Invariant],
     /// The metric that counts their violations.
     pub violations: &'static MetricDefinition,
+}
+
+impl InvariantGroup {
+    /// Returns the group of `set`, or `None` if its invariants are checked only on request.
+    pub(crate) fn of(set: &InvariantSet) -> Option<InvariantGroup> {
+        let Checking::Always { title, violations } = set.checking else { return None };
+        Some(InvariantGroup { title, names: &[], invariants: set.invariants, violations })
+    }
+
+    /// Returns `true` if the group has the invariant called `name`.
+    pub fn contains(&self, name: &str) -> bool {
+        self.names.contains(&name) || self.invariants.iter().any(|known| known.name == name)
+    }
 }
 
 impl Catalogue {

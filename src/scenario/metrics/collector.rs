@@ -77,6 +77,17 @@ pub struct Caption {
     pub axis: &'static str,
 }
 
+/// A period in which a client could not use a service because its server had failed, and which
+/// ended when another server took over.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Failover {
+    /// The period. It has no end if the client was still waiting at the end of the run.
+    pub period: Period,
+    /// The hosts on which the service depended. A fault that hit one of them, or the network
+    /// between them, is charged with the failover.
+    pub hosts: Vec<HostId>,
+}
+
 /// The metrics and chart data collected in a run.
 #[derive(Default, Debug)]
 pub struct Readings {
@@ -92,6 +103,8 @@ pub struct Readings {
     pub histograms: Vec<Histogram>,
     /// The periods in which services were unavailable. See [`Readings::interrupted`].
     pub interruptions: Vec<Interruptions>,
+    /// The failovers, from which the failover time of the run and of each fault is computed.
+    pub failovers: Vec<Failover>,
     /// The lanes of roles that move between hosts and that only the collector can follow.
     pub lanes: Vec<super::TimeLane>,
     /// Warnings about the run that no metric conveys by itself.

@@ -33,17 +33,18 @@ mod some_run;
 mod state;
 pub mod sweep;
 pub mod values;
+mod violation;
 
 pub use catalogue::Catalogue;
 pub use cause::{BlamedSetting, Cause, CauseKind, FailureCause, Findings, Hop, Origin};
-pub use collector::{Caption, Collector, Heading, Rank, Readings};
+pub use collector::{Caption, Collector, Failover, Heading, Rank, Readings};
 pub use coverage::{Coverage, CoverageCell, CoverageMatrix};
 pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
 pub use incident::{Incident, IncidentKind, PacketDescription, mentions};
 pub use outcomes::{
     EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
-    PacketsHit, ProgramIdentity, Reason, SwarmResult, Verdict, Violation,
+    PacketsHit, ProgramIdentity, Reason, SwarmResult, Verdict,
 };
 pub use packet_fields::PacketFields;
 pub use picture::{
@@ -58,3 +59,4 @@ pub use state::{
     StateTables,
 };
 pub use values::{Dispersion, Histogram, Metric, Series};
+pub use violation::{Excuse, Violation};

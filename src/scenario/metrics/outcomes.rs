@@ -1,8 +1,8 @@
 //! The parts of a result that describe what happened: verdicts, violations, faults and notes.
 
 use super::cause::Findings;
-use super::lookups::FailedLookup;
 use super::picture::Excerpt;
+use super::violation::Violation;
 use serde::{Deserialize, Serialize};
 use winstorm_base::SimTime;
 use winstorm_base::figures::pluralize;
@@ -116,21 +116,6 @@ pub struct ExpectationResult {
     /// The time and circumstances of the violation, for a failure.
     #[serde(skip)]
     pub violation: Option<Violation>,
-}
-
-/// The time and circumstances of a violated expectation or invariant.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Violation {
-    /// The time of the first violation. For a goal this is its deadline, and for a metric the end
-    /// of the run.
-    pub at: SimTime,
-    /// The short name of the invariant, such as `one-holder`; `None` for an expectation of the
-    /// scenario.
-    pub invariant: Option<String>,
-    /// A description of the state at that time, using the usual display names of hosts and objects.
-    pub description: String,
-    /// The lookup that violated the expectation, if one did.
-    pub lookup: Option<FailedLookup>,
 }
 
 /// The chain of events that led to a failure.
@@ -324,21 +309,22 @@ impl ExpectationResult {
     /// invariant's short name.
     pub fn violated(
         name: impl Into<String>,
-        rule: &str,
+        rule: &'static str,
         at: SimTime,
         what: String,
     ) -> ExpectationResult {
+        let violation = Violation { invariant: Some(rule), ..Violation::at(at, what) };
+        ExpectationResult::of_invariant(name.into(), violation)
+    }
+
+    /// Creates the result for a violated invariant, which summaries show under `name`.
+    pub fn of_invariant(name: String, violation: Violation) -> ExpectationResult {
         ExpectationResult {
-            name: name.into(),
+            name,
             kind: ExpectationKind::Always,
             verdict: Verdict::Fail,
-            detail: format!("violated at {at}: {what}"),
-            violation: Some(Violation {
-                at,
-                invariant: Some(rule.into()),
-                description: what,
-                lookup: None,
-            }),
+            detail: format!("violated at {}: {violation}", violation.at),
+            violation: Some(violation),
         }
     }
 

@@ -307,7 +307,7 @@ impl Sweep {
         let has =
             |of: &MetricDefinition| result.metrics.iter().any(|m| of.parts(&m.name).is_some());
         let groups = self.catalogue.invariants().iter().filter(|group| has(group.violations));
-        let groups = Vec::from_iter(groups.filter_map(|it| Some((id_of(it.title)?, it.names))));
+        let groups = Vec::from_iter(groups.filter_map(|it| Some((id_of(it.title)?, it))));
         row.verdicts.extend(groups.iter().map(|&(id, _)| (id, Verdict::Pass)));
         let titles: Vec<String> = result.expectations.iter().map(|e| e.title()).collect();
         let names = distinct(titles.iter().map(String::as_str));
@@ -315,8 +315,8 @@ impl Sweep {
         let mut places = vec![None; self.expectations.len()];
         (0..).zip(&groups).for_each(|(place, &(id, _))| places[id as usize] = Some(place));
         for (index, (name, e)) in names.iter().zip(&result.expectations).enumerate() {
-            let rule = e.violation.as_ref().and_then(|violation| violation.invariant.as_deref());
-            let group = rule.and_then(|rule| groups.iter().find(|(_, all)| all.contains(&rule)));
+            let rule = e.violation.as_ref().and_then(|violation| violation.invariant);
+            let group = rule.and_then(|rule| groups.iter().find(|(_, all)| all.contains(rule)));
             let (id, detail) = match (id_of(name), group) {
                 (Some(id), _) => (id, e.detail.clone()),
                 (None, Some(&(id, _))) => (id, format!("{name}: {}", e.detail)),

@@ -51,10 +51,6 @@ impl Investigator for ClusterInvestigator {
         }
     }
 
-    fn explains_invariants(&self) -> bool {
-        true
-    }
-
     fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
         for (index, history) in self.histories.iter().enumerate() {
             Case::new(ClusterRef(index as u32), history, inquiry).answer(question);
@@ -84,7 +80,7 @@ impl Case<'_, '_> {
             hosts.iter().find_map(|&host| self.logged(self.node_of(host)?, id.try_into().ok()?))
         } else if let Some(FailedInvariant(name)) = question.downcast_ref() {
             let rules = [rule::ONE_OWNER, rule::ONE_HOLDER, rule::ONE_WRITER];
-            rules.contains(&name.as_str()).then(|| self.split_brain())?
+            rules.contains(name).then(|| self.split_brain())?
         } else {
             self.metric(&question.downcast_ref::<FailedMetric>()?.0)
         }

@@ -15,7 +15,8 @@ use crate::wins::{Observation, RequestKind};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use winstorm_base::{SimTime, SortedMap};
-use winstorm_scenario::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
+use winstorm_scenario::metrics::Violation;
+use winstorm_scenario::{Checking, History, Invariant, InvariantSet, Recording};
 use winstorm_sim::{HostEvent, HostEventKind, HostId, HostState};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -42,10 +43,11 @@ const GRANTED_ONLY: Invariant = Invariant {
 pub(super) static INVARIANT_SETS: &[InvariantSet] = &[InvariantSet {
     invariants: &[UNIQUE_ON_SUBNET, SERVERS_FIRST, GRANTED_ONLY],
     apply_to: |plan| plan.has_nbt(),
-    new_checker: || Box::<ClaimChecker>::default(),
+    checking: Checking::OnRequest,
+    ledger: Some(|| Box::<ClaimChecker>::default()),
 }];
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct ClaimChecker {
     /// The claims in progress, by name and claimant.
     claims: SortedMap<(NetbiosName, HostId), OpenClaim>,
@@ -59,6 +61,7 @@ struct ClaimChecker {
     first_claims: SortedMap<HostId, SimTime>,
 }
 
+#[derive(Clone)]
 struct OpenClaim {
     began: SimTime,
     /// The total number of packets that the network had lost or delayed by the time the claim
@@ -69,9 +72,12 @@ struct OpenClaim {
     received_by: SortedMap<HostId, bool>,
 }
 
-impl InvariantChecker for ClaimChecker {
-    fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+impl History for ClaimChecker {
+    fn record(&mut self, host_event: &HostEvent<'_>, run: &mut Recording<'_>) {
         use HostEventKind::{Down, Moved, Paused, QueueFull, Up};
+        for rule in [UNIQUE_ON_SUBNET, SERVERS_FIRST, GRANTED_ONLY] {
+            run.checked(rule);
+        }
         let &HostEvent { at, host, kind: what } = host_event;
         match (what, what.protocol_event()) {
             (Up | Paused(_) | Moved | QueueFull, _) | (_, Some(WinsProtocolEvent::Up)) => {
@@ -98,7 +104,7 @@ impl InvariantChecker for ClaimChecker {
                 let won = WonClaim { at, host, name, nbt, claim };
                 if let Some((invariant, clause)) = self.violation(&won, by, run) {
                     let what = format!("{} owns {name}{clause}", run.name_of(host));
-                    (run.report_violation)(invariant, at, what);
+                    run.violated(Violation::of(invariant, at, what));
                 }
                 self.holders.insert((name, host), at);
             }
@@ -150,7 +156,7 @@ impl ClaimChecker {
         &self,
         won: &WonClaim<'_>,
         by: Registrar,
-        run: &InvariantContext<'_>,
+        run: &Recording<'_>,
     ) -> Option<(Invariant, String)> {
         if let Registrar::Wins(server) = by {
             let mut refusing = won.claim.received_by.iter().filter(|(_, granted)| !**granted);
@@ -177,7 +183,7 @@ impl ClaimChecker {
     }
 
     /// Returns whether `host` was running throughout a claim and is reachable from the claimant.
-    fn was_available(&self, host: HostId, won: &WonClaim<'_>, run: &InvariantContext<'_>) -> bool {
+    fn was_available(&self, host: HostId, won: &WonClaim<'_>, run: &Recording<'_>) -> bool {
         let [from, to] = [won.host, host].map(|one| run.world.adapters(one).next());
         run.world.host(host).state() == HostState::On
             && self.steady_since.get(&host).is_some_and(|&since| since <= won.claim.began)
@@ -186,7 +192,7 @@ impl ClaimChecker {
 
     /// Returns a neighbour that held the name throughout the claim. P-nodes are excluded, because
     /// they ignore broadcasts.
-    fn rival(&self, won: &WonClaim<'_>, run: &InvariantContext<'_>) -> Option<HostId> {
+    fn rival(&self, won: &WonClaim<'_>, run: &Recording<'_>) -> Option<HostId> {
         let defends = |nbt: &NbtClient| {
             nbt.holds_on(&won.name, Some(0))
                 && nbt.node_type() != NodeType::P
@@ -207,7 +213,7 @@ impl ClaimChecker {
     /// Only the first claims after a host boots are checked. A later claim may legitimately skip
     /// the servers, because a client stops contacting them for a while after all have failed to
     /// respond.
-    fn idle_server(&self, won: &WonClaim<'_>, run: &InvariantContext<'_>) -> Option<HostId> {
+    fn idle_server(&self, won: &WonClaim<'_>, run: &Recording<'_>) -> Option<HostId> {
         let must_ask = won.nbt.node_type() == NodeType::H
             && !won.nbt.config().profile.claims_on_subnet_too
             && self.first_claims.get(&won.host) == Some(&won.claim.began);
@@ -226,6 +232,6 @@ impl ClaimChecker {
 }
 
 /// Returns the host that currently runs the server with this address.
-fn host_of(server: Ipv4Addr, run: &InvariantContext<'_>) -> Option<HostId> {
+fn host_of(server: Ipv4Addr, run: &Recording<'_>) -> Option<HostId> {
     Some(current_host(run.plan.server_at(server)?, run.plan, run.world))
 }

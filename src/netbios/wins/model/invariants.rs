@@ -11,7 +11,8 @@ use crate::wins::{CommitMode, Core, NameRecord, Observation, Owner, RequestKind,
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
 use winstorm_base::{NameInterner, SimTime, SortedMap};
-use winstorm_scenario::{Invariant, InvariantChecker, InvariantContext, InvariantSet, Plan};
+use winstorm_scenario::metrics::Violation;
+use winstorm_scenario::{Checking, History, Invariant, InvariantSet, Plan, Recording};
 use winstorm_sim::{HostEvent, HostId};
 use winstorm_wire::{NetbiosName, ScopeId};
 
@@ -45,17 +46,20 @@ pub(super) static INVARIANT_SETS: &[InvariantSet] = &[
     InvariantSet {
         invariants: &[VERSIONS_RISE],
         apply_to: has_server,
-        new_checker: || Box::<VersionChecker>::default(),
+        checking: Checking::OnRequest,
+        ledger: Some(|| Box::<VersionChecker>::default()),
     },
     InvariantSet {
         invariants: &[GRANT_KEPT],
         apply_to: has_strict_server,
-        new_checker: || Box::<GrantChecker>::default(),
+        checking: Checking::OnRequest,
+        ledger: Some(|| Box::<GrantChecker>::default()),
     },
     InvariantSet {
         invariants: &[HOLDER_KEEPS_NAME, HELD_NAME_ACTIVE],
         apply_to: has_server,
-        new_checker: || Box::<HolderChecker>::default(),
+        checking: Checking::OnRequest,
+        ledger: Some(|| Box::<HolderChecker>::default()),
     },
 ];
 
@@ -88,11 +92,12 @@ fn registered<'a>(core: &'a Core, name: &NetbiosName) -> Option<Cow<'a, NameReco
 }
 
 /// A checker that tracks the highest version each server has assigned, and when.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct VersionChecker(SortedMap<Owner, (VersionId, SimTime)>);
 
-impl InvariantChecker for VersionChecker {
-    fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+impl History for VersionChecker {
+    fn record(&mut self, host_event: &HostEvent<'_>, run: &mut Recording<'_>) {
+        run.checked(VERSIONS_RISE);
         if let Some((owner, since)) = lost_writes(host_event, run.plan) {
             self.0.retain(|server, (_, assigned)| *server != owner || *assigned < since);
         }
@@ -106,14 +111,14 @@ impl InvariantChecker for VersionChecker {
                 "{server} assigns version {version} to {name}, but had already reached {highest} \
                  at {then}"
             );
-            (run.report_violation)(VERSIONS_RISE, host_event.at, what);
+            run.violated(Violation::of(VERSIONS_RISE, host_event.at, what));
         }
     }
 }
 
 /// Checks that a server with strict commits does not lose acknowledged registrations when it
 /// restarts. An entry is removed when its record goes away.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct GrantChecker {
     grants: SortedMap<Owner, SortedMap<NetbiosName, Grant>>,
     /// The server at each address seen so far. Finding one in the plan visits every host group.
@@ -121,15 +126,17 @@ struct GrantChecker {
 }
 
 /// A registration that a server has acknowledged.
+#[derive(Clone)]
 struct Grant {
     client: HostId,
     address: Ipv4Addr,
     at: SimTime,
 }
 
-impl InvariantChecker for GrantChecker {
-    fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+impl History for GrantChecker {
+    fn record(&mut self, host_event: &HostEvent<'_>, run: &mut Recording<'_>) {
         let &HostEvent { at, host, kind: what } = host_event;
+        run.checked(GRANT_KEPT);
         if let Some((owner, since)) = lost_writes(host_event, run.plan) {
             self.grants.entry(owner).or_default().retain(|_, grant| grant.at < since);
         }
@@ -168,7 +175,7 @@ impl InvariantChecker for GrantChecker {
                     let what = format!(
                         "{server} has lost {name}, which it registered for {client} at {then}"
                     );
-                    (run.report_violation)(GRANT_KEPT, at, what);
+                    run.violated(Violation::of(GRANT_KEPT, at, what));
                 }
             }
             _ => {}
@@ -183,11 +190,11 @@ fn resolves_to(core: &Core, name: &NetbiosName, address: Ipv4Addr) -> bool {
 
 /// Checks that a running host does not lose a name that it holds. The field stores each WINS
 /// server's records as they were before the current event.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct HolderChecker(SortedMap<HostId, Registrations>);
 
 /// Copies of the records of one server that are registrations; see [`is_registration`].
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Registrations {
     numbers: NameInterner,
     /// The record of each name, by its number.
@@ -204,9 +211,11 @@ impl Registrations {
     }
 }
 
-impl InvariantChecker for HolderChecker {
-    fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+impl History for HolderChecker {
+    fn record(&mut self, host_event: &HostEvent<'_>, run: &mut Recording<'_>) {
         let Some(event) = host_event.kind.protocol_event() else { return };
+        run.checked(HOLDER_KEEPS_NAME);
+        run.checked(HELD_NAME_ACTIVE);
         let core = || Some(run.world.host(host_event.host).wins()?.core());
         let (name, rule) = match *event {
             WinsProtocolEvent::Up => {
@@ -255,7 +264,7 @@ impl InvariantChecker for HolderChecker {
         if let (Some(rule), Some(before)) = (rule, before)
             && let Some(what) = describe_violation(rule, &before, core, host_event, run)
         {
-            (run.report_violation)(rule, host_event.at, what);
+            run.violated(Violation::of(rule, host_event.at, what));
         }
     }
 }
@@ -268,7 +277,7 @@ fn describe_violation(
     before: &NameRecord,
     core: &Core,
     &HostEvent { at, host, .. }: &HostEvent<'_>,
-    run: &InvariantContext<'_>,
+    run: &Recording<'_>,
 ) -> Option<String> {
     let (name, world, server) = (before.name, run.world, run.name_of(host));
     let holder_at = |address| {

@@ -1,0 +1,52 @@
+//! The histories of a run, from which every metric, verdict and explanation is derived.
+
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_scenario::{Deadlines, Detail, History, HostHistory, InvariantLog, Plan, View};
+use winstorm_sim::World;
+
+/// Everything that is remembered of a run so far, as plain data.
+#[derive(Clone)]
+pub(super) struct Histories {
+    pub(super) hosts: HostHistory,
+    /// The history of each protocol in the order of the plugins, and then the private ledgers of the
+    /// invariants.
+    pub(super) protocols: Vec<Box<dyn History>>,
+    pub(super) invariants: InvariantLog,
+    pub(super) deadlines: Deadlines,
+    pub(super) detail: Detail,
+}
+
+impl Histories {
+    /// Creates the histories of a run of `plan` that has not begun.
+    pub(super) fn new(plan: &Arc<Plan>, detail: Detail) -> Histories {
+        let (invariants, ledgers) = InvariantLog::new(plan);
+        let plugins = plan.plugins.iter();
+        let own = plugins.filter_map(|plugin| (plugin.instrumentation.history)(plan, detail));
+        Histories {
+            hosts: HostHistory::new(plan.hosts.len()),
+            protocols: own.chain(ledgers).collect(),
+            invariants,
+            deadlines: Deadlines::new(),
+            detail,
+        }
+    }
+
+    /// Returns a view of the histories and of `world`.
+    pub(super) fn view<'a>(&'a self, plan: &'a Plan, world: &'a World) -> View<'a> {
+        let Histories { hosts, protocols, invariants, .. } = self;
+        View { plan, world, hosts, invariants, histories: protocols, oracles: &[], collectors: &[] }
+    }
+
+    /// Returns the earliest deadline that a history has set.
+    #[inline]
+    pub(super) fn next_deadline(&self) -> SimTime {
+        self.deadlines.first().map_or(SimTime::MAX, |&(at, _)| at)
+    }
+
+    /// Removes the earliest deadline if it lies before `now`, and returns it with the index of its
+    /// history.
+    pub(super) fn take_deadline_before(&mut self, now: SimTime) -> Option<(SimTime, usize)> {
+        if self.next_deadline() < now { self.deadlines.pop_first() } else { None }
+    }
+}

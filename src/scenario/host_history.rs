@@ -1,0 +1,131 @@
+//! The history of the hosts: when each was up, stopped, paused or unreachable, and when it lost its
+//! disks.
+
+use super::serving::Reachable;
+use winstorm_base::{SimTime, SortedMap};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, StopKind};
+
+/// What happened to the hosts of a run, apart from their protocols.
+#[derive(Clone, Debug)]
+pub struct HostHistory {
+    /// The record of each host, by index.
+    hosts: Vec<HostRecord>,
+    /// The periods in which servers were unreachable, in order.
+    unreachable: SortedMap<HostId, Vec<(SimTime, Option<SimTime>)>>,
+    /// The latest loss of each host's disks.
+    disk_losses: SortedMap<HostId, LostDisks>,
+}
+
+/// A period in which a host that had been up was stopped or paused.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct HostOutage {
+    /// The time at which the host stopped or was paused.
+    pub from: SimTime,
+    /// The time at which the host was running again, or `None` if the outage continues.
+    pub until: Option<SimTime>,
+    /// The way in which the host stopped, or `None` if it was paused.
+    pub stop: Option<StopKind>,
+}
+
+/// A wipe of a host's local disks, or their restoration from an image.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct LostDisks {
+    /// The time of the wipe or restoration.
+    pub at: SimTime,
+    /// The time since which all writes are lost: zero for a wipe, or the time of the image.
+    pub writes_since: SimTime,
+}
+
+/// The part of the history that every host has. A scenario may have a million hosts, so
+/// [`SimTime::MAX`] stands for "never", which halves the size.
+#[derive(Copy, Clone, Debug)]
+struct HostRecord {
+    first_up: SimTime,
+    /// The start of the latest outage.
+    outage_from: SimTime,
+    outage_until: SimTime,
+    stop: Option<StopKind>,
+}
+
+impl HostHistory {
+    /// Creates the history of `count` hosts, none of which has been up.
+    pub fn new(count: usize) -> HostHistory {
+        let never = SimTime::MAX;
+        let record =
+            HostRecord { first_up: never, outage_from: never, outage_until: never, stop: None };
+        HostHistory {
+            hosts: vec![record; count],
+            unreachable: SortedMap::new(),
+            disk_losses: SortedMap::new(),
+        }
+    }
+
+    /// Records a host event.
+    #[inline]
+    pub fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>) {
+        match kind {
+            HostEventKind::Up | HostEventKind::Paused(false) => {
+                let record = &mut self.hosts[host.index()];
+                record.first_up = record.first_up.min(at);
+                record.outage_until = record.outage_until.min(at);
+            }
+            HostEventKind::Down(how) => self.begin_outage(host, at, Some(how)),
+            HostEventKind::Paused(true) => self.begin_outage(host, at, None),
+            HostEventKind::Protocol(..) => {
+                if let Some(&Reachable(is_reachable)) = kind.protocol_event() {
+                    self.set_reachable(host, at, is_reachable);
+                } else if let Some(writes_since) = kind.disk_lost_since() {
+                    self.disk_losses.insert(host, LostDisks { at, writes_since });
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the time at which `host` first came up, or `None` if it has never been up.
+    pub fn first_up(&self, host: HostId) -> Option<SimTime> {
+        unless_never(self.hosts[host.index()].first_up)
+    }
+
+    /// Returns `true` if `host` has booted and has not stopped since. It may be paused.
+    pub fn is_up(&self, host: HostId) -> bool {
+        let is_stopped = |outage: HostOutage| outage.until.is_none() && outage.stop.is_some();
+        self.first_up(host).is_some() && !self.latest_outage(host).is_some_and(is_stopped)
+    }
+
+    /// Returns the latest period in which `host` was stopped or paused, if it has had one.
+    pub fn latest_outage(&self, host: HostId) -> Option<HostOutage> {
+        let record = &self.hosts[host.index()];
+        let from = unless_never(record.outage_from)?;
+        Some(HostOutage { from, until: unless_never(record.outage_until), stop: record.stop })
+    }
+
+    /// Returns the periods in which faults made the server `host`
+    /// [unreachable](crate::serving::is_unreachable), in order.
+    pub fn unreachable_periods(&self, host: HostId) -> &[(SimTime, Option<SimTime>)] {
+        self.unreachable.get(&host).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the latest loss of the local disks of `host`, if it has had one.
+    pub fn latest_disk_loss(&self, host: HostId) -> Option<LostDisks> {
+        self.disk_losses.get(&host).copied()
+    }
+
+    fn begin_outage(&mut self, host: HostId, at: SimTime, stop: Option<StopKind>) {
+        let record = &mut self.hosts[host.index()];
+        *record = HostRecord { outage_from: at, outage_until: SimTime::MAX, stop, ..*record };
+    }
+
+    fn set_reachable(&mut self, host: HostId, at: SimTime, is_reachable: bool) {
+        let periods = self.unreachable.entry(host).or_default();
+        if is_reachable {
+            periods.last_mut().expect("a server starts out reachable").1 = Some(at);
+        } else {
+            periods.push((at, None));
+        }
+    }
+}
+
+fn unless_never(time: SimTime) -> Option<SimTime> {
+    (time != SimTime::MAX).then_some(time)
+}
