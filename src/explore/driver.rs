@@ -11,9 +11,7 @@ use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime, prefetch};
 use winstorm_scenario::metrics::IncidentKind;
-use winstorm_scenario::serving::{
-    BootAborted, TrackedServer, update_isolation, update_reachability,
-};
+use winstorm_scenario::serving::{BootAborted, Reachability, update_isolation};
 use winstorm_scenario::{
     ActionContext, ActionState, Boot, DrawnFault, EntryRef, Occurrence, Plan, PlanActors,
     ProbeSource, StepRef, WorkloadPlan, WorkloadRef,
@@ -36,7 +34,7 @@ pub(super) struct Driver {
     pub(super) without: Option<EntryRef>,
     /// The indices of the fault occurrences that are disabled in this run, in ascending order.
     pub(super) skipped: Vec<usize>,
-    servers: Vec<TrackedServer>,
+    reachability: Reachability,
     /// The hosts whose isolation on their subnet is tracked.
     peers: Vec<HostId>,
 }
@@ -67,7 +65,7 @@ impl Driver {
             without: None,
             budgets: Budgets::new(&plan, streams),
             skipped: Vec::new(),
-            servers: TrackedServer::all(&plan),
+            reachability: Reachability::new(&plan),
             plan,
         }
     }
@@ -235,7 +233,7 @@ impl Driver {
             other => unreachable!("no handler for events of kind {other:#x}"),
         }
         if matches!(event.payload & !kind::INDEX, kind::BEGIN | kind::END | kind::STEP) {
-            let mut cut_off = update_reachability(&mut self.servers, &self.plan, world, now);
+            let mut cut_off = self.reachability.update(&self.plan, world, now);
             cut_off.extend(update_isolation(&self.peers, &self.plan, world, now));
             if event.payload & !kind::INDEX == kind::BEGIN {
                 self.occurrences[index].cut_off = cut_off;

@@ -2,19 +2,25 @@
 //!
 //! A host is *running* if it has booted and is not paused ([`Host::is_running`]). A server is
 //! *serving* if it is running and is not *unreachable*, which means that faults separate it from
-//! every client. A client is any host that is not a server. It counts even while it is off, unless
-//! it is off by default (`boot = "off"`). A server that some clients can still reach is serving,
-//! and the lookups of the other clients show the damage.
+//! every client. A server that some clients can still reach is serving, and the lookups of the other
+//! clients show the damage.
+//!
+//! A *client* is a host that is not a server and that uses the network, or that a network fault
+//! singles out. It counts even while it is off, unless it is off by default (`boot = "off"`). An idle
+//! host is no client, so that adding one changes no result. If no client has a route to a server, a
+//! client is assumed on each subnet without servers, or else on the server's own subnet.
 //!
 //! A role that serves only its own subnet, such as an elected one, is not served while its host is
 //! *isolated*, which means that faults separate the host from all its peers on that subnet.
 //!
 //! [`Host::is_running`]: winstorm_sim::Host::is_running
 
+use super::facts::{AffectedPart, Facts, PerformsLookups};
 use super::plan::Plan;
+use super::workload::{ProbeSource, WorkloadPlan};
 use super::world_plan::{Boot, HostPlan, WorldPlan};
 use winstorm_base::{ActorId, SimTime, SortedSet};
-use winstorm_sim::net::Endpoint;
+use winstorm_sim::net::{Endpoint, InterfaceId, SubnetId};
 use winstorm_sim::{HostEventKind, HostId, HostState, ProtocolEvent, World};
 
 /// The event emitted when a server becomes reachable (`true`) or unreachable (`false`).
@@ -42,19 +48,110 @@ pub struct BootAborted;
 
 impl ProtocolEvent for BootAborted {}
 
-/// A server whose reachability is tracked.
-pub struct TrackedServer {
-    host: HostId,
-    /// The host at which the search for a client that reaches the server begins: the client that
-    /// the previous search found. The result does not depend on it.
-    search_from: HostId,
+/// The actor that stands for an assumed client. No fault names it, so only the faults on whole
+/// subnets, links and routers affect it.
+const ASSUMED_CLIENT: ActorId = ActorId(u32::MAX);
+
+/// Determines which servers their clients can reach.
+pub struct Reachability {
+    servers: Vec<TrackedServer>,
+    /// The clients, in order.
+    clients: Vec<HostId>,
+    /// The subnets on which no server has an adapter.
+    client_subnets: Vec<SubnetId>,
 }
 
-impl TrackedServer {
-    /// Returns the servers of `plan`.
-    pub fn all(plan: &WorldPlan) -> Vec<TrackedServer> {
-        let servers = plan.host_refs().filter(|host| is_server(&plan.hosts[host.index()]));
-        servers.map(|host| TrackedServer { host, search_from: host }).collect()
+struct TrackedServer {
+    host: HostId,
+    /// The index of the client at which the search for one that reaches the server begins: the client
+    /// that the previous search found. The result does not depend on it.
+    search_from: usize,
+}
+
+/// Whether any of several clients can reach a server.
+enum Reach {
+    /// The client at this position among them can.
+    Reached(usize),
+    /// None can, because of faults.
+    CutOff,
+    /// None could, even without faults.
+    NoRoute,
+}
+
+impl Reachability {
+    /// Finds the servers and clients of `plan`.
+    pub fn new(plan: &Plan) -> Reachability {
+        let mut servers = Vec::new();
+        let mut has_server = vec![false; plan.subnets.len()];
+        for (id, host) in plan.host_refs().zip(&plan.hosts).filter(|(_, host)| is_server(host)) {
+            servers.push(TrackedServer { host: id, search_from: 0 });
+            has_server[host.subnet.index()] = true;
+            for adapter in &host.interfaces {
+                has_server[adapter.subnet.index()] = true;
+            }
+        }
+        let subnets = (0..plan.subnets.len() as u32).map(SubnetId);
+        let client_subnets = subnets.filter(|subnet| !has_server[subnet.index()]).collect();
+        let can_change = !plan.faults.is_empty() || !plan.steps.is_empty();
+        let clients = if can_change { clients_of(plan) } else { Vec::new() };
+        Reachability { servers, clients, client_subnets }
+    }
+
+    /// Determines which servers are unreachable, and emits [`Reachable`] for each change. Call this
+    /// after a fault or step may have changed the network.
+    ///
+    /// Returns the servers that have become unreachable.
+    pub fn update(&mut self, plan: &Plan, world: &mut World, now: SimTime) -> Vec<HostId> {
+        let mut lost = Vec::new();
+        for index in 0..self.servers.len() {
+            let server = self.servers[index].host;
+            let is_cut_off = self.is_cut_off(index, plan, world, now);
+            if is_cut_off == is_unreachable(server, world) {
+                continue;
+            }
+            let unreachable = &mut world.shared_mut::<UnreachableServers>().0;
+            if is_cut_off {
+                unreachable.insert(server);
+                lost.push(server);
+            } else {
+                unreachable.remove(&server);
+            }
+            world.events.emit(now, server, Reachable(!is_cut_off));
+        }
+        lost
+    }
+
+    fn is_cut_off(&mut self, index: usize, plan: &Plan, world: &World, now: SimTime) -> bool {
+        let TrackedServer { host: server, search_from } = self.servers[index];
+        let mut primary = world.adapters(server).take(1);
+        let is_primary_unplugged =
+            primary.any(|(adapter, ..)| is_unplugged(server, adapter, world));
+        if !is_primary_unplugged && !world.net.has_faults(now) {
+            return false;
+        }
+        let port = only_port(server, plan);
+        let (skipped, rest) = self.clients.split_at(search_from);
+        let clients = rest
+            .iter()
+            .chain(skipped)
+            .map(|&client| (!is_spare(client, plan, world)).then(|| endpoint(client, world)));
+        match reach(server, port, clients, world, now) {
+            Reach::Reached(position) => {
+                self.servers[index].search_from = (search_from + position) % self.clients.len();
+                return false;
+            }
+            Reach::CutOff => return true,
+            Reach::NoRoute => {}
+        }
+        for subnets in [&self.client_subnets[..], &[world.host(server).subnet()]] {
+            let assumed = subnets.iter().map(|&subnet| Some((subnet, ASSUMED_CLIENT)));
+            match reach(server, port, assumed, world, now) {
+                Reach::Reached(_) => return false,
+                Reach::CutOff => return true,
+                Reach::NoRoute => {}
+            }
+        }
+        unreachable!("a server has a route to its own subnet")
     }
 }
 
@@ -100,31 +197,8 @@ pub fn endpoint(host: HostId, world: &World) -> Endpoint {
     (world.host(host).subnet(), ActorId(host.0))
 }
 
-/// Determines which of `servers` are unreachable, and emits [`Reachable`] for each change. Call
-/// this after a fault or step may have changed the network.
-///
-/// Returns the servers that have become unreachable.
-pub fn update_reachability(
-    servers: &mut [TrackedServer],
-    plan: &Plan,
-    world: &mut World,
-    now: SimTime,
-) -> Vec<HostId> {
-    let mut lost = Vec::new();
-    for server in servers {
-        let (id, is_cut_off) = (server.host, is_cut_off(server, plan, world, now));
-        if is_cut_off != is_unreachable(id, world) {
-            let all = &mut world.shared_mut::<UnreachableServers>().0;
-            _ = if is_cut_off { all.insert(id) } else { all.remove(&id) };
-            world.events.emit(now, id, Reachable(!is_cut_off));
-            lost.extend(is_cut_off.then_some(server.host));
-        }
-    }
-    lost
-}
-
 /// Determines which of `peers` are isolated, and emits [`Isolated`] for each change. Call this
-/// together with [`update_reachability`].
+/// together with [`Reachability::update`].
 ///
 /// Returns the hosts that have become isolated.
 pub fn update_isolation(
@@ -174,31 +248,74 @@ fn only_port(server: HostId, plan: &Plan) -> Option<u16> {
     (!has_others).then_some(port)
 }
 
-fn is_cut_off(tracked: &mut TrackedServer, plan: &Plan, world: &World, now: SimTime) -> bool {
-    let (server, first, net) = (tracked.host, tracked.search_from.0, &world.net);
-    // The adapters of a host that is off are down too, but they come up with the host.
-    let is_unplugged = |adapter| world.host(server).is_up() && !net.is_interface_up(adapter);
-    let is_primary_unplugged = world.adapters(server).take(1).any(|it| is_unplugged(it.0));
-    if !is_primary_unplugged && !net.has_faults(now) {
-        return false;
+/// Returns the clients of `plan`, in order.
+fn clients_of(plan: &Plan) -> Vec<HostId> {
+    let mut is_active = Vec::new();
+    for host in plan.host_refs() {
+        is_active.push(plan.group_of(host).are_clients || plan.hosts[host.index()].obtains_address);
     }
-    let port = only_port(server, plan);
-    let mut has_lost_a_client = false;
-    let is_client =
-        |&host: &HostId| !is_server(&plan.hosts[host.index()]) && !is_spare(host, plan, world);
-    for client in (first..plan.hosts.len() as u32).chain(0..first).map(HostId).filter(is_client) {
-        let there = endpoint(client, world);
+    let mut activate = |hosts: &[HostId]| {
+        for host in hosts {
+            is_active[host.index()] = true;
+        }
+    };
+    let looks_up = |facts: &Facts| facts.of::<PerformsLookups>().next().is_some();
+    for WorkloadPlan { workload, .. } in &plan.workloads {
+        if looks_up(&workload.facts) {
+            activate(&workload.hosts);
+        }
+    }
+    for step in plan.steps.iter().filter(|step| looks_up(&step.action.facts)) {
+        activate(&step.action.performed_by);
+    }
+    for probe in &plan.probes {
+        if let ProbeSource::Lookup(host, ..) = probe.probe.source {
+            activate(&[host]);
+        }
+    }
+    for service in &plan.installed {
+        activate(&service.hosts);
+    }
+    for part in plan.faults.iter().flat_map(|fault| fault.what.facts.of()) {
+        if let AffectedPart::Hosts(hosts) = part {
+            activate(hosts);
+        }
+    }
+    let is_client = |id: &HostId| {
+        let host = &plan.hosts[id.index()];
+        // A host without a computer name runs the services of a router.
+        is_active[id.index()] && !is_server(host) && !host.computer.is_empty()
+    };
+    plan.host_refs().filter(is_client).collect()
+}
+
+/// Returns whether any of `clients` can reach `server` on `port`, or on some port if that is `None`.
+/// A client that is `None` is skipped.
+fn reach(
+    server: HostId,
+    port: Option<u16>,
+    clients: impl Iterator<Item = Option<Endpoint>>,
+    world: &World,
+    now: SimTime,
+) -> Reach {
+    let mut result = Reach::NoRoute;
+    for (position, client) in clients.enumerate() {
+        let Some(client) = client else { continue };
         for (adapter, subnet, _) in world.adapters(server) {
-            let has_route = net.is_reachable(subnet, there.0);
-            if net.is_severed_on(port, (subnet, ActorId(server.0)), there, now)
-                || has_route && is_unplugged(adapter)
+            let has_route = world.net.is_reachable(subnet, client.0);
+            if world.net.is_severed_on(port, (subnet, ActorId(server.0)), client, now)
+                || has_route && is_unplugged(server, adapter, world)
             {
-                has_lost_a_client = true;
+                result = Reach::CutOff;
             } else if has_route {
-                tracked.search_from = client;
-                return false;
+                return Reach::Reached(position);
             }
         }
     }
-    has_lost_a_client || is_primary_unplugged
+    result
+}
+
+fn is_unplugged(host: HostId, adapter: InterfaceId, world: &World) -> bool {
+    // The adapters of a host that is off are down too, but they come up with the host.
+    world.host(host).is_up() && !world.net.is_interface_up(adapter)
 }

@@ -38,6 +38,7 @@ mod fuzzing;
 #[cfg(target_os = "linux")]
 mod growth;
 mod host_changes;
+mod idle_hosts;
 mod impact;
 mod import;
 mod ineffective_settings;
