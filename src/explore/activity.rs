@@ -1,12 +1,12 @@
 //! Counts lookups and differing database records over time, for the lanes and the overview chart.
 //! Only runs that record lanes do this work.
 
-use super::run_metrics::{SLOW_AFTER, window_of};
+use std::cmp::Reverse;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::{grouped, pluralize};
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, sorted_by_key};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
+use winstorm_scenario::metrics::lookups::{Lookup, LookupCounts, LookupResult};
 use winstorm_scenario::metrics::{Activity, LaneTone, Tally, TimeLane};
 use winstorm_sim::HostId;
 
@@ -23,54 +23,36 @@ pub(super) fn count(tally: &mut Tally, at: SimTime, grain: SimDuration) {
     }
 }
 
-/// The outcomes of lookups over time.
-#[derive(Default)]
-pub(super) struct LookupTallies {
-    activity: Activity,
-    window: SimDuration,
-    /// The number of failed lookups and of all lookups, by subnet and by window number.
-    subnets: SortedMap<u32, Vec<(u64, u64, u64)>>,
+/// Adds a lookup to the tallies of `activity`.
+pub(super) fn count_lookup(activity: &mut Activity, lookup: &Lookup, grain: SimDuration) {
+    count(&mut activity.lookups, lookup.ended, grain);
+    if lookup.answer == LookupResult::Right {
+        count(&mut activity.correct, lookup.ended, grain);
+    }
+    if lookup.harm().is_none() {
+        count(&mut activity.prompt, lookup.ended, grain);
+    }
 }
 
-impl LookupTallies {
-    pub(super) fn new(plan: &Plan) -> LookupTallies {
-        LookupTallies { window: window_of(plan.duration), ..LookupTallies::default() }
-    }
-
-    pub(super) fn record(&mut self, lookup: &Lookup, grain: SimDuration) {
-        let (at, is_correct) = (lookup.ended, lookup.answer == LookupResult::Right);
-        count(&mut self.activity.lookups, at, grain);
-        if is_correct {
-            count(&mut self.activity.correct, at, grain);
+/// Returns a lane for each subnet on which lookups failed, most failures first.
+pub(super) fn subnet_lanes(plan: &Plan, counts: &LookupCounts) -> Vec<TimeLane> {
+    let mut lanes = Vec::new();
+    for (site, subnet) in plan.subnets.iter().enumerate() {
+        let mut lane = TimeLane::new(format!("lookups in {}", subnet.name), None);
+        let mut total_failed = 0;
+        for alike in counts.windows_of(site).chunk_by(|a, b| (a.failed > 0) == (b.failed > 0)) {
+            let failed = alike.iter().map(|window| window.failed).sum();
+            let all = alike.iter().map(|window| window.all).sum();
+            let text = format!("{} of {} failed", grouped(failed), pluralize(all, "lookup"));
+            let tone = if failed > 0 { LaneTone::Troubled } else { LaneTone::On };
+            lane.set(alike[0].start, tone, &text);
+            total_failed += failed;
         }
-        if is_correct && at.since(lookup.started) <= SLOW_AFTER {
-            count(&mut self.activity.prompt, at, grain);
+        if total_failed > 0 {
+            lanes.push((Reverse(total_failed), lane));
         }
-        let (windows, number) =
-            (self.subnets.entry(lookup.site).or_default(), at.0 / self.window.0);
-        let (_, failed, all) = windows.pop_if(|last| last.0 == number).unwrap_or_default();
-        windows.push((number, failed + u64::from(!is_correct), all + 1));
     }
-
-    /// Returns a lane for each subnet on which lookups failed, most failures first, and the lookups
-    /// of the whole run.
-    pub(super) fn finish(self, plan: &Plan) -> (Vec<TimeLane>, Activity) {
-        let lane = |(&subnet, windows): (&u32, &Vec<(u64, u64, u64)>)| {
-            let name = format!("lookups in {}", plan.subnets[subnet as usize].name);
-            let mut lane = TimeLane::new(name, None);
-            for run in windows.chunk_by(|a, b| (a.1 > 0) == (b.1 > 0)) {
-                let (failed, all) = run.iter().fold((0, 0), |sum, it| (sum.0 + it.1, sum.1 + it.2));
-                let text = format!("{} of {} failed", grouped(failed), pluralize(all, "lookup"));
-                let tone = if failed > 0 { LaneTone::Troubled } else { LaneTone::On };
-                lane.set(SimTime(run[0].0 * self.window.0), tone, &text);
-            }
-            lane
-        };
-        let failed = |windows: &[(u64, u64, u64)]| windows.iter().map(|it| it.1).sum::<u64>();
-        let failing = self.subnets.iter().filter(|it| failed(it.1) > 0);
-        let failing = sorted_by_key(failing, |it| std::cmp::Reverse(failed(it.1)));
-        (failing.into_iter().map(lane).collect(), self.activity)
-    }
+    sorted_by_key(lanes, |&(failed, _)| failed).into_iter().map(|(_, lane)| lane).collect()
 }
 
 /// Compares replicated databases record by record.

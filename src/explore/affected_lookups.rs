@@ -6,8 +6,7 @@
 
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_scenario::metrics::impact::NOTICED_NS;
-use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
+use winstorm_scenario::metrics::lookups::Lookup;
 use winstorm_scenario::{CompletedLookup, GroupRef, Plan};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
@@ -50,7 +49,7 @@ impl AffectedLookups {
     /// Records a lookup. Returns its index in `selected` if it is to be investigated.
     pub(super) fn select(&mut self, ended: &CompletedLookup<'_>) -> Option<usize> {
         let lookup = ended.lookup;
-        if lookup.started < self.since || !is_affected(&lookup) {
+        if lookup.started < self.since || lookup.harm().is_none() {
             return None;
         }
         // With more rows than can be explained, most investigations would be wasted.
@@ -81,14 +80,10 @@ impl Row {
     }
 }
 
-/// Returns `true` unless `lookup` gave the right answer without a noticeable delay.
-pub(super) fn is_affected(lookup: &Lookup) -> bool {
-    lookup.answer != LookupResult::Right || lookup.ended.since(lookup.started).nanos() >= NOTICED_NS
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use winstorm_scenario::metrics::lookups::LookupResult;
 
     /// Returns the row of lookups that fail at the given seconds of a run of 1,000 seconds.
     fn row_of(seconds: impl Iterator<Item = u64>) -> Row {

@@ -1,14 +1,18 @@
 //! The histories of a run, from which every metric, verdict and explanation is derived.
 
+use super::lookup_history::LookupHistory;
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_scenario::{Deadlines, Detail, History, HostHistory, InvariantLog, Plan, View};
+use winstorm_scenario::{
+    Deadlines, Detail, History, HostHistory, InvariantLog, Occurrence, Plan, View,
+};
 use winstorm_sim::World;
 
 /// Everything that is remembered of a run so far, as plain data.
 #[derive(Clone)]
 pub(super) struct Histories {
     pub(super) hosts: HostHistory,
+    pub(super) lookups: LookupHistory,
     /// The history of each protocol in the order of the plugins, and then the private ledgers of the
     /// invariants.
     pub(super) protocols: Vec<Box<dyn History>>,
@@ -19,12 +23,13 @@ pub(super) struct Histories {
 
 impl Histories {
     /// Creates the histories of a run of `plan` that has not begun.
-    pub(super) fn new(plan: &Arc<Plan>, detail: Detail) -> Histories {
+    pub(super) fn new(plan: &Arc<Plan>, occurrences: &[Occurrence], detail: Detail) -> Histories {
         let (invariants, ledgers) = InvariantLog::new(plan);
         let plugins = plan.plugins.iter();
         let own = plugins.filter_map(|plugin| (plugin.instrumentation.history)(plan, detail));
         Histories {
             hosts: HostHistory::new(plan.hosts.len()),
+            lookups: LookupHistory::new(plan, occurrences),
             protocols: own.chain(ledgers).collect(),
             invariants,
             deadlines: Deadlines::new(),

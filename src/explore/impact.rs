@@ -6,10 +6,10 @@ use winstorm_scenario::metrics::impact::ImpactKind::{
     Elsewhere, FailedBefore, Interrupted, NotAsked, NotFound, Slower, Unaffected,
 };
 use winstorm_scenario::metrics::impact::{
-    AdverseEffect, Evidence, Health, Impact, ImpactKind, LookupPeriod, NOTICED_NS, NameNeed,
-    PairEffect, PairOutcome, ProgramOutcome,
+    AdverseEffect, Evidence, Health, Impact, ImpactKind, LookupPeriod, NameNeed, PairEffect,
+    PairOutcome, ProgramOutcome,
 };
-use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, Lookup, LookupResult};
+use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, Lookup, LookupResult, NOTICEABLE};
 use winstorm_scenario::{
     CompletedLookup, GroupRef, NamesWanted, PerformsLookups, Plan, PropagationDelay, WorkloadPlan,
 };
@@ -26,7 +26,8 @@ pub(super) const NAMED_MAX: usize = 3;
 const CACHE_MASKING_TIME: SimDuration = SimDuration::from_mins(30);
 
 /// Follows the lookups of each name by each group of hosts, before and after the change.
-pub(super) struct ImpactCollector {
+#[derive(Clone)]
+pub(super) struct ImpactHistory {
     /// The time at which the change begins.
     since: SimTime,
     /// The time by which the last step has taken effect on every host.
@@ -37,7 +38,7 @@ pub(super) struct ImpactCollector {
 }
 
 /// The lookups of one name by one group of hosts.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct TrackedName {
     /// The strongest evidence among the workloads that look up the name.
     evidence: Option<Evidence>,
@@ -47,7 +48,7 @@ struct TrackedName {
 }
 
 /// The lookups of one name by one kind of program in one group of hosts.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct TrackedNeed {
     before: LookupPeriod,
     after: LookupPeriod,
@@ -65,7 +66,7 @@ struct TrackedNeed {
 }
 
 /// The hosts that have looked up a name.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct TrackedHosts {
     all: Vec<TrackedHost>,
     /// The index of each host in `all`, until that is sorted at the end of the run.
@@ -73,6 +74,7 @@ struct TrackedHosts {
 }
 
 /// The lookups of one name by one kind of program on one host.
+#[derive(Clone)]
 struct TrackedHost {
     host: HostId,
     baseline: HostBaseline,
@@ -83,7 +85,7 @@ struct TrackedHost {
 }
 
 /// The time that one host has lost in its lookups of one name since the change.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct HarmTimes {
     /// The end of the latest lookup, if that lookup failed.
     failing_until: Option<SimTime>,
@@ -93,7 +95,7 @@ struct HarmTimes {
 }
 
 /// The lookup history of one host before the change. Hosts of the same entry may differ.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct HostBaseline {
     asked: u64,
     has_found: bool,
@@ -116,8 +118,8 @@ struct HostHarm {
     method: LookupOutcome,
 }
 
-impl ImpactCollector {
-    pub(crate) fn new(plan: &Plan) -> Option<ImpactCollector> {
+impl ImpactHistory {
+    pub(crate) fn new(plan: &Plan) -> Option<ImpactHistory> {
         let (since, mut needs) = (plan.impact_since?, SortedMap::<_, TrackedName>::new());
         // Register every wanted name up front, so that a name that is never looked up is not
         // reported as healthy.
@@ -145,7 +147,7 @@ impl ImpactCollector {
             steps.filter(|step| step.action.facts.of::<PerformsLookups>().next().is_none());
         let slow = plan.facts().map(|(at, PropagationDelay(time))| at + *time);
         let settled = changes.map(|step| step.at).chain(slow).fold(since, SimTime::max);
-        Some(ImpactCollector { since, settled, needs, without_address: SortedSet::new() })
+        Some(ImpactHistory { since, settled, needs, without_address: SortedSet::new() })
     }
 
     /// Records whether the client and the target of a lookup before the change have an address.
@@ -278,8 +280,7 @@ impl ImpactCollector {
 }
 
 fn uncached_latency_ns(ended: &CompletedLookup<'_>) -> Option<u64> {
-    (ended.method != LookupOutcome::Cache)
-        .then(|| ended.lookup.ended.since(ended.lookup.started).nanos())
+    (ended.method != LookupOutcome::Cache).then(|| ended.lookup.duration().nanos())
 }
 
 impl TrackedName {
@@ -351,8 +352,9 @@ impl TrackedNeed {
         let host = self.hosts.client_of(ended);
         ended.found.clone_into(host.outcome.after.get_or_insert_default());
         let past = &mut host.baseline;
-        let slower = (took >= Some(past.took_ns.or(self.before.took_ns).unwrap_or(0) + NOTICED_NS))
-            .then_some(Slower);
+        let slower = (took
+            >= Some(past.took_ns.or(self.before.took_ns).unwrap_or(0) + NOTICEABLE.nanos()))
+        .then_some(Slower);
         let (lost, harm) = if !past.other_addresses.is_empty() {
             let lost = past.compare_with_other_addresses(ended);
             (lost, lost.or(slower).or(missed.and(Some(FailedBefore))))

@@ -1,13 +1,13 @@
 //! Records a timeline lane for each host: its power state, and the roles that its protocols report.
 //! The same events provide the data for the overview chart.
 
-use super::activity::{Databases, LookupTallies, count};
+use super::activity::{Databases, count, count_lookup, subnet_lanes};
 use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet};
-use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::metrics::lookups::{Harm, LookupCounts};
 use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, Tally, TimeLane};
 use winstorm_scenario::serving::{is_server, is_silent_change, is_unreachable};
-use winstorm_scenario::{CompletedLookup, FailedLookup, HostView, Occurrence, Plan};
+use winstorm_scenario::{CompletedLookup, HostView, Occurrence, Plan};
 use winstorm_sim::HostEventKind::{Down, Moved, Up};
 use winstorm_sim::{HostEvent, HostId, HostState, World};
 
@@ -32,8 +32,7 @@ pub(super) struct LaneRecorder {
     resources: Vec<TimeLane>,
     /// The index of each lane in `resources`, by name.
     resource_indices: SortedMap<String, usize>,
-    lookups: LookupTallies,
-    lookup_log: Option<Vec<(SimTime, FailedLookup)>>,
+    activity: Activity,
     /// The hosts whose lanes show that the databases differ.
     diverged: SortedSet<HostId>,
     databases: Databases,
@@ -72,9 +71,9 @@ impl LaneRecorder {
             }
         }
         let grain = SimDuration::from_secs(1 + plan.duration.secs() / 200_000);
-        let (lookups, databases) = (LookupTallies::new(plan), Databases::new(plan));
-        let lookup_log = details.then(Vec::new);
-        LaneRecorder { hosts, lookups, lookup_log, databases, grain, ..LaneRecorder::default() }
+        let activity = Activity { lookup_log: details.then(Vec::new), ..Activity::default() };
+        let databases = Databases::new(plan);
+        LaneRecorder { hosts, activity, databases, grain, ..LaneRecorder::default() }
     }
 
     #[inline]
@@ -113,16 +112,16 @@ impl LaneRecorder {
             return;
         }
         let lookup = &ended.lookup;
-        self.lookup_log.take_if(|log| log.len() == LOGGED_LOOKUPS_MAX);
-        self.lookup_log.iter_mut().for_each(|log| log.push((lookup.ended, ended.into())));
-        self.lookups.record(lookup, self.grain);
+        self.activity.lookup_log.take_if(|log| log.len() == LOGGED_LOOKUPS_MAX);
+        self.activity.lookup_log.iter_mut().for_each(|log| log.push((lookup.ended, ended.into())));
+        count_lookup(&mut self.activity, lookup, self.grain);
         let client = HostId(lookup.client);
         let Some(own) = self.hosts.get_mut(&client) else { return };
-        let failure = match lookup.answer {
-            LookupResult::Right => None,
-            LookupResult::Failed => Some("lookup failed"),
-            LookupResult::Stale | LookupResult::Wrong => Some("wrong address returned"),
-            LookupResult::Ghost | LookupResult::RightlyAbsent | LookupResult::ClientDown => return,
+        let failure = match lookup.harm() {
+            None | Some(Harm::Slow) => None,
+            Some(Harm::Failed) => Some("lookup failed"),
+            Some(Harm::WrongAddress) => Some("wrong address returned"),
+            Some(Harm::OwnerDown | Harm::ClientDown) => return,
         };
         if own.set("lookups", failure.map(|text| (LaneTone::Troubled, text.into()))) {
             self.outdated.push(client);
@@ -172,13 +171,17 @@ impl LaneRecorder {
     }
 
     /// Returns the lanes (resources, `roles`, subnets with failed lookups, hosts) and the activity.
-    pub(crate) fn finish(self, plan: &Plan, roles: Vec<TimeLane>) -> (Vec<TimeLane>, Activity) {
+    pub(crate) fn finish(
+        self,
+        plan: &Plan,
+        lookups: &LookupCounts,
+        roles: Vec<TimeLane>,
+    ) -> (Vec<TimeLane>, Activity) {
         if self.hosts.is_empty() {
             return Default::default();
         }
-        let (subnets, mut activity) = self.lookups.finish(plan);
+        let (subnets, mut activity) = (subnet_lanes(plan, lookups), self.activity);
         self.databases.finish(&mut activity);
-        activity.lookup_log = self.lookup_log;
         let mut lanes = self.resources;
         for (all, what) in [(roles, "subnet roles"), (subnets, "subnets with failed lookups")] {
             if all.len() > SUBNETS_MAX {

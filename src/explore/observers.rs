@@ -3,28 +3,26 @@
 
 use super::driver::Driver;
 use super::evaluator::Evaluator;
+use super::fault_metrics::EndedRun;
 use super::formatting::describe_lookup;
 use super::histories::Histories;
 use super::investigation::Investigation;
 use super::lanes::LaneRecorder;
+use super::lookup_history::LookupHistory;
 use super::probes::Probes;
-use super::run_metrics::RunMetrics;
+use super::run_metrics::common_readings;
 use super::suspects::FaultView;
 use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::metrics::{ExpectationResult, Readings};
+use winstorm_scenario::metrics::{Collector, EventOrigin, ExpectationResult, FaultSpan, Readings};
 use winstorm_scenario::{
     CompletedLookup, Detail, EventFormatter, History, HostHistory, Occurrence, Oracle, OracleSink,
     Plan, Recording, RecordingOutputs, View,
 };
 use winstorm_sim::trace::Dispatched;
 use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
-
-/// The maximum number of recent fault occurrences that are searched for the cause when a client
-/// detects a host failure.
-const OVERLAPS_MAX: usize = 64;
 
 /// All observers of a run.
 pub(super) struct RunObservers {
@@ -35,7 +33,7 @@ pub(super) struct RunObservers {
     pub(super) formatters: Vec<Box<dyn EventFormatter>>,
     /// The investigation; `None` unless a failure is being diagnosed.
     pub(super) investigation: Option<Box<Investigation>>,
-    pub(super) metrics: RunMetrics,
+    collectors: Vec<Box<dyn Collector>>,
     pub(super) timeline: Timeline,
     pub(super) probes: Probes,
     /// The lane recorder; empty unless lanes were requested.
@@ -73,12 +71,16 @@ impl RunObservers {
         detail: Detail,
     ) -> RunObservers {
         RunObservers {
-            histories: Histories::new(&plan, detail),
+            histories: Histories::new(&plan, occurrences, detail),
             oracles: oracles(&plan),
             formatters: Vec::new(),
             investigation: None,
             lanes: LaneRecorder::default(),
-            metrics: RunMetrics::new(plan.clone(), occurrences),
+            collectors: plan
+                .plugins
+                .iter()
+                .filter_map(|it| (it.instrumentation.collector)(&plan))
+                .collect(),
             timeline: Timeline::new(plan.clone()),
             probes: Probes::new(plan.clone()),
             evaluator,
@@ -92,15 +94,36 @@ impl RunObservers {
         world: &World,
         act: impl FnOnce(&mut Evaluator, &View<'_>) -> T,
     ) -> T {
-        let (oracles, collectors) = (&self.oracles, &self.metrics.collectors);
+        let (oracles, collectors) = (&self.oracles, &self.collectors);
         let view = View { oracles, collectors, ..self.histories.view(&self.plan, world) };
         act(&mut self.evaluator, &view)
     }
 
-    /// Returns the metrics and chart data of a run that has [ended](RunObservers::end) at `end`.
-    pub(super) fn readings(&mut self, end: SimTime, driver: &Driver, world: &World) -> Readings {
-        let view = self.histories.view(&self.plan, world);
-        self.metrics.end(end, &driver.occurrences, &world.net.totals(), &view)
+    /// Returns the metrics and chart data of a run that has [ended](RunObservers::end) at `end`, and
+    /// the faults that occurred in it.
+    pub(super) fn readings(
+        &mut self,
+        end: SimTime,
+        driver: &Driver,
+        world: &World,
+    ) -> (Readings, Vec<FaultSpan>) {
+        let impact = self.histories.lookups.impact.take().map(|impact| impact.end(&self.plan, end));
+        let (view, lookups) = (self.histories.view(&self.plan, world), &self.histories.lookups);
+        let mut readings = common_readings(end, &view, lookups, impact);
+        self.collectors.iter_mut().for_each(|collector| collector.end(end, &mut readings));
+        let view = View { collectors: &self.collectors, ..view };
+        for history in view.histories {
+            history.metrics(end, &view, &mut readings);
+        }
+        let (occurrences, actions) = (&driver.occurrences[..], &driver.action_state);
+        let mut spans =
+            self.timeline.spans(end, occurrences, |fault| fault.packets_hit(actions, world));
+        let steps = self.timeline.notable.iter().filter(|event| event.by == EventOrigin::Step);
+        let step_times = steps.map(|step| step.at.as_secs_f64()).collect();
+        let faults = FaultView { occurrences, actions, world };
+        EndedRun { end, view, faults, lookups, step_times }
+            .charge_faults(&mut spans, &mut readings);
+        (readings, spans)
     }
 
     /// Calls the histories whose deadlines lie before `now`. The world has not changed since the
@@ -153,7 +176,10 @@ impl RunObservers {
             for annotation in formatters.filter_map(|it| it.describe(&host_event, world)) {
                 self.timeline.trace(at, ActorId(host.0), || annotation);
             }
-            self.metrics.on_event(&host_event, &mut self.timeline);
+            if let HostEventKind::Down(_) = host_event.kind {
+                self.histories.lookups.losses.client_down(host.0, at);
+            }
+            collect(&mut self.collectors, &host_event, &mut self.timeline);
             self.lanes.on_event(&host_event, &self.plan, world);
             if !matches!(host_event.kind, HostEventKind::Protocol(..)) {
                 self.timeline.on_event(&host_event, &self.oracles, world);
@@ -205,8 +231,7 @@ impl RunObservers {
         });
         self.for_each_history(end, driver, world, |history, run| history.end(run));
         violations.extend(self.histories.invariants.failures());
-        let (occurrences, actions) = (&driver.occurrences[..], &driver.action_state);
-        self.metrics.inspect_faults(end, FaultView { occurrences, actions, world });
+        self.histories.lookups.episodes.end(end, &self.histories.hosts);
         violations
     }
 
@@ -218,16 +243,19 @@ impl RunObservers {
         world: &World,
         mut call: impl FnMut(&mut dyn History, &mut Recording<'_>),
     ) {
-        let RunObservers { plan, histories, metrics, timeline, probes, lanes, evaluator, .. } =
-            self;
-        let Histories { hosts, protocols, invariants, deadlines, detail } = histories;
+        let RunObservers {
+            plan, histories, collectors, timeline, probes, lanes, evaluator, ..
+        } = self;
+        let Histories { hosts, lookups, protocols, invariants, deadlines, detail } = histories;
         let investigation = self.investigation.as_deref_mut();
         let sink = &mut ObserverSink {
             at: now,
+            plan,
+            lookups,
             hosts,
             driver,
             world,
-            metrics,
+            collectors,
             timeline,
             probes,
             lanes,
@@ -250,14 +278,16 @@ impl RunObservers {
         world: &World,
         mut call: impl FnMut(&mut dyn Oracle, &mut dyn OracleSink),
     ) {
-        let RunObservers { oracles, metrics, timeline, probes, lanes, evaluator, .. } = self;
+        let RunObservers { oracles, collectors, timeline, probes, lanes, evaluator, .. } = self;
         let investigation = self.investigation.as_deref_mut();
         let mut sink = ObserverSink {
             at,
+            plan: &self.plan,
             hosts: &self.histories.hosts,
+            lookups: &mut self.histories.lookups,
             driver,
             world,
-            metrics,
+            collectors,
             timeline,
             probes,
             lanes,
@@ -274,7 +304,9 @@ struct ObserverSink<'a> {
     hosts: &'a HostHistory,
     driver: &'a mut Driver,
     world: &'a World,
-    metrics: &'a mut RunMetrics,
+    plan: &'a Plan,
+    lookups: &'a mut LookupHistory,
+    collectors: &'a mut [Box<dyn Collector>],
     timeline: &'a mut Timeline,
     probes: &'a mut Probes,
     lanes: &'a mut LaneRecorder,
@@ -285,7 +317,7 @@ struct ObserverSink<'a> {
 impl OracleSink for ObserverSink<'_> {
     fn emit(&mut self, host: HostId, what: HostEventKind<'_>) {
         let host_event = HostEvent { at: self.at, host: host, kind: what };
-        self.metrics.on_event(&host_event, self.timeline);
+        collect(self.collectors, &host_event, self.timeline);
     }
 
     fn note(&mut self, host: HostId, text: String) {
@@ -308,8 +340,9 @@ impl OracleSink for ObserverSink<'_> {
             // The client was shut down on purpose, so it no longer needs the answer.
             return;
         }
-        self.metrics.looked_up(
+        self.lookups.record(
             ended,
+            self.plan,
             self.hosts,
             FaultView { occurrences, actions, world: self.world },
         );
@@ -321,22 +354,20 @@ impl OracleSink for ObserverSink<'_> {
     }
 
     fn lookup_unfinished(&mut self, so_far: &CompletedLookup<'_>) {
-        if self.metrics.record_unfinished(&so_far.lookup) {
+        if self.lookups.record_unfinished(&so_far.lookup) {
             self.evaluator.lookup_overdue(so_far);
         }
     }
 
     fn detected(&mut self, is_gone: &dyn Fn(HostId) -> bool) {
-        let (at, occurrences) = (self.at, &self.driver.occurrences);
-        let begun = occurrences.partition_point(|o| o.from <= at);
-        let recent = begun.saturating_sub(OVERLAPS_MAX)..begun;
-        let hit = |o: &Occurrence| {
-            o.took_effect()
-                && o.until.is_none_or(|until| at <= until)
-                && o.hosts.iter().copied().any(is_gone)
-        };
-        if let Some(index) = recent.rev().find(|&index| hit(&occurrences[index])) {
-            self.metrics.damage.detected(index, at);
+        self.lookups.record_detection(self.at, is_gone, &self.driver.occurrences);
+    }
+}
+
+fn collect(collectors: &mut [Box<dyn Collector>], event: &HostEvent<'_>, timeline: &mut Timeline) {
+    for collector in collectors {
+        if let Some(text) = collector.on_event(event) {
+            timeline.note(event.at, event.host, text);
         }
     }
 }

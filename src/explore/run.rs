@@ -18,10 +18,9 @@ use std::sync::Arc;
 use winstorm_base::{
     ActorId, CoverageRecorder, Event, Fork, RngFactory, Scheduler, SimDuration, SimTime,
 };
-use winstorm_scenario::metrics::cost::charge_interruptions;
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
-use winstorm_scenario::metrics::{Coverage, EventOrigin, Readings, RunResult, faults};
-use winstorm_scenario::{Detail, DrawnActions, EntryRef, Occurrence, Plan, StepRef};
+use winstorm_scenario::metrics::{Coverage, Readings, RunResult, faults};
+use winstorm_scenario::{Detail, DrawnActions, EntryRef, Plan, StepRef};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
@@ -59,7 +58,7 @@ pub struct RunOptions<'a> {
     pub progress: Option<&'a mut dyn FnMut(SimTime) -> bool>,
     /// If set, the run records here the faults, boots and workload actions that it chose at random.
     pub drawn: Option<&'a mut DrawnActions>,
-    /// If set, the run records the history of a name here. Such a run must have no tracers.
+    /// If set, the run records the history of a name here.
     pub name_history: Option<&'a mut NameHistory>,
     /// Called with the final state of the world.
     pub at_end: Option<&'a mut dyn FnMut(&World)>,
@@ -75,6 +74,8 @@ struct RunState {
     world: World,
     driver: Driver,
     observers: RunObservers,
+    /// Whether the observers see the events. They need not if only the final world is wanted.
+    is_observed: bool,
 }
 
 impl kernel::Actors for RunState {
@@ -105,12 +106,10 @@ impl kernel::Actors for RunState {
         }
         let happened = !self.world.events.is_empty();
         if happened || worked.is_some() {
-            self.observers.dispatch_events(now, worked, &mut self.driver, &self.world);
-            self.world.events.clear();
+            self.deliver_events(now, worked);
             if !self.driver.action_state.delayed_pauses.is_empty() {
                 self.driver.apply_delayed_pauses(&mut self.world, kernel);
-                self.observers.dispatch_events(now, None, &mut self.driver, &self.world);
-                self.world.events.clear();
+                self.deliver_events(now, None);
             }
         }
         if happened || is_step {
@@ -126,28 +125,19 @@ impl kernel::Actors for RunState {
 }
 
 impl RunState {
-    /// Dispatches at most `batch` events up to `end`, and shows each to `monitor`. Returns their
-    /// number, or `None` if the monitor has ended the run.
-    fn run_watched(
-        &mut self,
-        end: SimTime,
-        batch: u64,
-        kernel: &mut Kernel,
-        monitor: &mut dyn EventMonitor,
-    ) -> Option<u64> {
-        struct Latest(Option<Dispatched>);
-        impl Observer for Latest {
-            fn dispatched(&mut self, dispatched: &Dispatched) {
-                self.0 = Some(*dispatched);
+    /// Passes on the host events that the world has emitted, and clears them. `worked` is the host
+    /// whose processor has finished some work, if any.
+    fn deliver_events(&mut self, now: SimTime, worked: Option<HostId>) {
+        if self.is_observed {
+            self.observers.dispatch_events(now, worked, &mut self.driver, &self.world);
+        } else {
+            for up in
+                self.world.events.iter().filter(|event| matches!(event.kind, HostEventKind::Up))
+            {
+                self.driver.action_state.host_came_up(up.host);
             }
         }
-        for count in 0..batch {
-            let mut latest = Latest(None);
-            kernel.run_observed(end, 1, self, &mut latest);
-            let Some(dispatched) = latest.0 else { return Some(count) };
-            monitor.after_event(&dispatched, &self.world, &self.observers).then_some(())?;
-        }
-        Some(batch)
+        self.world.events.clear();
     }
 }
 
@@ -177,7 +167,7 @@ pub fn run_keeping_world(
     plan: &Arc<Plan>,
     options: RunOptions<'_>,
 ) -> Result<(RunResult, World), RunError> {
-    run_observed(name, plan, options, Firings::new(), None, &mut ())
+    rehearse_and_execute(name, plan, options, Firings::new(), None)
 }
 
 /// Like [`run`], but does not rehearse the triggers whose outcome `fired` already has, and shows each
@@ -188,7 +178,7 @@ pub(super) fn run_watched(
     fired: Firings,
     monitor: Option<&mut dyn EventMonitor>,
 ) -> Result<RunResult, RunError> {
-    run_observed("", plan, options, fired, monitor, &mut ()).map(|(result, _)| result)
+    rehearse_and_execute("", plan, options, fired, monitor).map(|(result, _)| result)
 }
 
 /// Runs a plan twice, recording every event, and describes where the runs first differ. Returns
@@ -205,8 +195,8 @@ pub fn first_difference(
 ) -> Result<Option<String>, RunError> {
     let options = || RunOptions { seed, until, ..RunOptions::default() };
     let (mut first, mut second) = (RunTrace::default(), RunTrace::default());
-    let result = run_observed(name, plan, options(), Firings::new(), None, &mut first)?.0;
-    run_observed(name, plan, options(), Firings::new(), None, &mut second)?;
+    let result = rehearse_and_execute(name, plan, options(), Firings::new(), Some(&mut first))?.0;
+    rehearse_and_execute(name, plan, options(), Firings::new(), Some(&mut second))?;
     let names: Vec<&str> = result.host_digests.iter().map(|(name, _)| name.as_str()).collect();
     Ok(first.difference(&second).map(|difference| describe_difference(&difference, &names)))
 }
@@ -225,13 +215,12 @@ fn describe_difference(difference: &trace::Difference, names: &[&str]) -> String
 }
 
 /// Rehearses the run until the outcome of every trigger is known, and then executes it.
-fn run_observed<O: Observer>(
+fn rehearse_and_execute(
     name: &str,
     plan: &Arc<Plan>,
     mut options: RunOptions<'_>,
     mut fired: Firings,
     monitor: Option<&mut dyn EventMonitor>,
-    observer: &mut O,
 ) -> Result<(RunResult, World), RunError> {
     let RunOptions { seed, without, fork, .. } = options;
     while let Some(waiting) = waiting_entries(plan, seed, fork, &fired) {
@@ -247,10 +236,10 @@ fn run_observed<O: Observer>(
             skips_evaluation: true,
             ..RunOptions::default()
         };
-        execute(name, plan, same, &fired, Some(&mut rehearsal), &mut ())?;
+        execute(name, plan, same, &fired, Some(&mut rehearsal))?;
         fired.extend(rehearsal.finish());
     }
-    execute(name, plan, options, &fired, monitor, observer)
+    execute(name, plan, options, &fired, monitor)
 }
 
 /// Returns the faults and steps whose trigger is not in `fired`, each with the time from which it
@@ -273,15 +262,13 @@ fn waiting_entries(
     Some(waiting).filter(|it| !it.is_empty())
 }
 
-fn execute<O: Observer>(
+fn execute(
     name: &str,
     plan: &Arc<Plan>,
     mut options: RunOptions<'_>,
     fired: &Firings,
     mut monitor: Option<&mut dyn EventMonitor>,
-    observer: &mut O,
 ) -> Result<(RunResult, World), RunError> {
-    assert!(options.name_history.is_none() || options.tracers.is_empty());
     let seed = options.seed.unwrap_or(plan.seed);
     let fork = options.fork;
     let streams = &RngFactory::with_fork(seed, fork);
@@ -312,7 +299,13 @@ fn execute<O: Observer>(
     driver.schedule(&step_times, &mut kernel);
     monitor.iter_mut().for_each(|it| it.begin(&mut world, &mut observers));
     observers.with_evaluator(&world, |evaluator, view| evaluator.begin(view));
-    let mut state = RunState { world, driver, observers };
+    if options.name_history.is_some() {
+        world.called_hosts.get_or_insert_default();
+    }
+    let is_monitored =
+        monitor.is_some() || options.name_history.is_some() || !options.tracers.is_empty();
+    let is_observed = is_monitored || !options.skips_evaluation || options.investigation.is_some();
+    let mut state = RunState { world, driver, observers, is_observed };
     let faults: Vec<_> = state.driver.occurrences.iter().map(|one| (one.from, one.until)).collect();
     options.tracers.iter_mut().for_each(|tracer| tracer.begin(&actor_names, &faults));
     let planned = SimTime::ZERO + plan.duration;
@@ -327,25 +320,23 @@ fn execute<O: Observer>(
         fork_guard = fork_guard.or_else(|| streams.activate_fork(at));
         at = (at + step).min(if fork_guard.is_some() { end } else { end.min(fork.at) });
         while proceeds {
-            let events = if let Some(monitor) = &mut monitor {
-                let Some(events) = state.run_watched(at, batch, &mut kernel, &mut **monitor) else {
+            let events = if is_monitored {
+                let mut run = MonitoredRun {
+                    state: &mut state,
+                    tracers: &mut options.tracers,
+                    name_history: options.name_history.as_deref_mut(),
+                    monitor: monitor.as_mut().map(|monitor| &mut **monitor as _),
+                    actor_names: &actor_names,
+                    is_stopped: false,
+                };
+                let events = run.run_some(at, batch, &mut kernel);
+                if run.is_stopped {
                     (at, proceeds) = (kernel.now(), false);
                     break;
-                };
+                }
                 events
-            } else if let Some(history) = &mut options.name_history {
-                state.world.called_hosts.get_or_insert_default();
-                kernel.run_some(at, batch, &mut RunWithHistory { state: &mut state, history })
-            } else if options.skips_evaluation
-                && options.tracers.is_empty()
-                && options.investigation.is_none()
-            {
-                kernel.run_some(at, batch, &mut UnobservedRun(&mut state))
-            } else if options.tracers.is_empty() {
-                kernel.run_observed(at, batch, &mut state, observer)
             } else {
-                let (tracers, names) = (&mut options.tracers[..], &actor_names[..]);
-                kernel.run_some(at, batch, &mut TracedRun { state: &mut state, tracers, names })
+                kernel.run_some(at, batch, &mut state)
             };
             match &state.world.halt {
                 Some(Halt::Error(why)) => return Err(RunError::Program(why.clone())),
@@ -385,7 +376,7 @@ fn execute<O: Observer>(
     }
     // Dropping the capture signals that no more frames will follow.
     drop(state.world.net.set_capture(None));
-    let RunState { world, mut driver, observers } = state;
+    let RunState { world, mut driver, observers, .. } = state;
     if let Some((wanted, drawn)) = options.drawn.take().zip(driver.action_state.drawn.take()) {
         *wanted = drawn;
     }
@@ -429,18 +420,19 @@ fn evaluate(
         .with_evaluator(world, |evaluator, view| evaluator.observe(end + SimDuration(1), view));
     let violations = observers.end(end, &mut driver, world);
     let occurrences = &driver.occurrences;
+    let (readings, faults) = observers.readings(end, &driver, world);
     let Readings {
         metrics,
         mut metric_caveats,
         labels,
         mut series,
         histograms,
-        mut interruptions,
+        interruptions,
         lanes,
         mut warnings,
         impact,
         failovers: _,
-    } = observers.readings(end, &driver, world);
+    } = readings;
     let mut metrics: Vec<_> =
         metrics.into_values().flatten().chain(driver.budgets.metrics(plan, occurrences)).collect();
     metrics
@@ -463,15 +455,8 @@ fn evaluate(
             remove_zero_milliseconds(text);
         }
     }
-    let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, world);
-    let mut faults = observers.timeline.spans(end, occurrences, hit);
-    observers.metrics.damage.charge(&mut faults);
-    let steps = observers.timeline.notable.iter().filter(|it| it.by == EventOrigin::Step);
-    let steps = Vec::from_iter(steps.map(|it| it.at.as_secs_f64()));
-    charge_interruptions(&mut interruptions, &mut faults, &steps, end, |index, hosts| {
-        occurrences[index].may_interrupt(hosts, end, plan, &driver.action_state, world)
-    });
-    let (lanes, activity) = observers.lanes.finish(plan, lanes);
+    let (lanes, activity) =
+        observers.lanes.finish(plan, &observers.histories.lookups.counts, lanes);
     RunResult {
         catalogue: plan.plugins.catalogue().clone(),
         title: plan.title.clone(),
@@ -481,7 +466,7 @@ fn evaluate(
         expectations,
         metrics,
         evaluated_lookups: EVALUATED_RESULTS
-            .map(|it| observers.metrics.lookups.total(it))
+            .map(|it| observers.histories.lookups.counts.total(it))
             .iter()
             .sum(),
         expected_metrics: plan.expects.iter().filter_map(|it| it.metric_name()).collect(),
@@ -515,69 +500,55 @@ fn remove_zero_milliseconds(text: &mut String) {
     }
 }
 
-/// A run of which only the final world is wanted, so that no observer needs to see its events.
-struct UnobservedRun<'a>(&'a mut RunState);
-
-impl kernel::Actors for UnobservedRun<'_> {
-    fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
-        let RunState { world, driver, observers } = &mut *self.0;
-        if let Some(event) = world.on_event(event, kernel).filter(|&it| !driver.suppresses(it)) {
-            driver.on_event(event, world, kernel, &mut observers.timeline);
-        }
-        for up in world.events.iter().filter(|it| matches!(it.kind, HostEventKind::Up)) {
-            driver.action_state.host_came_up(up.host);
-        }
-        driver.apply_delayed_pauses(world, kernel);
-        world.events.clear();
-    }
-}
-
-/// A run that records the history of a name.
-struct RunWithHistory<'a> {
-    state: &'a mut RunState,
-    history: &'a mut NameHistory,
-}
-
-impl kernel::Actors for RunWithHistory<'_> {
-    fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
-        self.state.dispatch(event, kernel);
-        self.history.after_event(event.time, &mut self.state.world);
-    }
-}
-
-/// A run with tracers attached.
-struct TracedRun<'a, 't> {
+/// A run in which something inspects every event.
+struct MonitoredRun<'a, 't> {
     state: &'a mut RunState,
     tracers: &'a mut [&'t mut dyn Tracer],
-    names: &'a [String],
+    name_history: Option<&'a mut NameHistory>,
+    monitor: Option<&'a mut dyn EventMonitor>,
+    actor_names: &'a [String],
+    /// Whether the monitor has ended the run.
+    is_stopped: bool,
 }
 
-impl kernel::Actors for TracedRun<'_, '_> {
-    fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
-        let wanted = self.tracers.iter_mut().any(|tracer| tracer.wants(event.time));
-        let RunState { world, observers, driver } = &mut *self.state;
-        if wanted != observers.timeline.incidents.is_some() {
+impl MonitoredRun<'_, '_> {
+    /// Dispatches at most `batch` events up to `end`, and returns their number.
+    fn run_some(&mut self, end: SimTime, batch: u64, kernel: &mut Kernel) -> u64 {
+        // A monitor can end the run after any event.
+        let step = if self.monitor.is_some() { 1 } else { batch };
+        let mut total = 0;
+        while total < batch && !self.is_stopped {
+            let events = kernel.run_some(end, step, self);
+            total += events;
+            if events < step {
+                break;
+            }
+        }
+        total
+    }
+
+    /// Starts or stops describing events, as the tracers want for the time `now`.
+    fn switch_tracing(&mut self, now: SimTime) {
+        let wanted = self.tracers.iter_mut().any(|tracer| tracer.wants(now));
+        let RunState { world, observers, driver, .. } = &mut *self.state;
+        if !self.tracers.is_empty() && wanted != observers.timeline.incidents.is_some() {
             world.net.set_packet_tracking(wanted);
             observers.timeline.incidents = wanted.then(Vec::new);
             observers.formatters = if wanted { formatters(&driver.plan) } else { Vec::new() };
         }
-        let first_sequence = kernel.next_sequence(event.target);
-        self.state.dispatch(event, kernel);
+    }
+
+    fn trace(&mut self, dispatched: &Dispatched) {
         let Some(incidents) = &mut self.state.observers.timeline.incidents else { return };
         let packet_events = self.state.world.net.packet_events();
         // The receipt of a packet is recorded only after the host has responded, so move it ahead
         // of the response.
         packet_events.sort_by_key(|mark| !matches!(mark, PacketEvent::Taken { .. }));
+        let event = dispatched.event;
         let line = TraceLine {
-            dispatched: &Dispatched {
-                ordinal: kernel.events_dispatched() - 1,
-                event,
-                first_sequence,
-                next_sequence: kernel.next_sequence(event.target),
-                digest: kernel.digest(),
-            },
-            target: &self.names[event.target.0 as usize],
-            cause: &self.names[event.id.lane().0 as usize],
+            dispatched,
+            target: &self.actor_names[event.target.0 as usize],
+            cause: &self.actor_names[event.id.lane().0 as usize],
             packet_events,
             incidents,
         };
@@ -588,5 +559,39 @@ impl kernel::Actors for TracedRun<'_, '_> {
         }
         incidents.clear();
         packet_events.clear();
+    }
+}
+
+impl kernel::Actors for MonitoredRun<'_, '_> {
+    fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
+        self.switch_tracing(event.time);
+        let first_sequence = kernel.next_sequence(event.target);
+        self.state.dispatch(event, kernel);
+        let dispatched = Dispatched {
+            ordinal: kernel.events_dispatched() - 1,
+            event,
+            first_sequence,
+            next_sequence: kernel.next_sequence(event.target),
+            digest: kernel.digest(),
+        };
+        if !self.tracers.is_empty() {
+            self.trace(&dispatched);
+        }
+        if let Some(history) = &mut self.name_history {
+            history.after_event(event.time, &mut self.state.world);
+        }
+        if let Some(monitor) = &mut self.monitor {
+            self.is_stopped =
+                !monitor.after_event(&dispatched, &self.state.world, &self.state.observers);
+        }
+    }
+}
+
+impl EventMonitor for RunTrace {
+    fn begin(&mut self, _: &mut World, _: &mut RunObservers) {}
+
+    fn after_event(&mut self, dispatched: &Dispatched, _: &World, _: &RunObservers) -> bool {
+        self.dispatched(dispatched);
+        true
     }
 }

@@ -3,10 +3,9 @@
 //! The result is an inference from what each fault hit and when, not a proof. A fault is a suspect
 //! while it lasts, and afterward until the client has received a prompt, correct answer.
 
-use super::run_metrics::SLOW_AFTER;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
-use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
+use winstorm_scenario::metrics::lookups::{Harm, Lookup};
 use winstorm_scenario::serving::endpoint;
 use winstorm_scenario::{ActionState, Occurrence, Plan};
 use winstorm_sim::{HostId, World};
@@ -25,30 +24,6 @@ pub(super) struct FaultView<'a> {
     pub world: &'a World,
 }
 
-/// The way in which a lookup went wrong.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Harm {
-    /// The answer was correct, but slow.
-    Slow,
-    /// The lookup could have succeeded, but got no answer or an incorrect one.
-    Failed,
-    /// The answer was the address of a host that was down.
-    HostDown,
-}
-
-impl Harm {
-    pub(super) fn of(lookup: &Lookup) -> Option<Harm> {
-        match lookup.answer {
-            LookupResult::Right => {
-                (lookup.ended.since(lookup.started) > SLOW_AFTER).then_some(Harm::Slow)
-            }
-            LookupResult::Failed | LookupResult::Stale | LookupResult::Wrong => Some(Harm::Failed),
-            LookupResult::Ghost => Some(Harm::HostDown),
-            LookupResult::RightlyAbsent | LookupResult::ClientDown => None,
-        }
-    }
-}
-
 /// How closely a fault is involved in a lookup.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Involvement {
@@ -59,6 +34,7 @@ pub(super) enum Involvement {
 }
 
 /// A fault occurrence that took effect, or still may.
+#[derive(Clone)]
 struct Suspect {
     index: usize,
     /// The end of the occurrence, or `SimTime::MAX` if it never ends.
@@ -70,6 +46,7 @@ struct Suspect {
 }
 
 /// The fault occurrences that can currently harm lookups.
+#[derive(Clone)]
 pub(super) struct Suspects {
     plan: Arc<Plan>,
     /// The hosts on which the lookups of other hosts may depend, in order.
@@ -201,12 +178,14 @@ impl Suspects {
             };
             let can_harm = match harm {
                 Harm::Slow => true,
-                Harm::Failed => ["dropped", "corrupted"].contains(&packets.how),
-                Harm::HostDown => false,
+                Harm::Failed | Harm::WrongAddress => {
+                    ["dropped", "corrupted"].contains(&packets.how)
+                }
+                Harm::OwnerDown | Harm::ClientDown => false,
             };
             can_harm && self.servers.iter().chain(&owner).any(is_behind)
         } else if hits_owner
-            || harm != Harm::HostDown && (suspect.hits_server || suspect.hosts.contains(&client))
+            || harm != Harm::OwnerDown && (suspect.hits_server || suspect.hosts.contains(&client))
         {
             true
         } else if !lookup.may_have_any_owner() && !suspect.hits_node && !suspect.hosts.is_empty() {
@@ -217,7 +196,7 @@ impl Suspects {
         match is_direct {
             true => Some(Involvement::Direct),
             // Only a fault on a host itself takes that host down.
-            false => (harm != Harm::HostDown || owner.is_none()).then_some(Involvement::Indirect),
+            false => (harm != Harm::OwnerDown || owner.is_none()).then_some(Involvement::Indirect),
         }
     }
 }

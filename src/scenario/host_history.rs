@@ -1,9 +1,10 @@
-//! The history of the hosts: when each was up, stopped, paused or unreachable, and when it lost its
-//! disks.
+//! The history of the hosts: when each was up, stopped, paused or unreachable, when it lost its
+//! disks, and what it logged.
 
 use super::serving::Reachable;
+use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap};
-use winstorm_sim::{HostEvent, HostEventKind, HostId, StopKind};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, LogEntry, StopKind};
 
 /// What happened to the hosts of a run, apart from their protocols.
 #[derive(Clone, Debug)]
@@ -14,6 +15,34 @@ pub struct HostHistory {
     unreachable: SortedMap<HostId, Vec<(SimTime, Option<SimTime>)>>,
     /// The latest loss of each host's disks.
     disk_losses: SortedMap<HostId, LostDisks>,
+    /// The last time at which each host dropped a request because its queue was full.
+    overloads: SortedMap<HostId, SimTime>,
+    /// The last time at which each program stopped, by host and index.
+    program_stops: SortedMap<(HostId, usize), SimTime>,
+    /// The entries of all event logs, by event ID.
+    logged: SortedMap<u16, LoggedEvents>,
+}
+
+/// The entries with one event ID in the event logs of all hosts.
+#[derive(Clone, Default, Debug)]
+pub struct LoggedEvents {
+    /// The number of entries.
+    pub count: u64,
+    /// The first entry with each distinct message.
+    pub samples: Vec<LogEntry>,
+    /// The latest entry that concerns a peer.
+    pub latest_about_peer: Option<EntryAboutPeer>,
+}
+
+/// An entry of an event log that concerns another host.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct EntryAboutPeer {
+    /// The time of the entry.
+    pub at: SimTime,
+    /// The host that logged the entry.
+    pub host: HostId,
+    /// The address of the other host.
+    pub peer: Ipv4Addr,
 }
 
 /// A period in which a host that had been up was stopped or paused.
@@ -57,6 +86,9 @@ impl HostHistory {
             hosts: vec![record; count],
             unreachable: SortedMap::new(),
             disk_losses: SortedMap::new(),
+            overloads: SortedMap::new(),
+            program_stops: SortedMap::new(),
+            logged: SortedMap::new(),
         }
     }
 
@@ -71,6 +103,11 @@ impl HostHistory {
             }
             HostEventKind::Down(how) => self.begin_outage(host, at, Some(how)),
             HostEventKind::Paused(true) => self.begin_outage(host, at, None),
+            HostEventKind::QueueFull => _ = self.overloads.insert(host, at),
+            HostEventKind::Program { program, runs: false } => {
+                self.program_stops.insert((host, program.into()), at);
+            }
+            HostEventKind::Logged(entry) => self.add_log_entry(host, at, entry),
             HostEventKind::Protocol(..) => {
                 if let Some(&Reachable(is_reachable)) = kind.protocol_event() {
                     self.set_reachable(host, at, is_reachable);
@@ -109,6 +146,32 @@ impl HostHistory {
     /// Returns the latest loss of the local disks of `host`, if it has had one.
     pub fn latest_disk_loss(&self, host: HostId) -> Option<LostDisks> {
         self.disk_losses.get(&host).copied()
+    }
+
+    /// Returns the last time at which `host` dropped a request because its queue was full.
+    pub fn latest_overload(&self, host: HostId) -> Option<SimTime> {
+        self.overloads.get(&host).copied()
+    }
+
+    /// Returns the last time at which the program with this index stopped on `host`.
+    pub fn latest_program_stop(&self, host: HostId, program: usize) -> Option<SimTime> {
+        self.program_stops.get(&(host, program)).copied()
+    }
+
+    /// Iterates over the event IDs that any host has logged, in ascending order.
+    pub fn logged_events(&self) -> impl Iterator<Item = (u16, &LoggedEvents)> {
+        self.logged.iter().map(|(&id, logged)| (id, logged))
+    }
+
+    fn add_log_entry(&mut self, host: HostId, at: SimTime, entry: LogEntry) {
+        let logged = self.logged.entry(entry.id).or_default();
+        logged.count += 1;
+        if logged.samples.iter().all(|known| known.message != entry.message) {
+            logged.samples.push(entry);
+        }
+        if let Some(peer) = entry.peer {
+            logged.latest_about_peer = Some(EntryAboutPeer { at, host, peer });
+        }
     }
 
     fn begin_outage(&mut self, host: HostId, at: SimTime, stop: Option<StopKind>) {

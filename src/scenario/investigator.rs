@@ -120,6 +120,9 @@ impl<'a> Inquiry<'a> {
     pub fn ask(&mut self, question: &dyn Any) -> Option<&mut Cause> {
         let known = self.findings.causes.len();
         self.depth += 1;
+        if self.depth <= DEPTH_MAX {
+            crate::causes::answer(question, self);
+        }
         for investigator in self.investigators {
             if self.depth <= DEPTH_MAX && self.findings.causes.len() == known {
                 investigator.answer(question, self);
@@ -131,6 +134,7 @@ impl<'a> Inquiry<'a> {
 
     /// Puts `question` to every investigator, even after one has found a cause.
     pub fn ask_all(&mut self, question: &dyn Any) {
+        crate::causes::answer(question, self);
         for investigator in self.investigators {
             investigator.answer(question, self);
         }

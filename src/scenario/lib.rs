@@ -118,7 +118,7 @@ pub use failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerSt
 pub use failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};
 pub use fault::{Fault, FaultPlan, FaultSchedule, off_already};
 pub use history::{CloneHistory, Deadlines, Detail, History, Recording, RecordingOutputs};
-pub use host_history::{HostHistory, HostOutage, LostDisks};
+pub use host_history::{EntryAboutPeer, HostHistory, HostOutage, LoggedEvents, LostDisks};
 pub use host_view::{HostView, NameReader};
 pub use installed::{InstalledPlan, InstalledService};
 pub use invariant::{Checking, Invariant, InvariantLog, InvariantSet};

@@ -4,13 +4,11 @@
 //! alone. Two runs can therefore be compared lookup by lookup.
 
 use crate::client::Answer;
-use serde::Serialize;
 use serde_json::{Value, json};
 use winstorm_base::{SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_report::data::micros;
-use winstorm_scenario::metrics::impact::NOTICED_NS;
-use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::metrics::{ExpectationResult, RunResult};
+use winstorm_scenario::metrics::lookups::Harm;
+use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};
 use winstorm_scenario::{FailedLookup, Plan, describe_hosts};
 use winstorm_sim::HostId;
 
@@ -18,17 +16,6 @@ use winstorm_sim::HostId;
 const EXACT_ROWS_MAX: usize = 16;
 /// The maximum number of names that a row lists.
 const NAMES_MAX: usize = 50;
-
-/// The kinds of problem that a lookup can have, in the order in which the page lists the effects.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "kebab-case")]
-enum Effect {
-    Failed,
-    WrongAddress,
-    Slow,
-    OwnerDown,
-    ClientDown,
-}
 
 /// The lookups of a run.
 pub(crate) struct Lookups<'a> {
@@ -106,17 +93,17 @@ impl<'a> Lookups<'a> {
         self.log[index].1.started
     }
 
-    fn effect(&self, index: usize) -> Option<Effect> {
+    fn effect(&self, index: usize) -> Option<Harm> {
         effect_of(&self.log[index])
     }
 
     fn severity(&self, index: usize) -> u8 {
-        self.effect(index).map_or(0, |it| if it == Effect::Slow { 1 } else { 2 })
+        self.effect(index).map_or(0, |it| if it == Harm::Slow { 1 } else { 2 })
     }
 
     /// Groups the failed and slow lookups that `is_listed` accepts, by effect, hosts and names.
     fn rows(&self, is_listed: &dyn Fn(usize) -> bool) -> Value {
-        let mut by_effect: SortedMap<Effect, SortedMap<HostId, Row>> = SortedMap::new();
+        let mut by_effect: SortedMap<Harm, SortedMap<HostId, Row>> = SortedMap::new();
         let is_same_name = |a: &usize, b: &usize| self.log[*a].1.name == self.log[*b].1.name;
         for pair in self.by_host.values().flat_map(|it| it.chunk_by(is_same_name)) {
             let (lookup, last) = (&self.log[pair[0]].1, pair[pair.len() - 1]);
@@ -146,7 +133,7 @@ impl<'a> Lookups<'a> {
         all.into()
     }
 
-    fn describe(&self, effect: Effect, row: &Row) -> Value {
+    fn describe(&self, effect: Harm, row: &Row) -> Value {
         let lookups = row.lookups.iter().map(|&it| &self.log[it]);
         let (until, last) = lookups.clone().max_by_key(|it| it.0).expect("a row has a lookup");
         let hosts = Vec::from_iter(row.hosts.iter().copied());
@@ -190,21 +177,20 @@ pub(crate) fn as_failure(
         .find_map(|it| Some((it, effect_of(it)?)))
         .ok_or("the run has no such failed lookup")?;
     let outcome = match effect {
-        Effect::Failed => "failed",
-        Effect::WrongAddress => "returned a stale or wrong address",
-        Effect::OwnerDown => "was for a host that is down",
-        Effect::Slow => "was slow",
-        Effect::ClientDown => "did not finish because the client is down",
+        Harm::Failed => "failed",
+        Harm::WrongAddress => "returned a stale or wrong address",
+        Harm::OwnerDown => "was for a host that is down",
+        Harm::Slow => "was slow",
+        Harm::ClientDown => "did not finish because the client is down",
     };
     let title = format!("the lookup of {name} by {} {outcome}", plan.name_of(host));
-    let mut failure = ExpectationResult::violated(&title, "", *ended, title.clone());
-    failure.detail =
-        format!("it began at {} and took {}", lookup.started, ended.since(lookup.started));
-    failure
-        .violation
-        .iter_mut()
-        .for_each(|it| (it.invariant, it.lookup) = (None, Some(lookup.clone())));
-    Ok(failure)
+    let violation = Violation::at(*ended, title.clone()).since(lookup.started);
+    let violation = violation.with_hosts([host]).with_object(lookup.name);
+    let violation = Violation { lookup: Some(lookup.clone()), ..violation };
+    Ok(ExpectationResult {
+        detail: format!("it began at {} and took {}", lookup.started, ended.since(lookup.started)),
+        ..ExpectationResult::of_invariant(title, violation)
+    })
 }
 
 /// Returns sentences about what the lookups of a run cannot show.
@@ -237,14 +223,8 @@ pub(crate) fn caveats(plan: &Plan, result: &RunResult) -> Vec<String> {
     all.into_iter().filter(|it| it.0).map(|it| it.1.into()).chain(stated).collect()
 }
 
-fn effect_of((ended, lookup): &(SimTime, FailedLookup)) -> Option<Effect> {
-    match lookup.result {
-        LookupResult::Right => (ended.since(lookup.started).0 > NOTICED_NS).then_some(Effect::Slow),
-        LookupResult::Failed => Some(Effect::Failed),
-        LookupResult::Stale | LookupResult::Wrong => Some(Effect::WrongAddress),
-        LookupResult::Ghost | LookupResult::RightlyAbsent => Some(Effect::OwnerDown),
-        LookupResult::ClientDown => Some(Effect::ClientDown),
-    }
+fn effect_of((ended, lookup): &(SimTime, FailedLookup)) -> Option<Harm> {
+    Harm::of(lookup.result, ended.since(lookup.started))
 }
 
 fn name_of(lookup: &FailedLookup, plan: &Plan) -> String {

@@ -27,7 +27,7 @@ fn apart(more: &[String]) -> RunResult {
 #[test]
 fn a_host_that_never_resolves_again_counts_to_the_end() {
     let out = |at| fault("out", at, "power_cut = \"wins\"");
-    for metric in ["fault.out.unresolved_time", "name.unresolved_time", "fault.out.recovery_time"] {
+    for metric in ["loss.unresolved_time", "fault.out.recovery_time"] {
         let result = apart(&[out("1h"), at_most(metric, "50min")]);
         assert_eq!(verdict(&result, "it"), Verdict::Fail, "{metric}");
         assert!((3400.0..=3600.0).contains(&figure(&result, metric)), "{metric}");
@@ -58,7 +58,7 @@ fn another_fault_takes_nothing_away() {
         about.map(|m| (m.name.clone(), m.max.round())).collect()
     };
     let alone = apart(std::slice::from_ref(&first));
-    assert!(figure(&alone, "fault.first.unresolved_time") > 1600.0);
+    assert!(figure(&alone, "fault.first.recovery_time") > 1600.0);
     assert!(figure(&alone, "fault.first.failed_lookups") > 10.0);
     for (at, what) in [
         ("61min", "lasts = \"1min\"\ndelay = { on = \"office\", by = \"1ms\" }"),

@@ -1,7 +1,7 @@
 //! Finds the cause of each row of an impact table.
 
 use super::investigate::tidy;
-use crate::affected_lookups::{AffectedLookups, ROWS_MAX, is_affected};
+use crate::affected_lookups::{AffectedLookups, ROWS_MAX};
 use crate::investigation::Investigation;
 use crate::run::{RunOptions, run};
 use crate::world_builder::RunError;
@@ -108,7 +108,7 @@ impl Rows {
 
     /// Returns the index of the row of which `lookup` is the last affected lookup.
     fn explained_by(&self, lookup: &Lookup, name: NetbiosName) -> Option<usize> {
-        let rows = self.by_start.get(&lookup.started).filter(|_| is_affected(lookup))?;
+        let rows = self.by_start.get(&lookup.started).filter(|_| lookup.harm().is_some())?;
         let (plan, client) = (&self.plan, HostId(lookup.client));
         let key = row_key(plan, plan.hosts[client.index()].group, name);
         let row = rows.iter().find(|row| {

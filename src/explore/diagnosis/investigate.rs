@@ -6,7 +6,7 @@ use crate::run::RunOptions;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::impact::NOTICED_NS;
+use winstorm_scenario::metrics::lookups::Harm;
 use winstorm_scenario::metrics::lookups::LookupResult::{
     self, ClientDown, Failed, Ghost, Right, RightlyAbsent, Stale, Wrong,
 };
@@ -156,11 +156,12 @@ fn severity_for(
 ) -> Option<SimDuration> {
     let definition = metric.definition.filter(|_| is_too_bad(metric, is_wanted) == Some(true))?;
     let is = |results: &[LookupResult]| results.contains(&ended.lookup.answer);
+    let harm = ended.lookup.harm();
     let worsens = match definition.name {
         "lookup.time" if !is(&[ClientDown]) => {
             return Some(ended.lookup.ended.since(ended.lookup.started));
         }
-        "lookup.slow" | "impact.slowed" => is(&[Right]) && is_slow(ended),
+        "lookup.slow" | "impact.slowed" => harm == Some(Harm::Slow),
         "lookup.failed" | "fault.LABEL.failed_lookups" => is(&[Failed]),
         "lookup.stale" => is(&[Stale, Ghost]),
         "lookup.wrong" => is(&[Wrong]),
@@ -169,16 +170,12 @@ fn severity_for(
         "lookup.absent" => is(&[RightlyAbsent]),
         "lookup.client_down" | "fault.LABEL.missed_lookups" => is(&[ClientDown]),
         "lookup.success" => !is(&[Right]),
-        "lookup.within_1s" => !is(&[Right]) || is_slow(ended),
+        "lookup.within_1s" => harm.is_some(),
         "impact.cut_off" => is(&[Failed, Stale, Wrong]),
         "name.still_unresolved"
-        | "name.unresolved_time"
         | "loss.unresolved_time"
-        | "fault.LABEL.unresolved_time"
         | "fault.LABEL.recovery_time"
-        | "fault.LABEL.not_recovered" => {
-            is(&[Failed, Stale, Wrong]) || is(&[Right]) && is_slow(ended)
-        }
+        | "fault.LABEL.not_recovered" => is(&[Failed, Stale, Wrong]) || harm == Some(Harm::Slow),
         _ => false,
     };
     worsens.then_some(SimDuration::ZERO)
@@ -192,8 +189,4 @@ fn is_too_bad(metric: &MetricCondition, is_wanted: bool) -> Option<bool> {
         (Better::More, true) | (Better::Less, false) => Some(metric.limit.at_least.is_some()),
         (Better::Neither, _) => None,
     }
-}
-
-fn is_slow(ended: &CompletedLookup<'_>) -> bool {
-    ended.lookup.ended.since(ended.lookup.started).nanos() >= NOTICED_NS
 }

@@ -145,7 +145,8 @@ impl EventMonitor for Recorder {
                 deriver.written(host, kind, &write, now);
             }
         });
-        let (lookups, end) = (&observers.metrics.lookups, SimTime::ZERO + deriver.plan.duration);
+        let (lookups, end) =
+            (&observers.histories.lookups.counts, SimTime::ZERO + deriver.plan.duration);
         let points = deriver.points.drain(..).filter(|it| it.1.begins() + SimDuration(1) < end);
         let Scope::After(after) = self.scope else {
             let (takes_all, is_during_fault) = (self.scope == Scope::All, self.active_faults > 0);

@@ -25,7 +25,6 @@ pub static COMMON: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     reporting: Reporting {
-        investigator: crate::causes::investigator,
         // The TCP segments without data, and the packets that no plugin recognizes.
         message_kinds: &["connect", "connected", "ack", "close", "reset", "unknown"],
         write_kinds: &[crate::WriteKind {

@@ -1,154 +1,101 @@
-//! Records when hosts went up and down, and explains why a host was not running.
+//! Explains why a host was not running, or could not be reached.
 
 use super::{network, services};
 use crate::amounts::{clock, drawn};
 use crate::metrics::{CauseKind, Origin};
 use crate::{
-    Boot, CrashedService, HostUnavailable, Inquiry, Investigator, MissingAddress, Occurrence, Plan,
-    Port, UnexpectedEvent, Unreachable, View,
+    Boot, CrashedService, HostOutage, HostUnavailable, Inquiry, MissingAddress, Occurrence, Port,
+    UnexpectedEvent, Unreachable,
 };
 use std::any::Any;
-use std::net::Ipv4Addr;
-use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_sim::{HostEvent, HostEventKind, HostId, HostState, StopKind};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_sim::{HostId, HostState, StopKind};
 
 /// How long before a log entry about a peer the network is examined.
 const LOGGED_WITHIN: SimDuration = SimDuration::from_mins(1);
 
-/// The history of the hosts in the replay, as far as the world does not keep it.
-#[derive(Default)]
-struct History {
-    /// The time at which each host first came up, indexed by host.
-    first_up: Vec<Option<SimTime>>,
-    /// The latest outage of each host that has had one.
-    outages: SortedMap<HostId, Outage>,
-    /// The last time at which each host dropped a request because its queue was full.
-    overloaded: SortedMap<HostId, SimTime>,
-    /// The last time at which each program stopped, by host and index.
-    stopped: SortedMap<(HostId, usize), SimTime>,
-    /// The latest log entry with each ID that concerns a peer.
-    logged: SortedMap<u32, (SimTime, HostId, Ipv4Addr)>,
-}
-
-/// A period in which a host was down or paused.
-struct Outage {
-    from: SimTime,
-    /// The end, or [`SimTime::MAX`] if the outage continues.
-    until: SimTime,
-    /// The way in which the host stopped; `None` if it was paused.
-    how: Option<StopKind>,
-}
-
-#[expect(clippy::unnecessary_wraps, reason = "the signature of `Reporting::investigator`")]
-pub(crate) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
-    Some(Box::new(History { first_up: vec![None; plan.hosts.len()], ..History::default() }))
-}
-
-impl Investigator for History {
-    fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, _: &View<'_>) {
-        let outage = |how| Outage { from: at, until: SimTime::MAX, how };
-        match kind {
-            HostEventKind::Up | HostEventKind::Paused(false) => {
-                self.first_up[host.index()].get_or_insert(at);
-                self.outages.entry(host).and_modify(|it| it.until = it.until.min(at));
-            }
-            HostEventKind::Down(how) => _ = self.outages.insert(host, outage(Some(how))),
-            HostEventKind::Paused(true) => _ = self.outages.insert(host, outage(None)),
-            HostEventKind::QueueFull => _ = self.overloaded.insert(host, at),
-            HostEventKind::Program { program, runs: false } => {
-                self.stopped.insert((host, program.into()), at);
-            }
-            HostEventKind::Logged(entry) => {
-                self.logged.extend(entry.peer.map(|peer| (entry.id.into(), (at, host, peer))));
-            }
-            _ => {}
-        }
-    }
-
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        if let Some(&HostUnavailable(host)) = question.downcast_ref() {
-            let now = (inquiry.at, inquiry.at);
-            _ = self.was_down(host, now, inquiry) || lacks_address(host, inquiry);
-        } else if let Some(question) = question.downcast_ref() {
-            self.unreachable(question, inquiry);
-        } else if let Some(question) = question.downcast_ref() {
-            services::not_running(question, &self.stopped, inquiry);
-        } else if let Some(question) = question.downcast_ref() {
-            services::failed(question, &self.stopped, inquiry);
-        } else if let Some(question) = question.downcast_ref::<CrashedService>() {
-            let outage = self.outages.get(&question.host).filter(|it| it.how.is_some());
-            services::crashed(question, outage.map(|it| it.from), inquiry);
-        } else if let Some(UnexpectedEvent(id, _)) = question.downcast_ref()
-            && let Some(&(until, from, to)) = self.logged.get(id).filter(|it| it.0 == inquiry.at)
-        {
-            let since = SimTime(until.0.saturating_sub(LOGGED_WITHIN.0));
-            let port = Port::Tcp(network::UNKNOWN_PORT);
-            self.unreachable(&Unreachable { from, to, port, since, until }, inquiry);
-        }
+/// Answers the questions about hosts, their programs and the network between them.
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let hosts = inquiry.view.hosts;
+    if let Some(&HostUnavailable(host)) = question.downcast_ref() {
+        let now = (inquiry.at, inquiry.at);
+        _ = was_down(host, now, inquiry) || lacks_address(host, inquiry);
+    } else if let Some(question) = question.downcast_ref() {
+        unreachable(question, inquiry);
+    } else if let Some(question) = question.downcast_ref() {
+        services::not_running(question, inquiry);
+    } else if let Some(question) = question.downcast_ref() {
+        services::failed(question, inquiry);
+    } else if let Some(question) = question.downcast_ref::<CrashedService>() {
+        let outage = hosts.latest_outage(question.host).filter(|outage| outage.stop.is_some());
+        services::crashed(question, outage.map(|outage| outage.from), inquiry);
+    } else if let Some(&UnexpectedEvent(id, _)) = question.downcast_ref()
+        && let Some((_, logged)) = hosts.logged_events().find(|&(known, _)| id == u32::from(known))
+        && let Some(entry) = logged.latest_about_peer.filter(|entry| entry.at == inquiry.at)
+    {
+        let since = SimTime(entry.at.0.saturating_sub(LOGGED_WITHIN.0));
+        let port = Port::Tcp(network::UNKNOWN_PORT);
+        let question =
+            Unreachable { from: entry.host, to: entry.peer, port, since, until: entry.at };
+        unreachable(&question, inquiry);
     }
 }
 
-impl History {
-    /// Follows a packet from its sender through the network to the queue of its receiver.
-    fn unreachable(&self, question: &Unreachable, inquiry: &mut Inquiry<'_>) {
-        let (&Unreachable { from, to, since, until, .. }, view) = (question, inquiry.view);
-        let holder = view.world.net.interface_at(to).map(|it| view.world.net.interface(it).2.0);
-        let planned =
-            || view.plan.host_refs().find(|it| view.plan.hosts[it.index()].has_address(to));
-        let receiver = holder.map(HostId).or_else(planned).filter(|_| !to.is_unspecified());
-        let needs_address = !to.is_broadcast() && !to.is_link_local();
-        let is_stopped = self.was_down(from, (until, until), inquiry)
-            || needs_address && lacks_address(from, inquiry)
-            || receiver.is_some_and(|host| self.was_down(host, (until, until), inquiry))
-            || network::blocked(question, receiver, inquiry)
-            || receiver.is_some_and(|host| self.was_down(host, (since, until), inquiry))
-            || network::degraded(question, receiver, inquiry)
-            || receiver.is_some_and(|host| is_slowed(host, (since, until), inquiry));
-        let Some(host) = receiver.filter(|_| !is_stopped) else { return };
-        let name = inquiry.name(host);
-        if let Some(&at) = self.overloaded.get(&host).filter(|&&at| at >= since) {
-            let summary = format!(
-                "{name} is overloaded: its queue was full, and it dropped requests until {}.",
-                clock(at)
-            );
-            let setting = inquiry.setting_in_file(inquiry.key_of(host, "cpu"));
-            inquiry.stopped(host, CauseKind::Setting, "host.overloaded", summary).blame(setting);
-        } else if host != from {
-            let sender = inquiry.name(from);
-            inquiry.passed(
-                host,
-                "host.reachable",
-                format!("{name} is running, and {sender} can reach it"),
-            );
-        }
-    }
-
-    /// Reports the cause and returns `true` if `host` was not running at some time in the period.
-    fn was_down(
-        &self,
-        host: HostId,
-        (since, until): (SimTime, SimTime),
-        inquiry: &mut Inquiry<'_>,
-    ) -> bool {
-        let up = self.first_up[host.index()];
-        let outage = self.outages.get(&host).filter(|it| it.from <= until && since < it.until);
-        match outage {
-            Some(outage) => explain_outage(host, outage, inquiry),
-            // Every host is off at the start of a long period, so only its end counts.
-            None if up.is_none_or(|up| until < up) => explain_late_start(host, inquiry),
-            None => return false,
-        }
-        true
+/// Follows a packet from its sender through the network to the queue of its receiver.
+fn unreachable(question: &Unreachable, inquiry: &mut Inquiry<'_>) {
+    let (&Unreachable { from, to, since, until, .. }, view) = (question, inquiry.view);
+    let holder = view.world.net.interface_at(to).map(|it| view.world.net.interface(it).2.0);
+    let planned = || view.plan.host_refs().find(|it| view.plan.hosts[it.index()].has_address(to));
+    let receiver = holder.map(HostId).or_else(planned).filter(|_| !to.is_unspecified());
+    let needs_address = !to.is_broadcast() && !to.is_link_local();
+    let is_stopped = was_down(from, (until, until), inquiry)
+        || needs_address && lacks_address(from, inquiry)
+        || receiver.is_some_and(|host| was_down(host, (until, until), inquiry))
+        || network::blocked(question, receiver, inquiry)
+        || receiver.is_some_and(|host| was_down(host, (since, until), inquiry))
+        || network::degraded(question, receiver, inquiry)
+        || receiver.is_some_and(|host| is_slowed(host, (since, until), inquiry));
+    let Some(host) = receiver.filter(|_| !is_stopped) else { return };
+    let name = inquiry.name(host);
+    if let Some(at) = view.hosts.latest_overload(host).filter(|&at| at >= since) {
+        let summary = format!(
+            "{name} is overloaded: its queue was full, and it dropped requests until {}.",
+            clock(at)
+        );
+        let setting = inquiry.setting_in_file(inquiry.key_of(host, "cpu"));
+        inquiry.stopped(host, CauseKind::Setting, "host.overloaded", summary).blame(setting);
+    } else if host != from {
+        let sender = inquiry.name(from);
+        inquiry.passed(
+            host,
+            "host.reachable",
+            format!("{name} is running, and {sender} can reach it"),
+        );
     }
 }
 
-fn explain_outage(host: HostId, outage: &Outage, inquiry: &mut Inquiry<'_>) {
+/// Reports the cause and returns `true` if `host` was not running at some time in the period.
+fn was_down(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inquiry<'_>) -> bool {
+    let up = inquiry.view.hosts.first_up(host);
+    let outage = inquiry
+        .view
+        .hosts
+        .latest_outage(host)
+        .filter(|outage| outage.from <= until && outage.until.is_none_or(|end| since < end));
+    match outage {
+        Some(outage) => explain_outage(host, outage, inquiry),
+        // Every host is off at the start of a long period, so only its end counts.
+        None if up.is_none_or(|up| until < up) => explain_late_start(host, inquiry),
+        None => return false,
+    }
+    true
+}
+
+fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
+    let until = outage.until.unwrap_or(SimTime::MAX);
     let delays_boot = |it: &&Occurrence| {
         it.prevents_boot
-            && it
-                .effective_from
-                .is_some_and(|at| outage.from < at && at <= inquiry.at.min(outage.until))
+            && it.effective_from.is_some_and(|at| outage.from < at && at <= inquiry.at.min(until))
             && it.hosts.contains(&host)
     };
     if let Some(fault) = inquiry.faults().rfind(delays_boot) {
@@ -158,7 +105,7 @@ fn explain_outage(host: HostId, outage: &Outage, inquiry: &mut Inquiry<'_>) {
             Some(fault.label.to_string());
         return;
     }
-    let (code, verb) = match outage.how {
+    let (code, verb) = match outage.stop {
         None => ("host.paused", "was paused"),
         Some(StopKind::ShutDown) => ("host.shut-down", "was shut down"),
         Some(StopKind::Crash) => ("host.crashed", "crashed"),
@@ -166,11 +113,11 @@ fn explain_outage(host: HostId, outage: &Outage, inquiry: &mut Inquiry<'_>) {
         Some(StopKind::Wipe) => ("host.wiped", "lost its disk"),
     };
     // A shutdown takes a while, so its fault or step is the latest one that concerns the host.
-    let is_delayed = outage.how == Some(StopKind::ShutDown);
+    let is_delayed = outage.stop == Some(StopKind::ShutDown);
     let fits = |at: SimTime| at == outage.from || is_delayed && at < outage.from;
     // A pause that began while the host was down starts when the host comes up.
     let is_pending = |it: &Occurrence| {
-        outage.how.is_none() && it.stops_hosts && !it.prevents_boot && it.from < outage.from
+        outage.stop.is_none() && it.stops_hosts && !it.prevents_boot && it.from < outage.from
     };
     let fault =
         inquiry.faults().rfind(|it| (fits(it.from) || is_pending(it)) && it.hosts.contains(&host));
@@ -192,7 +139,7 @@ fn explain_outage(host: HostId, outage: &Outage, inquiry: &mut Inquiry<'_>) {
         _ => String::new(),
     };
     let end = match inquiry.view.world.host(host).state() {
-        _ if outage.until <= inquiry.at => format!("was not running until {}", clock(outage.until)),
+        _ if until <= inquiry.at => format!("was not running until {}", clock(until)),
         HostState::Booting => "is still booting".into(),
         _ => format!("was still not running at {}", clock(inquiry.at)),
     };

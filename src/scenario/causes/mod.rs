@@ -5,5 +5,5 @@ mod hosts;
 mod network;
 mod services;
 
-pub(crate) use hosts::investigator;
+pub(crate) use hosts::answer;
 pub(crate) use services::ServiceRuns;

@@ -7,21 +7,14 @@ use crate::amounts::{between, clock, odds, time};
 use crate::document::quoted_key;
 use crate::metrics::CauseKind;
 use crate::{CrashedService, HostTarget, Inquiry, data_of};
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::SimTime;
 use winstorm_sim::{HostId, ProgramState, same_program};
 
 /// The question why the named service is not running on all of these hosts.
 pub(crate) struct ServiceRuns(pub HostTarget, pub String);
 
-/// The last time at which each program stopped, by host and program index.
-type Stops = SortedMap<(HostId, usize), SimTime>;
-
 /// Answers [`ServiceRuns`]. A plugin that starts and stops the service is asked first.
-pub(super) fn not_running(
-    ServiceRuns(target, service): &ServiceRuns,
-    stopped: &Stops,
-    inquiry: &mut Inquiry<'_>,
-) {
+pub(super) fn not_running(ServiceRuns(target, service): &ServiceRuns, inquiry: &mut Inquiry<'_>) {
     if inquiry.is_wanted
         && let Some(host) = running_offender(target, |host| runs(host, service), inquiry)
         && inquiry.ask(&UnstartedService { host, service: service.clone() }).is_none()
@@ -34,7 +27,7 @@ pub(super) fn not_running(
             .iter()
             .any(|it| same_program(&it.name, service))
         {
-            explain(host, service, None, stopped, inquiry);
+            explain(host, service, None, inquiry);
         } else {
             inquiry.ask(&CrashedService::new(host, service, (inquiry.at, inquiry.at)));
         }
@@ -72,19 +65,13 @@ pub(super) fn crashed(
 }
 
 /// Answers [`FailedService`].
-pub(super) fn failed(question: &FailedService, stopped: &Stops, inquiry: &mut Inquiry<'_>) {
-    explain(question.host, &question.service, Some(question.at_start), stopped, inquiry);
+pub(super) fn failed(question: &FailedService, inquiry: &mut Inquiry<'_>) {
+    explain(question.host, &question.service, Some(question.at_start), inquiry);
 }
 
 /// Reports why a service is not running. `at_start` is `None` unless a plugin started the service,
 /// and then says whether it failed while starting.
-fn explain(
-    host: HostId,
-    service: &str,
-    at_start: Option<bool>,
-    stopped: &Stops,
-    inquiry: &mut Inquiry<'_>,
-) {
+fn explain(host: HostId, service: &str, at_start: Option<bool>, inquiry: &mut Inquiry<'_>) {
     let (plan, world) = (inquiry.view.plan, inquiry.view.world);
     let Some(system) = world.host(host).system() else { return };
     let mut programs = system.programs().enumerate();
@@ -93,7 +80,8 @@ fn explain(
     };
     let Some(spec) = plan.group_of(host).programs.get(index) else { return };
     let subject = format!("{} on {}", spec.name, inquiry.name(host));
-    let stopped = stopped.get(&(host, index)).copied().filter(|_| at_start != Some(true));
+    let stopped =
+        inquiry.view.hosts.latest_program_stop(host, index).filter(|_| at_start != Some(true));
     let fault = inquiry.faults().rfind(|it| Some(it.from) == stopped && it.hosts.contains(&host));
     let missing = ValueTest::needed_by(spec).find(|need| !need.holds(system.registry()));
     let (code, key, reason, value) = if state == ProgramState::Starting && at_start.is_none() {

@@ -57,14 +57,11 @@ impl Catalogue {
     ) -> Catalogue {
         let mut lists = Vec::from_iter(LISTS.iter().chain(metrics));
         sort_by_key(&mut lists, |(heading, _)| *heading);
-        let others = &[
-            Caption { id: "resolve-time", title: "Lookup time", axis: "time from query to answer" },
-            Caption {
-                id: "unresolved-time",
-                title: "Time with slow or failed lookups of a name",
-                axis: "time until the next correct answer",
-            },
-        ];
+        let others = &[Caption {
+            id: "resolve-time",
+            title: "Lookup time",
+            axis: "time from query to answer",
+        }];
         Catalogue {
             metrics: lists.into_iter().flat_map(|(_, list)| list.iter().copied()).collect(),
             ranks: RANKS.iter().chain(ranks).copied().collect(),
@@ -167,7 +164,8 @@ static LISTS: [(Heading, &[&MetricDefinition]); 6] = [
 
 /// The ranks that determine the order of the protocol-independent metrics. Each entry holds a
 /// metric name prefix and the rank of the metrics with that prefix.
-static RANKS: [(&str, Rank); 10] = [
+static RANKS: [(&str, Rank); 11] = [
+    ("failover.", Rank::First(15)),
     ("impact.", Rank::First(5)),
     ("loss.", Rank::First(10)),
     ("fault.", Rank::First(20)),

@@ -7,20 +7,25 @@
 use super::definition::metrics;
 
 metrics! {
+    FAILOVER = each "failover.time", "Failover time", "s", Less, can_fail_over, Headline,
+        "The time for which a client waited until another server took over from one that had \
+         failed. For WINS, it lasts from the client's first unanswered request until another \
+         server answered. For a cluster, it is an outage of a group that ended on another node. If \
+         no server took over, the time until the run ended.";
+    FAILOVER_TIME = each "fault.LABEL.failover_time", "Failover time",
+        "s", Less, can_fail_over, Headline,
+        "The values of `failover.time` that the fault caused.";
     DETECTION_TIME = each "fault.LABEL.detection_time", "Detection time", "s", Less, hits_server,
         "The time from the start of the fault until a client switched from the affected server to \
          another server. If the server stayed down and no client switched, the time until the run \
-         ended.";
-    UNRESOLVED_TIME = each "fault.LABEL.unresolved_time", "Time with slow or failed lookups",
-        "s", Less, has_lookups, Cost,
-        "The length of each period in which a client's lookups of a name were slow or failed (see \
-         `name.unresolved_time`) because of the fault.";
+         ended. This includes the time until the client next needs the server, unlike \
+         `fault.LABEL.failover_time`.";
     RECOVERY_TIME = latest "fault.LABEL.recovery_time", "Time until lookups were normal",
         "s", Less, has_lookups, Cost,
-        "The recovery time: the time from the start of the fault until the end of the last \
-         period of slow or failed lookups (see `fault.LABEL.unresolved_time`), or until the run \
-         ended. A lookup is slow if it takes more than 1 s. A client's recovery is seen only when \
-         it next looks up the name.";
+        "The recovery time: the time from the start of the fault until every client whose lookups \
+         of a name failed or took more than 1 s because of the fault had got a correct answer, or \
+         until the run ended. A client's recovery is seen only when it next looks up the name, or \
+         else any name.";
     NOT_RECOVERED = latest "fault.LABEL.not_recovered", "Client-name pairs not recovered",
         "pairs", Less, has_lookups, Cost,
         "The number of pairs of a client and a name whose lookups failed because of the fault \

@@ -23,9 +23,6 @@ metrics! {
          at least 1 s longer than before the change or failed temporarily.";
 }
 
-/// The smallest increase in lookup time that users are assumed to notice, in nanoseconds.
-pub const NOTICED_NS: u64 = 1_000_000_000;
-
 /// The impact of a change in one run, or in several runs with the same settings.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Impact {

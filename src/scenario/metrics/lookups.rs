@@ -1,11 +1,11 @@
-//! Lookup metrics from the clients' point of view: outcomes, durations, and how long names stayed
-//! unresolved.
+//! Lookups from the clients' point of view: their outcomes, durations and counts.
 
 use super::definition::metrics;
 use super::distribution::Distribution;
 use super::values::{Histogram, Metric, Series};
+use serde::Serialize;
 use std::ops::Range;
-use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime};
 
 metrics! {
     SUCCESS = latest "lookup.success", "Lookups answered correctly",
@@ -44,15 +44,11 @@ metrics! {
          run ended.";
     TIME = each "lookup.time", "Lookup time", "s", Less, has_lookups, Headline,
         "The time from the start of a lookup until it was answered or failed.";
-    UNRESOLVED_TIME = each "name.unresolved_time", "Time with slow or failed lookups of a name",
-        "s", Less, has_lookups,
-        "The length of each period in which a client could not resolve a name. A period starts \
-         with a lookup that failed, got an incorrect answer or took more than 1 s. It ends when \
-         the client next gets a correct answer for the name, however much later it asks. If the \
-         client never asks for the name again, the period ends at its next correct answer for any \
-         name (unless the name has already failed again after such an answer), or at the end of \
-         the run.";
 }
+
+/// The time that a user is assumed to notice. A correct answer that takes longer is slow, and a change
+/// that adds this much to a lookup or an outage has made it worse.
+pub const NOTICEABLE: SimDuration = SimDuration::from_secs(1);
 
 /// The outcome of a lookup, compared with the ground truth at that time.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -91,7 +87,7 @@ const RESULT_KINDS: usize = 7;
 pub struct Lookup {
     /// The index of the host that performed the lookup.
     pub client: u32,
-    /// The client's site, as an index into the site names passed to [`Lookups::new`].
+    /// The client's site, as an index into the site names passed to [`LookupCounts::new`].
     pub site: u32,
     /// A number that identifies the requested name: the owner's host index for a computer name, a
     /// number above all host indices for a cluster name, and one near `u32::MAX` for any other
@@ -122,7 +118,54 @@ pub struct FailedLookup {
     pub method: winstorm_wire::name_calls::LookupOutcome,
 }
 
+/// The way in which a lookup fell short of a prompt and correct answer.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Harm {
+    /// The lookup could have succeeded, but got no answer or a negative one.
+    Failed,
+    /// The lookup could have succeeded, but got a stale or wrong address.
+    WrongAddress,
+    /// The answer was correct, but took longer than [`NOTICEABLE`].
+    Slow,
+    /// The name's owner was down, whether or not the lookup returned its address.
+    OwnerDown,
+    /// The client was down.
+    ClientDown,
+}
+
+impl Harm {
+    /// Returns the harm of a lookup that had `result` after the time `took`, if there was any.
+    #[inline]
+    pub fn of(result: LookupResult, took: SimDuration) -> Option<Harm> {
+        match result {
+            LookupResult::Right => (took > NOTICEABLE).then_some(Harm::Slow),
+            LookupResult::Failed => Some(Harm::Failed),
+            LookupResult::Stale | LookupResult::Wrong => Some(Harm::WrongAddress),
+            LookupResult::Ghost | LookupResult::RightlyAbsent => Some(Harm::OwnerDown),
+            LookupResult::ClientDown => Some(Harm::ClientDown),
+        }
+    }
+
+    /// Returns `true` if name resolution failed although both hosts were running.
+    pub fn is_failure(self) -> bool {
+        matches!(self, Harm::Failed | Harm::WrongAddress)
+    }
+}
+
 impl Lookup {
+    /// Returns the time from the start of the lookup to its end.
+    #[inline]
+    pub fn duration(&self) -> SimDuration {
+        self.ended.since(self.started)
+    }
+
+    /// Returns the harm of the lookup, or `None` if it got a prompt and correct answer.
+    #[inline]
+    pub fn harm(&self) -> Option<Harm> {
+        Harm::of(self.answer, self.duration())
+    }
+
     /// Returns `true` if the name is neither a computer name nor a cluster name.
     pub fn may_have_any_owner(&self) -> bool {
         self.target > u32::MAX / 2
@@ -136,46 +179,21 @@ struct Window {
     slow: u32,
 }
 
-/// A period during which a client could not resolve a name.
+/// The number of lookups on one site in one time window.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Outage {
-    /// The start of the first failed or slow lookup.
-    pub since: SimTime,
-    /// The time at which the outage ended, normally the end of the client's next successful lookup.
-    ///
-    /// If the client or the name's holder went down before such a lookup, the outage ends with the
-    /// last failed lookup. An outage that never ended lasts until the end of the run.
-    pub until: SimTime,
-    /// Whether the outage ended before the run did.
-    pub is_over: bool,
+pub struct SiteWindow {
+    /// The start of the window.
+    pub start: SimTime,
+    /// The number of lookups that got no correct answer.
+    pub failed: u64,
+    /// The number of all lookups.
+    pub all: u64,
 }
 
-impl Outage {
-    /// Records the length of the outage in `lengths`.
-    pub fn record_in(&self, lengths: &mut Distribution) {
-        lengths.record_period((self.since, self.is_over.then_some(self.until)), self.until);
-    }
-}
-
-/// An ongoing outage of one name for one client.
-#[derive(Copy, Clone, Default, Debug)]
-struct OpenOutage {
-    since: SimTime,
-    /// The end of the last failed lookup.
-    last: SimTime,
-    /// The time at which the client first resolved a different name correctly after its last failed
-    /// lookup of this name, if it has.
-    other_name_resolved_at: Option<SimTime>,
-    /// Whether this name has kept failing even after the client resolved another name. If so, the
-    /// outage is specific to this name, and successful lookups of other names do not end it.
-    fails_independently: bool,
-}
-
-/// Accumulates lookup outcomes, durations and outages.
+/// The counts and durations of the lookups of a run.
 #[derive(Clone, Default, Debug)]
-pub struct Lookups {
+pub struct LookupCounts {
     window: SimDuration,
-    slow_after: SimDuration,
     sites: Vec<String>,
     /// The counts, indexed by `window * sites + site`.
     windows: Vec<Window>,
@@ -186,108 +204,58 @@ pub struct Lookups {
     /// The number of lookups that were overdue when the run ended.
     overdue: u64,
     time: Distribution,
-    /// The ongoing outages, keyed by `(client, target)`.
-    unresolved: SortedMap<(u32, u32), OpenOutage>,
-    outages: Distribution,
 }
 
-impl Lookups {
-    /// Creates an accumulator that counts in time windows of length `window`. A correct answer that
-    /// takes longer than `slow_after` counts as slow.
-    pub fn new(sites: Vec<String>, window: SimDuration, slow_after: SimDuration) -> Lookups {
-        Lookups { window, slow_after, sites, ..Lookups::default() }
+impl LookupCounts {
+    /// Creates empty counts for the named sites, in time windows of length `window`.
+    pub fn new(sites: Vec<String>, window: SimDuration) -> LookupCounts {
+        LookupCounts { window, sites, ..LookupCounts::default() }
     }
 
-    /// Records a completed lookup, and returns the outage that it ends, if any.
-    pub fn record(&mut self, lookup: &Lookup) -> Option<Outage> {
-        let took = lookup.ended.since(lookup.started);
-        let slow = lookup.answer == LookupResult::Right && took > self.slow_after;
+    /// Records a completed lookup.
+    pub fn record(&mut self, lookup: &Lookup) {
+        let is_slow = lookup.harm() == Some(Harm::Slow);
         let slot = (lookup.ended.0 / self.window.0) as usize * self.sites.len();
         if self.windows.len() <= slot {
             self.windows.resize(slot + self.sites.len(), Window::default());
         }
         let window = &mut self.windows[slot + lookup.site as usize];
         window.answers[lookup.answer as usize] += 1;
-        window.slow += u32::from(slow);
+        window.slow += u32::from(is_slow);
         self.totals[lookup.answer as usize] += 1;
-        self.slow += u64::from(slow);
+        self.slow += u64::from(is_slow);
         if lookup.answer != LookupResult::ClientDown {
-            self.time.record_duration(took);
+            self.time.record_duration(lookup.duration());
         }
-        let pair = (lookup.client, lookup.target);
-        let (since, until) = match lookup.answer {
-            LookupResult::Failed | LookupResult::Stale | LookupResult::Wrong => {
-                let new = OpenOutage { since: lookup.started, ..OpenOutage::default() };
-                let open = self.unresolved.entry(pair).or_insert(new);
-                open.fails_independently |= open.other_name_resolved_at.take().is_some();
-                open.last = lookup.ended;
-                return None;
-            }
-            LookupResult::Right => {
-                self.longest_success = self.longest_success.max(took);
-                match self.resolved(lookup) {
-                    Some(open) => (open.since, lookup.ended),
-                    None if slow => (lookup.started, lookup.ended),
-                    None => return None,
-                }
-            }
-            // No client can resolve the name now, but the failures before its holder went down
-            // still count.
-            LookupResult::Ghost | LookupResult::RightlyAbsent => {
-                let open = self.unresolved.remove(&pair)?;
-                (open.since, open.last)
-            }
-            LookupResult::ClientDown => return None,
-        };
-        self.outages.record_duration(until.since(since));
-        Some(Outage { since, until, is_over: true })
-    }
-
-    /// Notes a correct answer in the client's open outages, and removes and returns the outage of the
-    /// name that was resolved.
-    fn resolved(&mut self, lookup: &Lookup) -> Option<OpenOutage> {
-        if self.unresolved.is_empty() {
-            return None;
+        if lookup.answer == LookupResult::Right {
+            self.longest_success = self.longest_success.max(lookup.duration());
         }
-        let own = self.unresolved.remove(&(lookup.client, lookup.target));
-        for (_, open) in self.unresolved.range_mut((lookup.client, 0)..=(lookup.client, u32::MAX)) {
-            open.other_name_resolved_at.get_or_insert(lookup.ended);
-        }
-        own
     }
 
     /// Records a lookup that is still in progress at the end of the run, and returns whether it is
     /// *overdue*: slow, and slower than every correct answer of the run. Other unfinished lookups
     /// are routine work, and are ignored.
     pub fn record_unfinished(&mut self, lookup: &Lookup) -> bool {
-        let so_far = lookup.ended.since(lookup.started);
-        let is_overdue = so_far > self.slow_after.max(self.longest_success);
+        let is_overdue = lookup.duration() > NOTICEABLE.max(self.longest_success);
         if is_overdue {
             self.overdue += 1;
-            self.time.record_pending(so_far);
+            self.time.record_pending(lookup.duration());
         }
         is_overdue
     }
 
-    /// Closes the outages that are still open at the end of the run, and returns them.
-    ///
-    /// If the client has since resolved another name without retrying the failed one, the outage is
-    /// assumed to have ended at that successful lookup. Otherwise the outage lasts until `end` if
-    /// the client is still on.
-    pub fn end(&mut self, end: SimTime, is_on: impl Fn(u32) -> bool) -> Vec<Outage> {
-        let open = self.unresolved.iter().map(|(&(client, _), open)| {
-            let another = open.other_name_resolved_at.filter(|_| !open.fails_independently);
-            let until = another.unwrap_or(if is_on(client) { end } else { open.last });
-            Outage { since: open.since, until, is_over: another.is_some() }
-        });
-        let open: Vec<Outage> = open.collect();
-        open.iter().for_each(|outage| outage.record_in(&mut self.outages));
-        open
-    }
-
-    /// Returns the client and target of each ongoing outage, in the order of [`Lookups::end`].
-    pub fn failing_pairs(&self) -> impl Iterator<Item = (u32, u32)> {
-        self.unresolved.keys().copied()
+    /// Returns the windows in which the site with this index had lookups, in order.
+    pub fn windows_of(&self, site: usize) -> Vec<SiteWindow> {
+        let mut found = Vec::new();
+        for (number, row) in (0..).zip(self.windows.chunks(self.sites.len())) {
+            let answers = row[site].answers.map(u64::from);
+            let all: u64 = answers.iter().sum();
+            if all > 0 {
+                let failed = all - answers[LookupResult::Right as usize];
+                found.push(SiteWindow { start: SimTime(number * self.window.0), failed, all });
+            }
+        }
+        found
     }
 
     /// Returns the number of lookups with the outcome `answer`.
@@ -309,8 +277,9 @@ impl Lookups {
         (self.total(LookupResult::Right), self.totals.iter().sum::<u64>() + self.overdue)
     }
 
-    /// Appends the lookup metrics to `out`.
-    pub fn metrics(&self, out: &mut Vec<Metric>) {
+    /// Appends the lookup metrics to `out`. `still_failing` is the number of pairs of a client and a
+    /// name whose latest lookup has failed.
+    pub fn metrics(&self, still_failing: usize, out: &mut Vec<Metric>) {
         let (right, evaluated) = self.success();
         if evaluated > 0 {
             out.push(SUCCESS.count(&[], percent(right, evaluated)));
@@ -328,20 +297,17 @@ impl Lookups {
             out.push(GHOST.count(&[], total(LookupResult::Ghost)));
             out.push(ABSENT.count(&[], total(LookupResult::RightlyAbsent)));
             out.push(SLOW.count(&[], self.slow as f64));
-            out.push(STILL_UNRESOLVED.count(&[], self.unresolved.len() as f64));
+            out.push(STILL_UNRESOLVED.count(&[], still_failing as f64));
         }
         out.extend(TIME.summarize(&[], &self.time));
-        out.extend(UNRESOLVED_TIME.summarize(&[], &self.outages));
     }
 
-    /// Appends the success rate over time for each site, and the distributions of lookup and outage
-    /// durations.
+    /// Appends the success rate over time for each site, and the distribution of lookup times.
     pub fn charts(&self, series: &mut Vec<Series>, histograms: &mut Vec<Histogram>) {
         let sites = self.sites.iter().enumerate();
         series.extend(sites.filter_map(|(site, name)| self.line(name, site..site + 1, true)));
         series.extend(self.line("all sites, within 1 s", 0..self.sites.len(), false));
         histograms.extend(self.time.histogram("resolve-time", "all lookups"));
-        histograms.extend(self.outages.histogram("unresolved-time", "all clients and names"));
     }
 
     fn line(&self, name: &str, sites: Range<usize>, slow_is_good: bool) -> Option<Series> {
@@ -375,54 +341,13 @@ mod tests {
         SimTime::ZERO + SimDuration::from_secs(secs)
     }
 
-    fn lookups() -> Lookups {
+    fn lookups() -> LookupCounts {
         let sites = vec!["north".into(), "south".into()];
-        Lookups::new(sites, SimDuration::from_mins(5), SimDuration::from_secs(1))
+        LookupCounts::new(sites, SimDuration::from_mins(5))
     }
 
     fn lookup(from: u64, to: u64, answer: LookupResult) -> Lookup {
         Lookup { client: 1, site: 1, target: 7, started: at(from), ended: at(to), answer }
-    }
-
-    #[test]
-    fn an_outage_lasts_from_the_first_failure_to_the_first_right_answer() {
-        let mut l = lookups();
-        assert_eq!(l.record(&lookup(0, 1, LookupResult::Right)), None);
-        assert_eq!(l.record(&lookup(10, 21, LookupResult::Failed)), None);
-        assert_eq!(l.record(&lookup(70, 71, LookupResult::Stale)), None);
-        assert_eq!(l.unresolved.len(), 1);
-        let ended = l.record(&lookup(300, 300, LookupResult::Right));
-        assert_eq!(ended, Some(Outage { since: at(10), until: at(300), is_over: true }));
-        assert_eq!(l.success(), (2, 4));
-    }
-
-    #[test]
-    fn an_outage_with_no_observed_end_counts_too() {
-        let longest =
-            |l: &Lookups| UNRESOLVED_TIME.summarize(&[], &l.outages).map_or(0.0, |m| m.max.round());
-        let mut l = lookups();
-        l.record(&lookup(10, 21, LookupResult::Failed));
-        l.record(&lookup(70, 80, LookupResult::Failed));
-        let mut off = l.clone();
-        let open = Outage { since: at(10), until: at(500), is_over: false };
-        assert_eq!(l.end(at(500), |_| true), [open]);
-        assert_eq!((longest(&l), l.unresolved.len()), (490.0, 1));
-        off.end(at(500), |_| false);
-        assert_eq!(longest(&off), 70.0, "a client that is off misses nothing");
-        let mut elsewhere = lookups();
-        let other = |from, to| Lookup { target: 8, ..lookup(from, to, LookupResult::Right) };
-        elsewhere.record(&lookup(10, 21, LookupResult::Failed));
-        elsewhere.record(&other(40, 40));
-        let mut alone = elsewhere.clone();
-        let back = Outage { since: at(10), until: at(40), is_over: true };
-        assert_eq!(elsewhere.end(at(500), |_| true), [back]);
-        alone.record(&lookup(50, 60, LookupResult::Failed));
-        alone.record(&other(70, 70));
-        assert_eq!(alone.end(at(500), |_| true), [open], "other names say nothing about this one");
-        let mut gone = lookups();
-        gone.record(&lookup(10, 80, LookupResult::Failed));
-        let over = gone.record(&lookup(300, 301, LookupResult::RightlyAbsent));
-        assert_eq!(over, Some(Outage { since: at(10), until: at(80), is_over: true }));
     }
 
     #[test]
@@ -435,12 +360,11 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_right_answer_is_an_outage_of_its_own_length() {
+    fn a_slow_right_answer_succeeds_but_is_not_prompt() {
         let mut l = lookups();
-        let ended = l.record(&lookup(100, 105, LookupResult::Right));
-        assert_eq!(ended, Some(Outage { since: at(100), until: at(105), is_over: true }));
+        l.record(&lookup(100, 105, LookupResult::Right));
         let (mut m, mut s, mut h) = (Vec::new(), Vec::new(), Vec::new());
-        l.metrics(&mut m);
+        l.metrics(0, &mut m);
         l.charts(&mut s, &mut h);
         assert_eq!(m.iter().find(|m| m.name == "lookup.within_1s").unwrap().max, 0.0);
         assert_eq!(m.iter().find(|m| m.name == "lookup.success").unwrap().max, 100.0);

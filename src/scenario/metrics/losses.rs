@@ -15,7 +15,7 @@
 //! `LOST_AFTER` is considered to have been in transit.
 
 use super::definition::metrics;
-use super::lookups::{Lookup, LookupResult};
+use super::lookups::{Lookup, LookupResult, NOTICEABLE};
 use super::values::Metric;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_wire::NetbiosName;
@@ -62,10 +62,9 @@ pub struct Losses {
 }
 
 impl Losses {
-    /// Records a completed lookup. An answer that takes longer than `slow_after` counts as
-    /// unresolved time.
-    pub fn record_lookup(&mut self, lookup: &Lookup, slow_after: SimDuration) {
-        let slow = lookup.ended.since(lookup.started) > slow_after;
+    /// Records a completed lookup.
+    pub fn record_lookup(&mut self, lookup: &Lookup) {
+        let slow = lookup.duration() > NOTICEABLE;
         match lookup.answer {
             LookupResult::Failed => {
                 self.client_mut(lookup.client).failing.get_or_insert(lookup.started);
@@ -149,7 +148,7 @@ mod tests {
     fn record(losses: &mut Losses, (from, to): (u64, u64), answer: LookupResult) {
         let (started, ended) = (at(from), at(to));
         let lookup = Lookup { client: 1, site: 0, target: 7, started, ended, answer };
-        losses.record_lookup(&lookup, SimDuration::from_secs(1));
+        losses.record_lookup(&lookup);
     }
 
     fn unresolved(losses: &Losses, end: u64) -> f64 {
@@ -205,7 +204,7 @@ mod tests {
                     if outage.contains(&now) { LookupResult::Failed } else { LookupResult::Right };
                 let lookup =
                     Lookup { client, site: 0, target: 7, started: now, ended: now, answer };
-                losses.record_lookup(&lookup, SimDuration::from_secs(1));
+                losses.record_lookup(&lookup);
             }
         }
         let each = unresolved(&losses, 20_000) / f64::from(clients);

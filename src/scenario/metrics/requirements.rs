@@ -44,6 +44,12 @@ pub fn has_server(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
     (name_servers(plan) == 0).then_some("no host runs WINS")
 }
 
+pub(super) fn can_fail_over(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
+    let has_cluster = || plan.host_refs().any(|host| plan.failover_set_of(host).is_some());
+    (name_servers(plan) < 2 && !has_cluster())
+        .then_some("this metric needs a cluster or at least two WINS servers")
+}
+
 pub(super) fn hits_server(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {
     // Any candidate of a dynamic target may turn out to be the host that is hit.
     let mut hosts = faults.iter().flat_map(|fault| &fault.what.hosts).flat_map(|all| &all.hosts);

@@ -4,7 +4,8 @@
 //! faults and steps cause in both runs does not count.
 
 use super::attribution::Interruptions;
-use super::impact::{Impact, ImpactKind, NOTICED_NS, PairEffect};
+use super::impact::{Impact, ImpactKind, PairEffect};
+use super::lookups::NOTICEABLE;
 use super::result::RunResult;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
@@ -214,7 +215,7 @@ fn added_effect(usual: Option<PairEffect>, own: PairEffect) -> Option<(NameEffec
     };
     let added = own.duration_ns.saturating_sub(usual.duration_ns);
     let duration_ns = if kind(own) == NameEffect::Slower { own.duration_ns } else { added };
-    (kind(usual) == kind(own) && added >= NOTICED_NS).then_some((kind(own), duration_ns))
+    (kind(usual) == kind(own) && added >= NOTICEABLE.nanos()).then_some((kind(own), duration_ns))
 }
 
 /// Returns the downtime that `service`, of the run `failed`, has in addition to that in `baseline`.
@@ -237,5 +238,9 @@ fn service_loss(
     let (usual_total, _, usual_open) = usual.map(|it| measure(it, baseline)).unwrap_or_default();
     let duration_ns = total.saturating_sub(usual_total).min(longest);
     let (title, is_lower_bound) = (service.title.clone(), open > usual_open);
-    (duration_ns >= NOTICED_NS).then_some(ServiceLoss { title, duration_ns, is_lower_bound })
+    (duration_ns >= NOTICEABLE.nanos()).then_some(ServiceLoss {
+        title,
+        duration_ns,
+        is_lower_bound,
+    })
 }

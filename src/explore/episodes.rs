@@ -1,0 +1,242 @@
+//! The episodes in which lookups went wrong, and the faults that are charged with them.
+//!
+//! Consecutive lookups of one name by one client that go wrong in the same way form an *episode*.
+//! An episode is charged to the [suspects](super::suspects) of its first lookup until the client
+//! recovers, or until other faults that are directly involved take it over. An episode that began
+//! without a suspect, such as a misconfiguration, is never charged to a fault.
+
+use super::suspects::{FaultView, Involvement, Suspects};
+use std::sync::Arc;
+use winstorm_base::{SimTime, SortedMap};
+use winstorm_scenario::metrics::lookups::{Harm, Lookup, LookupResult};
+use winstorm_scenario::{CompletedLookup, HostHistory, Occurrence, Plan};
+use winstorm_sim::HostId;
+use winstorm_wire::name_calls::LookupOutcome;
+
+/// The harm to lookups that is charged to one fault occurrence.
+#[derive(Copy, Clone, Default, Debug)]
+pub(super) struct Damage {
+    /// The number of lookups that were slow or failed.
+    pub(super) harmed: u64,
+    /// The number of lookups without an answer.
+    pub(super) failed: u64,
+    /// The number of answers that did not lead to a running owner of the name.
+    pub(super) stale: u64,
+    /// The number of lookups that clients missed because they were down.
+    pub(super) missed: u64,
+    /// The end of the last episode of slow or failed lookups, if there was one.
+    pub(super) recovered: Option<SimTime>,
+    /// The number of episodes of failed lookups that had not ended when the run did.
+    pub(super) not_recovered: u64,
+    /// Whether another fault may have caused some of the damage.
+    pub(super) is_shared: bool,
+    /// Whether the fault is charged with some lookups only because of its timing.
+    pub(super) is_inferred: bool,
+}
+
+/// The current episodes of a run, and the damage of all episodes so far.
+#[derive(Clone)]
+pub(super) struct Episodes {
+    /// The current episodes, by client and target.
+    current: SortedMap<(u32, u32), Episode>,
+    /// The damage of each fault occurrence.
+    damage: Vec<Damage>,
+    suspects: Suspects,
+}
+
+#[derive(Clone)]
+struct Episode {
+    /// The harm of the latest lookup. Failures and wrong addresses continue each other.
+    harm: Harm,
+    /// The indices of the fault occurrences that are charged with the episode.
+    causes: Vec<usize>,
+    /// The end of the latest lookup.
+    last: SimTime,
+    /// The time at which the client first resolved another name after that lookup, if it has.
+    other_name_resolved: Option<SimTime>,
+    /// Whether the name has kept failing even after the client resolved another name. If so, the
+    /// episode is specific to this name, and lookups of other names say nothing about its end.
+    fails_independently: bool,
+}
+
+impl Episodes {
+    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Episodes {
+        Episodes {
+            current: SortedMap::new(),
+            damage: vec![Damage::default(); occurrences.len()],
+            suspects: Suspects::new(plan, occurrences),
+        }
+    }
+
+    /// Returns the damage of the fault occurrence `index`.
+    pub(super) fn damage(&self, index: usize) -> &Damage {
+        &self.damage[index]
+    }
+
+    /// Returns the number of pairs of a client and a name whose latest lookup has failed.
+    pub(super) fn failing_count(&self) -> usize {
+        self.current.values().filter(|episode| episode.harm.is_failure()).count()
+    }
+
+    /// Records a completed lookup.
+    #[inline]
+    pub(super) fn record(&mut self, completed: &CompletedLookup<'_>, faults: FaultView<'_>) {
+        let lookup = &completed.lookup;
+        // An answer that the client already had says nothing about the network.
+        let is_local = matches!(completed.method, LookupOutcome::Cache | LookupOutcome::Own);
+        if lookup.answer == LookupResult::Right && !self.current.is_empty() {
+            self.note_success(lookup);
+        }
+        match lookup.harm() {
+            Some(Harm::ClientDown) => self.charge_missed(lookup, faults),
+            // A name that is not found while its owner is down is nobody's failure.
+            Some(harm) if lookup.answer != LookupResult::RightlyAbsent => {
+                self.record_harm(lookup, harm, faults);
+            }
+            _ => {
+                if !self.current.is_empty() {
+                    self.end_episode(lookup, is_local);
+                }
+                if lookup.answer == LookupResult::Right && !is_local {
+                    self.suspects.answered(lookup);
+                }
+            }
+        }
+    }
+
+    /// Charges the episodes of failed lookups that are still open when the run ends at `end`.
+    ///
+    /// If the client has since resolved another name without retrying the failed one, the episode
+    /// is assumed to have ended then. Otherwise it lasts until `end`, if the client is still up.
+    pub(super) fn end(&mut self, end: SimTime, hosts: &HostHistory) {
+        for (&(client, _), episode) in &self.current {
+            if !episode.harm.is_failure() {
+                continue;
+            }
+            let recovery = episode.other_name_resolved.filter(|_| !episode.fails_independently);
+            let open_until = if hosts.is_up(HostId(client)) { end } else { episode.last };
+            for &index in &episode.causes {
+                self.damage[index].extend_to(recovery.unwrap_or(open_until));
+                self.damage[index].not_recovered += u64::from(recovery.is_none());
+            }
+        }
+    }
+
+    /// Notes a correct answer in the client's episodes.
+    fn note_success(&mut self, lookup: &Lookup) {
+        let of_client = (lookup.client, 0)..=(lookup.client, u32::MAX);
+        for (_, episode) in self.current.range_mut(of_client) {
+            episode.other_name_resolved.get_or_insert(lookup.ended);
+        }
+    }
+
+    /// Ends the episode, if any, that the harmless `lookup` interrupts.
+    fn end_episode(&mut self, lookup: &Lookup, is_local: bool) {
+        let pair = (lookup.client, lookup.target);
+        let Some(episode) = self.current.get(&pair) else { return };
+        if episode.harm.is_failure() || !is_local {
+            let episode = self.current.remove(&pair).expect("the episode was just found");
+            self.charge_recovery(&episode, lookup);
+        }
+    }
+
+    /// Charges the end of `episode`, if it consists of failures. `lookup` is the first that differs.
+    fn charge_recovery(&mut self, episode: &Episode, lookup: &Lookup) {
+        if episode.harm.is_failure() {
+            // If the owner has gone down, the client's recovery can no longer be seen.
+            let is_answered = lookup.answer == LookupResult::Right;
+            let until = if is_answered { lookup.ended } else { episode.last };
+            for &index in &episode.causes {
+                self.damage[index].extend_to(until);
+            }
+        }
+    }
+
+    fn record_harm(&mut self, lookup: &Lookup, harm: Harm, faults: FaultView<'_>) {
+        let pair = (lookup.client, lookup.target);
+        let (mut continued, mut ends_failures) = (None, false);
+        if let Some(episode) = self.current.remove(&pair) {
+            if episode.harm == harm || episode.harm.is_failure() && harm.is_failure() {
+                continued = Some(episode);
+            } else {
+                self.charge_recovery(&episode, lookup);
+                ends_failures = episode.harm.is_failure();
+            }
+        }
+        let fails_independently = continued.as_ref().is_some_and(|episode| {
+            episode.fails_independently || episode.other_name_resolved.is_some()
+        });
+        let causes = self.causes_of(lookup, harm, continued.map(|episode| episode.causes), faults);
+        for &index in &causes {
+            let damage = &mut self.damage[index];
+            damage.harmed += u64::from(harm != Harm::OwnerDown);
+            damage.is_shared |= causes.len() > 1;
+            match harm {
+                Harm::Failed => damage.failed += 1,
+                Harm::WrongAddress | Harm::OwnerDown => damage.stale += 1,
+                // The wait belongs to the faults that caused the failures before it.
+                Harm::Slow if ends_failures => {}
+                Harm::Slow => damage.extend_to(lookup.ended),
+                Harm::ClientDown => unreachable!("missed lookups form no episodes"),
+            }
+        }
+        // A slow lookup is a complete episode. It is kept only to recognize a name that is always
+        // slow, without any fault.
+        if harm != Harm::Slow || causes.is_empty() {
+            let last = lookup.ended;
+            let episode =
+                Episode { harm, causes, last, other_name_resolved: None, fails_independently };
+            self.current.insert(pair, episode);
+        }
+    }
+
+    /// Returns the fault occurrences that are charged with `lookup`. `previous` has the causes of the
+    /// episode that the lookup continues, if any.
+    fn causes_of(
+        &mut self,
+        lookup: &Lookup,
+        harm: Harm,
+        previous: Option<Vec<usize>>,
+        faults: FaultView<'_>,
+    ) -> Vec<usize> {
+        if self.damage.is_empty() || previous.as_ref().is_some_and(Vec::is_empty) {
+            return Vec::new();
+        }
+        let (suspects, involvement) = self.suspects.of(lookup, harm, faults);
+        let takes_over = involvement == Some((Involvement::Direct, true));
+        let previous = match previous {
+            Some(causes) if !takes_over => return causes,
+            previous => previous.unwrap_or_default(),
+        };
+        for &index in &suspects {
+            self.damage[index].is_inferred |=
+                matches!(involvement, Some((Involvement::Indirect, _)));
+        }
+        for &replaced in previous.iter().filter(|index| !suspects.contains(index)) {
+            // The client never recovered in between, so it is unknown when each cause ceased.
+            for &index in suspects.iter().chain([&replaced]) {
+                self.damage[index].is_shared = true;
+            }
+            if harm.is_failure() {
+                self.damage[replaced].extend_to(lookup.started);
+            }
+        }
+        suspects
+    }
+
+    /// Charges a lookup that its client missed because it was down.
+    fn charge_missed(&mut self, lookup: &Lookup, faults: FaultView<'_>) {
+        let causes = self.suspects.of_missed(lookup, faults);
+        for &index in &causes {
+            self.damage[index].is_shared |= causes.len() > 1;
+            self.damage[index].missed += 1;
+        }
+    }
+}
+
+impl Damage {
+    /// Records that an episode of slow or failed lookups lasted until `until`.
+    fn extend_to(&mut self, until: SimTime) {
+        self.recovered = self.recovered.max(Some(until));
+    }
+}
