@@ -9,8 +9,8 @@ use winstorm_sim::World;
 #[derive(Clone)]
 pub(super) struct Histories {
     pub(super) hosts: HostHistory,
-    /// The history of each protocol in the order of the plugins, and then the private ledgers of the
-    /// invariants.
+    /// The history of each protocol in the order in which they answer questions, and then the
+    /// private ledgers of the invariants.
     pub(super) protocols: Vec<Box<dyn History>>,
     pub(super) invariants: InvariantLog,
     pub(super) deadlines: Deadlines,
@@ -21,7 +21,7 @@ impl Histories {
     /// Creates the histories of a run of `plan` that has not begun.
     pub(super) fn new(plan: &Arc<Plan>, detail: Detail) -> Histories {
         let (invariants, ledgers) = InvariantLog::new(plan);
-        let plugins = plan.plugins.iter();
+        let plugins = plan.plugins.in_order_of_answers().into_iter();
         let own = plugins.filter_map(|plugin| (plugin.instrumentation.history)(plan, detail));
         Histories {
             hosts: HostHistory::new(plan.hosts.len()),

@@ -43,19 +43,14 @@ impl Investigation {
     pub(super) fn new(plan: &Arc<Plan>, select: Option<LookupSelector>) -> Investigation {
         let mut investigators: Vec<Box<dyn Investigator>> = Vec::new();
         let mut histories = 0;
-        for plugin in plan.plugins.iter() {
+        for plugin in plan.plugins.in_order_of_answers() {
             investigators.extend((plugin.reporting.investigator)(plan));
-            if (plugin.instrumentation.history)(plan, winstorm_scenario::Detail::Metrics).is_some()
-            {
+            if (plugin.instrumentation.history)(plan, winstorm_scenario::Detail::Full).is_some() {
                 investigators.push(Box::new(HistoryAt(histories)));
                 histories += 1;
             }
         }
-        Investigation {
-            investigators: winstorm_base::sorted_by_key(investigators, |it| !it.is_asked_first()),
-            select,
-            ..Investigation::default()
-        }
+        Investigation { investigators, select, ..Investigation::default() }
     }
 
     pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, view: &View<'_>) {

@@ -54,10 +54,6 @@ struct Decision {
 }
 
 impl Investigator for History {
-    fn is_asked_first(&self) -> bool {
-        true
-    }
-
     fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, view: &View<'_>) {
         if let HostEventKind::Down(how) = kind {
             self.stopped.insert(host, (at, how.description()));

@@ -38,6 +38,8 @@ pub static EXTERNAL: Plugin = Plugin {
     keywords: Keywords { conditions: &[keywords::PROGRAM_LOGGED], ..Keywords::EMPTY },
     setup: Some(&setup::ProgramSetup),
     instrumentation: Instrumentation {
+        // The other histories would take a host with a program for one without a server.
+        answers_first: true,
         oracle: observers::oracle,
         collector: observers::collector,
         metrics: &[(Heading::NETWORK, observers::METRICS)],

@@ -14,6 +14,8 @@ pub struct HostHistory {
     unreachable: SortedMap<HostId, Vec<(SimTime, Option<SimTime>)>>,
     /// The latest loss of each host's disks.
     disk_losses: SortedMap<HostId, LostDisks>,
+    /// The latest stop of each host before its latest pause.
+    stops_before_pause: SortedMap<HostId, HostOutage>,
 }
 
 /// A period in which a host that had been up was stopped or paused.
@@ -57,6 +59,7 @@ impl HostHistory {
             hosts: vec![record; count],
             unreachable: SortedMap::new(),
             disk_losses: SortedMap::new(),
+            stops_before_pause: SortedMap::new(),
         }
     }
 
@@ -70,7 +73,12 @@ impl HostHistory {
                 record.outage_until = record.outage_until.min(at);
             }
             HostEventKind::Down(how) => self.begin_outage(host, at, Some(how)),
-            HostEventKind::Paused(true) => self.begin_outage(host, at, None),
+            HostEventKind::Paused(true) => {
+                if let Some(stop) = self.latest_stop(host) {
+                    self.stops_before_pause.insert(host, stop);
+                }
+                self.begin_outage(host, at, None);
+            }
             HostEventKind::Protocol(..) => {
                 if let Some(&Reachable(is_reachable)) = kind.protocol_event() {
                     self.set_reachable(host, at, is_reachable);
@@ -98,6 +106,12 @@ impl HostHistory {
         let record = &self.hosts[host.index()];
         let from = unless_never(record.outage_from)?;
         Some(HostOutage { from, until: unless_never(record.outage_until), stop: record.stop })
+    }
+
+    /// Like [`HostHistory::latest_outage`], but ignores pauses.
+    pub fn latest_stop(&self, host: HostId) -> Option<HostOutage> {
+        let latest = self.latest_outage(host).filter(|outage| outage.stop.is_some());
+        latest.or_else(|| self.stops_before_pause.get(&host).copied())
     }
 
     /// Returns the periods in which faults made the server `host`

@@ -55,6 +55,21 @@ impl InvariantSet {
     pub fn is_always_checked(&self) -> bool {
         matches!(self.checking, Checking::Always { .. })
     }
+
+    /// Returns `true` if an `invariants_hold` condition of `plan` requests any of the invariants.
+    pub fn is_requested_by(&self, plan: &Plan) -> bool {
+        requested_by(plan).iter().any(|invariant| self.invariants.contains(invariant))
+    }
+}
+
+fn requested_by(plan: &Plan) -> Vec<Invariant> {
+    let mut requested = Vec::new();
+    for expect in &plan.expects {
+        for RequestedInvariants(invariants) in expect.condition.facts.of() {
+            requested.extend_from_slice(invariants);
+        }
+    }
+    requested
 }
 
 /// The invariants that an `invariants_hold` condition needs to have checked during the run.
@@ -83,12 +98,7 @@ struct InvariantRecord {
 impl InvariantLog {
     /// Creates an empty log of the invariants that a run of `plan` checks, and their ledgers.
     pub fn new(plan: &Plan) -> (InvariantLog, Vec<Box<dyn History>>) {
-        let mut requested = Vec::new();
-        for expect in &plan.expects {
-            for RequestedInvariants(invariants) in expect.condition.facts.of() {
-                requested.extend_from_slice(invariants);
-            }
-        }
+        let requested = requested_by(plan);
         let (mut log, mut ledgers) = (InvariantLog::default(), Vec::new());
         for set in plan.plugins.invariant_sets() {
             let is_always_checked = set.is_always_checked() && (set.apply_to)(plan);

@@ -1,15 +1,4 @@
-//! The interface through which a protocol explains why something did not happen.
-//!
-//! A failed run is replayed up to the failure with an [`Investigator`] of each plugin attached.
-//! The failure is then put to them as a *question*, which is a value of any type. The investigator
-//! that knows the type follows the path by which the missing thing should have arrived. Where that
-//! path leaves its protocol, it asks a further question.
-//!
-//! The first question is the [`FailedLookup`](crate::FailedLookup) if a lookup violated the
-//! expectation. Otherwise, the questions are the condition's [`Facts`](crate::Facts), a
-//! [`FailedMetric`], a [`FailedInvariant`] or an [`UnexpectedEvent`]. For a metric of lookups, a
-//! representative lookup is also investigated. A lookup is always investigated at the simulated time
-//! at which it completes.
+//! An inquiry into a failure, and the questions that any protocol can ask or answer.
 
 use super::condition::View;
 use super::occurrence::Occurrence;
@@ -32,17 +21,23 @@ pub trait Investigator {
     /// later, and keep it as data rather than text.
     fn on_event(&mut self, _host_event: &HostEvent<'_>, _view: &View<'_>) {}
 
-    /// Returns `true` if questions go to this investigator before those of earlier plugins.
-    fn is_asked_first(&self) -> bool {
-        false
-    }
-
     /// Answers `question` by reporting to `inquiry`, or does nothing if the question has a type or
     /// subject that this protocol does not know.
     fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>);
 }
 
 /// An investigation in progress: the world at the time of the failure, and the findings so far.
+///
+/// A failed run is replayed up to the failure at [`Detail::Full`](crate::Detail::Full). The failure
+/// is then put to the [histories](crate::History::answer) as a *question*, which is a value of any
+/// type. The history that knows the type follows the path by which the missing thing should have
+/// arrived. Where that path leaves its protocol, it [asks](Inquiry::ask) a further question.
+///
+/// The first question is the [`FailedLookup`](crate::FailedLookup) if a lookup violated the
+/// expectation. Otherwise, the questions are the condition's [`Facts`](crate::Facts), a
+/// [`FailedMetric`], a [`FailedInvariant`] or an [`UnexpectedEvent`]. For a metric of lookups, a
+/// representative lookup is also investigated. A lookup is always investigated at the simulated time
+/// at which it completes.
 pub struct Inquiry<'a> {
     /// The state of the run at the time of the failure.
     pub view: View<'a>,

@@ -121,6 +121,9 @@ impl Keywords {
 pub struct Instrumentation {
     /// Creates the protocol's history, or returns `None` if the plan does not use the protocol.
     pub history: fn(&Arc<Plan>, Detail) -> Option<Box<dyn History>>,
+    /// Whether questions go to this plugin's history before the others, which are asked in the
+    /// order of the plugins. A plugin that replaces the services of other plugins needs this.
+    pub answers_first: bool,
     /// Creates the oracle, or returns `None` if the plan needs none.
     pub oracle: fn(&Arc<Plan>) -> Option<Box<dyn Oracle>>,
     /// Creates the metric collector, or returns `None` if the plan has nothing to measure.
@@ -139,6 +142,7 @@ impl Instrumentation {
     /// Instrumentation that observes nothing, for use with struct update syntax.
     pub const EMPTY: Instrumentation = Instrumentation {
         history: |_, _| None,
+        answers_first: false,
         oracle: |_| None,
         collector: |_| None,
         metrics: &[],

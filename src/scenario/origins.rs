@@ -4,11 +4,12 @@ use crate::defaults::DEPENDS_ON_PROFILE;
 use crate::document::write_value;
 use crate::grammar::{Key, Kind, Vocabulary};
 use crate::language::SCENARIO;
-use crate::metrics::{BlamedSetting, Origin};
+use crate::metrics::{BlamedSetting, CauseKind, Origin};
 use crate::source_paths::{keys_of, path_of};
 use crate::{Inquiry, Plan, View};
 use winstorm_base::SortedSet;
 use winstorm_registry::Registry;
+use winstorm_sim::HostId;
 
 impl Inquiry<'_> {
     /// Describes the setting at `path`, whose value in effect is `value`. The origin is the place
@@ -27,6 +28,27 @@ impl Inquiry<'_> {
     pub fn setting_in_file(&self, path: String) -> BlamedSetting {
         let value = self.view.plan.source.get(&path).map(write_value);
         self.setting(path, value, Origin::Default)
+    }
+
+    /// Returns `true` if the scenario or an override sets the key at `path`.
+    pub fn is_set(&self, path: &str) -> bool {
+        self.view.plan.source.get(path).is_some()
+    }
+
+    /// Records that the path stops at `host` because of the setting at `path`. `remedy` is a value
+    /// in scenario syntax that may fix the failure.
+    pub fn blame(
+        &mut self,
+        host: HostId,
+        code: &'static str,
+        summary: String,
+        path: String,
+        remedy: Option<String>,
+    ) {
+        let fix = remedy.map(|value| vec![format!("{path}={value}")]);
+        let setting = self.setting_in_file(path);
+        let cause = self.stopped(host, CauseKind::Setting, code, summary);
+        cause.blame(setting).candidates.extend(fix);
     }
 }
 

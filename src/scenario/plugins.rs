@@ -62,6 +62,11 @@ impl Plugins {
         self.iter().flat_map(|plugin| plugin.instrumentation.invariant_sets)
     }
 
+    /// Returns the plugins in the order in which their histories are asked to explain a failure.
+    pub fn in_order_of_answers(&self) -> Vec<&'static Plugin> {
+        winstorm_base::sorted_by_key(self.iter(), |plugin| !plugin.instrumentation.answers_first)
+    }
+
     /// Iterates over the [`Setup`] hooks of the plugins that have any.
     pub fn setups(&self) -> impl Iterator<Item = &'static dyn Setup> + use<> {
         self.iter().filter_map(|plugin| plugin.setup)

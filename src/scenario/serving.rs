@@ -29,6 +29,12 @@ pub struct Isolated(pub bool);
 
 impl ProtocolEvent for Isolated {}
 
+/// The event emitted when a host's clock has jumped or has changed its drift.
+#[derive(Copy, Clone, Debug)]
+pub struct ClockChanged;
+
+impl ProtocolEvent for ClockChanged {}
+
 /// The event emitted when a service hangs (`true`) or responds again (`false`).
 #[derive(Copy, Clone, Debug)]
 pub struct Hung(pub bool);

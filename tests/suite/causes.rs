@@ -1,5 +1,5 @@
 //! Tests the protocol-neutral part of `why`: the built-in investigator, the search for a fix, and
-//! the presentation of causes. A stub stands in for the investigators of the protocols.
+//! the presentation of causes. A stub stands in for the histories of the protocols.
 
 use crate::lab;
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
@@ -8,8 +8,9 @@ use crate::support::runs::{run_default, try_load};
 use serde_json::Value;
 use std::any::Any;
 use std::sync::Arc;
-use winstorm::diagnosis::{FailedLookup, Findings, Inquiry, Investigator, Unreachable};
-use winstorm::plugin::{Plugin, Port, Reporting};
+use winstorm::diagnosis::{FailedLookup, Findings, Inquiry, Unreachable};
+use winstorm::plugin::{Detail, History, Instrumentation, Plugin, Port, Recording};
+use winstorm::sim::HostEvent;
 use winstorm_explore::{Diagnosis, Investigation, RunOptions, explain_impact};
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::{Plan, Plugins};
@@ -35,9 +36,12 @@ expect = [{ always = "runs", service_runs = { on = "app", service = "Orders" }, 
 "#;
 
 /// Answers a failed lookup by asking why the client cannot reach 10.1.0.5.
+#[derive(Clone)]
 struct AsksTheNetwork;
 
-impl Investigator for AsksTheNetwork {
+impl History for AsksTheNetwork {
+    fn record(&mut self, _: &HostEvent<'_>, _: &mut Recording<'_>) {}
+
     fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
         if let Some(&FailedLookup { client: from, started: since, .. }) = question.downcast_ref() {
             let (to, port) = ([10, 1, 0, 5].into(), Port::Udp(137));
@@ -47,7 +51,10 @@ impl Investigator for AsksTheNetwork {
 }
 
 static STUB: Plugin = Plugin {
-    reporting: Reporting { investigator: |_| Some(Box::new(AsksTheNetwork)), ..Reporting::EMPTY },
+    instrumentation: Instrumentation {
+        history: |_, detail| (detail == Detail::Full).then(|| Box::new(AsksTheNetwork) as _),
+        ..Instrumentation::EMPTY
+    },
     ..Plugin::named("stub")
 };
 

@@ -1,27 +1,25 @@
 //! Explains why a registry value has other data than expected.
 //!
-//! This investigator knows what wrote each value. It leaves the movement of keys between hosts to
+//! This history knows what wrote each value. It leaves the movement of keys between hosts to
 //! the plugin that moves them.
 
 use super::conditions::{RegistryCheck, ValueTest, runs};
 use super::questions::{MissingValue, UnreplicatedValue, VacantRole};
 use crate::metrics::CauseKind::{Event, Setting, Timer};
 use crate::{
-    Edits, HostTarget, HostUnavailable, Inquiry, Investigator, Plan, Selection, StepPlan, View,
-    data_of,
+    Detail, Edits, History, HostOutage, HostTarget, HostUnavailable, Inquiry, Plan, Recording,
+    Selection, StepPlan, data_of,
 };
 use std::any::Any;
 use std::sync::Arc;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::SimTime;
 use winstorm_registry::names_equal;
-use winstorm_sim::{Host, HostEvent, HostEventKind, HostId, StopKind};
+use winstorm_sim::{Host, HostEvent, HostEventKind, HostId};
 
-#[derive(Default)]
-struct RegistryInvestigator {
+#[derive(Clone, Default)]
+struct RegistryHistory {
     /// The values that conditions check or services need, each with its changes in order.
     values: Vec<(ValueTest, Vec<Change>)>,
-    /// The most recent stop of each host that has a registry.
-    stops: SortedMap<HostId, (SimTime, StopKind)>,
 }
 
 /// A change in whether a host's registry passes a [`ValueTest`].
@@ -47,37 +45,38 @@ enum Writer {
     Other,
 }
 
-pub(super) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
+/// Creates the history of the registry values, which serves only to explain failures.
+pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn History>> {
+    if detail != Detail::Full {
+        return None;
+    }
     let checks = plan.expects.iter().flat_map(|expect| expect.condition.facts.of());
     let checked = checks.map(|RegistryCheck(_, test)| test.clone());
     let programs = plan.by_group().flat_map(|(host, _)| &plan.group_of(host).programs);
-    let mut investigator = RegistryInvestigator::default();
+    let mut history = RegistryHistory::default();
     for test in checked.chain(programs.flat_map(ValueTest::needed_by)) {
-        if investigator.values.iter().all(|(known, _)| *known != test) {
-            investigator.values.push((test, Vec::new()));
+        if history.values.iter().all(|(known, _)| *known != test) {
+            history.values.push((test, Vec::new()));
         }
     }
-    Some(Box::new(investigator))
+    Some(Box::new(history))
 }
 
-impl Investigator for RegistryInvestigator {
-    fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, view: &View<'_>) {
-        let Some(system) = view.world.host(host).system() else { return };
-        match kind {
-            HostEventKind::Down(how) => _ = self.stops.insert(host, (at, how)),
-            HostEventKind::Up | HostEventKind::Registry => {
-                for (test, changes) in &mut self.values {
-                    let holds = test.holds(system.registry());
-                    let writer = match changes.iter().rfind(|it| it.host == host) {
-                        None => Writer::Setup,
-                        Some(last) if last.holds == holds => continue,
-                        Some(_) if matches!(kind, HostEventKind::Up) => Writer::Boot,
-                        Some(_) => writer_of(test, host, at, view),
-                    };
-                    changes.push(Change { at, host, holds, writer });
-                }
-            }
-            _ => {}
+impl History for RegistryHistory {
+    fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, run: &mut Recording<'_>) {
+        if !matches!(kind, HostEventKind::Up | HostEventKind::Registry) {
+            return;
+        }
+        let Some(system) = run.world.host(host).system() else { return };
+        for (test, changes) in &mut self.values {
+            let holds = test.holds(system.registry());
+            let writer = match changes.iter().rfind(|change| change.host == host) {
+                None => Writer::Setup,
+                Some(last) if last.holds == holds => continue,
+                Some(_) if matches!(kind, HostEventKind::Up) => Writer::Boot,
+                Some(_) => writer_of(test, host, run),
+            };
+            changes.push(Change { at, host, holds, writer });
         }
     }
 
@@ -94,7 +93,7 @@ impl Investigator for RegistryInvestigator {
     }
 }
 
-impl RegistryInvestigator {
+impl RegistryHistory {
     /// Explains why the result of `test` on `host` is not `wanted`.
     fn wrong_value(&self, host: HostId, test: &ValueTest, wanted: bool, inquiry: &mut Inquiry) {
         let (plan, name, what) = (inquiry.view.plan, inquiry.name(host), test.subject());
@@ -150,7 +149,8 @@ impl RegistryInvestigator {
         }
         if last.writer == Writer::Boot
             && source.host == host
-            && let Some(&(stopped, how)) = self.stops.get(&host)
+            && let Some(HostOutage { from: stopped, stop: Some(how), .. }) =
+                inquiry.view.hosts.latest_stop(host)
         {
             let does = how.description();
             let summary = format!(
@@ -253,13 +253,13 @@ fn edits(step: &StepPlan, host: HostId) -> bool {
     step.action.facts.of().any(|Edits(target, _)| target.hosts.contains(&host))
 }
 
-/// Determines what changed the value of `test` on `host` at the current time `at`.
-fn writer_of(test: &ValueTest, host: HostId, at: SimTime, view: &View<'_>) -> Writer {
-    let step = view.plan.steps.iter().position(|step| step.at == at && edits(step, host));
-    let program = view.plan.group_of(host).programs.iter().position(|program| {
+/// Determines what changed the value of `test` on `host` at the current time.
+fn writer_of(test: &ValueTest, host: HostId, run: &Recording<'_>) -> Writer {
+    let step = run.plan.steps.iter().position(|step| step.at == run.now && edits(step, host));
+    let program = run.plan.group_of(host).programs.iter().position(|program| {
         let mut writes = program.writes.iter().filter(|_| program.hive.is_none());
         writes.any(|write| write.key.is_within(&test.key))
-            && runs(view.world.host(host), &program.name)
+            && runs(run.world.host(host), &program.name)
     });
     step.map(Writer::Step).or(program.map(Writer::Program)).unwrap_or(Writer::Other)
 }

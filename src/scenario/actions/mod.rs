@@ -13,7 +13,7 @@ pub(crate) use investigator::running_offender;
 pub(crate) use questions::MissingValue;
 pub use questions::{FailedService, UnreplicatedValue, UnstartedService, VacantRole};
 
-use crate::{Keywords, Plugin, Reporting};
+use crate::{Instrumentation, Keywords, Plugin, Reporting};
 
 /// The plugin for the faults, steps, workloads and conditions of hosts and the network.
 pub static COMMON: Plugin = Plugin {
@@ -44,6 +44,6 @@ pub static REGISTRIES: Plugin = Plugin {
         conditions: conditions::REGISTRY_CONDITIONS,
         ..Keywords::EMPTY
     },
-    reporting: Reporting { investigator: investigator::investigator, ..Reporting::EMPTY },
+    instrumentation: Instrumentation { history: investigator::history, ..Instrumentation::EMPTY },
     ..Plugin::named("registry")
 };

@@ -1,6 +1,8 @@
 //! The `clock_drift` fault: a clock runs fast or slow.
 
 use super::*;
+use crate::serving::ClockChanged;
+use winstorm_base::Scheduler;
 
 pub(super) const CLOCK_DRIFT: Keyword<Fault> = table_keyword(
     key("clock_drift", Table(&DRIFT), "Makes the clocks and timers of hosts run fast or slow."),
@@ -20,6 +22,7 @@ pub(super) const CLOCK_DRIFT: Keyword<Fault> = table_keyword(
         let description = format!("the clock of {who} drifts by {}", amounts::ppm(low));
         Some(Fault::for_each_host(hosts?, description, move |host, begins, context| {
             context.world.clock_drift(host, if begins { low } else { -low }, context.sched);
+            context.world.events.emit(context.sched.now(), host, ClockChanged);
         }))
     },
 );

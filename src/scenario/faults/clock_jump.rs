@@ -2,6 +2,8 @@
 //! jump is reversed at its end.
 
 use super::*;
+use crate::serving::ClockChanged;
+use winstorm_base::Scheduler;
 
 pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
     key("clock_jump", Table(&JUMP), "Sets the clocks of hosts forward or back."),
@@ -14,6 +16,7 @@ pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
         let description = format!("the clock of {who} jumps by {}", amounts::signed(by));
         let fault = Fault::for_each_host(hosts?, description, move |host, begins, context| {
             context.world.clock_jump(host, if begins { by } else { -by }, context.sched);
+            context.world.events.emit(context.sched.now(), host, ClockChanged);
         });
         Some(fault.instantaneous())
     },
