@@ -15,12 +15,12 @@ use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{PacketHeader, SubnetId};
 use winstorm_sim::{
-    Host, HostContext, HostEventKind, HostId, HostState, Received, Service, StopKind, Subscription,
-    World,
+    Host, HostContext, HostEventKind, HostId, HostState, ProtocolEvent, Received, Service,
+    StopKind, Subscription, World,
 };
 use winstorm_wire::name_notices::NetworkSettings;
 
-/// An event that a DHCP client emits to collectors.
+/// An event that a DHCP client emits for the history of the run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum ClientProtocolEvent {
     /// The client has started and has no address yet.
@@ -37,6 +37,8 @@ pub(super) enum ClientProtocolEvent {
     /// No server responded.
     NoServer,
 }
+
+impl ProtocolEvent for ClientProtocolEvent {}
 
 /// Returns a service definition that installs a DHCP client on a host ("Obtain an IP address
 /// automatically"). `injected_bugs` lists the bugs to inject into the client.

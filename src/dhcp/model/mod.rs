@@ -4,8 +4,9 @@
 mod addressing;
 mod checks;
 mod client;
+mod descriptions;
 mod events;
-mod formatter;
+mod history;
 mod invariants;
 mod investigator;
 mod keywords;
@@ -31,7 +32,7 @@ pub static DHCP: Plugin = Plugin {
     setup: Some(&checks::DhcpSetup),
     checks: &[checks::check],
     instrumentation: Instrumentation {
-        collector: metrics::collector,
+        history: history::history,
         metrics: &[(Heading::NAMES, metrics::METRICS)],
         invariant_sets: invariants::INVARIANT_SETS,
         state_machines: &[&crate::client::coverage::CLIENT, &crate::server::coverage::SERVER],
@@ -40,8 +41,6 @@ pub static DHCP: Plugin = Plugin {
     reporting: Reporting {
         ranks: &[("dhcp.", Rank::First(25))],
         events: events::all,
-        formatter: formatter::formatter,
-        investigator: investigator::investigator,
         packet: packets::packet,
         packet_fields: packets::fields,
         message_kinds: packets::KINDS,

@@ -77,6 +77,8 @@ pub(super) struct ServerStartFailed;
 pub(super) struct LeasesRead;
 
 impl ProtocolEvent for LeasesRead {}
+impl ProtocolEvent for ServerEvent {}
+impl ProtocolEvent for ServerStartFailed {}
 
 #[derive(Debug)]
 pub(super) struct ServerService {

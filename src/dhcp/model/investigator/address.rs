@@ -1,9 +1,10 @@
 //! Follows a client's request through a relay agent to a scope, and explains where it stopped.
 
-use super::case::{Case, Conflict, Refused, Scope, Wait};
+use super::case::{Case, Scope};
 use crate::model::addressing::host_of;
 use crate::model::checks::{RelayFact, facts};
 use crate::model::client::lease_of;
+use crate::model::history::{Conflict, Refused, Wait};
 use crate::model::relay;
 use crate::model::server::server_of;
 use crate::{LossReason, Refusal, SERVER_PORT, ScopeSubnet};
@@ -28,9 +29,9 @@ const SUGGESTED_MAX: usize = 1000;
 impl Case<'_, '_> {
     /// Explains why a client had no address during `wait`.
     pub(super) fn explain_wait(&mut self, wait: &Wait) {
-        let (client, who) = (wait.client, self.name(wait.client));
+        let (client, who) = (wait.client, self.inquiry.name(wait.client));
         let subnet = &self.plan.subnets[wait.subnet.index()];
-        let (host, is_over) = (self.world.host(client), wait.until <= self.inquiry.at);
+        let (host, is_over) = (self.world.host(client), wait.until.is_some());
         if let Some(lease) =
             lease_of(host).filter(|it| !is_over && !subnet.prefix.contains(it.address))
         {
@@ -41,7 +42,7 @@ impl Case<'_, '_> {
                 lease.address,
                 self.plan.group_of(client).profile
             );
-            return self.blame(
+            return self.inquiry.blame(
                 client,
                 "dhcp.move-unnoticed",
                 summary,
@@ -51,11 +52,15 @@ impl Case<'_, '_> {
         }
         // A lost address explains the wait until the client has tried in vain to get another.
         match wait.loss.filter(|_| wait.gave_up.is_none()) {
-            Some((address, LossReason::InUse)) if self.history.conflicts.contains_key(&address) => {
-                return self.conflict(&self.history.conflicts[&address]);
+            Some((address, LossReason::InUse))
+                if self.history.servers.conflicts.contains_key(&address) =>
+            {
+                return self.conflict(&self.history.servers.conflicts[&address]);
             }
-            Some((_, LossReason::Refused)) if self.history.refusals.contains_key(&client) => {
-                return self.refused(&self.history.refusals[&client]);
+            Some((_, LossReason::Refused))
+                if self.history.servers.refusals.contains_key(&client) =>
+            {
+                return self.refused(&self.history.servers.refusals[&client]);
             }
             _ => {}
         }
@@ -120,8 +125,11 @@ impl Case<'_, '_> {
     }
 
     fn no_scope(&mut self, wait: &Wait) {
-        let (who, subnet, servers) =
-            (self.name(wait.client), &self.plan.subnets[wait.subnet.index()], self.servers());
+        let (who, subnet, servers) = (
+            self.inquiry.name(wait.client),
+            &self.plan.subnets[wait.subnet.index()],
+            self.servers(),
+        );
         let relayed = Vec::from_iter(self.relays(wait.subnet).into_iter().flat_map(|it| it.1));
         let is_asked = |it: &&HostId| {
             self.is_on(**it, wait.subnet)
@@ -130,7 +138,7 @@ impl Case<'_, '_> {
         let Some(&server) = servers.iter().find(is_asked).or(servers.first()) else {
             let summary =
                 format!("{who} gets its address from DHCP, but no host is a DHCP server.");
-            return self.blame(
+            return self.inquiry.blame(
                 wait.client,
                 "dhcp.no-server",
                 summary,
@@ -140,7 +148,7 @@ impl Case<'_, '_> {
         };
         let summary = format!(
             "{} has no scope for the subnet {} ({}), where {who} asks for an address.",
-            self.name(server),
+            self.inquiry.name(server),
             subnet.name,
             subnet.prefix
         );
@@ -152,14 +160,17 @@ impl Case<'_, '_> {
                 format!("{{ subnet = {}, range = \"{first}..{last}\" }}", quoted(&subnet.name)),
             )
         });
-        self.blame(server, "dhcp.no-scope", summary, path, scope);
+        self.inquiry.blame(server, "dhcp.no-scope", summary, path, scope);
     }
 
     /// Reports why the client got no lease from `scope`. Returns `false` if there is no reason.
     fn stopped_before(&mut self, scope: Scope<'_>, wait: &Wait) -> bool {
         let (client, server) = (wait.client, scope.server);
-        let (who, whom, subnet) =
-            (self.name(client), self.name(server), &self.plan.subnets[wait.subnet.index()].name);
+        let (who, whom, subnet) = (
+            self.inquiry.name(client),
+            self.inquiry.name(server),
+            &self.plan.subnets[wait.subnet.index()].name,
+        );
         let (relays, addresses) = (self.relays(wait.subnet), self.addresses_of(server));
         let routers = || {
             self.plan
@@ -177,7 +188,7 @@ impl Case<'_, '_> {
         } else {
             whom.into()
         });
-        let last = wait.until.min(self.inquiry.at);
+        let last = wait.until.unwrap_or(self.inquiry.at);
         let is_recent = |&(first, latest): &(SimTime, SimTime)| {
             first <= last
                 && latest >= wait.since
@@ -188,7 +199,7 @@ impl Case<'_, '_> {
                 "The scope of {whom} for the subnet {subnet} is not active, so it leases no \
                  address to {who}."
             );
-            self.blame(
+            self.inquiry.blame(
                 server,
                 "dhcp.scope-inactive",
                 summary,
@@ -200,7 +211,7 @@ impl Case<'_, '_> {
                 "{whom} also runs a relay agent, which takes UDP port 67, so its DHCP server \
                  receives no requests."
             );
-            self.blame(
+            self.inquiry.blame(
                 server,
                 "dhcp.relay-takes-port",
                 summary,
@@ -214,19 +225,24 @@ impl Case<'_, '_> {
             let summary = format!(
                 "{} relays the requests from {subnet} to {all} but not to {whom}, which has the \
                  scope for that subnet.",
-                self.name(*agent)
+                self.inquiry.name(*agent)
             );
             let path = self.path(*agent, "dhcp_relay");
             let wanted = self.appended(&path, target);
-            self.blame(*agent, "dhcp.relay-to-other-server", summary, path, Some(wanted));
+            self.inquiry.blame(*agent, "dhcp.relay-to-other-server", summary, path, Some(wanted));
         } else if let Some(router) = routers().next().filter(|_| !is_direct && relay.is_none()) {
             let summary = format!(
                 "The subnet {subnet} has no DHCP relay agent, so the broadcasts of {who} end at \
                  the router and never reach {whom}."
             );
             let path = format!("router.{}.dhcp_relay", quoted_key(&router.name));
-            self.blame(client, "dhcp.no-relay", summary, path, Some(format!("[{target}]")));
-        } else if self.history.exhausted.get(&(server, scope.config.subnet)).is_some_and(is_recent)
+            self.inquiry.blame(client, "dhcp.no-relay", summary, path, Some(format!("[{target}]")));
+        } else if self
+            .history
+            .servers
+            .exhausted
+            .get(&(server, scope.config.subnet))
+            .is_some_and(is_recent)
         {
             self.exhausted(server, scope.config.subnet);
         } else {
@@ -243,7 +259,7 @@ impl Case<'_, '_> {
         wait: &Wait,
         relay: Option<(HostId, Ipv4Addr)>,
     ) -> bool {
-        let (client, server, who) = (wait.client, scope.server, self.name(wait.client));
+        let (client, server, who) = (wait.client, scope.server, self.inquiry.name(wait.client));
         let has_expired = matches!(wait.loss, Some((_, LossReason::Expired)));
         let (since, until) = match wait.gave_up {
             Some(at) => (SimTime(at.0.saturating_sub(ATTEMPT.0)), at),
@@ -252,7 +268,7 @@ impl Case<'_, '_> {
                 let eighth = scope.config.lease.unwrap_or_default() / 8;
                 (SimTime(wait.since.0.saturating_sub(eighth.0)), wait.since)
             }
-            None => (wait.since, wait.until.min(self.inquiry.at)),
+            None => (wait.since, wait.until.unwrap_or(self.inquiry.at)),
         };
         let context = match has_expired {
             true => format!(
@@ -266,7 +282,7 @@ impl Case<'_, '_> {
         let packets =
             |from, to| Unreachable { from, to, port: Port::Udp(SERVER_PORT), since, until };
         let (unicast, broadcast) = (packets(from, to), packets(client, Ipv4Addr::BROADCAST));
-        let (is_waiting, unavailable) = (wait.until == SimTime::MAX, HostUnavailable(server));
+        let (is_waiting, unavailable) = (wait.until.is_none(), HostUnavailable(server));
         let crashes = [(server, SERVICE), (from, relay::SERVICE)];
         let [service, agent] =
             crashes.map(|(host, name)| CrashedService::new(host, name, (since, until)));
@@ -286,8 +302,10 @@ impl Case<'_, '_> {
         }
         let is_stopped = is_waiting && !self.is_running(server);
         if is_stopped {
-            let summary =
-                format!("{context} The DHCP service on {} is not running.", self.name(server));
+            let summary = format!(
+                "{context} The DHCP service on {} is not running.",
+                self.inquiry.name(server)
+            );
             let cause =
                 self.inquiry.stopped(server, CauseKind::Event, "dhcp.service-stopped", summary);
             cause.settings.extend(lease);
@@ -296,7 +314,7 @@ impl Case<'_, '_> {
             self.inquiry.passed(
                 server,
                 "dhcp.scope-active",
-                format!("{} has an active scope for {who}", self.name(server)),
+                format!("{} has an active scope for {who}", self.inquiry.name(server)),
             );
         }
         is_stopped
@@ -313,7 +331,7 @@ impl Case<'_, '_> {
                 _ if !subnet.contains(address) || is_reserved(address) => {}
                 None => bad += 1,
                 Some(holder) if self.world.host(holder).address() == address => {
-                    users.push(self.name(holder))
+                    users.push(self.inquiry.name(holder))
                 }
                 Some(_) => absent += 1,
             }
@@ -336,7 +354,7 @@ impl Case<'_, '_> {
         );
         let summary = format!(
             "The scope {subnet} on {} ran out of addresses: its range has {}{}.",
-            self.name(server),
+            self.inquiry.name(server),
             pluralize(config.range.len().into(), "address"),
             uses.concat()
         );
@@ -348,7 +366,7 @@ impl Case<'_, '_> {
         let [range, exclude] = ["range", "exclude"].map(|key| self.path(server, &scope.key(key)));
         // Shorten the largest exclusion by one address for each client that is waiting.
         let waiting =
-            self.history.waiting.values().filter(|it| {
+            self.history.clients.waiting.values().filter(|it| {
                 subnet.contains(self.plan.subnets[it.subnet.index()].prefix.network())
             });
         let needed = waiting.count().max(1) as u32;
@@ -374,7 +392,8 @@ impl Case<'_, '_> {
 
     pub(super) fn conflict(&mut self, &Conflict { server, address, user, lessor }: &Conflict) {
         let scope = self.scope(server, address).expect("the server has offered the address");
-        let (whom, user) = (self.name(server), user.map_or("a router", |it| self.name(it)));
+        let (whom, user) =
+            (self.inquiry.name(server), user.map_or("a router", |it| self.inquiry.name(it)));
         let path = self.path(server, &scope.key("exclude"));
         let other = lessor.and_then(|lessor| {
             self.scopes(address)
@@ -388,7 +407,7 @@ impl Case<'_, '_> {
                     "{whom} offered {address}, although {user} still had a lease of it that the \
                      server had lost."
                 );
-                self.blame(
+                self.inquiry.blame(
                     server,
                     "dhcp.lease-forgotten",
                     summary,
@@ -413,7 +432,13 @@ impl Case<'_, '_> {
                     &path,
                     Vec::from_iter(all.iter().map(|it| format!("\"{it}\""))).join(", "),
                 );
-                self.blame(server, "dhcp.static-address-in-range", summary, path, Some(wanted));
+                self.inquiry.blame(
+                    server,
+                    "dhcp.static-address-in-range",
+                    summary,
+                    path,
+                    Some(wanted),
+                );
             }
         }
     }
@@ -423,16 +448,16 @@ impl Case<'_, '_> {
         let summary = format!(
             "The ranges of {} ({}) and {} ({}) overlap, and the servers do not share their \
              leases, so both leased {address}.",
-            self.name(one.server),
+            self.inquiry.name(one.server),
             one.config.range,
-            self.name(other.server),
+            self.inquiry.name(other.server),
             other.config.range
         );
         let subnet = self.world.net.subnet_of(address);
         let free = subnet
             .and_then(|it| self.free_range(it, one.config.range.last.max(other.config.range.last)));
         let wanted = free.map(|(first, last)| format!("{first}..{last}"));
-        self.blame(
+        self.inquiry.blame(
             one.server,
             "dhcp.scopes-overlap",
             summary,
@@ -443,7 +468,11 @@ impl Case<'_, '_> {
 
     /// Explains a DHCPNAK.
     pub(super) fn refused(&mut self, &Refused { server, client, address, reason }: &Refused) {
-        let refusal = format!("{} refused {address} to {}", self.name(server), self.name(client));
+        let refusal = format!(
+            "{} refused {address} to {}",
+            self.inquiry.name(server),
+            self.inquiry.name(client)
+        );
         let own = self.scope(server, address);
         let other = self
             .scopes(address)
@@ -452,7 +481,7 @@ impl Case<'_, '_> {
         let (code, why) = match (reason, own, other) {
             (Refusal::NotGivenOut, Some(own), _) if !own.config.is_active => {
                 let summary = format!("{refusal}, because its scope is not active.");
-                return self.blame(
+                return self.inquiry.blame(
                     server,
                     "dhcp.scope-inactive",
                     summary,
@@ -467,9 +496,9 @@ impl Case<'_, '_> {
                 let summary = format!(
                     "{refusal}, because the address is outside its range; it belongs to {}, \
                      which serves the same subnet.",
-                    self.name(other.server)
+                    self.inquiry.name(other.server)
                 );
-                return self.blame(
+                return self.inquiry.blame(
                     server,
                     "dhcp.refused-by-other-server",
                     summary,
@@ -484,8 +513,8 @@ impl Case<'_, '_> {
                 ("dhcp.refused-outside-range", "the server does not lease that address".into())
             }
             (Refusal::Taken, ..) => {
-                let user =
-                    host_at(address, self.world).map_or("another client", |it| self.name(it));
+                let user = host_at(address, self.world)
+                    .map_or("another client", |it| self.inquiry.name(it));
                 (
                     "dhcp.refused-address-taken",
                     format!("the address is leased to or reserved for {user}"),

@@ -43,7 +43,8 @@ impl Case<'_, '_> {
         let Some((&scope, (_, key, meaning))) = scopes.iter().find(is_lessor).zip(known) else {
             return;
         };
-        let (server, who, whom) = (scope.server, self.name(host), self.name(scope.server));
+        let (server, who, whom) =
+            (scope.server, self.inquiry.name(host), self.inquiry.name(scope.server));
         let (held, offered) = (self.leased_value(lease, option), self.offered_value(scope, option));
         let describe = |value: &Option<String>| value.clone().unwrap_or("empty".into());
         let what = format!("option {option} ({meaning})");
@@ -78,7 +79,7 @@ impl Case<'_, '_> {
                 "{whom} has {what}, but {who} ({}) does not request it.",
                 self.plan.group_of(host).profile
             );
-            return self.blame(
+            return self.inquiry.blame(
                 host,
                 "dhcp.option-not-requested",
                 summary,
@@ -88,7 +89,7 @@ impl Case<'_, '_> {
         }
         let [in_scope, in_server] =
             [scope.key(key), format!("dhcp_server.{key}")].map(|key| self.path(server, &key));
-        let is_set = |path: &str| self.plan.source.get(path).is_some();
+        let is_set = |path: &str| self.inquiry.is_set(path);
         let overrides = is_set(&in_scope) && is_set(&in_server);
         let rival = scopes.iter().filter(|it| it.server != server && it.config.is_active);
         let rival = rival
@@ -101,7 +102,7 @@ impl Case<'_, '_> {
                     "{who} took its lease from {whom}, where {what} is {}, and not from {}, \
                      where it is {value}.",
                     describe(&held),
-                    self.name(*other)
+                    self.inquiry.name(*other)
                 ),
             ),
             (None, None) => (
@@ -152,7 +153,7 @@ impl Case<'_, '_> {
         changed: SimTime,
         state: &str,
     ) {
-        let confirmed = self.history.confirmed.get(&host).copied().unwrap_or(SimTime::ZERO);
+        let confirmed = self.history.clients.confirmed.get(&host).copied().unwrap_or(SimTime::ZERO);
         let renewal = confirmed + SimDuration::from_secs(lease.renewal_secs.into());
         if confirmed >= changed {
             let summary = format!(

@@ -490,3 +490,43 @@ fn names_of_hosts_that_know_wins_by_their_lease_can_be_lost_too() {
     let lost = |more| figure(&run(&format!("{SITES}{LAPTOP}{more}")), "loss.lost_registrations");
     assert_eq!([lost(""), lost(wipe)], [0.0, 1.0]);
 }
+
+/// A client with a one-hour lease, whose server stops for good at 3 min.
+const ABANDONED: &str = r#"
+title = "a client's clock changes"
+duration = "8h"
+subnet.lan = "10.1.0.0/24"
+host.desk = { on = "lan", boot = "1min", dhcp = true }
+expect = [{ always = "invariants", invariants_hold = ["leased-only"] }]
+fault = [{ at = "3min", crash = "dhcp" }, FAULTS]
+[host.dhcp]
+on = "lan"
+dhcp_server = { lease = "1h", scopes = [{ subnet = "lan", range = "10.1.0.100..10.1.0.120" }] }
+"#;
+
+#[test]
+fn a_change_of_the_clock_neither_raises_a_false_alarm_nor_hides_an_expired_lease() {
+    let pause = r#"{ at = "6min", lasts = "1s", pause = "desk" }"#;
+    // Each case has the minute in which the host's timers reach the end of the lease.
+    for (change, minute) in [
+        (r#"at = "5min", clock_jump = { hosts = "desk", by = "+2h" }"#, 61),
+        (r#"at = "5min", clock_jump = { hosts = "desk", by = "-2h" }"#, 181),
+        (r#"at = "5min", lasts = "2min", clock_jump = { hosts = "desk", by = "+2h" }"#, 61),
+        // The client sets its timer while the clock is behind.
+        (r#"at = "20min", lasts = "20min", clock_jump = { hosts = "desk", by = "-2h" }"#, 181),
+        (r#"at = "7min", clock_drift = { hosts = "desk", by = "-100000ppm" }"#, 67),
+        (r#"at = "6min", clock_drift = { hosts = "desk", by = "+100000ppm" }"#, 56),
+        (r#"at = "50min", lasts = "20min", pause = "desk""#, 70),
+    ] {
+        let text = ABANDONED.replace("FAULTS", &format!("{{ {change} }}, {pause}"));
+        assert!(holds(&run(&text), "invariants"), "{change}");
+
+        let bug = r#"dhcp = { injected_bugs = ["keeps-expired-address"] }"#;
+        let result = run(&text.replace("dhcp = true", bug));
+        let failure = result.first_failure().expect(change);
+        let violation = failure.violation.as_ref().expect(change);
+        assert_eq!(violation.at.0 / 60_000_000_000, minute, "{change}");
+        assert_eq!(violation.objects, ["10.1.0.100"]);
+        assert_eq!(violation.hosts.len(), 1);
+    }
+}
