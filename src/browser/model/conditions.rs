@@ -3,11 +3,11 @@
 
 use super::descriptions::{describe_electorate, describe_role};
 use super::events::{BrowseRequestEvent, BrowserStatus, EventKind, event_of};
-use super::frames::CountedFrames;
-use super::invariants::{BrowserOracle, SeveralMasters};
-use super::metrics::BrowserCollector;
-use super::metrics::census::ElectorateState;
-use super::metrics::requests::ExpectedServers;
+use super::history::BrowserHistory;
+use super::history::census::ElectorateState;
+use super::history::frames::CountedFrames;
+use super::history::requests::ExpectedServers;
+use super::invariants::SeveralMasters;
 use super::plan::{BrowserPlanExt, BrowsingHosts, ElectorateFilter};
 use super::questions::BrowserCheck;
 use super::service::{browser_statuses, lists};
@@ -228,13 +228,14 @@ fn electorate_condition(
         filter: ElectorateFilter,
         view: &View<'a>,
     ) -> impl Iterator<Item = &'a ElectorateState> {
-        let all = view.seen::<BrowserCollector>().into_iter().flat_map(|it| &it.census.electorates);
+        let all =
+            view.history::<BrowserHistory>().into_iter().flat_map(|it| &it.census.electorates);
         all.filter(move |it| filter.matches(&it.electorate) && it.mastership.members > 0)
     }
     let is_leased = |it: &HostId| !allows_stranded && plan.hosts[it.index()].obtains_address;
     let leased = Arc::new(LeasedBrowsers::new(plan, plan.browsers().filter(is_leased), filter));
     let stranded = move |view: &View<'_>| {
-        leased.first_stranded(&view.seen::<BrowserCollector>()?.census, view.world)
+        leased.first_stranded(&view.history::<BrowserHistory>()?.census, view.world)
     };
     let same = stranded.clone();
     let now = move |view: &View<'_>| {
@@ -312,7 +313,7 @@ fn lists_complete(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condit
             let Some((host, _)) = browser else {
                 return Some("no host maintains a browse list".into());
             };
-            let name = view.seen::<BrowserCollector>()?.census.names[server].text();
+            let name = view.history::<BrowserHistory>()?.census.names[server].text();
             let who = view.plan.name_of(host);
             Some(format!("{who} does not list {name} ({} missing in total)", it.lists.missing()))
         },
@@ -371,7 +372,7 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     let check = BrowserCheck::Listed { entries: entries.clone(), at: at.clone(), is_in: wanted };
     let keepers = move |view: &View<'_>| {
         let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.resolve(&all, view.world));
-        let census = view.seen::<BrowserCollector>().map(|it| &it.census);
+        let census = view.history::<BrowserHistory>().map(|it| &it.census);
         hosts.retain(|&host| census.is_some_and(|it| it.serves_list(host)));
         hosts
     };
@@ -442,13 +443,14 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
     let check =
         BrowserCheck::Browsed { hosts: hosts.clone(), shows: names.clone(), succeeds: wanted };
     let mismatch = move |view: &View<'_>| {
-        let latest = view.seen::<BrowserCollector>()?.requests.latest.iter();
+        let latest = view.history::<BrowserHistory>()?.requests.latest.iter();
         let mut asked = latest.filter(|(host, _)| host.index_in(&all).is_some()).peekable();
         if asked.peek().is_none() {
             return Some("no host has requested a browse list yet".to_string());
         }
-        asked.find_map(|(&host, outcome)| {
-            let lacks = outcome.as_ref().map(|shown| names.iter().find(|it| !shown.contains(it)));
+        asked.find_map(|(&host, result)| {
+            let lacks =
+                result.shown.as_ref().map(|shown| names.iter().find(|it| !shown.contains(it)));
             let who = view.plan.name_of(host);
             (wanted != (lacks == Ok(None))).then(|| match lacks {
                 Ok(None) => format!("the result on {who} showed {what}"),
@@ -477,7 +479,8 @@ fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
     let reported = which.clone();
     let interval = IntervalCondition {
         evaluate: Box::new(move |view, within| {
-            let sent = view.seen::<BrowserOracle>().map_or(0, |it| it.sent.within(&which, within));
+            let sent =
+                view.history::<BrowserHistory>().map_or(0, |it| it.sent.within(&which, within));
             let frames = amounts::plural(sent, "frame");
             (range.holds(sent as u64), format!("{frames} from {} to {}", within.0, within.1))
         }),

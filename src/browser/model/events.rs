@@ -1,4 +1,4 @@
-//! Events that simulated browsers emit to collectors, oracles and the trace.
+//! Events that simulated browsers emit for the history of a run.
 
 use crate::fetch::{FetchFailure, FetchedList};
 use crate::wire::browse::FrameKind;
@@ -106,9 +106,3 @@ impl ProtocolEvent for ForeignRequest {}
 pub(super) struct SessionBytes(pub usize);
 
 impl ProtocolEvent for SessionBytes {}
-
-/// A browser invariant was violated.
-#[derive(Clone, Debug)]
-pub(super) struct InvariantViolated;
-
-impl ProtocolEvent for InvariantViolated {}

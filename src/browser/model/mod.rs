@@ -5,8 +5,7 @@ mod checks;
 mod conditions;
 mod descriptions;
 mod events;
-mod formatter;
-mod frames;
+mod history;
 mod invariants;
 mod investigator;
 mod keywords;
@@ -26,11 +25,10 @@ mod state;
 mod steps;
 mod stranded;
 mod targets;
+mod tracing;
 
-use plan::BrowserPlanExt;
-use winstorm_scenario::metrics::catalogue::InvariantGroup;
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{BuiltinInvariants, Instrumentation, Keywords, Plugin, Port, Reporting};
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
 /// The Computer Browser plugin.
 pub static BROWSERS: Plugin = Plugin {
@@ -54,21 +52,12 @@ pub static BROWSERS: Plugin = Plugin {
     setup: Some(&setup::BrowserSetup),
     checks: &[checks::check],
     instrumentation: Instrumentation {
-        oracle: invariants::oracle,
-        collector: metrics::collector,
+        history: history::history,
         metrics: &[
             (Heading::NAMES, metrics::requests::METRICS),
             (Heading::NAMES, metrics::METRICS),
         ],
-        builtin_invariants: Some(BuiltinInvariants {
-            group: InvariantGroup {
-                title: invariants::TITLE,
-                names: &invariants::NAMES,
-                invariants: &[],
-                violations: &metrics::VIOLATIONS,
-            },
-            apply_to: |plan| plan.browsers().next().is_some(),
-        }),
+        invariant_sets: &[invariants::SET],
         state_machines: &[&crate::endpoint::coverage::BROWSER],
         ..Instrumentation::EMPTY
     },
@@ -81,8 +70,6 @@ pub static BROWSERS: Plugin = Plugin {
         ],
         charts: &metrics::CHARTS,
         events: descriptions::events,
-        formatter: formatter::formatter,
-        investigator: investigator::investigator,
         packet: packets::packet,
         packet_fields: packets::fields,
         message_kinds: packets::KINDS,

@@ -65,6 +65,9 @@ pub(crate) trait BrowserPlanExt {
     /// Returns the name under which `host` appears in browse lists.
     fn listed_as(&self, host: HostId) -> NetbiosName;
 
+    /// Returns the host that appears in browse lists as `name`.
+    fn host_listed_as(&self, name: NetbiosName) -> Option<HostId>;
+
     /// Returns the name of the domain or workgroup of `host`.
     fn workgroup_of(&self, host: HostId) -> NetbiosName;
 
@@ -86,6 +89,10 @@ impl BrowserPlanExt for WorldPlan {
 
     fn listed_as(&self, host: HostId) -> NetbiosName {
         listed_name(&self.hosts[host.index()].computer, self.code_page)
+    }
+
+    fn host_listed_as(&self, name: NetbiosName) -> Option<HostId> {
+        self.browsers().find(|&host| self.listed_as(host).base() == name.base())
     }
 
     fn workgroup_of(&self, host: HostId) -> NetbiosName {

@@ -2,7 +2,7 @@
 //! workgroup has no other member. The census cannot count them, because their service has not
 //! started.
 
-use super::metrics::census::BrowserCensus;
+use super::history::census::BrowserCensus;
 use super::plan::{BrowserPlanExt, ElectorateFilter};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_scenario::Plan;

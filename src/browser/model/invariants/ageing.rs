@@ -5,12 +5,23 @@
 //! must stay for two periods and be gone after four. Entries fetched from other browsers are not
 //! checked.
 
-use super::violation::{Invariant, Violation};
+use super::note_violation;
 use crate::model::events::BrowserId;
+use crate::model::plan::BrowserPlanExt;
 use crate::model::service::list_as_master;
-use winstorm_base::{NameInterner, SimDuration, SimTime, SortedMap, earliest, sorted_by_key};
-use winstorm_sim::{HostId, World};
+use winstorm_base::{NameInterner, SimDuration, SimTime, SortedMap, sorted_by_key};
+use winstorm_scenario::{Invariant, Recording};
+use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
+
+pub(super) const SILENT_SERVERS_GO: Invariant = Invariant {
+    name: "silent-servers-go",
+    description: "a server that stops announcing itself is removed from the browse list",
+};
+pub(super) const ANNOUNCED_SERVERS_STAY: Invariant = Invariant {
+    name: "announced-servers-stay",
+    description: "a server stays in the browse list after a lost announcement",
+};
 
 const PERIODS_MIN: u64 = 2;
 const PERIODS_MAX: u64 = 4;
@@ -20,7 +31,7 @@ const PERIODS_MAX: u64 = 4;
 /// that nmbd needs to publish a change, which is several ten-second iterations of its main loop.
 const PERIOD_MIN: SimDuration = SimDuration::from_mins(1);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ListAges {
     /// The last announcements that each master has received.
     last_announced: SortedMap<BrowserId, Announcements>,
@@ -30,7 +41,7 @@ pub(super) struct ListAges {
 }
 
 /// The last announcement of each server.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Announcements {
     servers: NameInterner,
     /// The announcements, indexed by the server's number in `servers`.
@@ -53,16 +64,18 @@ impl Announcement {
 impl ListAges {
     pub(super) fn announced(
         &mut self,
-        at: SimTime,
         id: BrowserId,
         name: NetbiosName,
         period: SimDuration,
+        run: &mut Recording<'_>,
     ) {
         let Announcements { servers, last } = self.last_announced.entry(id).or_default();
         let number = servers.intern(name.as_bytes());
         last.resize(servers.names().len(), None);
-        last[number] = (period >= PERIOD_MIN).then_some(Announcement { received: at, period });
-        self.due = earliest(&[self.due, last[number].map(|it| it.gone_by())]);
+        last[number] = (period >= PERIOD_MIN).then_some(Announcement { received: run.now, period });
+        if let Some(announcement) = last[number] {
+            self.check_by(announcement.gone_by(), run);
+        }
     }
 
     /// Stops checking the announcements that `host` has received so far, because its role changed
@@ -71,50 +84,76 @@ impl ListAges {
         self.last_announced.extract_if((host, 0)..=(host, u8::MAX), |_, _| true).for_each(drop);
     }
 
-    pub(super) fn dropped(
-        &mut self,
-        at: SimTime,
-        id: BrowserId,
-        name: NetbiosName,
-        world: &World,
-    ) -> Option<Violation> {
-        let Announcements { servers, last } = self.last_announced.get_mut(&id)?;
-        let Announcement { received, period } = last[servers.find(name.as_bytes())?].take()?;
+    /// Checks that the browser `id` has not removed the server `name` from its list too early.
+    pub(super) fn dropped(&mut self, id: BrowserId, name: NetbiosName, run: &mut Recording<'_>) {
+        let Some(Announcement { received, period }) = self.take(id, name) else { return };
         // A master that is reset clears its list before it reports its new role.
-        (at < received + period * PERIODS_MIN && list_as_master(id, world).is_some()).then(|| {
-            let description = format!(
+        if list_as_master(id, run.world).is_none() {
+            return;
+        }
+        run.checked(SILENT_SERVERS_GO);
+        run.checked(ANNOUNCED_SERVERS_STAY);
+        if run.now < received + period * PERIODS_MIN {
+            let predicate = format!(
                 "removes {} from its browse list only {} after that server announced itself with \
                  a period of {period}",
                 name.text(),
-                at.since(received)
+                run.now.since(received)
             );
-            Invariant::AnnouncedServersStay.violated(at, HostId(id.0.0), description)
-        })
+            let server = run.plan.host_listed_as(name);
+            let violation = note_violation(ANNOUNCED_SERVERS_STAY, id.0, predicate, run);
+            run.violated(violation.with_hosts(server).with_object(name.text()).since(received));
+        }
     }
 
-    pub(super) fn evaluate(&mut self, now: SimTime, world: &World, found: &mut Vec<Violation>) {
-        if self.due.is_none_or(|due| now < due) {
+    pub(super) fn on_deadline(&mut self, run: &mut Recording<'_>) {
+        let now = run.now;
+        if self.due.take_if(|due| *due <= now).is_none() {
             return;
         }
         for (&id, Announcements { servers, last }) in &mut self.last_announced {
-            let overdue = servers.names().iter().zip(last).filter_map(|(&name, last)| {
-                Some((NetbiosName::from_bytes(name), last.take_if(|it| it.gone_by() <= now)?))
-            });
-            for (name, last) in sorted_by_key(overdue, |it| it.0) {
-                let entry = list_as_master(id, world).and_then(|list| list.get(name));
-                if entry.is_some_and(|entry| entry.is_local()) {
-                    let Announcement { received, period } = last;
-                    let description = format!(
-                        "still lists {}, which last announced itself at {received} with a period \
-                         of {period}",
-                        name.text()
-                    );
-                    let rule = Invariant::SilentServersGo;
-                    found.push(rule.violated(last.gone_by(), HostId(id.0.0), description));
+            let mut overdue = Vec::new();
+            for (&name, last) in servers.names().iter().zip(last) {
+                if let Some(announcement) = last.take_if(|last| last.gone_by() <= now) {
+                    overdue.push((NetbiosName::from_bytes(name), announcement));
                 }
             }
+            for (name, announcement) in sorted_by_key(overdue, |&(name, _)| name) {
+                check_gone(id, name, announcement, run);
+            }
         }
-        let remaining = self.last_announced.values().flat_map(|it| &it.last).flatten();
-        self.due = remaining.map(Announcement::gone_by).min();
+        let remaining = self.last_announced.values().flat_map(|master| &master.last).flatten();
+        if let Some(next) = remaining.map(Announcement::gone_by).min() {
+            self.check_by(next, run);
+        }
+    }
+
+    /// Ensures that the next check is no later than `at`.
+    fn check_by(&mut self, at: SimTime, run: &mut Recording<'_>) {
+        if self.due.is_none_or(|due| at < due) {
+            self.due = Some(at);
+            run.set_deadline(at);
+        }
+    }
+
+    fn take(&mut self, id: BrowserId, name: NetbiosName) -> Option<Announcement> {
+        let Announcements { servers, last } = self.last_announced.get_mut(&id)?;
+        last[servers.find(name.as_bytes())?].take()
+    }
+}
+
+/// Checks that the master `id` no longer lists the server `name` because of its `last` announcement.
+fn check_gone(id: BrowserId, name: NetbiosName, last: Announcement, run: &mut Recording<'_>) {
+    let Some(list) = list_as_master(id, run.world) else { return };
+    run.checked(SILENT_SERVERS_GO);
+    if list.get(name).is_some_and(|entry| entry.is_local()) {
+        let Announcement { received, period } = last;
+        let predicate = format!(
+            "still lists {}, which last announced itself at {received} with a period of {period}",
+            name.text()
+        );
+        let server = run.plan.host_listed_as(name);
+        let violation = note_violation(SILENT_SERVERS_GO, id.0, predicate, run);
+        run.violated(violation.with_hosts(server).with_object(name.text()).since(received));
     }
 }

@@ -4,15 +4,18 @@
 //! weaker candidates rejoin repeatedly. The invariant is violated when an election has had no
 //! winner for minutes and two candidates then each rank themselves above the other.
 
-use super::violation::{Invariant, Violation};
+use super::note_violation;
 use crate::ElectionStep;
 use crate::model::descriptions::describe_electorate;
 use crate::model::events::Electorate;
 use crate::model::plan::BrowserPlanExt;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_scenario::Plan;
+use winstorm_scenario::{Invariant, Recording};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
+
+pub(super) const ELECTIONS_END: Invariant =
+    Invariant { name: "elections-end", description: "every browser election ends" };
 
 /// The duration after which an election is overdue: twice the time a candidate takes to give up
 /// (thirty frames, three seconds apart).
@@ -29,10 +32,10 @@ const RESUMED_WITHIN: SimDuration = SimDuration::from_mins(2);
 /// The maximum number of rival pairs recorded per election.
 const PAIRS_MAX: usize = 4096;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct OpenElections(SortedMap<Electorate, OpenElection>);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct OpenElection {
     began: SimTime,
     /// The most recent time at which a candidate concluded that it outranks a rival.
@@ -47,16 +50,17 @@ struct OpenElection {
 impl OpenElections {
     pub(super) fn on_election_step(
         &mut self,
-        at: SimTime,
         host: HostId,
         electorate: &Electorate,
         step: ElectionStep,
-        plan: &Plan,
-    ) -> Option<Violation> {
+        run: &mut Recording<'_>,
+    ) {
+        let (at, plan) = (run.now, run.plan);
         if step == ElectionStep::Won {
+            run.checked(ELECTIONS_END);
             self.0.remove(electorate);
         }
-        let ElectionStep::Outranks(rival, _) = step else { return None };
+        let ElectionStep::Outranks(rival, _) = step else { return };
         let open = self.0.entry(electorate.clone()).or_default();
         let silence = open.latest.map_or(RESUMED_WITHIN, |latest| at.since(latest));
         if silence >= RESUMED_WITHIN {
@@ -66,19 +70,22 @@ impl OpenElections {
         }
         open.latest = Some(at);
         if open.is_reported || at < open.began + OVERDUE_AFTER {
-            return None;
+            return;
         }
         let own = plan.listed_as(host);
         if open.outranks.len() < PAIRS_MAX {
             open.outranks.insert([own, rival], host);
         }
-        let other = plan.name_of(*open.outranks.get(&[rival, own])?);
+        run.checked(ELECTIONS_END);
+        let Some(&other) = open.outranks.get(&[rival, own]) else { return };
         open.is_reported = true;
-        let description = format!(
-            "is still competing with {other} after {OVERDUE_AFTER} in the election for {}: each \
+        let predicate = format!(
+            "is still competing with {} after {OVERDUE_AFTER} in the election for {}: each \
              host believes that it outranks the other",
+            plan.name_of(other),
             describe_electorate(plan, electorate)
         );
-        Some(Invariant::ElectionsEnd.violated(at, host, description))
+        let violation = note_violation(ELECTIONS_END, host, predicate, run).since(open.began);
+        run.violated(violation.with_hosts([other]).with_object(electorate.group.text()));
     }
 }

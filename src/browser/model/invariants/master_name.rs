@@ -3,18 +3,24 @@
 //! A winner may be refused the name by a master that missed the election (Q143153). The refusal is
 //! a violation only if it comes from a host that had stepped down before the winner registered.
 
-use super::violation::{Invariant, Violation};
+use super::note_violation;
 use crate::model::events::{BrowserId, BrowserStatus};
+use crate::model::history::census::BrowserCensus;
 use crate::model::plan::BrowserPlanExt;
 use crate::{BrowserRole, ElectionStep};
 use winstorm_base::{SimTime, SortedMap};
-use winstorm_scenario::Plan;
+use winstorm_scenario::{Invariant, Recording};
+use winstorm_sim::HostId;
 use winstorm_sim::net::InterfaceId;
-use winstorm_sim::{HostId, World};
 use winstorm_wire::Suffix;
 
+pub(super) const NAME_GOES_WITH_ROLE: Invariant = Invariant {
+    name: "name-goes-with-role",
+    description: "only a master browser holds the <1D> name",
+};
+
 /// All browsers that have won an election since they started.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct PastWinners(SortedMap<BrowserId, Tenure>);
 
 #[derive(Copy, Clone)]
@@ -41,29 +47,42 @@ impl PastWinners {
 
     pub(super) fn on_election_step(
         &mut self,
-        at: SimTime,
         id: BrowserId,
         step: ElectionStep,
-        plan: &Plan,
-        world: &World,
-    ) -> Option<Violation> {
+        census: &BrowserCensus,
+        run: &mut Recording<'_>,
+    ) {
         match (step, self.0.get(&id)) {
             (ElectionStep::Won, Some(Tenure::Master)) => {}
-            (ElectionStep::Won, _) => _ = self.0.insert(id, Tenure::Won(at)),
+            (ElectionStep::Won, _) => {
+                self.0.insert(id, Tenure::Won(run.now));
+                if self.has_predecessor(id, census) {
+                    run.checked(NAME_GOES_WITH_ROLE);
+                }
+            }
             (ElectionStep::Refused(by), Some(&Tenure::Won(won))) => {
-                let (loser, since) = self.stepped_down(world.net.interface_at(by)?)?;
-                let description = format!(
-                    "refuses to release {} to {}, the election winner, although it stopped being \
-                     master browser at {since}",
-                    plan.workgroup_of(loser).with_suffix(Suffix::LOCAL_MASTER),
-                    plan.name_of(HostId(id.0.0)),
+                let loser = run.world.net.interface_at(by).and_then(|on| self.stepped_down(on));
+                let Some((loser, since)) = loser.filter(|&(_, since)| since < won) else { return };
+                let name = run.plan.workgroup_of(loser).with_suffix(Suffix::LOCAL_MASTER);
+                let predicate = format!(
+                    "refuses to release {name} to {}, the election winner, although it stopped \
+                     being master browser at {since}",
+                    run.name_of(id.0),
                 );
-                let violation = Invariant::NameGoesWithRole.violated(at, loser, description);
-                return (since < won).then_some(violation);
+                let violation = note_violation(NAME_GOES_WITH_ROLE, loser, predicate, run);
+                run.violated(violation.with_hosts([id.0]).with_object(name).since(since));
             }
             _ => {}
         }
-        None
+    }
+
+    /// Returns `true` if a running browser in the electorate of `winner` has stepped down, and so
+    /// could refuse the name.
+    fn has_predecessor(&self, winner: BrowserId, census: &BrowserCensus) -> bool {
+        let electorate = |id| census.status_of(id).map(|status| &status.electorate);
+        self.0.iter().any(|(&id, tenure)| {
+            matches!(tenure, Tenure::SteppedDown(..)) && electorate(id) == electorate(winner)
+        })
     }
 
     /// Returns the host whose browser on `interface` gave up the master role, and the time at which

@@ -9,15 +9,19 @@
 //! frame for a minute (MS-BRWS 3.3.5.2, Q143153). Having no master is measured but is not a
 //! violation, because real subnets have none for minutes at a time.
 
-use super::violation::{Invariant, Violation};
+use super::note_violation;
 use crate::model::descriptions::describe_electorate;
-use crate::model::events::{BrowserId, BrowserStatus, EventKind};
+use crate::model::events::{BrowserId, BrowserStatus, Electorate, EventKind};
+use crate::model::history::census::BrowserCensus;
 use crate::model::plan::{BrowserPlanExt, ElectorateFilter};
 use crate::wire::browse::FrameKind;
+use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
-use winstorm_scenario::{ExpectKind, Plan};
-use winstorm_sim::net::InterfaceId;
-use winstorm_sim::{HostId, World};
+use winstorm_scenario::{ExpectKind, Invariant, Plan, Recording};
+use winstorm_sim::HostId;
+
+pub(super) const ONE_MASTER: Invariant =
+    Invariant { name: "one-master", description: "each subnet has at most one master browser" };
 
 /// The time without election frames after which an election counts as settled. This leaves room for
 /// nmbd, the slowest implementation, which finishes registering the master names eight seconds
@@ -28,12 +32,10 @@ const SETTLED_AFTER: SimDuration = SimDuration::from_mins(1);
 /// violation of the one-master invariant there is intended and does not fail the run.
 pub(in crate::model) struct SeveralMasters(pub ElectorateFilter);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct RivalMasters {
-    masters: SortedMap<BrowserId, BrowserStatus>,
-    /// Pairs of master browsers that have learned of each other from a received frame. The value is
-    /// the deadline by which one of the two must step down.
-    met: SortedMap<[BrowserId; 2], SimTime>,
+    /// Pairs of master browsers that have learned of each other from a received frame.
+    met: SortedMap<[BrowserId; 2], Meeting>,
     /// Pairs of domain masters in which the first has received an election frame from the second.
     heard: SortedSet<[BrowserId; 2]>,
     /// Pairs of master browsers that have already been reported for both staying master. Each pair
@@ -41,37 +43,41 @@ pub(super) struct RivalMasters {
     reported: SortedSet<[BrowserId; 2]>,
 }
 
+#[derive(Copy, Clone)]
+struct Meeting {
+    at: SimTime,
+    /// The time by which one of the two masters must step down.
+    deadline: SimTime,
+}
+
 impl RivalMasters {
     pub(super) fn paused(&mut self, host: HostId) {
         self.met.retain(|pair, _| pair.iter().all(|master| master.0 != host));
     }
 
-    pub(super) fn on_browser_event(
+    pub(super) fn record(
         &mut self,
-        at: SimTime,
         id: BrowserId,
         event: &EventKind,
-        plan: &Plan,
-        world: &World,
+        census: &BrowserCensus,
+        run: &mut Recording<'_>,
     ) {
-        match event {
-            EventKind::Status(Some(status)) if status.is_master() => {
-                _ = self.masters.insert(id, status.clone())
-            }
-            EventKind::Status(_) => {
-                self.masters.remove(&id);
+        match *event {
+            EventKind::Status(ref status)
+                if !status.as_ref().is_some_and(BrowserStatus::is_master) =>
+            {
                 self.met.retain(|pair, _| !pair.contains(&id));
                 self.heard.retain(|pair| !pair.contains(&id));
                 self.reported.retain(|pair| !pair.contains(&id));
             }
-            &EventKind::Received(kind, from) => {
-                self.on_rival_frame(at, id, kind, world.net.interface_at(from), plan)
-            }
+            EventKind::Received(kind, from) => self.on_rival_frame(id, kind, from, census, run),
             EventKind::Sent(FrameKind::RequestElection, _) => {
-                let on = world.adapters(id.0).nth(id.1.into()).map(|adapter| adapter.1);
-                for (pair, until) in &mut self.met {
-                    if Some(self.masters[&pair[0]].electorate.subnet) == on {
-                        *until = at + SETTLED_AFTER;
+                for (pair, meeting) in &mut self.met {
+                    if status(pair[0], census).electorate.subnet
+                        == status(id, census).electorate.subnet
+                    {
+                        meeting.deadline = run.now + SETTLED_AFTER;
+                        run.set_deadline(meeting.deadline);
                     }
                 }
             }
@@ -79,23 +85,24 @@ impl RivalMasters {
         }
     }
 
-    /// Records that the master browser `id` received a frame from another master on the same subnet
-    /// and in the same workgroup.
+    /// Records that the master browser `id` received a frame from the address `from`, which matters
+    /// if that is another master of its electorate.
     fn on_rival_frame(
         &mut self,
-        at: SimTime,
         id: BrowserId,
         kind: FrameKind,
-        from: Option<InterfaceId>,
-        plan: &Plan,
+        from: Ipv4Addr,
+        census: &BrowserCensus,
+        run: &mut Recording<'_>,
     ) {
-        let own = &self.masters[&id];
-        let is_rival = |status: &BrowserStatus| {
-            Some(status.interface) == from && status.electorate == own.electorate
-        };
-        let Some((&other, rival)) = self.masters.iter().find(|(_, status)| is_rival(status)) else {
+        let (own, sender) = (status(id, census), run.world.net.interface_at(from));
+        let electorate = census.state_of(&own.electorate).expect("the electorate has a master");
+        let mut masters = electorate.mastership.claimants.iter().copied();
+        let Some(other) = masters.find(|&other| Some(status(other, census).interface) == sender)
+        else {
             return;
         };
+        let rival = status(other, census);
         let have_met = match kind {
             FrameKind::RequestElection if own.is_domain_master && rival.is_domain_master => {
                 self.heard.insert([id, other]);
@@ -104,32 +111,40 @@ impl RivalMasters {
             _ => kind == FrameKind::LocalMasterAnnouncement && !own.is_domain_master,
         };
         let pair = [id.min(other), id.max(other)];
-        let [name, other_name] = pair.map(|id| plan.listed_as(HostId(id.0.0)));
+        let [name, other_name] = pair.map(|(host, _)| run.plan.listed_as(host));
         // A browser treats frames that carry its own name as an echo.
         if have_met && name != other_name && !self.reported.contains(&pair) {
-            self.met.entry(pair).or_insert(at + SETTLED_AFTER);
+            let new = Meeting { at: run.now, deadline: run.now + SETTLED_AFTER };
+            run.set_deadline(self.met.entry(pair).or_insert(new).deadline);
+            run.checked(ONE_MASTER);
         }
     }
 
-    pub(super) fn evaluate(&mut self, now: SimTime, plan: &Plan, found: &mut Vec<Violation>) {
-        if self.met.is_empty() {
-            return;
-        }
-        for (pair, at) in self.met.extract_if(.., |_, until| *until <= now) {
+    pub(super) fn on_deadline(&mut self, census: &BrowserCensus, run: &mut Recording<'_>) {
+        let now = run.now;
+        for (pair, meeting) in self.met.extract_if(.., |_, meeting| meeting.deadline <= now) {
             self.reported.insert(pair);
-            let (hosts, electorate) =
-                (pair.map(|id| HostId(id.0.0)), &self.masters[&pair[0]].electorate);
-            let wanted = plan.expects.iter().filter(|it| !matches!(it.kind, ExpectKind::Never(_)));
-            let mut expected = wanted.flat_map(|expect| expect.condition.facts.of());
-            let is_expected = expected.any(|SeveralMasters(filter)| filter.matches(electorate));
-            let description = format!(
+            let [(host, _), (other, _)] = pair;
+            let electorate = &status(pair[0], census).electorate;
+            let predicate = format!(
                 "and {} are both master browser of {}, although one has announced itself to the \
                  other and no election is in progress",
-                plan.name_of(hosts[1]),
-                describe_electorate(plan, electorate)
+                run.name_of(other),
+                describe_electorate(run.plan, electorate)
             );
-            let violation = Invariant::OneMaster.violated(at, hosts[0], description);
-            found.push(Violation { is_expected, ..violation });
+            let mut violation = note_violation(ONE_MASTER, host, predicate, run).since(meeting.at);
+            violation.is_expected = expects_several_masters(run.plan, electorate);
+            run.violated(violation.with_hosts([other]).with_object(electorate.group.text()));
         }
     }
+}
+
+fn status(id: BrowserId, census: &BrowserCensus) -> &BrowserStatus {
+    census.status_of(id).expect("a master, or a browser that sends, has reported its status")
+}
+
+fn expects_several_masters(plan: &Plan, electorate: &Electorate) -> bool {
+    let wanted = plan.expects.iter().filter(|expect| !matches!(expect.kind, ExpectKind::Never(_)));
+    let mut facts = wanted.flat_map(|expect| expect.condition.facts.of());
+    facts.any(|SeveralMasters(filter)| filter.matches(electorate))
 }

@@ -1,14 +1,13 @@
 //! The context of one question about browsers, with the history and settings that answers quote.
 
-use crate::fetch::FetchFailure;
 use crate::model::events::{BrowserStatus, Electorate};
+use crate::model::history::BrowserHistory;
+use crate::model::history::details::HostDetails;
 use crate::model::plan::BrowserPlanExt;
 use crate::model::service::{SERVICE, browser_status, browser_statuses, machine_of};
-use crate::{
-    BrowseEntry, BrowseFailure, BrowserProfile, ElectionStep, ListKind, MaintainServerList,
-};
+use crate::{BrowseEntry, BrowserProfile, ListKind, MaintainServerList};
 use std::fmt::Display;
-use winstorm_base::{SimDuration, SimTime, SortedMap, keyword_of};
+use winstorm_base::{SimDuration, SimTime, keyword_of};
 use winstorm_netbios::nbt::model::netbios_unavailable;
 use winstorm_registry::services::browser::{
     AnnounceParameters, BrowserParameters, PARAMETERS, SERVER_PARAMETERS,
@@ -35,34 +34,6 @@ const REGISTRY_VALUES: [(&str, &str, &str); 7] = [
     ("comment", SERVER_PARAMETERS, AnnounceParameters::COMMENT),
 ];
 
-/// The latest event of each kind on one host.
-#[derive(Default)]
-pub(super) struct History {
-    /// The time at which the browser started, or `None` if it is not running.
-    pub started: Option<SimTime>,
-    /// The time at which the browser started, stopped or changed its role.
-    pub role_since: SimTime,
-    /// The electorate of which the host was last master, and the time at which that ended. The time
-    /// is [`SimTime::MAX`] while the host is master.
-    pub mastered: Option<(Electorate, SimTime)>,
-    /// Whether the host's last stop was a clean shutdown.
-    pub was_shut_down: bool,
-    /// The time at which the host's list last gained each server that conditions look for.
-    pub gained: SortedMap<NetbiosName, SimTime>,
-    /// The number of servers in the result of the last browse request.
-    pub browsed_count: usize,
-    /// The outcome of the host's last election.
-    pub contest: Option<(SimTime, ElectionStep)>,
-    /// The last attempt to contact the domain master, and whether one was found.
-    pub contact: Option<(SimTime, bool)>,
-    /// The last fetch from each other browser.
-    pub fetches: SortedMap<NetbiosName, (SimTime, Result<(), FetchFailure>)>,
-    /// The result of the last browse request, reduced to the servers that conditions look for.
-    pub browsed: Option<(SimTime, Result<Vec<NetbiosName>, BrowseFailure>)>,
-    /// The domain of the last browse request, unless it was the host's own.
-    pub foreign_domain: Option<NetbiosName>,
-}
-
 /// The browser of one adapter.
 #[derive(Copy, Clone)]
 pub(super) struct Browser<'a> {
@@ -80,7 +51,7 @@ pub(super) struct Case<'a, 'i> {
     pub plan: &'a Plan,
     pub world: &'a World,
     pub now: SimTime,
-    pub histories: &'i SortedMap<HostId, History>,
+    pub history: &'i BrowserHistory,
     pub inquiry: &'i mut Inquiry<'a>,
 }
 
@@ -99,17 +70,9 @@ impl<'a, 'i> Case<'a, 'i> {
         Some(())
     }
 
-    pub(super) fn name(&self, host: HostId) -> &'a str {
-        self.plan.name_of(host)
-    }
-
-    pub(super) fn history(&self, host: HostId) -> &'i History {
-        &self.histories[&host]
-    }
-
-    /// Returns the host that appears in browse lists as `name`.
-    pub(super) fn host_listed_as(&self, name: NetbiosName) -> Option<HostId> {
-        self.plan.browsers().find(|&host| self.plan.listed_as(host).base() == name.base())
+    /// Returns the latest events on `host`, which must have a browser.
+    pub(super) fn details(&self, host: HostId) -> &'i HostDetails {
+        &self.history.details[&host]
     }
 
     /// Returns the running browsers of all hosts.
@@ -174,7 +137,7 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Reports that a host takes no part in browsing now, if that is so.
     pub(super) fn absent(&mut self, host: HostId) -> Option<()> {
-        let (name, reason) = (self.name(host), netbios_unavailable(host, self.world));
+        let (name, reason) = (self.inquiry.name(host), netbios_unavailable(host, self.world));
         if reason.is_none() && browser_statuses(host, self.world).next().is_some() {
             return self.self_assigned(host);
         }

@@ -2,6 +2,7 @@
 
 use super::case::{ATTEMPT, Browser, Case, before};
 use crate::model::events::Electorate;
+use crate::model::history::requests::BrowseResult;
 use crate::model::plan::BrowserPlanExt;
 use crate::wire::datagram::PORT;
 use crate::{BrowseFailure, ListKind};
@@ -26,15 +27,15 @@ impl<'a> Case<'a, '_> {
         shows: &[NetbiosName],
         succeeds: bool,
     ) -> Option<()> {
-        let (history, client) = (self.history(host), self.name(host));
-        let (at, outcome) = history.browsed.as_ref()?;
+        let BrowseResult { at, shown: outcome, .. } = self.history.requests.latest.get(&host)?;
+        let client = self.inquiry.name(host);
         let Some(own) = self.browsers().find(|it| it.host == host) else {
             return (outcome.is_err() && succeeds).then(|| self.absent(host))?;
         };
         if succeeds && self.self_assigned(host).is_some() {
             return Some(());
         }
-        let group = history.foreign_domain.unwrap_or(own.status.electorate.group);
+        let group = self.details(host).foreign_domain.unwrap_or(own.status.electorate.group);
         let electorate = &Electorate { group, ..own.status.electorate.clone() };
         let hub = self.domain_master(electorate);
         let serving =
@@ -50,7 +51,7 @@ impl<'a> Case<'a, '_> {
             (Ok(shown), true) => {
                 let entry = (ListKind::Servers, *shows.iter().find(|name| !shown.contains(name))?);
                 let is_late = keepers.iter().any(|it| {
-                    let gained = self.history(it.host).gained.get(&entry.1);
+                    let gained = self.details(it.host).gained.get(&entry.1);
                     gained.is_some_and(|&gained| gained >= before(*at, RESPONSE_TIME).0)
                 });
                 match keepers.iter().find(|&&it| self.entry(it, entry).is_none()) {
@@ -74,8 +75,10 @@ impl<'a> Case<'a, '_> {
             (Err(_), false) => None,
             (&Err(BrowseFailure::Browser(server, why)), true) => {
                 // A Samba client does not learn the name of the master that it asks.
-                let server =
-                    self.host_listed_as(server).or_else(|| Some(self.master_of(serving)?.host))?;
+                let server = self
+                    .plan
+                    .host_listed_as(server)
+                    .or_else(|| Some(self.master_of(serving)?.host))?;
                 self.fetch_failure(host, server, *at, why)
             }
             (Err(BrowseFailure::NotReady), true) => {
@@ -88,14 +91,17 @@ impl<'a> Case<'a, '_> {
     /// Reports that the last list that `client` got from one of `keepers` ended at 64 KB, if that
     /// is so.
     fn truncated(&mut self, client: HostId, keepers: &[Browser<'_>]) -> Option<()> {
-        let count = Some(self.history(client).browsed_count).filter(|&it| it >= FULL_RESPONSE)?;
+        let count = self.history.requests.latest[&client].length;
+        if count < FULL_RESPONSE {
+            return None;
+        }
         let mut hosts = [client].into_iter().chain(keepers.iter().map(|it| it.host));
         let host = hosts.find(|&it| !self.profile(it).long_lists)?;
         let summary = format!(
             "The browse list of {} ends after {count} servers, because {} cannot transfer more \
              than 64 KB (`long_lists` is false, Q152076).",
-            self.name(client),
-            self.name(host)
+            self.inquiry.name(client),
+            self.inquiry.name(host)
         );
         let suspect = self.key(host, "long_lists", false, true);
         self.report(host, Setting, "browser.list-truncated", summary, [suspect])
@@ -108,7 +114,7 @@ impl<'a> Case<'a, '_> {
         electorate: &Electorate,
         at: SimTime,
     ) -> Option<()> {
-        let (host, name) = (client.host, self.name(client.host));
+        let (host, name) = (client.host, self.inquiry.name(client.host));
         let Some(master) = self.master_of(electorate) else {
             let mut near = self.browsers().filter(|it| {
                 it.status.is_master() && it.status.electorate.subnet == electorate.subnet
@@ -134,7 +140,7 @@ impl<'a> Case<'a, '_> {
                 _ => self.no_master(electorate),
             };
         };
-        let (other, since) = (self.name(master.host), self.history(master.host).role_since);
+        let (other, since) = (self.inquiry.name(master.host), self.details(master.host).role_since);
         if self.profile(master.host).drops_backup_list_requests {
             let summary = format!(
                 "The adapter driver of the master browser {other} drops the requests of clients \

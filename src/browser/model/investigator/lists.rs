@@ -49,7 +49,7 @@ impl<'a> Case<'a, '_> {
             return self.masters(filter, 1);
         }
         let subnet = &self.plan.subnets[electorate.subnet.index()].name;
-        let hop = format!("{} is the master browser of {subnet}", self.name(master.host));
+        let hop = format!("{} is the master browser of {subnet}", self.inquiry.name(master.host));
         self.inquiry.passed(master.host, "browser.master-elected", hop);
         if self.is_full(master, entry.0).is_some() {
             return Some(());
@@ -72,13 +72,15 @@ impl<'a> Case<'a, '_> {
         };
         self.has(holder, entry);
         let is_split = own.iter().any(|&it| self.entry(it, entry).is_none());
-        let fetched = self.history(master.host).fetches.get(&self.plan.listed_as(hub.host));
-        if is_split && (master.host == hub.host || fetched.is_some_and(|it| it.1.is_ok())) {
+        let fetched = self.history.fetches.latest(master.host, self.plan.listed_as(hub.host));
+        if is_split
+            && (master.host == hub.host || fetched.is_some_and(|fetch| fetch.outcome.is_ok()))
+        {
             let subnet = &self.plan.subnets[holder.status.electorate.subnet.index()].name;
             let summary = format!(
                 "The domain master browser {} is multihomed and keeps a separate list for each \
                  adapter. It has {name} only in the list for {subnet} (Q133241).",
-                self.name(hub.host)
+                self.inquiry.name(hub.host)
             );
             return self.report(hub.host, Setting, "browser.multihomed", summary, []);
         }
@@ -86,7 +88,7 @@ impl<'a> Case<'a, '_> {
     }
 
     fn has(&mut self, browser: Browser<'_>, (_, name): Entry) {
-        let (host, role) = (self.name(browser.host), describe_role(browser.status));
+        let (host, role) = (self.inquiry.name(browser.host), describe_role(browser.status));
         self.inquiry.passed(
             browser.host,
             "browser.listed",
@@ -106,22 +108,24 @@ impl<'a> Case<'a, '_> {
         machine_of(host, self.world)?
             .list(browser.adapter, kind)
             .filter(|it| it.len() >= most as usize)?;
-        let summary =
-            format!("The browse list of {} is full: `entries_max` is {most}.", self.name(host));
+        let summary = format!(
+            "The browse list of {} is full: `entries_max` is {most}.",
+            self.inquiry.name(host)
+        );
         let suspect = self.key(host, "entries_max", most, 100_000);
         self.report(host, Setting, "browser.list-full", summary, [suspect])
     }
 
     /// Explains why no master in the domain of `reader` has heard from the server `name`.
     fn unannounced(&mut self, reader: Browser<'a>, name: NetbiosName) -> Option<()> {
-        let Some(host) = self.host_listed_as(name) else {
+        let Some(host) = self.plan.host_listed_as(name) else {
             return self.inquiry.ask(&MissingName(name.with_suffix(Suffix::SERVER))).map(drop);
         };
         if self.absent(host).or_else(|| self.no_server_service(host, "")).is_some() {
             return Some(());
         }
         let (server, profile, wanted) =
-            (self.name(host), self.profile(host), &reader.status.electorate);
+            (self.inquiry.name(host), self.profile(host), &reader.status.electorate);
         if profile.hidden {
             let summary = format!("{server} does not announce itself: `hidden` is true.");
             let suspect = self.key(host, "hidden", true, false);
@@ -137,7 +141,8 @@ impl<'a> Case<'a, '_> {
         }
         self.inquiry.passed(host, "browser.announced", format!("{server} announces itself"));
         let Some(master) = self.master_of(own) else { return self.no_master(own) };
-        let (other, limit) = (self.name(master.host), self.profile(master.host).comment_max);
+        let (other, limit) =
+            (self.inquiry.name(master.host), self.profile(master.host).comment_max);
         if profile.comment.len() > limit.into() {
             let summary = format!(
                 "{other} drops the announcements of {server}: the `comment` has {} bytes, and the \
@@ -147,8 +152,8 @@ impl<'a> Case<'a, '_> {
             let suspect = self.key(host, "comment", quoted(&profile.comment), quoted("server"));
             return self.report(host, Setting, "browser.comment-too-long", summary, [suspect]);
         }
-        let (every, since) = (profile.announce, self.history(master.host).role_since);
-        let period = (before(self.now, every).0.max(self.history(host).role_since), self.now);
+        let (every, since) = (profile.announce, self.details(master.host).role_since);
+        let period = (before(self.now, every).0.max(self.details(host).role_since), self.now);
         let unheard = format!("The announcements of {server} do not reach {other}.");
         let found = self.absent(master.host).or_else(|| self.is_full(master, ListKind::Servers));
         let port = Port::Udp(PORT);
@@ -166,12 +171,12 @@ impl<'a> Case<'a, '_> {
 
     /// Reports that `host`, which belongs to `own`, has another domain or scope than `other`.
     fn apart(&mut self, host: HostId, own: &Electorate, other: Browser<'_>) -> Option<()> {
-        let (name, theirs) = (self.name(host), &other.status.electorate);
+        let (name, theirs) = (self.inquiry.name(host), &other.status.electorate);
         if own.group != theirs.group {
             let summary = format!(
                 "{name} is in {} (`nbt.domain`), but {} lists the servers of {}.",
                 own.group.text(),
-                self.name(other.host),
+                self.inquiry.name(other.host),
                 theirs.group.text()
             );
             let domain = |host| {
@@ -202,7 +207,7 @@ impl<'a> Case<'a, '_> {
             true => "no NetBIOS scope".to_string(),
             false => format!("the NetBIOS scope {it}"),
         });
-        let (name, other_name) = (self.name(host), self.name(other.host));
+        let (name, other_name) = (self.inquiry.name(host), self.inquiry.name(other.host));
         let summary = format!(
             "{name} has {has} and {other_name} has {other_has}, so they ignore each other's \
              browser frames."
@@ -230,7 +235,7 @@ impl<'a> Case<'a, '_> {
             return self.no_master(theirs);
         }
         if theirs.subnet == own.subnet {
-            let since = self.history(nearest.host).role_since;
+            let since = self.details(nearest.host).role_since;
             let unheard = format!("The announcements of {} do not arrive.", name.text());
             return self.unreachable(
                 nearest.host,
@@ -254,7 +259,7 @@ impl<'a> Case<'a, '_> {
         let summary = format!(
             "{} has not learned of {} from WINS, which it asks for the list of domains only every \
              {every} (`master_periodicity`).",
-            self.name(hub.host),
+            self.inquiry.name(hub.host),
             name.text()
         );
         let suspect = self.interval(hub.host, "master_periodicity", every);
@@ -265,8 +270,10 @@ impl<'a> Case<'a, '_> {
 
     /// Explains why the list of `browser` still has an entry.
     pub(super) fn stale(&mut self, browser: Browser<'a>, entry: Entry) -> Option<()> {
-        let (name, host) =
-            (entry.1.text(), self.host_listed_as(entry.1).filter(|_| entry.0 == ListKind::Servers));
+        let (name, host) = (
+            entry.1.text(),
+            self.plan.host_listed_as(entry.1).filter(|_| entry.0 == ListKind::Servers),
+        );
         let group = browser.status.electorate.group;
         let is_announced = |it: &Browser<'_>| {
             Some(it.host) == host
@@ -275,7 +282,7 @@ impl<'a> Case<'a, '_> {
                 && (it.status.is_visible || it.status.is_master())
         };
         if let Some(server) = self.browsers().find(is_announced) {
-            let (host, server_name) = (server.host, self.name(server.host));
+            let (host, server_name) = (server.host, self.inquiry.name(server.host));
             let (code, summary, suspect) = match server.status.is_visible {
                 true => {
                     let summary = format!(
@@ -310,13 +317,13 @@ impl<'a> Case<'a, '_> {
             let rule = every.map_or(String::new(), |(host, every)| {
                 format!(
                     ", and {} announced itself every {every} at most (`announce`)",
-                    self.name(host)
+                    self.inquiry.name(host)
                 )
             });
             let summary = format!(
                 "{} keeps {name} until {}: an entry expires only after three missed \
                  announcements{rule}.",
-                self.name(master.host),
+                self.inquiry.name(master.host),
                 kept.expires
             );
             let suspect = every.map(|(host, every)| self.interval(host, "announce", every));
@@ -346,7 +353,7 @@ impl<'a> Case<'a, '_> {
         let summary = format!(
             "{} keeps {name} until {}: no later fetch removes the entry, so it expires only after \
              three times {lifetime} (`{key}`).",
-            self.name(keeper.host),
+            self.inquiry.name(keeper.host),
             kept.expires
         );
         let suspect = self.key(keeper.host, key, lifetime.to_exact_string(), "5min");

@@ -10,89 +10,22 @@ mod lists;
 mod roles;
 mod transfers;
 
-use super::events::{BrowseRequestEvent, EventKind, ForeignRequest, event_of};
+use super::history::BrowserHistory;
 use super::metrics::{self, requests};
 use super::plan::{BrowserPlanExt, ElectorateFilter};
 use super::questions::BrowserCheck;
 use super::service::browser_statuses;
-use crate::fetch::FetchedList;
-use crate::wire::browse::FrameKind;
-use crate::{BrowserRole, ElectionStep, ListKind};
-use case::{Case, History};
+use crate::{BrowserRole, ListKind};
+use case::Case;
 use std::any::Any;
-use std::sync::Arc;
-use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::definition::MetricDefinition;
-use winstorm_scenario::{
-    FailedMetric, HostTarget, Inquiry, Investigator, MissingName, Plan, UnexpectedEvent, View,
-};
+use winstorm_scenario::{FailedMetric, HostTarget, Inquiry, MissingName, UnexpectedEvent, View};
 use winstorm_sim::net::SubnetId;
-use winstorm_sim::{HostEvent, HostEventKind, HostId, StopKind};
 use winstorm_wire::{NetbiosName, Suffix};
 
-struct BrowserInvestigator {
-    histories: SortedMap<HostId, History>,
-    /// The servers that conditions look for in the results of browse requests.
-    looked_for: SortedSet<NetbiosName>,
-}
-
-pub(super) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
-    plan.browsers().next()?;
-    let facts = plan.expects.iter().flat_map(|expect| expect.condition.facts.of());
-    let looked_for = facts.flat_map(|requests::ExpectedServers(names)| names).copied().collect();
-    let histories = plan.browsers().map(|host| (host, History::default())).collect();
-    Some(Box::new(BrowserInvestigator { histories, looked_for }))
-}
-
-impl Investigator for BrowserInvestigator {
-    fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, _: &View<'_>) {
-        let Some(history) = self.histories.get_mut(&host) else { return };
-        match (kind.protocol_event(), kind.protocol_event()) {
-            (Some(BrowseRequestEvent::Started(_)), _) => history.foreign_domain = None,
-            (Some(BrowseRequestEvent::Finished(_, outcome)), _) => {
-                let shown = |all: &FetchedList| {
-                    all.names().filter(|name| self.looked_for.contains(name)).collect()
-                };
-                history.browsed_count = outcome.as_ref().map_or(0, FetchedList::len);
-                history.browsed = Some((at, outcome.as_ref().map(shown).map_err(|why| *why)));
-            }
-            (_, Some(&ForeignRequest(domain))) => history.foreign_domain = Some(domain),
-            _ => {}
-        }
-        if let HostEventKind::Down(how) = kind {
-            history.was_shut_down = how == StopKind::ShutDown;
-        }
-        match event_of(&kind) {
-            Some(EventKind::Status(status)) => {
-                history.role_since = at;
-                history.started = status.as_ref().and(history.started.or(Some(at)));
-                if let Some(status) = status.as_ref().filter(|it| it.is_master()) {
-                    history.mastered = Some((status.electorate.clone(), SimTime::MAX));
-                } else if let Some((_, until)) = &mut history.mastered {
-                    *until = at.min(*until);
-                }
-            }
-            Some(EventKind::Listed(ListKind::Servers, changes)) => {
-                let gained = changes.iter().filter(|it| it.1 && self.looked_for.contains(&it.0));
-                history.gained.extend(gained.map(|it| (it.0, at)));
-            }
-            Some(EventKind::Contest(_, ElectionStep::Outranks(..))) | None => {}
-            Some(&EventKind::Contest(_, step)) => history.contest = Some((at, step)),
-            Some(EventKind::NoDomainMaster) => history.contact = Some((at, false)),
-            Some(EventKind::Sent(FrameKind::MasterAnnouncement, _)) => {
-                history.contact = Some((at, true))
-            }
-            Some(&EventKind::Fetched(from, outcome)) => {
-                _ = history.fetches.insert(from, (at, outcome))
-            }
-            Some(_) => {}
-        }
-    }
-
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        let View { plan, world, .. } = inquiry.view;
-        Case { plan, world, now: inquiry.at, histories: &self.histories, inquiry }.answer(question);
-    }
+pub(super) fn answer(history: &BrowserHistory, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let View { plan, world, .. } = inquiry.view;
+    Case { plan, world, now: inquiry.at, history, inquiry }.answer(question);
 }
 
 impl Case<'_, '_> {
@@ -109,12 +42,12 @@ impl Case<'_, '_> {
                 name.suffix() == Suffix::LOCAL_MASTER && !browsers.any(|it| it.status.is_master());
             is_vacant.then(|| self.masters(filter, 1))?
         } else if let Some(UnexpectedEvent(_, hosts)) = question.downcast_ref() {
-            let (histories, now) = (self.histories, self.now);
-            hosts.iter().find_map(|&host| {
-                let (&from, _) =
-                    histories.get(&host)?.fetches.iter().find(|(_, it)| it.0 == now)?;
-                self.failed_fetch(host, from)
-            })
+            let (fetches, now) = (&self.history.fetches, self.now);
+            let mut just_finished = fetches.pairs().filter(|&(host, from)| {
+                hosts.contains(&host)
+                    && fetches.latest(host, from).is_some_and(|fetch| fetch.at == now)
+            });
+            just_finished.find_map(|(host, from)| self.failed_fetch(host, from))
         } else {
             let FailedMetric(name) = question.downcast_ref()?;
             self.inquiry.is_wanted.then(|| self.metric(name))?
@@ -173,7 +106,7 @@ impl Case<'_, '_> {
 
     /// Explains the first gap in the lists of the selected electorates.
     fn incomplete(&mut self, filter: ElectorateFilter) -> Option<()> {
-        let census = &self.inquiry.view.seen::<metrics::BrowserCollector>()?.census;
+        let census = &self.history.census;
         let mut selected = census.electorates.iter().filter(|it| filter.matches(&it.electorate));
         let gap = selected.find_map(|it| {
             Some((it, it.lists.first_missing().filter(|_| it.mastership.members > 0)?))
@@ -210,10 +143,7 @@ impl Case<'_, '_> {
                 Vec::from_iter(gone.map(|host| (ListKind::Servers, self.plan.listed_as(host))));
             self.listed(&gone, None, false)
         } else if all(&metrics::FAILED_FETCHES).is_some() {
-            let histories = self.histories;
-            let mut fetches = histories
-                .iter()
-                .flat_map(|(&host, it)| it.fetches.keys().map(move |&from| (host, from)));
+            let mut fetches = self.history.fetches.pairs();
             fetches.find_map(|(host, from)| self.failed_fetch(host, from))
         } else {
             all(&requests::SUCCESS)?;

@@ -15,7 +15,7 @@ use winstorm_netbios::nbt::Role;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::{Port, Suspect, host_name_at, unavailable_reason};
-use winstorm_sim::HostId;
+use winstorm_sim::{HostId, StopKind};
 use winstorm_wire::NetbiosName;
 
 impl Case<'_, '_> {
@@ -46,11 +46,11 @@ impl Case<'_, '_> {
             [] => self.no_master(electorate),
             [master] if count == 0 => self.is_master(master.host),
             [one, other, ..] if masters.len() > count => {
-                let names = [one, other].map(|it| self.name(it.host)).join(" and ");
+                let names = [one, other].map(|it| self.inquiry.name(it.host)).join(" and ");
                 let place = describe_electorate(self.plan, electorate);
                 let both = format!("{names} are both master browser of {place}.");
                 let since =
-                    self.history(one.host).role_since.max(self.history(other.host).role_since);
+                    self.details(one.host).role_since.max(self.details(other.host).role_since);
                 let period = (before(since, self.profile(one.host).search_wait).0, self.now);
                 self.unreachable(one.host, other, Port::Udp(PORT), period, &both)
             }
@@ -67,13 +67,15 @@ impl Case<'_, '_> {
             format!("{} has no master browser", describe_electorate(self.plan, electorate));
         let members =
             Vec::from_iter(self.browsers().filter(|it| it.status.electorate == *electorate));
-        let former = self.histories.iter().filter_map(|(&host, it)| {
-            Some((host, it.mastered.as_ref().filter(|it| it.0 == *electorate)?.1))
-        });
+        let former = self
+            .history
+            .census
+            .state_of(electorate)
+            .and_then(|state| state.mastership.former_master());
         let is_back = |host| {
             members.iter().any(|it| it.host == host && it.status.role != BrowserRole::NonBrowser)
         };
-        let former = former.max_by_key(|it| it.1).filter(|it| !is_back(it.0));
+        let former = former.filter(|&(host, _)| !is_back(host));
         let candidates = members.iter().filter(|it| it.status.role != BrowserRole::NonBrowser);
         let Some(candidate) = candidates.clone().max_by_key(|it| it.status.role) else {
             // A host that could serve explains more than one that is only a client.
@@ -96,16 +98,16 @@ impl Case<'_, '_> {
             return Some(());
         }
         let (host, name, profile) =
-            (candidate.host, self.name(candidate.host), self.profile(candidate.host));
+            (candidate.host, self.inquiry.name(candidate.host), self.profile(candidate.host));
         let Some((former, since)) = former else {
             let (tries, wait) = (profile.search_tries, profile.search_wait);
-            if self.now.since(self.history(host).role_since) > wait * u64::from(tries) + ATTEMPT {
+            if self.now.since(self.details(host).role_since) > wait * u64::from(tries) + ATTEMPT {
                 return None;
             }
             let summary = format!(
                 "{vacant} yet: {name} started at {}, and searches for a master {tries} times, \
                  {wait} apart (`search_wait`), before it holds an election.",
-                self.history(host).role_since
+                self.details(host).role_since
             );
             let suspects = [
                 self.key(host, "search_wait", wait.to_exact_string(), "1s"),
@@ -135,16 +137,16 @@ impl Case<'_, '_> {
                 (check, self.maintain_server_list(host, MaintainServerList::Yes))
             }
         };
-        if members.iter().any(|it| self.history(it.host).contest.is_some_and(|it| it.0 > since)) {
+        if members.iter().any(|it| self.details(it.host).contest.is_some_and(|it| it.0 > since)) {
             return None;
         }
-        let is_quiet =
-            self.history(former).was_shut_down && !self.profile(former).elects_at_shutdown;
+        let stop = self.inquiry.view.hosts.latest_stop(former).and_then(|outage| outage.stop);
+        let is_quiet = stop == Some(StopKind::ShutDown) && !self.profile(former).elects_at_shutdown;
         let quiet = is_quiet.then(|| self.key(former, "elects_at_shutdown", false, true));
         let how = if is_quiet { " without forcing an election" } else { "" };
         let summary = format!(
             "{vacant}: {} stopped at {since}{how}, and no host has noticed, because {check}.",
-            self.name(former)
+            self.inquiry.name(former)
         );
         self.crashed(former, "");
         let suspects = quiet.into_iter().chain([suspect]);
@@ -153,11 +155,11 @@ impl Case<'_, '_> {
 
     /// Reports that a host won its last election but was refused the master's name, if that is so.
     fn name_refused(&mut self, host: HostId) -> Option<()> {
-        let (at, ElectionStep::Refused(by)) = self.history(host).contest? else { return None };
+        let (at, ElectionStep::Refused(by)) = self.details(host).contest? else { return None };
         let summary = format!(
             "{} won the election, but could not register {}<1D> at {at}, because {} holds that \
              name.",
-            self.name(host),
+            self.inquiry.name(host),
             self.plan.workgroup_of(host).text(),
             host_name_at(self.plan, self.world, by)
         );
@@ -170,7 +172,7 @@ impl Case<'_, '_> {
 
     /// Explains why a running host does not act as a browser. `context` precedes the reason.
     fn non_browser(&mut self, host: HostId, context: &str) -> Option<()> {
-        let name = self.name(host);
+        let name = self.inquiry.name(host);
         if self.no_server_service(host, context).or_else(|| self.crashed(host, context)).is_some() {
             Some(())
         } else if self.profile(host).maintain_server_list == MaintainServerList::No {
@@ -179,7 +181,7 @@ impl Case<'_, '_> {
             let suspect = self.maintain_server_list(host, MaintainServerList::Yes);
             self.report(host, Setting, "browser.never-a-browser", summary, [suspect])
         } else {
-            let since = self.history(host).role_since;
+            let since = self.details(host).role_since;
             let summary =
                 format!("{context}A step stopped the browser service on {name} at {since}.");
             self.report(host, Event, "browser.service-stopped", summary, [])
@@ -192,7 +194,7 @@ impl Case<'_, '_> {
         let summary = format!(
             "{context}{} does not run the Server service (`nbt.role` is no-sharing), so it neither \
              announces itself nor acts as a browser.",
-            self.name(host)
+            self.inquiry.name(host)
         );
         let suspect =
             Suspect::new(self.inquiry.key_of(host, "nbt.role"), "no-sharing", "workstation");
@@ -205,7 +207,7 @@ impl Case<'_, '_> {
         if self.absent(host).is_some() {
             return Some(());
         }
-        let (status, name) = (browser_statuses(host, self.world).next()?, self.name(host));
+        let (status, name) = (browser_statuses(host, self.world).next()?, self.inquiry.name(host));
         match (status.role, role) {
             (NonBrowser, _) => self.non_browser(host, ""),
             (_, None) => {
@@ -224,7 +226,7 @@ impl Case<'_, '_> {
                 if self.failed_fetch(host, self.plan.listed_as(master.host)).is_some() {
                     return Some(());
                 }
-                let (other, profile) = (self.name(master.host), self.profile(master.host));
+                let (other, profile) = (self.inquiry.name(master.host), self.profile(master.host));
                 let reason = match profile.nmbd || self.profile(host).nmbd {
                     true => "Samba neither promotes backup browsers nor becomes one".to_string(),
                     false => format!(
@@ -267,12 +269,12 @@ impl Case<'_, '_> {
             return self.no_master(electorate);
         };
         let (name, other, since) =
-            (self.name(host), self.name(master), self.history(master).role_since);
+            (self.inquiry.name(host), self.inquiry.name(master), self.details(master).role_since);
         let (own, rival) = (self.profile(host), self.profile(master));
         let is_preferred = |profile: &BrowserProfile| profile.preferred_master == Some(true);
-        let started = self.history(host).started?;
+        let started = self.details(host).started?;
         let lost = self
-            .history(host)
+            .details(host)
             .contest
             .filter(|it| it.0 >= started || own.os_level < rival.os_level);
         let prefer = self.key(host, "preferred_master", is_preferred(own), true);
@@ -336,7 +338,7 @@ impl Case<'_, '_> {
             .filter(|it| it.host != host && it.status.electorate == status.electorate);
         let rivals = rivals.filter(|it| it.status.role != BrowserRole::NonBrowser);
         let (name, profile, since) =
-            (self.name(host), self.profile(host), self.history(host).role_since);
+            (self.inquiry.name(host), self.profile(host), self.details(host).role_since);
         let best = rivals.max_by_key(|it| self.profile(it.host).os_level);
         if let Some(rival) = best.filter(|it| self.profile(it.host).os_level < profile.os_level) {
             return self.not_elected(rival.host, &status.electorate, "");
@@ -385,7 +387,7 @@ impl Case<'_, '_> {
         if let Some(primary) = members().find(|&it| role(it) == Some(Role::PrimaryController)) {
             let summary = format!(
                 "{vacant}: its PDC, {}, does not run the browser service.",
-                self.name(primary)
+                self.inquiry.name(primary)
             );
             let suspect = Suspect::new(self.inquiry.key_of(primary, "browser"), false, true);
             return self.report(

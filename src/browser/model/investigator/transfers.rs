@@ -24,10 +24,10 @@ impl<'a> Case<'a, '_> {
         fetcher: HostId,
         name: &str,
     ) -> Option<()> {
-        let (host, history, profile) =
-            (master.host, self.history(master.host), self.profile(master.host));
+        let (host, details, profile) =
+            (master.host, self.details(master.host), self.profile(master.host));
         let (local, central, every) =
-            (self.name(host), self.name(hub.host), profile.master_periodicity);
+            (self.inquiry.name(host), self.inquiry.name(hub.host), profile.master_periodicity);
         let source = if fetcher == host { hub.host } else { host };
         if self
             .absent(host)
@@ -44,9 +44,9 @@ impl<'a> Case<'a, '_> {
             let suspect = self.key(host, "knows_domain_master", false, true);
             return self.report(host, Setting, "browser.ignores-domain-master", summary, [suspect]);
         }
-        let contact = history.contact.filter(|it| it.0 >= history.role_since);
-        let last = contact.map_or(history.role_since, |it| it.0);
-        let was_absent = last < self.history(hub.host).role_since;
+        let contact = details.contact.filter(|it| it.0 >= details.role_since);
+        let last = contact.map_or(details.role_since, |it| it.0);
+        let was_absent = last < self.details(hub.host).role_since;
         if contact.is_some_and(|it| !it.1) {
             let name = master.status.electorate.group.with_suffix(Suffix::DOMAIN_MASTER);
             let lost = format!("{local} cannot find the domain master browser {central}");
@@ -64,7 +64,7 @@ impl<'a> Case<'a, '_> {
                 let summary = format!(
                     "{lost}: {} has no WINS server, and a broadcast for {name} does not leave \
                      the subnet.",
-                    self.name(without)
+                    self.inquiry.name(without)
                 );
                 let servers = self
                     .plan
@@ -94,8 +94,8 @@ impl<'a> Case<'a, '_> {
                 return None;
             }
         } else if fetcher == hub.host && !was_absent && self.now.since(last) > ATTEMPT {
-            let fetched = self.history(fetcher).fetches.get(&self.plan.listed_as(source));
-            if fetched.is_none_or(|it| it.0 < last) && !self.profile(fetcher).nmbd {
+            let fetched = self.history.fetches.latest(fetcher, self.plan.listed_as(source));
+            if fetched.is_none_or(|fetch| fetch.at < last) && !self.profile(fetcher).nmbd {
                 if self.profile(fetcher).deaf_after_promotion && !self.was_primary_at_start(fetcher)
                 {
                     let summary = format!(
@@ -126,7 +126,7 @@ impl<'a> Case<'a, '_> {
         let summary = format!(
             "{local} exchanges lists with {central} only every {every} (`master_periodicity`). It \
              last tried at {last}, so the list of {} is out of date about {name}.",
-            self.name(fetcher)
+            self.inquiry.name(fetcher)
         );
         let suspect = self.interval(host, "master_periodicity", every);
         self.report(host, Timer, "browser.exchange-not-due", summary, [suspect])
@@ -149,14 +149,14 @@ impl<'a> Case<'a, '_> {
             return Some(());
         }
         let every = self.profile(host).backup_periodicity;
-        let last = self.history(host).fetches.get(&from);
-        let last =
-            last.map_or("has not done so yet".into(), |it| format!("last did so at {}", it.0));
+        let last = self.history.fetches.latest(host, from);
+        let last = last
+            .map_or("has not done so yet".into(), |fetch| format!("last did so at {}", fetch.at));
         let summary = format!(
             "The backup browser {} {differs}: it fetches the list of {} only every {every} \
              (`backup_periodicity`), and {last}.",
-            self.name(host),
-            self.name(master.host)
+            self.inquiry.name(host),
+            self.inquiry.name(master.host)
         );
         let suspect = self.interval(host, "backup_periodicity", every);
         self.report(host, Timer, "browser.fetch-not-due", summary, [suspect])
@@ -164,8 +164,8 @@ impl<'a> Case<'a, '_> {
 
     /// Explains why the last fetch of `host` from the browser `from` failed, if it did.
     pub(super) fn failed_fetch(&mut self, host: HostId, from: NetbiosName) -> Option<()> {
-        let &(at, outcome) = self.history(host).fetches.get(&from)?;
-        self.fetch_failure(host, self.host_listed_as(from)?, at, outcome.err()?)
+        let fetch = self.history.fetches.latest(host, from)?;
+        self.fetch_failure(host, self.plan.host_listed_as(from)?, fetch.at, fetch.outcome.err()?)
     }
 
     pub(super) fn fetch_failure(
@@ -175,8 +175,8 @@ impl<'a> Case<'a, '_> {
         at: SimTime,
         why: FetchFailure,
     ) -> Option<()> {
-        let other = self.name(server);
-        let failed = format!("{} cannot fetch the browse list of {other}", self.name(host));
+        let other = self.inquiry.name(server);
+        let failed = format!("{} cannot fetch the browse list of {other}", self.inquiry.name(host));
         let (code, reason, suspect) = match (why, self.profile(server).listed_name_max) {
             (FetchFailure::AccessDenied, _) => {
                 let reason =

@@ -1,52 +1,30 @@
 //! Explains why a host has not received a datagram.
 
+use super::history::{DatagramHistory, describe_destination};
 use super::keywords::{DatagramCheck, SendsDatagram};
-use super::metrics::{DatagramEvent, describe_destination};
 use crate::datagram::DatagramNotSent;
 use crate::wire::datagram::PORT;
-use std::any::Any;
-use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_netbios::nbt::model::netbios_unavailable;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::questions::UnresolvedName;
 use winstorm_netbios::nbt::{NameState, NameUse};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{HostUnavailable, Inquiry, Investigator, Port, Suspect, Unreachable, View};
-use winstorm_sim::{HostEvent, HostEventKind, HostId};
+use winstorm_scenario::{HostUnavailable, Inquiry, Port, Suspect, Unreachable, View};
+use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The time after a step within which its datagram is sent, including the name lookup.
 const SENDING: SimDuration = SimDuration::from_secs(30);
 
-#[derive(Default)]
-pub(super) struct DatagramInvestigator {
-    /// The last datagram to each name that a host could not send.
-    unsent: SortedMap<(HostId, NetbiosName), (SimTime, DatagramNotSent)>,
-    /// The time at which each host last booted.
-    boots: SortedMap<HostId, SimTime>,
-}
-
-impl Investigator for DatagramInvestigator {
-    fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, _: &View<'_>) {
-        match (kind, kind.protocol_event()) {
-            (HostEventKind::Up, _) => _ = self.boots.insert(host, at),
-            (_, Some(&DatagramEvent::NotSent(to, why))) => {
-                self.unsent.insert((host, to), (at, why));
-            }
-            _ => {}
-        }
-    }
-
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        if let Some(check) = question.downcast_ref().filter(|_| inquiry.is_wanted) {
-            self.missing(check, inquiry);
-        }
-    }
-}
-
-impl DatagramInvestigator {
-    fn missing(&self, check: &DatagramCheck, inquiry: &mut Inquiry<'_>) -> Option<()> {
+impl DatagramHistory {
+    /// Explains why a host has received fewer datagrams than `check` requires.
+    pub(super) fn explain_missing(
+        &self,
+        check: &DatagramCheck,
+        inquiry: &mut Inquiry<'_>,
+    ) -> Option<()> {
         let view = inquiry.view;
         let has_too_few =
             |&host: &HostId| check.within.at_least > Some(check.counted.received_by(host, &view));
@@ -85,15 +63,13 @@ impl DatagramInvestigator {
         receiver: HostId,
         inquiry: &mut Inquiry<'_>,
     ) -> Option<()> {
-        let View { plan, world, .. } = inquiry.view;
+        let View { plan, world, hosts, .. } = inquiry.view;
         let (from, name, target) =
             (inquiry.name(sender), inquiry.name(receiver), describe_destination(to));
         for host in [sender, receiver] {
-            let late = self
-                .boots
-                .get(&host)
-                .filter(|&&boot| boot > at)
-                .map(|boot| format!("did not boot until {boot}"));
+            let boot = hosts.latest_stop(host).map_or(hosts.first_up(host), |stop| stop.until);
+            let late =
+                boot.filter(|&boot| boot > at).map(|boot| format!("did not boot until {boot}"));
             if let Some(is) = netbios_unavailable(host, world).map(String::from).or(late) {
                 let summary = format!(
                     "{from} was to send its datagram at {at}, but {} {is}.",
@@ -105,7 +81,7 @@ impl DatagramInvestigator {
                 return Some(());
             }
         }
-        if let Some((_, why)) = self.unsent.get(&(sender, to)).filter(|it| it.0 >= at) {
+        if let Some((_, why)) = self.last_unsent.get(&(sender, to)).filter(|it| it.0 >= at) {
             let unresolved = UnresolvedName { client: sender, name: to };
             if *why != DatagramNotSent::NameNotFound || inquiry.ask(&unresolved).is_none() {
                 let summary =

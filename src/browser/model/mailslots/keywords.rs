@@ -1,6 +1,6 @@
 //! The `send_datagram` step and the `received_datagrams` condition.
 
-use super::metrics::{DatagramCollector, DatagramEvent, describe_destination};
+use super::history::{DatagramEvent, DatagramHistory, describe_destination};
 use super::service::MailslotProgram;
 use winstorm_base::Odds;
 use winstorm_netbios::nbt::model::client_config::netbt_hosts;
@@ -101,7 +101,8 @@ pub(super) struct CountedDatagrams {
 impl CountedDatagrams {
     /// Returns the number of selected datagrams that `host` has received.
     pub(super) fn received_by(&self, host: HostId, view: &View<'_>) -> u64 {
-        let all = view.seen::<DatagramCollector>().map_or(&[][..], |seen| seen.received_by(host));
+        let all =
+            view.history::<DatagramHistory>().map_or(&[][..], |history| history.received_by(host));
         all.iter().filter(|(from, to)| self.include(*from, *to)).count() as u64
     }
 

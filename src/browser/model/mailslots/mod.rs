@@ -4,18 +4,15 @@
 //! If a plan sends any datagram, the program is installed on every host with NetBT, whether or not
 //! it runs a browser.
 
+mod history;
 mod investigator;
 mod keywords;
-mod metrics;
-mod oracle;
 mod service;
 
 pub(super) use service::addressees;
 
-use investigator::DatagramInvestigator;
+use history::DatagramHistory;
 use keywords::PlannedDatagram;
-use metrics::DatagramCollector;
-use oracle::DatagramOracle;
 use service::MailslotProgram;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::metrics::{Heading, Rank};
@@ -36,20 +33,13 @@ pub static MAILSLOTS: Plugin = Plugin {
     setup: Some(&MailslotSetup),
     checks: &[keywords::check],
     instrumentation: Instrumentation {
-        oracle: |plan| MailslotSetup.is_used_by(plan).then(|| Box::new(DatagramOracle) as _),
-        collector: |plan| {
-            MailslotSetup.is_used_by(plan).then(|| Box::<DatagramCollector>::default() as _)
+        history: |plan, _| {
+            MailslotSetup.is_used_by(plan).then(|| Box::<DatagramHistory>::default() as _)
         },
-        metrics: &[(Heading::CLIENTS, metrics::METRICS)],
+        metrics: &[(Heading::CLIENTS, history::METRICS)],
         ..Instrumentation::EMPTY
     },
-    reporting: Reporting {
-        ranks: &[("datagrams.", Rank::First(25))],
-        investigator: |plan| {
-            MailslotSetup.is_used_by(plan).then(|| Box::<DatagramInvestigator>::default() as _)
-        },
-        ..Reporting::EMPTY
-    },
+    reporting: Reporting { ranks: &[("datagrams.", Rank::First(25))], ..Reporting::EMPTY },
     ..Plugin::named("mailslots")
 };
 

@@ -1,7 +1,7 @@
 //! The program that writes to its mailslot on other hosts and reads its own. It has one datagram
 //! service per adapter.
 
-use super::metrics::DatagramEvent;
+use super::history::DatagramEvent;
 use crate::datagram::{
     DatagramInput, DatagramOutput, DatagramProfile, DatagramRoute, DatagramService, NameHolders,
 };

@@ -1,37 +1,21 @@
 //! Browser metrics: who is master, the quality of the lists, the causes of elections, and the
 //! traffic sent.
 
-pub(super) mod census;
-mod gauge;
-mod lists;
-mod masters;
 pub(super) mod requests;
-mod sparse;
 
-use super::descriptions::{describe_electorate, describe_status_change};
-use super::events::{
-    AdapterEvent, BrowserId, Electorate, EventKind, InvariantViolated, SessionBytes,
-};
-use super::plan::BrowsingHosts;
-use crate::ListKind;
-use crate::describe::describe_election_cause;
-use crate::model::plan::{BrowserPlanExt, ExternalBrowser};
-use crate::wire::browse::FrameKind;
-use census::{BrowserCensus, ElectorateState};
-use gauge::ShareGauge;
-use requests::BrowseRequests;
-use std::sync::Arc;
-use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of, sort_by_key};
+use super::descriptions::describe_electorate;
+use super::events::Electorate;
+use super::history::BrowserHistory;
+use super::history::census::ElectorateState;
+use super::history::gauge::ShareGauge;
+use super::invariants;
+use super::plan::{BrowserPlanExt, BrowsingHosts, ExternalBrowser};
+use winstorm_base::{SimTime, keyword_of, sort_by_key};
 use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::metrics::{
-    Caption, Collector, Heading, LaneTone, Metric, Readings, TimeLane,
-};
-use winstorm_scenario::serving::Isolated;
-use winstorm_scenario::{FaultPlan, Plan};
-use winstorm_sim::{HostEvent, HostEventKind};
-use winstorm_wire::NetbiosName;
+use winstorm_scenario::metrics::{Caption, Heading, LaneTone, Metric, Readings, TimeLane};
+use winstorm_scenario::{FaultPlan, Plan, View};
 
 metrics! {
     COMPLETENESS = latest "browser.list_completeness", "Browse list completeness",
@@ -105,208 +89,99 @@ pub(super) const CHARTS: [Caption; 3] = [
     Caption { id: "master-browsers", title: "Master browsers", axis: "subnet: master browser" },
 ];
 
-/// Creates the browser collector, or returns `None` if the plan has no browsers.
-pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
-    plan.browsers().next()?;
-    Some(Box::new(BrowserCollector {
-        plan: plan.clone(),
-        census: BrowserCensus::new(plan),
-        requests: BrowseRequests::new(plan),
-        elections: SortedMap::new(),
-        sent: SortedMap::new(),
-        fetch_bytes: 0,
-        failed_fetches: 0,
-        failing: SortedSet::new(),
-        violations: 0,
-    }))
-}
-
-pub(super) struct BrowserCollector {
-    plan: Arc<Plan>,
-    pub census: BrowserCensus,
-    pub requests: BrowseRequests,
-    elections: SortedMap<&'static str, u64>,
-    /// The number of frames and of bytes sent, by frame kind.
-    sent: SortedMap<FrameKind, (u64, u64)>,
-    fetch_bytes: u64,
-    failed_fetches: u64,
-    /// The failed list fetches that the timeline has already reported, as pairs of the fetching
-    /// browser and the name it tried to fetch from. A successful fetch removes the pair.
-    failing: SortedSet<(BrowserId, NetbiosName)>,
-    violations: u64,
-}
-
-impl Collector for BrowserCollector {
-    fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String> {
-        let &HostEvent { at, host, kind: what } = host_event;
-        if let Some(AdapterEvent(adapter, event)) = what.protocol_event() {
-            return self.on_browser_event(at, (host, *adapter), event);
-        } else if let Some(event) = what.protocol_event() {
-            self.requests.on_event(at, host, event);
-        } else if let Some(SessionBytes(bytes)) = what.protocol_event() {
-            self.fetch_bytes += *bytes as u64;
-        } else if let Some(InvariantViolated) = what.protocol_event() {
-            self.violations += 1;
-        } else if let HostEventKind::Paused(is_paused) = what {
-            self.census.set_paused(at, host, is_paused);
-        } else if let HostEventKind::Down(_) = what {
-            self.census.set_paused(at, host, false);
-        } else if let Some(&Isolated(is_isolated)) = what.protocol_event() {
-            self.census.set_isolated(at, host, is_isolated);
-        }
-        None
-    }
-
-    fn end(&mut self, end: SimTime, out: &mut Readings) {
-        let mut all = Vec::from_iter(&self.census.electorates);
-        // A client may have called an election on a subnet where the domain has no hosts.
-        all.retain(|electorate| electorate.mastership.has_had_members());
-        all.retain(|ElectorateState { electorate, .. }| {
-            let is_unknown = self.plan.parts.of().contains(&ExternalBrowser(electorate.subnet));
-            if is_unknown {
-                out.warnings.push(format!(
-                    "masters and browse lists of {} are not measured, because an external program \
+/// Adds the metrics, charts and outages of a run that ended at `end`.
+pub(super) fn add(history: &BrowserHistory, end: SimTime, view: &View<'_>, out: &mut Readings) {
+    let plan = view.plan;
+    let mut all = Vec::from_iter(&history.census.electorates);
+    // A client may have called an election on a subnet where the domain has no hosts.
+    all.retain(|electorate| electorate.mastership.has_had_members());
+    all.retain(|ElectorateState { electorate, .. }| {
+        let is_unknown = plan.parts.of().contains(&ExternalBrowser(electorate.subnet));
+        if is_unknown {
+            out.warnings.push(format!(
+                "masters and browse lists of {} are not measured, because an external program \
                      is a browser there; without smbd, no host can fetch its list",
-                    describe_electorate(&self.plan, electorate)
-                ));
-            }
-            !is_unknown
-        });
-        sort_by_key(&mut all, |electorate| &electorate.electorate);
-        self.draw(&all, out);
-        for ElectorateState { electorate, mastership, .. } in &all {
-            let of = describe_electorate(&self.plan, electorate);
-            let vacant = mastership.vacant.0.iter().copied().zip(mastership.vacated_by.clone());
-            out.interrupted(format!("No master browser for {of}"), vacant.collect());
-            let contested = mastership.contested.0.iter().copied().zip(mastership.rivals.clone());
-            out.interrupted(format!("Several master browsers for {of}"), contested.collect());
+                describe_electorate(plan, electorate)
+            ));
         }
-        self.overall(&all, end, out.under(Heading::NAMES));
-        for cause in self.elections.keys() {
-            let label = format!("Browser elections by cause ({})", cause.replace('-', " "));
-            out.labels.insert(BY_CAUSE.named(&[cause]), label);
-        }
-        self.traffic(out.under(Heading::NETWORK));
-        for on_subnet in all.chunk_by(|a, b| a.electorate.subnet == b.electorate.subnet) {
-            let name = &self.plan.subnets[on_subnet[0].electorate.subnet.index()].name;
-            let metrics = [&COMPLETENESS_ON, &STALENESS_ON, &VACANT_ON];
-            electorate_metrics(metrics, &[name], on_subnet, end, out.under(Heading::NETWORK));
-        }
+        !is_unknown
+    });
+    sort_by_key(&mut all, |electorate| &electorate.electorate);
+    draw(plan, &all, out);
+    for ElectorateState { electorate, mastership, .. } in &all {
+        let of = describe_electorate(plan, electorate);
+        let vacant = mastership.vacant.0.iter().copied().zip(mastership.vacated_by.clone());
+        out.interrupted(format!("No master browser for {of}"), vacant.collect());
+        let contested = mastership.contested.0.iter().copied().zip(mastership.rivals.clone());
+        out.interrupted(format!("Several master browsers for {of}"), contested.collect());
+    }
+    overall(history, &all, end, view, out.under(Heading::NAMES));
+    for cause in history.elections.keys() {
+        let label = format!("Browser elections by cause ({})", cause.replace('-', " "));
+        out.labels.insert(BY_CAUSE.named(&[cause]), label);
+    }
+    traffic(history, out.under(Heading::NETWORK));
+    for on_subnet in all.chunk_by(|a, b| a.electorate.subnet == b.electorate.subnet) {
+        let name = &plan.subnets[on_subnet[0].electorate.subnet.index()].name;
+        let metrics = [&COMPLETENESS_ON, &STALENESS_ON, &VACANT_ON];
+        electorate_metrics(metrics, &[name], on_subnet, end, out.under(Heading::NETWORK));
     }
 }
 
-impl BrowserCollector {
-    fn on_browser_event(
-        &mut self,
-        at: SimTime,
-        id: BrowserId,
-        event: &EventKind,
-    ) -> Option<String> {
-        match *event {
-            EventKind::Status(ref new) => {
-                let text =
-                    describe_status_change(&self.plan, self.census.status_of(id), new.as_ref());
-                self.census.on_status(at, id, new.as_ref());
-                return text;
-            }
-            EventKind::Election(group, cause) => {
-                let own = self.census.electorate_of(id);
-                let electorate = self.census.electorate_mut(&Electorate { group, ..own });
-                if electorate.mastership.record_election_activity(at) {
-                    *self.elections.entry(keyword_of(cause)).or_default() += 1;
-                    let of = describe_electorate(&self.plan, &electorate.electorate);
-                    let why = describe_election_cause(cause);
-                    return Some(format!("forces an election for {of}: {why}"));
-                }
-            }
-            EventKind::Sent(kind, bytes) => {
-                let sent = self.sent.entry(kind).or_default();
-                *sent = (sent.0 + 1, sent.1 + bytes as u64);
-                if kind == FrameKind::RequestElection {
-                    let own = self.census.electorate_of(id);
-                    self.census.electorate_mut(&own).mastership.record_election_activity(at);
-                }
-            }
-            EventKind::NoDomainMaster => {
-                let own = self.census.electorate_of(id);
-                let is_first = self.census.electorate_mut(&own).spans_subnets
-                    && self.failing.insert((id, own.group));
-                return is_first.then(|| {
-                    format!(
-                        "cannot find the domain master browser of {}, so its browse list covers \
-                         only the local subnet",
-                        own.group.text()
-                    )
-                });
-            }
-            EventKind::Fetched(from, Ok(())) => {
-                self.census.fetched(at, id);
-                self.failing.remove(&(id, from));
-            }
-            EventKind::Fetched(from, Err(why)) => {
-                self.census.fetched(at, id);
-                self.failed_fetches += 1;
-                let is_first = self.failing.insert((id, from));
-                return is_first
-                    .then(|| format!("cannot fetch the browse list from {}: {why}", from.text()));
-            }
-            EventKind::Listed(ListKind::Domains, _)
-            | EventKind::Contest(..)
-            | EventKind::Announced(..)
-            | EventKind::Received(..) => {}
-            EventKind::Listed(ListKind::Servers, ref changes) => {
-                self.census.listed(at, id, changes)
-            }
-        }
-        None
+fn overall(
+    history: &BrowserHistory,
+    all: &[&ElectorateState],
+    end: SimTime,
+    view: &View<'_>,
+    out: &mut Vec<Metric>,
+) {
+    if view.plan.facts::<BrowsingHosts>().next().is_some() {
+        requests::add(&history.requests, out);
     }
+    electorate_metrics([&COMPLETENESS, &STALENESS, &VACANT], &[], all, end, out);
+    let contested = all.iter().flat_map(|it| &it.mastership.contested.0);
+    out.extend(CONTESTED.summarize(&[], &Distribution::of_periods(contested, end)));
+    out.extend(STALE_TIME.summarize(&[], &history.census.stale_times(end)));
+    out.push(ELECTIONS.count(&[], history.elections.values().sum::<u64>() as f64));
+    out.extend(history.elections.iter().map(|(cause, n)| BY_CAUSE.count(&[cause], *n as f64)));
+    out.push(FAILED_FETCHES.count(&[], history.fetches.failures as f64));
+    let violations = invariants::SET.invariants.iter().map(|&one| view.invariants.count(one));
+    out.push(VIOLATIONS.count(&[], violations.sum::<usize>() as f64));
+}
 
-    fn overall(&self, all: &[&ElectorateState], end: SimTime, out: &mut Vec<Metric>) {
-        if self.plan.facts::<BrowsingHosts>().next().is_some() {
-            self.requests.metrics(out);
-        }
-        electorate_metrics([&COMPLETENESS, &STALENESS, &VACANT], &[], all, end, out);
-        let contested = all.iter().flat_map(|it| &it.mastership.contested.0);
-        out.extend(CONTESTED.summarize(&[], &Distribution::of_periods(contested, end)));
-        out.extend(STALE_TIME.summarize(&[], &self.census.stale_times(end)));
-        out.push(ELECTIONS.count(&[], self.elections.values().sum::<u64>() as f64));
-        out.extend(self.elections.iter().map(|(cause, n)| BY_CAUSE.count(&[cause], *n as f64)));
-        out.push(FAILED_FETCHES.count(&[], self.failed_fetches as f64));
-        out.push(VIOLATIONS.count(&[], self.violations as f64));
+fn traffic(history: &BrowserHistory, out: &mut Vec<Metric>) {
+    out.push(FETCH_BYTES.count(&[], history.fetches.bytes as f64));
+    for (&kind, sent) in &history.traffic {
+        out.push(FRAMES.count(&[keyword_of(kind)], sent.frames as f64));
     }
-
-    fn traffic(&self, out: &mut Vec<Metric>) {
-        let sent = || self.sent.iter().map(|(kind, counts)| (keyword_of(*kind), counts));
-        out.push(FETCH_BYTES.count(&[], self.fetch_bytes as f64));
-        out.extend(sent().map(|(kind, (frames, _))| FRAMES.count(&[kind], *frames as f64)));
-        out.extend(sent().map(|(kind, (_, bytes))| BYTES.count(&[kind], *bytes as f64)));
+    for (&kind, sent) in &history.traffic {
+        out.push(BYTES.count(&[keyword_of(kind)], sent.bytes as f64));
     }
+}
 
-    /// Adds the series of the browser charts.
-    fn draw(&self, all: &[&ElectorateState], out: &mut Readings) {
-        let [completeness, staleness, masters] = CHARTS.map(|caption| caption.id);
-        let is_shared =
-            all.windows(2).any(|two| two[0].electorate.subnet == two[1].electorate.subnet);
-        let name = |electorate: &Electorate| match is_shared {
-            true => describe_electorate(&self.plan, electorate),
-            false => self.plan.subnets[electorate.subnet.index()].name.clone(),
-        };
-        for it in all {
-            let (line, lists) = (name(&it.electorate), &it.lists);
-            out.steps(completeness, &line, "%", lists.completeness.points.clone());
-            out.steps(staleness, &line, "%", lists.staleness.points.clone());
-        }
-        for it in all {
-            let terms = it.mastership.terms.iter();
-            let terms = terms.map(|(host, terms)| (self.plan.name_of(*host), terms));
-            out.lanes.extend(master_lane(
-                &name(&it.electorate),
-                terms.clone().map(|(who, terms)| (who, terms.points())),
-            ));
-            for (who, intervals) in terms.chain([(NONE_SERIES_SUFFIX, &it.mastership.vacant)]) {
-                let line = format!("{}: {who}", name(&it.electorate));
-                out.steps(masters, &line, YES_OR_NO, intervals.points());
-            }
+/// Adds the series of the browser charts.
+fn draw(plan: &Plan, all: &[&ElectorateState], out: &mut Readings) {
+    let [completeness, staleness, masters] = CHARTS.map(|caption| caption.id);
+    let is_shared = all.windows(2).any(|two| two[0].electorate.subnet == two[1].electorate.subnet);
+    let name = |electorate: &Electorate| match is_shared {
+        true => describe_electorate(plan, electorate),
+        false => plan.subnets[electorate.subnet.index()].name.clone(),
+    };
+    for it in all {
+        let (line, lists) = (name(&it.electorate), &it.lists);
+        out.steps(completeness, &line, "%", lists.completeness.points.clone());
+        out.steps(staleness, &line, "%", lists.staleness.points.clone());
+    }
+    for it in all {
+        let terms = it.mastership.terms.iter();
+        let terms = terms.map(|(host, terms)| (plan.name_of(*host), terms));
+        out.lanes.extend(master_lane(
+            &name(&it.electorate),
+            terms.clone().map(|(who, terms)| (who, terms.points())),
+        ));
+        for (who, intervals) in terms.chain([(NONE_SERIES_SUFFIX, &it.mastership.vacant)]) {
+            let line = format!("{}: {who}", name(&it.electorate));
+            out.steps(masters, &line, YES_OR_NO, intervals.points());
         }
     }
 }

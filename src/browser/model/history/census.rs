@@ -14,7 +14,7 @@ use winstorm_wire::{NetbiosName, Suffix};
 
 /// The statistics collected for one electorate: the hosts of a domain or workgroup on one subnet,
 /// which elect one master browser.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(in crate::model) struct ElectorateState {
     pub electorate: Electorate,
     /// Whether the browse lists should also include servers on other subnets. This is the case only
@@ -24,12 +24,12 @@ pub(in crate::model) struct ElectorateState {
     pub lists: ListAudit,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(in crate::model) struct BrowserCensus {
     /// The duration of the run.
     run: SimDuration,
     /// The computer names of all hosts that run the browser service and the network names of
-    /// clusters, sorted. Elsewhere in the metrics, a server is identified by its index in this
+    /// clusters, sorted. Elsewhere in the history, a server is identified by its index in this
     /// vector.
     pub names: Vec<NetbiosName>,
     /// The browsers of each host, indexed by host ID.
@@ -49,7 +49,7 @@ pub(in crate::model) struct BrowserCensus {
     stale_times: Distribution,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct HostBrowsers {
     /// The server that the host announces itself as.
     server: usize,
@@ -113,7 +113,7 @@ impl BrowserCensus {
         }
     }
 
-    pub(super) fn status_of(&self, id: BrowserId) -> Option<&BrowserStatus> {
+    pub(in crate::model) fn status_of(&self, id: BrowserId) -> Option<&BrowserStatus> {
         self.located(id).map(|(status, _)| status)
     }
 
@@ -131,6 +131,11 @@ impl BrowserCensus {
     /// Returns the electorate of a browser that has reported its status.
     pub(super) fn electorate_of(&self, id: BrowserId) -> Electorate {
         self.status_of(id).expect("a browser reports its status first").electorate.clone()
+    }
+
+    /// Returns the state of an electorate, or `None` if no browser has been in it.
+    pub(in crate::model) fn state_of(&self, electorate: &Electorate) -> Option<&ElectorateState> {
+        Some(&self.electorates[self.find_electorate(electorate)?])
     }
 
     pub(super) fn electorate_mut(&mut self, electorate: &Electorate) -> &mut ElectorateState {
@@ -276,7 +281,7 @@ impl BrowserCensus {
 
     /// Returns how long departed servers stayed in the lists of an electorate. Entries that remain
     /// are counted up to `end`.
-    pub(super) fn stale_times(&self, end: SimTime) -> Distribution {
+    pub(in crate::model) fn stale_times(&self, end: SimTime) -> Distribution {
         let mut times = self.stale_times.clone();
         let lingering = self.electorates.iter().flat_map(|it| it.lists.lingering());
         lingering
@@ -352,19 +357,22 @@ impl BrowserCensus {
             .for_each(|it| self.stale_times.record_since(self.servers[it].left_at, until));
     }
 
+    fn find_electorate(&self, electorate: &Electorate) -> Option<usize> {
+        let near = self.indices.get(&(electorate.group, electorate.subnet))?;
+        near.iter().copied().find(|&index| self.electorates[index].electorate == *electorate)
+    }
+
     /// Returns the index of an electorate (the hosts that elect one master browser). An unknown
     /// electorate is added first, and is told about the servers that are already running.
     fn electorate_index(&mut self, electorate: &Electorate) -> usize {
-        let key = (electorate.group, electorate.subnet);
-        let mut near = self.indices.get(&key).into_iter().flatten();
-        if let Some(&index) = near.find(|&&it| self.electorates[it].electorate == *electorate) {
+        if let Some(index) = self.find_electorate(electorate) {
             return index;
         }
         // Electorates within reach of each other have the same running servers in reach.
         let peer = self.in_reach(electorate).next().map(|it| &self.electorates[it].lists);
         let servers = Vec::from_iter(peer.into_iter().flat_map(ListAudit::tracked));
         let index = self.electorates.len();
-        self.indices.entry(key).or_default().push(index);
+        self.indices.entry((electorate.group, electorate.subnet)).or_default().push(index);
         self.electorates.push(ElectorateState {
             electorate: electorate.clone(),
             spans_subnets: self.domains.contains(&electorate.group),

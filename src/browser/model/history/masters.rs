@@ -9,7 +9,7 @@ use winstorm_sim::HostId;
 /// between frames (MS-BRWS 3.3.5.8).
 const ELECTION_GAP: SimDuration = SimDuration::from_secs(5);
 
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(in crate::model) struct Mastership {
     /// The number of members of the electorate (the hosts that elect one master browser). Only
     /// running hosts count, once per adapter.
@@ -20,22 +20,22 @@ pub(in crate::model) struct Mastership {
     pub claimants: SortedSet<BrowserId>,
     /// The intervals in which hosts that take part in this election were running, but none of them
     /// was master.
-    pub(super) vacant: Intervals,
+    pub vacant: Intervals,
     /// The intervals in which the electorate had several masters.
-    pub(super) contested: Intervals,
+    pub contested: Intervals,
     /// For each interval of `vacant`, the host whose change of state began it.
-    pub(super) vacated_by: Vec<Vec<HostId>>,
+    pub vacated_by: Vec<Vec<HostId>>,
     /// For each interval of `contested`, the masters when it began, the latest one first.
-    pub(super) rivals: Vec<Vec<HostId>>,
+    pub rivals: Vec<Vec<HostId>>,
     /// The time intervals in which each host was master. The hosts are listed in the order in which
     /// they first became master.
-    pub(super) terms: Vec<(HostId, Intervals)>,
+    pub terms: Vec<(HostId, Intervals)>,
     electing_until: SimTime,
 }
 
 /// A sequence of time intervals, the last of which may still be open.
-#[derive(Default, Debug)]
-pub(super) struct Intervals(pub Vec<Period>);
+#[derive(Clone, Default, Debug)]
+pub(in crate::model) struct Intervals(pub Vec<Period>);
 
 impl Intervals {
     fn set(&mut self, at: SimTime, is_open: bool) {
@@ -47,7 +47,7 @@ impl Intervals {
     }
 
     /// Returns a step series that is 1 during each interval and 0 otherwise.
-    pub(super) fn points(&self) -> Vec<(f64, f64)> {
+    pub(in crate::model) fn points(&self) -> Vec<(f64, f64)> {
         let ends = self.0.iter().flat_map(|&(from, until)| [(Some(from), 1.0), (until, 0.0)]);
         ends.filter_map(|(at, value)| Some((at?.as_secs_f64(), value))).collect()
     }
@@ -74,7 +74,13 @@ impl Mastership {
         self.rivals.resize_with(self.contested.0.len(), rivals);
     }
 
-    pub(super) fn has_had_members(&self) -> bool {
+    /// Returns the host whose term as master ended last, and the end of that term.
+    pub(in crate::model) fn former_master(&self) -> Option<(HostId, SimTime)> {
+        let ends = self.terms.iter().filter_map(|(host, terms)| Some((*host, terms.0.last()?.1?)));
+        ends.max_by_key(|&(_, end)| end)
+    }
+
+    pub(in crate::model) fn has_had_members(&self) -> bool {
         !self.vacant.0.is_empty() || !self.terms.is_empty()
     }
 

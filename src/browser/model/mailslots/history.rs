@@ -1,9 +1,11 @@
-//! Metrics for the datagrams that steps send.
+//! The history and the metrics of the datagrams that steps send.
 
 use crate::datagram::{DatagramDiscarded, DatagramNotSent};
+use std::any::Any;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::definition::metrics;
-use winstorm_scenario::metrics::{Collector, Heading, Readings};
+use winstorm_scenario::metrics::{Heading, Readings};
+use winstorm_scenario::{History, Inquiry, Recording, View};
 use winstorm_sim::{HostEvent, HostId, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 
@@ -47,10 +49,12 @@ impl DatagramEvent {
 
 impl ProtocolEvent for DatagramEvent {}
 
-#[derive(Default)]
-pub(super) struct DatagramCollector {
+#[derive(Clone, Default)]
+pub(super) struct DatagramHistory {
     /// The sender and destination name of each message, keyed by receiving host.
     received: SortedMap<HostId, Vec<(NetbiosName, NetbiosName)>>,
+    /// The last datagram to each name that a host could not send.
+    pub last_unsent: SortedMap<(HostId, NetbiosName), (SimTime, DatagramNotSent)>,
     not_sent: usize,
     discarded: usize,
 }
@@ -60,27 +64,41 @@ pub(super) fn describe_destination(to: NetbiosName) -> String {
     if to == NetbiosName::ANY { "*".into() } else { to.to_string() }
 }
 
-impl DatagramCollector {
+impl DatagramHistory {
     /// Returns the sender and destination name of every message that `host` has received.
     pub(super) fn received_by(&self, host: HostId) -> &[(NetbiosName, NetbiosName)] {
         self.received.get(&host).map_or(&[], Vec::as_slice)
     }
 }
 
-impl Collector for DatagramCollector {
-    fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String> {
-        let event: &DatagramEvent = host_event.kind.protocol_event()?;
-        match *event {
+impl History for DatagramHistory {
+    fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, run: &mut Recording<'_>) {
+        let Some(&event) = kind.protocol_event::<DatagramEvent>() else { return };
+        match event {
             DatagramEvent::Received { from, to, .. } => {
-                self.received.entry(host_event.host).or_default().push((from, to))
+                self.received.entry(host).or_default().push((from, to));
             }
-            DatagramEvent::NotSent(..) => self.not_sent += 1,
+            DatagramEvent::NotSent(to, why) => {
+                self.not_sent += 1;
+                self.last_unsent.insert((host, to), (at, why));
+            }
             DatagramEvent::Discarded(_) => self.discarded += 1,
         }
-        Some(event.description())
+        run.note(host, event.description());
     }
 
-    fn end(&mut self, _: SimTime, out: &mut Readings) {
+    fn cause(&self, event: &HostEvent<'_>, host: &str) -> Option<String> {
+        let event: &DatagramEvent = event.kind.protocol_event()?;
+        Some(format!("{host} {}", event.description()))
+    }
+
+    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+        if let Some(check) = question.downcast_ref().filter(|_| inquiry.is_wanted) {
+            self.explain_missing(check, inquiry);
+        }
+    }
+
+    fn metrics(&self, _: SimTime, _: &View<'_>, out: &mut Readings) {
         let received = self.received.values().map(Vec::len).sum();
         let counts =
             [(&RECEIVED, received), (&NOT_SENT, self.not_sent), (&DISCARDED, self.discarded)];

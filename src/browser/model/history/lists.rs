@@ -9,7 +9,7 @@ use super::sparse::SparseArray;
 use crate::model::events::BrowserId;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(in crate::model) struct ListAudit {
     /// For each list, whether it contains each server.
     lists: SortedMap<BrowserId, SparseArray<bool>>,
@@ -25,8 +25,8 @@ pub(in crate::model) struct ListAudit {
     correct: u64,
     /// The number of entries for servers that are gone.
     stale: u64,
-    pub(super) completeness: ShareGauge,
-    pub(super) staleness: ShareGauge,
+    pub completeness: ShareGauge,
+    pub staleness: ShareGauge,
 }
 
 #[derive(Copy, Clone, Default, Debug)]

@@ -7,8 +7,8 @@ use winstorm_base::{SimDuration, SimTime};
 /// the number that a chart can show.
 const POINTS: u64 = 2_000;
 
-#[derive(Debug, Default)]
-pub(super) struct ShareGauge {
+#[derive(Clone, Debug, Default)]
+pub(in crate::model) struct ShareGauge {
     /// The width of a time slot in nanoseconds. The series keeps the last change in each slot.
     grain: u64,
     changed_at: SimTime,
@@ -49,7 +49,10 @@ impl ShareGauge {
 
     /// Returns the time-weighted mean percentage of all the gauges up to `end`. Periods in which a
     /// gauge had no value are excluded. Returns `None` if no gauge ever had a value.
-    pub(super) fn mean<'a>(all: impl Iterator<Item = &'a ShareGauge>, end: SimTime) -> Option<f64> {
+    pub(in crate::model) fn mean<'a>(
+        all: impl Iterator<Item = &'a ShareGauge>,
+        end: SimTime,
+    ) -> Option<f64> {
         let sums = all.map(|gauge| gauge.sum_until(end));
         let (sum, seconds) = sums.fold((0.0, 0.0), |a, b| (a.0 + b.0, a.1 + b.1));
         (seconds > 0.0).then(|| sum / seconds)

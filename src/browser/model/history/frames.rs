@@ -8,11 +8,11 @@ use winstorm_sim::HostId;
 /// Selects the browser frames that a condition counts: frames of the given kind, sent by the given
 /// hosts.
 #[derive(Clone, PartialEq, Eq)]
-pub(super) struct CountedFrames(pub FrameKind, pub Vec<HostId>);
+pub(in crate::model) struct CountedFrames(pub FrameKind, pub Vec<HostId>);
 
 /// The send times of all counted frames.
-#[derive(Default)]
-pub(super) struct SentFrames(Vec<(CountedFrames, Vec<SimTime>)>);
+#[derive(Clone, Default)]
+pub(in crate::model) struct SentFrames(Vec<(CountedFrames, Vec<SimTime>)>);
 
 impl SentFrames {
     pub(super) fn new(plan: &Plan) -> SentFrames {
@@ -29,7 +29,11 @@ impl SentFrames {
     }
 
     /// Returns the number of frames of the kind `which` that were sent in `from..until`.
-    pub(super) fn within(&self, which: &CountedFrames, (from, until): (SimTime, SimTime)) -> usize {
+    pub(in crate::model) fn within(
+        &self,
+        which: &CountedFrames,
+        (from, until): (SimTime, SimTime),
+    ) -> usize {
         let moments = self.0.iter().find(|it| it.0 == *which).into_iter().flat_map(|it| &it.1);
         moments.filter(|&at| (from..until).contains(at)).count()
     }

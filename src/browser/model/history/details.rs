@@ -1,0 +1,54 @@
+//! The latest events of each browser host, which only explanations need.
+
+use crate::model::events::EventKind;
+use crate::wire::browse::FrameKind;
+use crate::{ElectionStep, ListKind};
+use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_wire::NetbiosName;
+
+/// The latest event of each kind on one host.
+#[derive(Clone, Default)]
+pub(in crate::model) struct HostDetails {
+    /// The time at which the browser started, or `None` if it is not running.
+    pub started: Option<SimTime>,
+    /// The time at which the browser started, stopped or changed its role.
+    pub role_since: SimTime,
+    /// The time at which the host's list last gained each server that conditions look for.
+    pub gained: SortedMap<NetbiosName, SimTime>,
+    /// The outcome of the host's last election.
+    pub contest: Option<(SimTime, ElectionStep)>,
+    /// The last attempt to contact the domain master, and whether one was found.
+    pub contact: Option<(SimTime, bool)>,
+    /// The domain of the last browse request, unless it was the host's own.
+    pub foreign_domain: Option<NetbiosName>,
+}
+
+impl HostDetails {
+    /// Records an event of one of the host's browsers. Conditions look for the servers `looked_for`.
+    pub(super) fn record(
+        &mut self,
+        at: SimTime,
+        event: &EventKind,
+        looked_for: &SortedSet<NetbiosName>,
+    ) {
+        match *event {
+            EventKind::Status(ref status) => {
+                self.role_since = at;
+                self.started = status.as_ref().map(|_| self.started.unwrap_or(at));
+            }
+            EventKind::Listed(ListKind::Servers, ref changes) => {
+                for &(name, is_new) in changes {
+                    if is_new && looked_for.contains(&name) {
+                        self.gained.insert(name, at);
+                    }
+                }
+            }
+            // Outranking one rival does not decide an election.
+            EventKind::Contest(_, ElectionStep::Outranks(..)) => {}
+            EventKind::Contest(_, step) => self.contest = Some((at, step)),
+            EventKind::NoDomainMaster => self.contact = Some((at, false)),
+            EventKind::Sent(FrameKind::MasterAnnouncement, _) => self.contact = Some((at, true)),
+            _ => {}
+        }
+    }
+}
