@@ -1,14 +1,10 @@
 //! Explains the failures in which a program takes part, from its packets and its output.
-//!
-//! The other investigators read the state of simulated services, and would take a host with a program
-//! for one without a server. This one is therefore asked first.
 
 use crate::events::{ProgramEvent, likely_complaint, log_of};
 use crate::invariants::{NameMessage, is_wins_server};
 use crate::plan::{SERVICE, describe, is_broadcast, pull_partners};
 use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet, unique_in_order};
 use winstorm_dhcp::SERVER_PORT;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
@@ -16,29 +12,26 @@ use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_netbios::wire::replication;
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::{
-    CrashedService, FailedLookup, HostUnavailable, Inquiry, Investigator, MissingAddress, Plan,
-    Port, Unreachable, View, host_at,
+    CrashedService, FailedLookup, HostHistory, HostUnavailable, Inquiry, MissingAddress, Port,
+    Recording, Unreachable, host_at,
 };
-use winstorm_sim::{HostEvent, HostEventKind, HostId, ObservedPacket, PacketStage};
+use winstorm_sim::{HostEvent, HostId, ObservedPacket, PacketStage};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::{self, Opcode, Rcode};
 
 const DNS_PORT: u16 = 53;
 
-pub(crate) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
-    plan.has_programs().then(|| Box::<History>::default() as _)
-}
-
-#[derive(Default)]
-struct History {
+/// What explanations need to know of the packets and programs of a run.
+#[derive(Clone, Default)]
+pub(crate) struct Evidence {
     /// The time of each host's latest datagram to each address and port.
     sent: SortedMap<HostId, SortedMap<SocketAddrV4, SimTime>>,
     /// The latest answer that each client has been sent for each name.
     answers: SortedMap<(HostId, NetbiosName), Answer>,
     /// The latest response of any WINS server to a registration or release of each name.
     decisions: SortedMap<NetbiosName, Decision>,
-    /// The time and the description of the latest stop of each host or its program.
-    stopped: SortedMap<HostId, (SimTime, &'static str)>,
+    /// The latest time at which each program ended while its host kept running.
+    ended: SortedMap<HostId, SimTime>,
     /// The UDP ports that each program has ever bound.
     ports: SortedSet<(u16, HostId)>,
 }
@@ -46,6 +39,7 @@ struct History {
 /// The server, the time and the addresses of an answer to a query.
 type Answer = (HostId, SimTime, Vec<Ipv4Addr>);
 
+#[derive(Clone)]
 struct Decision {
     server: HostId,
     at: SimTime,
@@ -53,13 +47,14 @@ struct Decision {
     description: String,
 }
 
-impl Investigator for History {
-    fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, view: &View<'_>) {
-        if let HostEventKind::Down(how) = kind {
-            self.stopped.insert(host, (at, how.description()));
-        }
+impl Evidence {
+    pub(crate) fn record(
+        &mut self,
+        &HostEvent { at, host, kind }: &HostEvent<'_>,
+        run: &Recording<'_>,
+    ) {
         match kind.protocol_event() {
-            Some(ProgramEvent::Ended) => _ = self.stopped.insert(host, (at, "stops its program")),
+            Some(ProgramEvent::Ended) => _ = self.ended.insert(host, at),
             Some(&ProgramEvent::Bound(port)) => _ = self.ports.insert((port, host)),
             _ => {}
         }
@@ -71,7 +66,7 @@ impl Investigator for History {
         };
         let to = packet.header.destination;
         self.sent.entry(host).or_default().insert(to, at);
-        let message = NameMessage::of(packet).filter(|_| is_wins_server(view.plan, host));
+        let message = NameMessage::of(packet).filter(|_| is_wins_server(run.plan, host));
         let Some(NameMessage { key: (name, _), opcode, result: Some(result), addresses, .. }) =
             message
         else {
@@ -82,7 +77,7 @@ impl Investigator for History {
                 let answer = (host, at, addresses);
                 return self
                     .answers
-                    .extend(host_at(*to.ip(), view.world).map(|it| ((it, name), answer)));
+                    .extend(host_at(*to.ip(), run.world).map(|it| ((it, name), answer)));
             }
             (Opcode::Registration, true) => ("program.name-granted", "granted the name to"),
             (Opcode::Registration, false) => ("program.name-refused", "refused the name to"),
@@ -91,11 +86,11 @@ impl Investigator for History {
             }
             _ => return,
         };
-        let description = format!("At {at}, {} {verb} {}", view.plan.name_of(host), to.ip());
+        let description = format!("At {at}, {} {verb} {}", run.name_of(host), to.ip());
         self.decisions.insert(name, Decision { server: host, at, code, description });
     }
 
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    pub(crate) fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
         if let Some(lookup) = question.downcast_ref() {
             self.failed_lookup(lookup, inquiry);
         } else if let Some(&MissingAddress(client)) = question.downcast_ref() {
@@ -107,9 +102,16 @@ impl Investigator for History {
             }
         }
     }
-}
 
-impl History {
+    /// Returns the time and the description of the latest stop of `host` or its program.
+    fn latest_stop(&self, host: HostId, hosts: &HostHistory) -> Option<(SimTime, &'static str)> {
+        let of_program = self.ended.get(&host).map(|&at| (at, "stops its program"));
+        let of_host = hosts
+            .latest_stop(host)
+            .and_then(|outage| Some((outage.from, outage.stop?.description())));
+        of_program.into_iter().chain(of_host).max_by_key(|&(at, _)| at)
+    }
+
     fn failed_lookup(
         &self,
         &FailedLookup { client, name, started, .. }: &FailedLookup,
@@ -218,8 +220,9 @@ impl History {
             format!("{who} told {} at {at} that {name} is {said}. ", plan.name_of(client));
         summary += decision
             .map_or("No server has answered a registration of the name", |it| &it.description);
-        if let Some((since, what)) =
-            self.stopped.get(server).filter(|stop| decision.is_some_and(|it| it.at < stop.0))
+        if let Some((since, what)) = self
+            .latest_stop(*server, inquiry.view.hosts)
+            .filter(|stop| decision.is_some_and(|it| it.at < stop.0))
         {
             let stop = format!("{} {what} at {since}", plan.name_of(*server));
             summary += &format!("; then {stop}");

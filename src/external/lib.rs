@@ -16,6 +16,7 @@
 )]
 
 mod events;
+mod history;
 mod invariants;
 mod investigator;
 mod keywords;
@@ -30,33 +31,22 @@ mod presets;
 mod setup;
 
 use winstorm_scenario::metrics::Heading;
-use winstorm_scenario::metrics::catalogue::InvariantGroup;
-use winstorm_scenario::{BuiltinInvariants, Instrumentation, Keywords, Plugin, Reporting};
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Reporting};
 
 /// The plugin. It must follow the plugins whose services a program replaces.
 pub static EXTERNAL: Plugin = Plugin {
     keywords: Keywords { conditions: &[keywords::PROGRAM_LOGGED], ..Keywords::EMPTY },
     setup: Some(&setup::ProgramSetup),
     instrumentation: Instrumentation {
+        history: history::history,
         // The other histories would take a host with a program for one without a server.
         answers_first: true,
         oracle: observers::oracle,
-        collector: observers::collector,
-        metrics: &[(Heading::NETWORK, observers::METRICS)],
-        builtin_invariants: Some(BuiltinInvariants {
-            group: InvariantGroup {
-                title: observers::INVARIANT_TITLE,
-                names: &[observers::INVARIANT],
-                invariants: &[],
-                violations: &observers::FAILURES,
-            },
-            apply_to: |plan| plan.has_programs(),
-        }),
+        metrics: &[(Heading::NETWORK, history::METRICS)],
         invariant_sets: invariants::SETS,
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {
-        investigator: investigator::investigator,
         state: observers::state,
         lane: observers::lane,
         topology: setup::topology,

@@ -20,11 +20,11 @@ pub(super) const SET: InvariantSet = InvariantSet {
     invariants: &[LEASED_ONCE],
     apply_to: |plan| plan.has_programs() || plan.hosts.iter().any(|it| it.obtains_address),
     checking: Checking::FromPackets,
-    ledger: Some(|| Box::<LeaseChecker>::default()),
+    ledger: Some(|| Box::<LeaseLedger>::default()),
 };
 
 #[derive(Clone, Default)]
-struct LeaseChecker {
+struct LeaseLedger {
     leases: SortedMap<Ipv4Addr, Lease>,
     /// The host that uses each hardware address, and the address of its latest lease.
     clients: SortedMap<HardwareAddress, (HostId, Option<Ipv4Addr>)>,
@@ -39,7 +39,7 @@ struct Lease {
     ends: WallTime,
 }
 
-impl History for LeaseChecker {
+impl History for LeaseLedger {
     fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, run: &mut Recording<'_>) {
         if let Some(since) = kind.disk_lost_since() {
             self.leases.retain(|_, it| it.server != host || it.granted < since);
@@ -91,7 +91,9 @@ impl History for LeaseChecker {
                 run.name_of(old.server),
                 old.granted
             );
-            run.violated(Violation::of(LEASED_ONCE, at, found));
+            let violation = Violation::of(LEASED_ONCE, at, found).since(old.granted);
+            let hosts = [host, *client, old.client, old.server];
+            run.violated(violation.with_hosts(hosts).with_object(message.yours));
         }
     }
 }

@@ -22,11 +22,11 @@ pub(super) const SET: InvariantSet = InvariantSet {
     invariants: &[ONE_MASTER],
     apply_to: |_| true,
     checking: Checking::FromPackets,
-    ledger: Some(|| Box::<MasterChecker>::default()),
+    ledger: Some(|| Box::<MasterLedger>::default()),
 };
 
 #[derive(Clone, Default)]
-struct MasterChecker {
+struct MasterLedger {
     /// The hosts that have announced themselves as master of a workgroup since their last election.
     masters: SortedMap<(HostId, NetbiosName), Master>,
 }
@@ -39,7 +39,7 @@ struct Master {
     heard: SortedMap<HostId, SimTime>,
 }
 
-impl History for MasterChecker {
+impl History for MasterLedger {
     fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, run: &mut Recording<'_>) {
         if matches!(kind, HostEventKind::Down(_) | HostEventKind::Moved) {
             self.forget(host);
@@ -72,7 +72,7 @@ impl History for MasterChecker {
     }
 }
 
-impl MasterChecker {
+impl MasterLedger {
     fn forget(&mut self, host: HostId) {
         self.masters.retain(|key, _| key.0 != host);
         self.masters.values_mut().for_each(|it| _ = it.heard.remove(&host));
@@ -93,13 +93,14 @@ impl MasterChecker {
             if rival.is_some_and(|it| {
                 it.since <= heard && it.latest_announcement > heard + SETTLED_AFTER
             }) {
-                let [own, other] = [host, other].map(|it| describe(run.plan, it));
+                let [first, second] = [host, other].map(|it| describe(run.plan, it));
                 let found = format!(
-                    "{own} and {other} both still announce themselves as master browser of {}, \
+                    "{first} and {second} both still announce themselves as master browser of {}, \
                      although the first heard the second at {heard}",
                     group.text()
                 );
-                run.violated(Violation::of(ONE_MASTER, at, found));
+                let violation = Violation::of(ONE_MASTER, at, found).since(heard);
+                run.violated(violation.with_hosts([host, other]).with_object(group.text()));
             }
         }
     }

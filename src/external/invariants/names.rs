@@ -47,7 +47,7 @@ pub(super) const SET: InvariantSet = InvariantSet {
     invariants: &[GRANTED, RELEASED, HOLDER, CONVERGE],
     apply_to: |plan| plan.host_refs().any(|host| is_wins_server(plan, host)),
     checking: Checking::FromPackets,
-    ledger: Some(|| Box::<NameChecker>::default()),
+    ledger: Some(|| Box::<NameLedger>::default()),
 };
 
 /// Returns whether `host` runs a simulated or external WINS server.
@@ -101,7 +101,7 @@ impl NameMessage {
 }
 
 #[derive(Clone, Default)]
-struct NameChecker {
+struct NameLedger {
     names: SortedMap<(NetbiosName, ScopeId), Name>,
     servers: SortedMap<HostId, Server>,
     /// The time at which each host last stopped or changed its address.
@@ -157,7 +157,7 @@ struct Grant {
     had_rival: bool,
 }
 
-impl History for NameChecker {
+impl History for NameLedger {
     fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, run: &mut Recording<'_>) {
         if matches!(kind, HostEventKind::Down(_) | HostEventKind::Moved) {
             self.interrupted.insert(host, at);
@@ -218,10 +218,7 @@ impl History for NameChecker {
                 PacketStage::Unclaimed
                     if (message.opcode, message.result) != (Opcode::Query, None) => {}
                 PacketStage::Received | PacketStage::Unclaimed => {
-                    self.on_received(server, &message, *packet.header.source.ip(), at);
-                    if !self.unanswered.is_empty() {
-                        run.set_deadline(at + ANSWER_WAIT);
-                    }
+                    self.on_received(server, &message, *packet.header.source.ip(), run);
                 }
             }
         }
@@ -229,6 +226,10 @@ impl History for NameChecker {
 
     fn on_deadline(&mut self, run: &mut Recording<'_>) {
         let now = run.now;
+        // A fault may have begun since the last host event.
+        if run.world.net.has_faults(now) {
+            self.disturbed = now;
+        }
         let overdue = self.unanswered.extract_if(.., |_, it| it.0 + ANSWER_WAIT <= now);
         for ((server, _), (_, query)) in Vec::from_iter(overdue) {
             self.expire(&query);
@@ -237,13 +238,20 @@ impl History for NameChecker {
     }
 }
 
-impl NameChecker {
+impl NameLedger {
     fn expire(&mut self, message: &NameMessage) {
         let grants = &mut self.names.entry(message.key.clone()).or_default().grants;
         grants.retain(|_, it| self.servers[&it.server].clock + TOLERANCE < it.expires);
     }
 
-    fn on_received(&mut self, server: HostId, message: &NameMessage, from: Ipv4Addr, at: SimTime) {
+    fn on_received(
+        &mut self,
+        server: HostId,
+        message: &NameMessage,
+        from: Ipv4Addr,
+        run: &mut Recording<'_>,
+    ) {
+        let at = run.now;
         match (message.opcode, message.result, message.is_recursive) {
             (Opcode::Query, None, true) => _ = self.direct_queries.remove(&(from, message.id)),
             (Opcode::Query, None, false) => _ = self.direct_queries.insert((from, message.id)),
@@ -254,7 +262,10 @@ impl NameChecker {
             (Opcode::Query, None, _)
                 if message.is_recursive && self.servers[&server].running_since <= at =>
             {
-                self.unanswered.entry((server, message.key.0)).or_insert((at, message.clone()));
+                self.unanswered.entry((server, message.key.0)).or_insert_with(|| {
+                    run.set_deadline(at + ANSWER_WAIT);
+                    (at, message.clone())
+                });
             }
             (Opcode::Release, None, Some(&address)) => _ = name.releasing.insert(address),
             (Opcode::Registration, None, Some(address)) => {
@@ -388,7 +399,10 @@ impl NameChecker {
                 let found = format!(
                     "{who} {action}, although it confirmed the release at {released}{restart}"
                 );
-                run.violated(Violation::of(RELEASED, at, found));
+                let violation = Violation::of(RELEASED, at, found).since(released);
+                let violation =
+                    violation.with_hosts([server]).with_hosts(host_at(*address, run.world));
+                run.violated(violation.with_object(what).with_object(address));
             }
         }
         // Partners may disagree about a name that several hosts hold.
@@ -415,7 +429,10 @@ impl NameChecker {
                         "{who} {action}, although its partner {partner} granted it to {address} at {}",
                         grant.since
                     );
-                    run.violated(Violation::of(CONVERGE, at, found));
+                    let violation = Violation::of(CONVERGE, at, found).since(grant.since);
+                    let violation =
+                        violation.with_hosts([server, grant.server]).with_hosts(grant.holder);
+                    run.violated(violation.with_object(what).with_object(address));
                 }
             }
         }
@@ -471,8 +488,9 @@ impl NameChecker {
                     "{who} {action}, although at {} it granted the name to {holder}, {rest}",
                     grant.renewed
                 );
-                run.checked(invariant);
-                run.violated(Violation::of(invariant, at, found));
+                let violation = Violation::of(invariant, at, found).since(grant.renewed);
+                let violation = violation.with_hosts([server]).with_hosts(grant.holder);
+                run.violated(violation.with_object(message.key.0).with_object(address));
             }
             false
         });
