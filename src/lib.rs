@@ -101,7 +101,7 @@ pub mod plugin {
         Keywords, Level, LostDisks, MemoryUse, MetricCondition, NextWork, Occurrence, Oracle,
         OracleSink, PerHostCondition, Plan, PlanBuilder, PlanPart, Plugin, Port, Probe,
         ProbeSource, ReadPass, Recording, RegistryValues, Reporting, Selection, Setup, Step, Tally,
-        Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan,
+        Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan, host_at,
     };
     pub use winstorm_wire::NameError;
 }

@@ -1,17 +1,15 @@
-//! The plugin: a host key, a fault, a metric and an invariant.
+//! The plugin, with its host key and its fault.
 
-use crate::investigator::TimeInvestigator;
+use crate::history::{ACCURATE, METRICS, TimeHistory};
 use crate::machine::{CLIENT, Config, PORT, describe};
-use crate::service::{Synchronized, TimeService};
-use std::sync::Arc;
+use crate::service::TimeService;
 use winstorm::language::{Keyword, Kind, Spec, key, keyword, spec, table_keyword, values};
-use winstorm::machine::{SimDuration, SimTime};
-use winstorm::metrics::{Collector, Heading, PacketDescription, Readings, Violation, metrics};
+use winstorm::machine::SimDuration;
+use winstorm::metrics::{Heading, PacketDescription};
 use winstorm::plugin::{
-    Checking, Fault, FaultPlan, History, InstalledService, Instrumentation, Invariant,
-    InvariantSet, Keywords, Plan, Plugin, Port, Recording, Reporting,
+    Checking, Fault, InstalledService, Instrumentation, InvariantSet, Keywords, Plan, Plugin, Port,
+    Reporting,
 };
-use winstorm::sim::HostEvent;
 use winstorm::sim::HostId;
 
 /// The time service.
@@ -19,15 +17,13 @@ pub static NTP: Plugin = Plugin {
     ports: &[Port::Udp(PORT)],
     keywords: Keywords { hosts: &[HOST_KEY], faults: &[REFERENCE_LOST], ..Keywords::EMPTY },
     instrumentation: Instrumentation {
+        history: |plan, _| is_used(plan).then(|| Box::<TimeHistory>::default() as _),
         metrics: &[(Heading::CLIENTS, METRICS)],
-        collector: |plan| {
-            is_used(plan).then(|| Box::new(UpdateCounter { plan: plan.clone(), updates: 0 }) as _)
-        },
         invariant_sets: &[InvariantSet {
             invariants: &[ACCURATE],
             apply_to: is_used,
             checking: Checking::OnRequest,
-            ledger: Some(|| Box::new(AccuracyChecker)),
+            ledger: None,
         }],
         state_machines: &[&CLIENT],
         ..Instrumentation::EMPTY
@@ -38,7 +34,6 @@ pub static NTP: Plugin = Plugin {
             Some(PacketDescription::new(label, format!("a {label}")))
         },
         message_kinds: &["time request", "time reply", "time reply with alarm"],
-        investigator: |plan| is_used(plan).then(|| Box::new(TimeInvestigator::default()) as _),
         ..Reporting::EMPTY
     },
     ..Plugin::named("ntp")
@@ -90,7 +85,7 @@ const REFERENCE_LOST: Keyword<Fault> = keyword(
     "The antenna of a radio clock fails. The server still answers, but sets the alarm flag.",
     |builder, entry| {
         let target = builder.target(&entry.node)?;
-        if !target.hosts.iter().all(|host| time_hosts(&builder.plan).any(|it| it == *host)) {
+        if !target.hosts.iter().all(|host| time_hosts(&builder.plan).any(|known| known == *host)) {
             builder.report_error(entry.node.span, "only a host with `ntp` has a reference clock");
         }
         let description = format!("{} has no reference clock", builder.describer().target(&target));
@@ -107,62 +102,10 @@ const REFERENCE_LOST: Keyword<Fault> = keyword(
 );
 
 fn time_hosts(plan: &Plan) -> impl Iterator<Item = HostId> {
-    let own = plan.installed.iter().filter(|it| it.what.facts.of::<Config>().next().is_some());
-    own.flat_map(|it| it.hosts.iter().copied())
+    let own = plan.installed.iter().filter(|one| one.what.facts.of::<Config>().next().is_some());
+    own.flat_map(|service| service.hosts.iter().copied())
 }
 
-fn is_used(plan: &Plan) -> bool {
+pub(crate) fn is_used(plan: &Plan) -> bool {
     time_hosts(plan).next().is_some()
-}
-
-// Defines `METRICS`. Each line has the metric's name, its unit ("1" for a count), which direction is
-// better, its requirement and its description.
-metrics! {
-    UPDATES = "ntp.updates", "Clock updates", "1", Neither, has_ntp, Headline,
-        "The number of replies from which clients set their clocks.";
-}
-
-fn has_ntp(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
-    (!is_used(plan)).then_some("no host has `ntp`")
-}
-
-struct UpdateCounter {
-    plan: Arc<Plan>,
-    updates: u32,
-}
-
-impl Collector for UpdateCounter {
-    fn on_event(&mut self, event: &HostEvent<'_>) -> Option<String> {
-        event.kind.protocol_event::<Synchronized>()?;
-        self.updates += 1;
-        let name = self.plan.name_of(event.host);
-        (self.updates == 1).then(|| format!("{name} is the first client to synchronize its clock"))
-    }
-
-    fn end(&mut self, _: SimTime, out: &mut Readings) {
-        out.under(Heading::CLIENTS).push(UPDATES.count(&[], self.updates.into()));
-    }
-}
-
-const ACCURATE: Invariant = Invariant {
-    name: "ntp-accurate",
-    description: "a client learns the true time to within a second",
-};
-
-/// Compares what clients learn with the true time, which only the simulator knows.
-#[derive(Clone)]
-struct AccuracyChecker;
-
-impl History for AccuracyChecker {
-    fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
-        let Some(Synchronized(time)) = event.kind.protocol_event() else { return };
-        run.checked(ACCURATE);
-        let truth = SimDuration::from_secs(run.plan.epoch_unix_s) + event.at.since(SimTime::ZERO);
-        let error = SimDuration(time.0.abs_diff(truth.0));
-        if error > SimDuration::from_secs(1) {
-            let found =
-                format!("{} accepted a time that is off by {error}", run.name_of(event.host));
-            run.violated(Violation::of(ACCURATE, event.at, found));
-        }
-    }
 }

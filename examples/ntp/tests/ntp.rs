@@ -54,7 +54,7 @@ fn why_follows_the_plugins_path_and_searches_its_settings() {
     why(&uninstalled, "cause\n  client-1 polls clock, which has no time service.");
     why(&uninstalled, "host.clock.ntp={}");
     why(&["fault=[{ at = '0s', block = { to = 'clock', ports = [123] } }]"], "UDP port 123");
-    // The investigator knows nothing about `poll`.
+    // The history knows nothing about `poll`.
     why(&["host.client-{1..3}.ntp.poll=1h"], "does not occur without --set host.client-");
 }
 
