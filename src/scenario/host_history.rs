@@ -15,6 +15,8 @@ pub struct HostHistory {
     unreachable: SortedMap<HostId, Vec<(SimTime, Option<SimTime>)>>,
     /// The latest loss of each host's disks.
     disk_losses: SortedMap<HostId, LostDisks>,
+    /// The latest stop of each host before its latest pause.
+    stops_before_pause: SortedMap<HostId, HostOutage>,
     /// The last time at which each host dropped a request because its queue was full.
     overloads: SortedMap<HostId, SimTime>,
     /// The last time at which each program stopped, by host and index.
@@ -89,6 +91,7 @@ impl HostHistory {
             overloads: SortedMap::new(),
             program_stops: SortedMap::new(),
             logged: SortedMap::new(),
+            stops_before_pause: SortedMap::new(),
         }
     }
 
@@ -102,7 +105,12 @@ impl HostHistory {
                 record.outage_until = record.outage_until.min(at);
             }
             HostEventKind::Down(how) => self.begin_outage(host, at, Some(how)),
-            HostEventKind::Paused(true) => self.begin_outage(host, at, None),
+            HostEventKind::Paused(true) => {
+                if let Some(stop) = self.latest_stop(host) {
+                    self.stops_before_pause.insert(host, stop);
+                }
+                self.begin_outage(host, at, None);
+            }
             HostEventKind::QueueFull => _ = self.overloads.insert(host, at),
             HostEventKind::Program { program, runs: false } => {
                 self.program_stops.insert((host, program.into()), at);
@@ -135,6 +143,12 @@ impl HostHistory {
         let record = &self.hosts[host.index()];
         let from = unless_never(record.outage_from)?;
         Some(HostOutage { from, until: unless_never(record.outage_until), stop: record.stop })
+    }
+
+    /// Like [`HostHistory::latest_outage`], but ignores pauses.
+    pub fn latest_stop(&self, host: HostId) -> Option<HostOutage> {
+        let latest = self.latest_outage(host).filter(|outage| outage.stop.is_some());
+        latest.or_else(|| self.stops_before_pause.get(&host).copied())
     }
 
     /// Returns the periods in which faults made the server `host`
