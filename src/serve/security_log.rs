@@ -9,7 +9,7 @@ use winstorm_netbios::wins::{ChangeSource, Observation, RecordState, Refusal};
 use winstorm_wire::{CodePage, Suffix};
 
 /// Each reason for a refusal, with its label in the metrics and its explanation in the log.
-pub(super) const REFUSALS: [(Refusal, &str, &str); 7] = [
+pub(super) const REFUSALS: [(Refusal, &str, &str); 8] = [
     (Refusal::Query, "allow_query", "the sender may not query (--allow-query)"),
     (Refusal::Register, "allow_register", "the sender may not change names (--allow-register)"),
     (
@@ -32,6 +32,11 @@ pub(super) const REFUSALS: [(Refusal, &str, &str); 7] = [
         Refusal::ReadOnlyPeer,
         "read_only_peer",
         "a server with read-only access offered records; add it with --partner to accept them",
+    ),
+    (
+        Refusal::NotReplicable,
+        "not_replicable",
+        "the name or its scope would change in replication, so it cannot be in the database",
     ),
 ];
 

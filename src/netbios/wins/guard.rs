@@ -9,7 +9,7 @@ use winstorm_base::SortedMap;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Guard {
     pub policy: Policy,
-    /// Whether the database may hold dynamic records of static-only names.
+    /// Whether the database may hold records that the policy forbids.
     pub purge_due: bool,
     pub creators: Creators,
     /// For each owner, the lowest version that must be pulled again because a replica was refused

@@ -10,6 +10,10 @@
 //! refused, replicas are discarded, and stored records are deleted at startup. Hiding the records
 //! from queries would not suffice, because a dynamic record can obstruct a static mapping or become
 //! a part of it.
+//!
+//! The database also never holds a name that would *change in replication*
+//! ([`ReplicaRecord::preserves`]), whatever its source. A partner would store another name, which no
+//! access list and no challenge has examined.
 
 use super::core::{Core, Ctx};
 use super::guard::Creators;
@@ -18,6 +22,7 @@ use super::policy::{ChangeSource, PeerAccess, Policy, Refusal};
 use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
 use super::reply::NameRequest;
 use super::server::WinsServer;
+use crate::wire::replication::ReplicaRecord;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Outbox, RngStream, WallTime};
 use winstorm_wire::name_service::Rcode;
@@ -41,15 +46,16 @@ impl WinsServer {
     ///
     /// The first call must precede [`super::WinsInput::Start`]. Later calls replace the policy and
     /// keep the record counts. Existing records stay, except for dynamic records of static-only
-    /// names.
+    /// names and the records of names that would change in replication.
     pub fn set_policy(&mut self, mut policy: Policy) {
         for name in &mut policy.static_only {
             name.truncate(name.trim_end_matches('.').len());
         }
         self.core.profile.only_configured_partners = policy.non_partners == PeerAccess::None;
+        let is_first = self.core.guard.is_none();
         let guard = self.core.guard.get_or_insert_default();
         let is_new = |name| !guard.policy.static_only.contains(name);
-        guard.purge_due |= policy.static_only.iter().any(is_new);
+        guard.purge_due |= is_first || policy.static_only.iter().any(is_new);
         guard.policy = policy;
     }
 }
@@ -94,6 +100,12 @@ impl Core {
 
     /// Returns the access rule that `request` violates, if any.
     pub(super) fn access_refusal(&self, request: &NameRequest) -> Option<Refusal> {
+        // A scope that is too long is not stored either, but gets SRV_ERR, as it does from Windows.
+        if !self.may_store(&request.name, &request.scope)
+            && request.scope.as_bytes().len() <= ScopeId::STORED_MAX
+        {
+            return Some(Refusal::NotReplicable);
+        }
         let (policy, from) = (self.policy_for(request.from)?, *request.from.ip());
         if !policy.register.contains(from) {
             Some(Refusal::Register)
@@ -273,6 +285,50 @@ impl Core {
     }
 }
 
+/// Names that would change in replication.
+impl Core {
+    /// Returns `false` if the server has a policy and `name` or `scope` would change in replication.
+    #[inline]
+    pub fn may_store(&self, name: &NetbiosName, scope: &ScopeId) -> bool {
+        self.guard.is_none() || ReplicaRecord::preserves(name, scope)
+    }
+
+    /// Returns `true` if the server [may not store](Core::may_store) `name`. In that case, also
+    /// reports that a record from `from` was refused.
+    #[inline]
+    pub(super) fn refuses_to_store(
+        &self,
+        name: NetbiosName,
+        scope: &ScopeId,
+        from: Ipv4Addr,
+        out: &mut Outbox<WinsOutput>,
+    ) -> bool {
+        if self.may_store(&name, scope) {
+            return false;
+        }
+        let reason = Refusal::NotReplicable;
+        self.observe(Observation::Refused { name: Some(name), from, reason }, out);
+        true
+    }
+
+    /// Deletes the records that may not be stored. They come from the database of an earlier
+    /// release or of another server. No tombstone is left, because its name would change too.
+    fn purge_unreplicable(&mut self, out: &mut Outbox<WinsOutput>) {
+        let mut found = Vec::new();
+        for record in self.names.unsorted() {
+            if !self.may_store(&record.name, &record.scope) {
+                found.push(record.into_owned());
+            }
+        }
+        found.sort_by(|a, b| (a.name, &a.scope).cmp(&(b.name, &b.scope)));
+        for record in found {
+            self.delete(&record.name, &record.scope, out);
+            let (name, from) = (Some(record.name), record.owner.address());
+            self.observe(Observation::Refused { name, from, reason: Refusal::NotReplicable }, out);
+        }
+    }
+}
+
 /// Static-only names.
 impl Core {
     /// Returns `true` if `name` can only have a static mapping.
@@ -303,19 +359,22 @@ impl Core {
         blocked
     }
 
-    /// Deletes the dynamic records of names that can only have static mappings. If such a name has
-    /// a static group record, removes the dynamically registered members from the group.
+    /// Deletes the records that the policy forbids.
     ///
-    /// This scans the whole table, so it runs only once after the list has gained a name.
+    /// This scans the whole table, so it runs only once at startup and after the list of static-only
+    /// names has gained a name.
     #[inline]
-    pub(super) fn purge_static_only(&mut self, out: &mut Outbox<WinsOutput>) {
+    pub(super) fn purge_forbidden(&mut self, out: &mut Outbox<WinsOutput>) {
         if self.guard.as_mut().is_some_and(|guard| std::mem::take(&mut guard.purge_due)) {
-            self.purge(out);
+            self.source = ChangeSource::Maintenance;
+            self.purge_unreplicable(out);
+            self.purge_static_only(out);
         }
     }
 
-    fn purge(&mut self, out: &mut Outbox<WinsOutput>) {
-        self.source = ChangeSource::Maintenance;
+    /// Deletes the dynamic records of names that can only have static mappings. If such a name has
+    /// a static group record, removes the dynamically registered members from the group.
+    fn purge_static_only(&mut self, out: &mut Outbox<WinsOutput>) {
         let listed = self.names.unsorted().filter(|record| self.is_static_only(&record.name));
         // A tombstone must stay until the partners have pulled it. Only that of a group resolves.
         let listed = listed.filter(|record| {

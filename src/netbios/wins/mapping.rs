@@ -68,6 +68,9 @@ pub enum StaticError {
         /// Maximum number allowed.
         high: u8,
     },
+    /// The name or its scope would change in replication. Only a hardened server checks this.
+    #[error("{name} cannot be stored, because the name or its scope would change in replication")]
+    NotReplicable { name: NetbiosName },
     /// There is no static record of this name with this address.
     #[error("{name} has no static mapping to {address} on this server")]
     NoSuchMember { name: NetbiosName, address: Ipv4Addr },

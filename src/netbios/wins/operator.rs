@@ -24,6 +24,9 @@ impl Ctx<'_> {
     /// Performs [`super::OperatorAction::RestoreRecord`].
     pub(super) fn restore_record(&mut self, mut record: NameRecord) {
         let owner = record.owner;
+        if self.core.refuses_to_store(record.name, &record.scope, owner.address(), self.out) {
+            return;
+        }
         if owner != self.core.own {
             let known = self.core.names.maximum(owner);
             self.core.put(record, self.out);
@@ -47,6 +50,9 @@ impl Ctx<'_> {
     /// no version ID, the server assigns one. Does nothing if no version ID is available to assign.
     pub(super) fn put_record(&mut self, put: PutRecord) {
         let owner = put.owner.map_or(self.core.own, Owner);
+        if self.core.refuses_to_store(put.name, &put.scope, owner.address(), self.out) {
+            return;
+        }
         let version = put.version.or_else(|| self.core.assign_version(put.name, self.out));
         let Some(version) = version else { return };
         if owner == self.core.own {

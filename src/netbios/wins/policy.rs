@@ -68,6 +68,8 @@ pub enum Refusal {
     ClientLimit,
     /// A peer without write access sent an update notification.
     ReadOnlyPeer,
+    /// The name or its scope would change in replication. No setting permits such a name.
+    NotReplicable,
 }
 
 /// The cause of a change to a record.

@@ -188,7 +188,7 @@ impl WinsServer {
         self.core.paused = self.core.profile.pause_until_replicated && pulls;
         self.core.start_store();
         self.core.count_stored_records();
-        self.core.purge_static_only(out);
+        self.core.purge_forbidden(out);
         if self.core.schedule.is_some() {
             // A real server must not keep its clients waiting when the first record expires.
             self.core.names.index_stamps();
@@ -436,7 +436,7 @@ impl Machine for WinsServer {
         }
         if self.running {
             // The policy may have been replaced since the last input.
-            self.core.purge_static_only(out);
+            self.core.purge_forbidden(out);
         }
         // These inputs affect scavenging, backups and replication only through deferred work.
         let is_routine = matches!(

@@ -75,6 +75,9 @@ impl Ctx<'_> {
         let wanted = mapping.kind.kind();
         let version = self.core.profile.version;
         for name in mapping.names(version) {
+            if !self.core.may_store(&name, &mapping.scope) {
+                return Err(StaticError::NotReplicable { name });
+            }
             // An active record of another type makes the entry fail (Q146053); an inactive one does
             // not.
             if let Some(stored) = self.core.names.get(&name, &mapping.scope)

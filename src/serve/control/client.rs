@@ -126,7 +126,10 @@ impl ControlClient {
         }
         let [restored, skipped, blocked] = counts.map(|(_, count)| count);
         if blocked > 0 {
-            notes.push(format!("{blocked} dynamic records were blocked by --static-only"));
+            notes.push(format!(
+                "{blocked} records were blocked by --static-only, or because their names would \
+                 change in replication"
+            ));
         }
         let message = format!(
             "restored {restored} records; skipped {skipped} that are present or superseded"

@@ -30,6 +30,9 @@ pub(super) fn add(target: &mut impl Target, new: &NewName) -> Result<Value, Stri
     let (core, mapping) = (wins.core(), mapping(wins, new)?);
     let names: Vec<NetbiosName> = mapping.names(core.profile.version).collect();
     let (label, scope, kind) = (name_list(wins, &names), &mapping.scope, new.kind);
+    if names.iter().any(|name| !core.may_store(name, scope)) {
+        return Err(format!("{label}: the name or its scope would change in replication"));
+    }
     let stored = names.iter().filter_map(|name| core.names.get(name, scope));
     let active: Vec<_> = stored.filter(|record| record.is_active()).collect();
     let other_owner = active.iter().find(|it| it.is_static() && it.owner != core.own);

@@ -64,7 +64,8 @@ pub(super) fn records(
     for record in records? {
         let core = target.wins().core();
         let resolves = record.is_active() || record.kind == NameKind::Group;
-        if resolves && !record.is_static() && core.is_static_only(&record.name) {
+        let needs_mapping = resolves && !record.is_static() && core.is_static_only(&record.name);
+        if needs_mapping || !core.may_store(&record.name, &record.scope) {
             blocked += 1;
         } else if is_wanted(core, &record) {
             target.apply(&Change::restore(&record));

@@ -169,6 +169,23 @@ fn an_owner_is_deleted_in_slices() {
 }
 
 #[test]
+fn an_administrator_is_told_that_a_name_would_change_in_replication() {
+    let mut server = MemoryServer::new();
+    for is_dynamic in [false, true] {
+        let mut request = add("PRINTER#20");
+        request["scope"] = r"LAB\x00".into();
+        request["dynamic"] = is_dynamic.into();
+        let answer = ask(&mut server, request).to_string();
+        assert!(answer.contains("would change in replication"), "{answer}");
+    }
+    let mut exported = record("PRINTER", OTHER, 1);
+    exported["scope"] = r"LAB\x00".into();
+    let counts = json!({ "restored": 0, "skipped": 0, "blocked": 1 });
+    assert_eq!(restore(&mut server, &[exported])["ok"], counts);
+    assert_eq!(server.wins().core().names.len(), 0);
+}
+
+#[test]
 fn a_restore_renumbers_owned_records_and_raises_other_owners_last() {
     let mut server = MemoryServer::new();
     ask(&mut server, add("EARLY#20"));

@@ -136,6 +136,9 @@ pub(in crate::wins) fn admit_replica(
     ctx: &mut Ctx<'_>,
 ) -> Option<NameRecord> {
     let mut record = from_wire(wire, owner, &ctx.core.profile, ctx.now.wall)?;
+    if ctx.core.refuses_to_store(record.name, &record.scope, owner.address(), ctx.out) {
+        return None;
+    }
     // The tombstone of a deleted static mapping is dynamic, but must reach the mapping's replicas.
     let deletes_mapping = || {
         record.state == RecordState::Tombstone

@@ -299,6 +299,7 @@ impl Replication {
         let held: Vec<NameRecord> = records
             .iter()
             .filter_map(|wire| from_wire(wire, fetch.owner, &ctx.core.profile, ctx.now.wall))
+            .filter(|record| ctx.core.may_store(&record.name, &record.scope))
             .filter(|record| record.is_static() || !ctx.core.is_static_only(&record.name))
             .collect();
         let upto = self.fetch_rest(fetch, records).unwrap_or(fetch.max);

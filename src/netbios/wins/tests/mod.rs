@@ -14,6 +14,7 @@ mod policy;
 mod queries;
 mod registrations;
 mod releases;
+mod replicable_names;
 mod replication_rules;
 mod scavenging;
 mod scripted_partners;

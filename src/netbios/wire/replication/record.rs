@@ -106,6 +106,19 @@ impl ReplicaRecord {
         }
     }
 
+    /// Returns `true` if a partner that receives a record of `name` in `scope` stores the same name
+    /// and scope.
+    ///
+    /// The name field cannot express every name. A first byte of 0x1B marks a swapped name (see
+    /// [`ReplicaRecord::name`]), a zero byte ends the scope, and a receiver keeps only
+    /// [`ScopeId::STORED_MAX`] bytes of the scope.
+    pub fn preserves(name: &NetbiosName, scope: &ScopeId) -> bool {
+        let looks_swapped =
+            name.as_bytes()[0] == Suffix::DOMAIN_MASTER.0 && name.suffix() != Suffix::DOMAIN_MASTER;
+        let scope = scope.as_bytes();
+        !looks_swapped && !scope.contains(&0) && scope.len() <= ScopeId::STORED_MAX
+    }
+
     /// Returns the length of the name field in bytes, which is 17 without a scope.
     ///
     /// NT 4.0 accepts name fields longer than 255 bytes. Later versions discard a whole response if
