@@ -156,7 +156,7 @@ pub(in crate::retire) fn set_wins_record(zone: &str, old: &WinsLookup, new: &[Ip
             "Remove-DnsServerResourceRecord -ZoneName {zone} -Name '@' -RRType Wins -Force"
         );
         let add = format!(
-            "Add-DnsServerResourceRecord -ZoneName {zone} -Wins -InternetAddress {} -LookupTimeout \
+            "Add-DnsServerResourceRecord -ZoneName {zone} -Wins -WinsServers {} -LookupTimeout \
              (New-TimeSpan -Seconds {}) -CacheTimeout (New-TimeSpan -Seconds {}) -Force",
             join(to.iter().map(ps), ","),
             old.timeout.secs(),

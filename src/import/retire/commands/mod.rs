@@ -5,6 +5,8 @@
 pub(super) mod dhcp;
 pub(super) mod dns;
 pub(super) mod hosts;
+#[cfg(test)]
+mod powershell_tests;
 
 use serde::Serialize;
 use std::fmt::Display;
