@@ -75,7 +75,7 @@ impl_anonymize! {
     OptionFacts { wins netbios_scope router dns domain alternatives; node_type netbios lease }
     AlternativeOptions { at options; unknown settled_by }
     ZoneFact { at name servers addresses aliases controller wins; dynamic_update has_apex software }
-    WinsLookupFact { at servers; timeout cache }
+    WinsLookupFact { at servers; timeout cache is_local }
     ClientFact {
         at name addresses workgroup options search names preloaded;
         is_samba is_windows shows_suffixes by_dhcp is_proxy server_type profile uses_wins

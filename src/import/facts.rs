@@ -302,6 +302,8 @@ pub struct WinsLookupFact {
     pub timeout: Option<SimDuration>,
     /// The time for which the DNS server caches an answer.
     pub cache: Option<SimDuration>,
+    /// Whether the record is known to be `LOCAL`, which means that it is not replicated.
+    pub is_local: bool,
 }
 
 /// The facts about a host.
@@ -483,7 +485,7 @@ impl ScopeFact {
 impl WinsLookupFact {
     /// Creates a record that does not state its timeout and cache time.
     pub(crate) fn new(at: Citation, servers: Vec<Ipv4Addr>) -> WinsLookupFact {
-        WinsLookupFact { at, servers, timeout: None, cache: None }
+        WinsLookupFact { at, servers, timeout: None, cache: None, is_local: false }
     }
 }
 

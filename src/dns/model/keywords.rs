@@ -218,6 +218,12 @@ static ZONE: Spec = Spec {
                 "How long the server caches a response from WINS. Default: `15min`.",
             ),
             key(
+                "wins_local",
+                Switch,
+                "Whether the WINS record is marked `LOCAL`, so that it is not replicated. Only the \
+                 commands that `winstorm retire` writes depend on it. Default: `false`.",
+            ),
+            key(
                 "forwarders",
                 List(&HostOrAddress),
                 "Makes the zone a conditional forwarder to these servers. Default: none.",

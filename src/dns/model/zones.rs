@@ -175,8 +175,11 @@ fn read_zone(
     zone.wins.servers = builder.addresses_of(table.items("wins"));
     zone.wins.timeout = table.value("wins_timeout").unwrap_or(zone.wins.timeout);
     zone.wins.cache = table.value("wins_cache").unwrap_or(zone.wins.cache);
-    for key in ["wins_timeout", "wins_cache"].into_iter().filter(|_| table.get("wins").is_none()) {
-        builder.warn_no_effect(table, key, "the zone has no `wins`");
+    zone.wins.is_local = table.is_on("wins_local");
+    if table.get("wins").is_none() {
+        for key in ["wins_timeout", "wins_cache", "wins_local"] {
+            builder.warn_no_effect(table, key, "the zone has no `wins`");
+        }
     }
     if !zone.forwarders.is_empty() {
         for key in ["records", "wins", "ttl", "dynamic_update"] {

@@ -44,6 +44,9 @@ pub struct WinsLookup {
     /// How long an answer from WINS is cached. This is the `C` (cache timeout) value of the WINS
     /// record.
     pub cache: SimDuration,
+    /// Whether the record is marked `LOCAL`, which keeps it from being copied to the zone's other
+    /// servers. Lookups do not depend on it.
+    pub is_local: bool,
 }
 
 /// A DNS zone, or a conditional forwarder for one.
@@ -84,6 +87,7 @@ impl Zone {
                 servers: Vec::new(),
                 timeout: SimDuration::from_secs(2),
                 cache: SimDuration::from_mins(15),
+                is_local: false,
             },
         }
     }

@@ -243,6 +243,9 @@ impl ZoneParser {
     }
 }
 
+/// The bit that stands for `LOCAL` in the flags of a raw WINS record (MS-DNSP, DNS_RPC_RECORD_WINS).
+const WINS_FLAG_LOCAL: u32 = 0x0001_0000;
+
 /// Parses the data of a WINS record: `[LOCAL] L2 C900 address..`, the same form with bare numbers,
 /// or raw bytes (RFC 3597 5). Returns `None` if the data is malformed or lists no server.
 fn parse_wins_record(at: Citation, data: &[&str]) -> Option<WinsLookupFact> {
@@ -253,9 +256,12 @@ fn parse_wins_record(at: Citation, data: &[&str]) -> Option<WinsLookupFact> {
         let bytes = data_encoding::HEXLOWER.decode(digits.concat().as_bytes()).ok()?;
         let mut bytes = BigEndian::new(&bytes);
         let time = |n: u32| SimDuration::from_secs(n.min(n.swap_bytes()).into());
-        [_, fact.timeout, fact.cache, _] = [(); 4].map(|()| bytes.u32().ok().map(time));
+        let flags = bytes.u32().ok()?;
+        fact.is_local = (flags | flags.swap_bytes()) & WINS_FLAG_LOCAL != 0;
+        [fact.timeout, fact.cache, _] = [(); 3].map(|()| bytes.u32().ok().map(time));
         fact.servers = std::iter::from_fn(|| bytes.ipv4().ok()).collect();
     } else {
+        fact.is_local = data.contains(&"local");
         for word in data.iter().filter(|word| **word != "local") {
             match (address(word), duration(word.trim_start_matches(['l', 'c'])).ok()) {
                 (Ok(server), _) => fact.servers.push(server),

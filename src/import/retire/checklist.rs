@@ -92,8 +92,12 @@ pub(super) fn steps(
                 };
                 let script = dns::set_wins_record(name, &zone.zone.wins, servers);
                 let step = Step::new(Phase::ManualWins, title, zone.servers[..1].to_vec(), script);
-                let note =
-                    "If the record is not replicated, repeat this on every server of the zone.";
+                let note = if zone.zone.wins.is_local {
+                    "The record is not replicated. Repeat this on every server of the zone that has one."
+                } else {
+                    "If the record is not replicated (`LOCAL`), omit `-Replicate`, and repeat this on \
+                     every server of the zone."
+                };
                 all.push(Step { notes: vec![note.into()], ..step });
             }
             Change::StopServer(id) => {

@@ -180,6 +180,9 @@ impl ImportedNetwork {
                 page.set("wins", self.references(&wins.servers));
                 page.optional("wins_timeout", wins.timeout.filter(|it| !it.is_zero()).map(bounded));
                 page.optional("wins_cache", wins.cache.map(bounded));
+                if wins.is_local {
+                    page.line("wins_local = true");
+                }
             }
             write_records("records", &zone.records, page);
         }

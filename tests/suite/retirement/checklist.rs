@@ -419,6 +419,29 @@ fn a_vpn_pool_gets_the_commands_of_the_vpn_server() {
 }
 
 #[test]
+fn the_undo_restores_an_imported_wins_record_with_its_replication() {
+    let records = [
+        ("WINS L2 C900 10.0.1.2", true),
+        ("WINS LOCAL L2 C900 10.0.1.2", false),
+        (r"TYPE65281 \# 20 00000000 00000002 00000384 00000001 0A000102", true),
+        (r"TYPE65281 \# 20 00010000 00000002 00000384 00000001 0A000102", false),
+    ];
+    for (record, is_replicated) in records {
+        let zone = format!(
+            "$ORIGIN corp.example.\n@ IN SOA ns admin 1 900 600 86400 3600\n@ IN NS ns\n\
+             @ 0 IN {record}\nns IN A 10.0.1.53\nfiles IN A 10.0.1.21\n"
+        );
+        let (_zone_folder, zone) = temp_file("corp.example.dns", &zone);
+        let (folder, file) = imported(&[arg(&zone)]);
+        let out = folder.path().join("fix");
+        output_of(5, &["retire", &file, "--runs", "1", "--out", arg(&out)]);
+        let checklist = read_file(out.join("checklist.md"));
+        assert_contains(&checklist, &["-Wins -WinsServers '10.0.1.2' -LookupTimeout"]);
+        assert_eq!(checklist.contains(" -Replicate -Force"), is_replicated, "{record}");
+    }
+}
+
+#[test]
 fn an_imported_network_ends_with_its_fix() {
     let (folder, file) = imported(&["docs/retire"]);
     let out = folder.path().join("fix");

@@ -151,13 +151,15 @@ fn edit_bind_zone(zone: &str, edit: &str) -> String {
 /// Returns the script that replaces the servers in the WINS record of a zone on Windows.
 pub(in crate::retire) fn set_wins_record(zone: &str, old: &WinsLookup, new: &[Ipv4Addr]) -> Script {
     let zone = ps(zone);
+    // Without this switch, the cmdlet creates a `LOCAL` record.
+    let replicate = if old.is_local { "" } else { " -Replicate" };
     let replace = |from: &[Ipv4Addr], to: &[Ipv4Addr]| {
         let remove = format!(
             "Remove-DnsServerResourceRecord -ZoneName {zone} -Name '@' -RRType Wins -Force"
         );
         let add = format!(
             "Add-DnsServerResourceRecord -ZoneName {zone} -Wins -WinsServers {} -LookupTimeout \
-             (New-TimeSpan -Seconds {}) -CacheTimeout (New-TimeSpan -Seconds {}) -Force",
+             (New-TimeSpan -Seconds {}) -CacheTimeout (New-TimeSpan -Seconds {}){replicate} -Force",
             join(to.iter().map(ps), ","),
             old.timeout.secs(),
             old.cache.secs(),

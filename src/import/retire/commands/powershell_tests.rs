@@ -38,6 +38,16 @@ fn the_stand_ins_reject_wrong_and_unreached_commands() {
     }
 }
 
+#[test]
+fn a_wins_record_is_replicated_again_unless_it_was_local() {
+    for is_local in [false, true] {
+        let script = dns::set_wins_record(ZONE, &WinsLookup { is_local, ..wins_lookup() }, &NEW);
+        for commands in [script.commands, script.undo] {
+            assert_eq!(commands[1].contains(" -Replicate "), !is_local, "{commands:?}");
+        }
+    }
+}
+
 fn zone_name() -> DnsName {
     ZONE.parse().unwrap()
 }
