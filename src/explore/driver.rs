@@ -16,7 +16,7 @@ use winstorm_scenario::serving::{
 };
 use winstorm_scenario::{
     ActionContext, ActionState, Boot, DrawnFault, EntryRef, Occurrence, Plan, PlanActors,
-    ProbeSource, StepRef, WorkloadPlan, WorkloadRef,
+    ProbeSource, ServiceRole, StepRef, WorkloadPlan, WorkloadRef,
 };
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{HostId, HostState, World, kind};
@@ -52,8 +52,7 @@ impl Driver {
             let path = |&host: &HostId| format!("workload/{name}/{}", plan.name_of(host));
             streams.pool(workload.hosts.iter().map(path))
         });
-        let is_peer =
-            |&host: &HostId| plan.plugins.setups().any(|it| it.serves_its_subnet(&plan, host));
+        let is_peer = |&host: &HostId| plan.has_role(host, ServiceRole::SubnetPeer);
         let hosts = plan.host_refs().take_while(|_| !occurrences.is_empty());
         let described = plan.clone();
         let kind =

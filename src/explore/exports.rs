@@ -1,6 +1,5 @@
 //! The files that a run exports for other tools, such as registries as `.reg` files.
 
-use std::sync::Arc;
 use winstorm_registry::KeyPath;
 use winstorm_scenario::Plan;
 use winstorm_sim::{HostId, World};
@@ -11,10 +10,10 @@ use winstorm_sim::{HostId, World};
 /// A host's registry is exported as `registry/HOST.reg` if the host is in `asked`, if the scenario
 /// gives the host registry files, or if a protocol requests it. For a host that is off, the
 /// registry stored on its disk is exported. Protocols may add further files.
-pub fn exports(plan: &Arc<Plan>, world: &World, asked: &[HostId]) -> Vec<(String, Vec<u8>)> {
-    let (mut files, oracles) = (Vec::new(), super::observers::oracles(plan));
+pub fn exports(plan: &Plan, world: &World, asked: &[HostId]) -> Vec<(String, Vec<u8>)> {
+    let mut files = Vec::new();
     for me in plan.host_refs() {
-        let shown = oracles.iter().any(|oracle| oracle.shows_registry(me));
+        let shown = plan.services_of(me).any(|service| service.exports_registry);
         let wanted = shown || !plan.group_of(me).registry.is_empty();
         let one = world.host(me);
         if let Some(system) = one.system().filter(|_| wanted || asked.contains(&me)) {
@@ -25,13 +24,13 @@ pub fn exports(plan: &Arc<Plan>, world: &World, asked: &[HostId]) -> Vec<(String
         }
     }
     let mut taken = winstorm_base::SortedSet::new();
-    for (path, bytes) in oracles.iter().flat_map(|oracle| oracle.exports(world)) {
-        let mut name = Vec::from_iter(path.iter().map(|it| file_name(it))).join("/");
+    for file in plan.plugins.iter().flat_map(|plugin| (plugin.reporting.exports)(plan, world)) {
+        let mut name = Vec::from_iter(file.path.iter().map(|part| file_name(part))).join("/");
         // Two paths may differ only in characters that were replaced.
         while !taken.insert(name.clone()) {
             name.push('~');
         }
-        files.push((name, bytes));
+        files.push((name, file.contents));
     }
     files
 }

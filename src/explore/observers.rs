@@ -61,7 +61,7 @@ pub(super) trait EventMonitor {
 }
 
 /// Creates the oracles that `plan` needs.
-pub(super) fn oracles(plan: &Arc<Plan>) -> Vec<Box<dyn Oracle>> {
+fn oracles(plan: &Arc<Plan>) -> Vec<Box<dyn Oracle>> {
     plan.plugins.iter().filter_map(|plugin| (plugin.instrumentation.oracle)(plan)).collect()
 }
 
@@ -156,7 +156,7 @@ impl RunObservers {
             self.metrics.on_event(&host_event, &mut self.timeline);
             self.lanes.on_event(&host_event, &self.plan, world);
             if !matches!(host_event.kind, HostEventKind::Protocol(..)) {
-                self.timeline.on_event(&host_event, &self.oracles, world);
+                self.timeline.on_event(&host_event, world);
             }
             self.for_each_oracle(at, driver, world, |oracle, out| {
                 oracle.on_event(&host_event, world, out)

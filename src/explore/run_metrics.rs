@@ -13,7 +13,7 @@ use winstorm_scenario::metrics::{
     Collector, Heading, Metric, Readings, catalogue, faults, impact, network,
 };
 use winstorm_scenario::serving::{endpoint, is_serving};
-use winstorm_scenario::{CompletedLookup, HostHistory, Occurrence, Plan, View};
+use winstorm_scenario::{CompletedLookup, HostHistory, Occurrence, Plan, ServiceRole, View};
 use winstorm_sim::net::MediumCounters;
 use winstorm_sim::{HostEvent, HostEventKind, HostId, LogEntry};
 
@@ -169,8 +169,7 @@ impl RunMetrics {
     /// Records how each fault affected the name servers. Call this before [`RunMetrics::end`].
     pub(super) fn inspect_faults(&mut self, end: SimTime, run: FaultView<'_>) {
         let (plan, world) = (&self.plan, run.world);
-        let serves_names =
-            |&host: &HostId| plan.plugins.setups().any(|it| it.serves_names(plan, host));
+        let serves_names = |&host: &HostId| plan.has_role(host, ServiceRole::NameServer);
         let hosts = plan.host_refs().filter(|host| plan.hosts[host.index()].has_server);
         let servers = Vec::from_iter(hosts.filter(serves_names));
         let ends = Vec::from_iter(servers.iter().map(|&server| endpoint(server, world)));

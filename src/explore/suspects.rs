@@ -8,7 +8,7 @@ use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
 use winstorm_scenario::serving::endpoint;
-use winstorm_scenario::{ActionState, Occurrence, Plan};
+use winstorm_scenario::{ActionState, Occurrence, Plan, ServiceRole};
 use winstorm_sim::{HostId, World};
 
 /// The longest time for which a fault that has ended stays a suspect for a client that has received
@@ -87,8 +87,7 @@ pub(super) struct Suspects {
 impl Suspects {
     pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Suspects {
         let serves = |&host: &HostId| {
-            plan.hosts[host.index()].has_server
-                || plan.plugins.setups().any(|it| it.resolves_for_others(&plan, host))
+            plan.hosts[host.index()].has_server || plan.has_role(host, ServiceRole::Resolver)
         };
         let hosts = plan.host_refs().take_while(|_| !occurrences.is_empty());
         let servers = hosts.filter(serves).collect();

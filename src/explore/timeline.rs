@@ -7,7 +7,7 @@ use winstorm_scenario::metrics::{
     EventOrigin, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit,
 };
 use winstorm_scenario::{
-    Annotation, Occurrence, Oracle, Plan, Selection, StepRef, describe_hosts, host_name_at,
+    Annotation, Occurrence, Plan, Selection, StepRef, describe_hosts, host_name_at,
 };
 use winstorm_sim::{HostEvent, HostEventKind, HostId, LogEntry, World};
 
@@ -54,12 +54,7 @@ impl Timeline {
     }
 
     /// Records the host events that are not specific to a protocol.
-    pub(super) fn on_event(
-        &mut self,
-        host_event: &HostEvent<'_>,
-        oracles: &[Box<dyn Oracle>],
-        world: &World,
-    ) {
+    pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World) {
         let (at, host) = (host_event.at, host_event.host);
         match host_event.kind {
             // A host that obtains its address later has none yet, regardless of the plan.
@@ -76,7 +71,8 @@ impl Timeline {
             }
             HostEventKind::Logged(entry) if !entry.is_reported => {
                 let LogEntry { id, message, name, peer, is_rare, .. } = entry;
-                let server = peer.and_then(|peer| oracles.iter().find_map(|w| w.server_at(peer)));
+                let server = peer.and_then(|peer| self.plan.name_server_at(peer));
+                let server = server.map(|server| server.name.clone());
                 let is_new = self.logged_by.insert((host, id, server.clone())) || is_rare;
                 if is_new || self.incidents.is_some() {
                     let peer = server.or_else(|| Some(host_name_at(&self.plan, world, peer?)));

@@ -16,6 +16,7 @@
 )]
 
 mod events;
+mod exports;
 mod invariants;
 mod investigator;
 mod keywords;
@@ -60,6 +61,7 @@ pub static EXTERNAL: Plugin = Plugin {
         topology: setup::topology,
         assumptions: setup::assumptions,
         programs: setup::identities,
+        exports: exports::exports,
         ..Reporting::EMPTY
     },
     ..Plugin::named("external")

@@ -1,8 +1,7 @@
 //! Turns the events of programs into timeline entries, metrics, verdicts, lanes and output files.
 
 use crate::events::{ProgramEvent, log_of};
-use crate::linux::written_files;
-use crate::plan::{SERVICE, describe, is_broadcast, program_of, programs};
+use crate::plan::{SERVICE, describe, is_broadcast, program_of};
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
@@ -114,24 +113,6 @@ impl Oracle for ProgramOracle {
 
     fn cause(&self, _: &HostEvent<'_>, _: &str) -> Option<String> {
         None
-    }
-
-    fn exports(&self, world: &World) -> Vec<(Vec<String>, Vec<u8>)> {
-        let mut files = Vec::new();
-        for (host, _) in programs(&self.plan) {
-            let folder = ["programs", self.plan.name_of(host)].map(String::from);
-            let log = log_of(host, world)
-                .iter()
-                .flat_map(|(at, line)| format!("{at}  {line}\n").into_bytes());
-            let own = written_files(world.host(host))
-                .into_iter()
-                .chain([("output.log".into(), log.collect())]);
-            for (path, bytes) in own {
-                let parts = path.iter().map(|it| it.display().to_string());
-                files.push((folder.iter().cloned().chain(parts).collect(), bytes));
-            }
-        }
-        files
     }
 }
 

@@ -15,7 +15,7 @@ use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::{ProgramIdentity, Topology};
 use winstorm_scenario::{
     Assumption, Diagnostic, ExplainSections, MemoryUse, Plan, PlanBuilder, ReadPass, RunsProgram,
-    Setup, WorldBuilder, WorldPlan, values,
+    ServiceDescription, Setup, WorldBuilder, WorldPlan, values,
 };
 use winstorm_sim::HostId;
 use winstorm_wire::NameError;
@@ -60,11 +60,9 @@ impl Setup for ProgramSetup {
                 builder.plan.set_part_of_group(host, Arc::new(program));
             }
             replace_services(&mut builder.plan, host, entry);
+            let service = ServiceDescription { process_name: Some(SERVICE), ..Default::default() };
+            builder.plan.add_service_to_group(host, service);
         }
-    }
-
-    fn process_name(&self, plan: &WorldPlan, host: HostId) -> Option<&'static str> {
-        plan.runs_program(host).then_some(SERVICE)
     }
 
     fn is_used_by(&self, plan: &Plan) -> bool {

@@ -30,7 +30,7 @@ use crate::metrics::{
 use std::sync::Arc;
 use winstorm_base::StateMachine;
 use winstorm_sim::net::PacketHeader;
-use winstorm_sim::{HostEventKind, LogEntry};
+use winstorm_sim::{HostEventKind, LogEntry, World};
 
 /// A keyword of the scenario language, together with the function that reads an entry using the
 /// keyword and produces a `T` for the plan.
@@ -183,6 +183,8 @@ pub struct Reporting {
     pub assumptions: fn(&Plan) -> Vec<Assumption>,
     /// Identifies the external programs that the plugin runs for a plan.
     pub programs: fn(&Plan) -> Vec<ProgramIdentity>,
+    /// Returns the files that the plugin adds to the output folder, given the world after a run.
+    pub exports: fn(&Plan, &World) -> Vec<ExportedFile>,
 }
 
 impl Reporting {
@@ -204,7 +206,18 @@ impl Reporting {
         topology: |_| Topology::default(),
         assumptions: |_| Vec::new(),
         programs: |_| Vec::new(),
+        exports: |_, _| Vec::new(),
     };
+}
+
+/// A file that a run writes for other tools.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ExportedFile {
+    /// The components of the path within the output folder. Characters that a file system might
+    /// reject are replaced when the file is written.
+    pub path: Vec<String>,
+    /// The bytes of the file.
+    pub contents: Vec<u8>,
 }
 
 /// Invariants that are checked in addition to a file's expectations. A violation fails the run.

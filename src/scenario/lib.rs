@@ -79,6 +79,7 @@ mod reference;
 mod registry_file;
 mod required_plugins;
 mod schema;
+mod service_description;
 pub mod serving;
 mod setup;
 mod source;
@@ -143,6 +144,7 @@ pub use registry_file::{
     KEEPS_OLD_VALUE, RegistryFile, RegistryOrigin, RegistryValues, known_key, service_key,
 };
 pub use schema::{SCHEMA_TITLE, schema};
+pub use service_description::{NameServer, ServiceDescription, ServiceRole};
 pub use setup::{
     Cells, EntityKind, ExplainSections, IdleService, KeywordMatch, ReadPass, Reported, Setup,
     WorldBuilder,
@@ -161,8 +163,8 @@ pub use action_context::{
 };
 pub use assumption::Assumption;
 pub use keyword::{
-    BuiltinInvariants, Instrumentation, Keyword, KeywordReader, KeywordSelector, Keywords, Plugin,
-    Reporting, keyword, table_keyword,
+    BuiltinInvariants, ExportedFile, Instrumentation, Keyword, KeywordReader, KeywordSelector,
+    Keywords, Plugin, Reporting, keyword, table_keyword,
 };
 pub use oracle::{
     Annotation, CompletedLookup, EventFormatter, Oracle, OracleSink, host_at, host_name_at,

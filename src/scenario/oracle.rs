@@ -46,23 +46,6 @@ pub trait Oracle: Any {
     /// Describes an event of this protocol so that a verdict can cite the event as the cause of a
     /// failure. `host` is the name of the host on which the event occurred.
     fn cause(&self, host_event: &HostEvent<'_>, host: &str) -> Option<String>;
-
-    /// Returns the name of the server that answers at an address, if known.
-    fn server_at(&self, _address: Ipv4Addr) -> Option<String> {
-        None
-    }
-
-    /// Returns `true` if the host's registry should be written to the run's output files even if
-    /// the scenario sets no registry values on that host.
-    fn shows_registry(&self, _host: HostId) -> bool {
-        false
-    }
-
-    /// Returns additional output files for other tools, each as the components of its path
-    /// and its contents.
-    fn exports(&self, _world: &World) -> Vec<(Vec<String>, Vec<u8>)> {
-        Vec::new()
-    }
 }
 
 /// Describes a protocol's events for the timeline, except for events that the timeline already

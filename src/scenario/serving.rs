@@ -82,7 +82,7 @@ pub fn is_unreachable(host: HostId, world: &World) -> bool {
 }
 
 /// Returns `true` if faults separate `host` from all its peers on its subnet. The peers are the
-/// hosts for which [`Setup::serves_its_subnet`](crate::Setup::serves_its_subnet) holds. If a subnet
+/// hosts with the role [`ServiceRole::SubnetPeer`](crate::ServiceRole::SubnetPeer). If a subnet
 /// has only two such hosts, neither is ever isolated, because a split leaves two equal sides.
 pub fn is_isolated(host: HostId, world: &World) -> bool {
     world.shared::<IsolatedHosts>().is_some_and(|all| all.0.contains(&host))
@@ -166,11 +166,10 @@ fn is_spare(host: HostId, plan: &WorldPlan, world: &World) -> bool {
 
 /// Returns the port on which `server` serves its clients, if the host needs no other.
 fn only_port(server: HostId, plan: &Plan) -> Option<u16> {
-    let mut services = plan.plugins.setups().filter(|it| it.process_name(plan, server).is_some());
-    let port = services.next()?.client_port()?;
-    let has_others = services.next().is_some()
-        || !plan.group_of(server).programs.is_empty()
-        || plan.installed.iter().any(|it| it.hosts.contains(&server));
+    let mut ports = plan.services_of(server).map(|service| service.client_port);
+    let port = ports.next()??;
+    let has_others =
+        ports.any(|other| other != Some(port)) || !plan.group_of(server).programs.is_empty();
     (!has_others).then_some(port)
 }
 

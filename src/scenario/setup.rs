@@ -2,7 +2,8 @@
 //! and keys, parts of the plan, host selectors, `explain` output, and installation into a world.
 //!
 //! A service that is configured by one host key, and that nothing else refers to, needs none of
-//! this: it is an [`InstalledService`](super::InstalledService).
+//! this: it is an [`InstalledService`](super::InstalledService). Any other service needs a
+//! [`ServiceDescription`](super::ServiceDescription), which [`Setup::read`] adds to the plan.
 
 use super::document::{Span, Table};
 use super::grammar::ContributedKeys;
@@ -113,12 +114,6 @@ pub trait Setup: Sync {
         false
     }
 
-    /// Looks up a virtual server by name or address. Returns its address and the host that
-    /// represents it.
-    fn virtual_server(&self, plan: &WorldPlan, text: &str) -> Option<(Ipv4Addr, HostId)> {
-        None
-    }
-
     /// Returns the values that can replace the uppercase placeholder `word` in this protocol's
     /// metric names. If another placeholder comes earlier in the metric name, `within` is the value
     /// of that placeholder.
@@ -131,46 +126,10 @@ pub trait Setup: Sync {
         None
     }
 
-    /// Returns the number of this protocol's servers that hold a database of NetBIOS names. The
-    /// metrics of replication and of lost registrations require such servers.
-    fn name_server_count(&self, plan: &WorldPlan) -> usize {
-        0
-    }
-
-    /// Returns the port on which clients reach the service that [`Setup::process_name`] names, if
-    /// there is only one.
-    fn client_port(&self) -> Option<u16> {
-        None
-    }
-
-    /// Returns whether `host` can run one of the servers that [`Setup::name_server_count`] counts.
-    fn serves_names(&self, plan: &WorldPlan, host: HostId) -> bool {
-        false
-    }
-
-    /// Returns the name under which `service_crash` and `service_runs` know this protocol's service
-    /// on `host`, if the host has one. It must match
-    /// [`Service::process`](winstorm_sim::Service::process).
-    fn process_name(&self, plan: &WorldPlan, host: HostId) -> Option<&'static str> {
-        None
-    }
-
     /// Returns a workload, as an inline TOML table, in which the hosts of `plan` look up each other's
     /// names. A search uses it to measure single points of failure if the scenario has no lookups.
     fn assumed_lookups(&self, plan: &Plan) -> Option<String> {
         None
-    }
-
-    /// Returns whether `host` answers or forwards the lookups of other hosts, so that a fault on it
-    /// may be charged with their failure. This is implied for a host that is installed as a server.
-    fn resolves_for_others(&self, plan: &WorldPlan, host: HostId) -> bool {
-        false
-    }
-
-    /// Returns whether `host` may hold a role among the hosts of its own subnet. Such a host is
-    /// [isolated](crate::serving::is_isolated) while faults separate it from all others there.
-    fn serves_its_subnet(&self, plan: &WorldPlan, host: HostId) -> bool {
-        false
     }
 
     // Phase 4: check.

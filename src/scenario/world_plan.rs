@@ -7,11 +7,12 @@
 use super::failure_domain::FailureDomains;
 use super::later_windows::LaterWindows;
 use super::registry_file::RegistryFile;
+use super::service_description::{NameServer, ServiceDescription};
 use super::types::{DurationRange, GroupRef, WorkloadRef};
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, RngFactory, SimDuration, SimTime, TimerPhase};
+use winstorm_base::{Prefix, RngFactory, SimDuration, SimTime, SortedMap, TimerPhase};
 use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId, TcpConfig};
@@ -34,6 +35,10 @@ pub struct WorldPlan {
     pub groups: Vec<GroupPlan>,
     /// All hosts, indexed by `HostId`.
     pub hosts: Vec<HostPlan>,
+    /// The servers that hold a database of NetBIOS names.
+    pub name_servers: Vec<NameServer>,
+    /// The services that hosts do not share with their groups; see [`WorldPlan::services_of`].
+    pub(crate) individual_services: SortedMap<HostId, Vec<ServiceDescription>>,
     /// The switches and power supplies that hosts share.
     pub failure_domains: FailureDomains,
     /// Protocol-specific data. Each protocol reads only its own types, and defines its own
@@ -205,6 +210,8 @@ pub struct GroupPlan {
     pub registry: Vec<RegistryFile>,
     /// The services and programs that the scenario defines for these hosts.
     pub programs: Vec<ProgramSpec>,
+    /// The built-in services that all these hosts have; see [`WorldPlan::services_of`].
+    pub(crate) services: Vec<ServiceDescription>,
 }
 
 impl GroupPlan {

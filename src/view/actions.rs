@@ -76,12 +76,8 @@ fn on_hosts(plan: &Plan, hosts: &[HostId]) -> Answer<Vec<OfferedAction>> {
         plain("Shut down", Step, "shut_down"),
         plain("Power on", Step, "boot"),
     ];
-    for service in plan
-        .plugins
-        .setups()
-        .filter_map(|it| it.process_name(plan, first))
-        .filter(|_| hosts.len() == 1)
-    {
+    let processes = plan.services_of(first).filter_map(|service| service.process_name);
+    for service in processes.filter(|_| hosts.len() == 1) {
         let keys = format!("service_crash = {{ on = {on}, service = {} }}", quoted(service));
         all.push(action(&format!("Crash the {service} service"), Fault, keys));
     }

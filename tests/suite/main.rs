@@ -87,6 +87,7 @@ mod scenarios;
 #[cfg(unix)]
 mod search;
 mod search_command;
+mod service_descriptions;
 mod share;
 mod show;
 mod shrink;

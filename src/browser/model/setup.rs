@@ -23,8 +23,8 @@ use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{
     Assumption, EntityKind, ExplainSections, HostProfile, HostTarget, IdleService, KeywordMatch,
-    MemoryUse, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, Setup, WorldBuilder,
-    WorldPlan, amounts, changes,
+    MemoryUse, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, ServiceDescription,
+    ServiceRole, Setup, WorldBuilder, WorldPlan, amounts, changes,
 };
 use winstorm_sim::HostId;
 use winstorm_wire::{NameError, NetbiosName, Suffix};
@@ -51,6 +51,15 @@ impl Setup for BrowserSetup {
                     check_values(builder, &plan, &builder.service_values(host, service.name));
                 }
                 builder.plan.set_part_of_group(host, Arc::new(plan));
+                // An external program takes the place of the simulated browser.
+                if !builder.plan.runs_program(host) {
+                    let service = ServiceDescription {
+                        process_name: Some(super::service::SERVICE),
+                        role: Some(ServiceRole::SubnetPeer),
+                        ..ServiceDescription::default()
+                    };
+                    builder.plan.add_service_to_group(host, service);
+                }
             }
         }
         for host in Vec::from_iter(builder.plan.browsers()) {
@@ -67,10 +76,6 @@ impl Setup for BrowserSetup {
 
     fn is_used_by(&self, plan: &Plan) -> bool {
         plan.browsers().next().is_some()
-    }
-
-    fn serves_its_subnet(&self, plan: &WorldPlan, host: HostId) -> bool {
-        plan.browser_of(host).is_some()
     }
 
     fn host_selectors(&self, plan: &WorldPlan) -> &'static [&'static str] {
@@ -110,10 +115,6 @@ impl Setup for BrowserSetup {
     fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
         sort == EntityKind::Host
             && (text == ALL || targets::ROLES.iter().any(|it| text.starts_with(it.0)))
-    }
-
-    fn process_name(&self, plan: &WorldPlan, host: HostId) -> Option<&'static str> {
-        plan.browser_of(host).map(|_| super::service::SERVICE)
     }
 
     fn idle_services(&self, plan: &WorldPlan, host: HostId) -> Vec<IdleService> {

@@ -122,6 +122,7 @@ pub static CLUSTER: Plugin = Plugin {
         lane: oracle::lane,
         topology: topology::topology,
         assumptions: plan::assumptions,
+        exports: oracle::exports,
         ..Reporting::EMPTY
     },
     ..Plugin::named("cluster")

@@ -1,7 +1,6 @@
 //! The scenario setup hooks for clusters: their additions to the language and the plan, and their
 //! installation in a world.
 
-use super::lowering::servers::clustered_server;
 use super::metrics::RULES;
 use super::plan::{ClusterPlan, ClusterPlanExt};
 use super::{ClusterSpec, ClusterWorld, explain, grammar};
@@ -9,11 +8,10 @@ use crate::ClusterProfile;
 use crate::model::lowering::refs::{cluster_named, dynamic_node_target};
 use crate::model::lowering::servers::clustered_servers;
 use crate::model::lowering::{read_clusters, reserve_virtual_addresses};
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::nameserver::model::install_clustered_wins;
-use winstorm_netbios::wins::model::plan::{WinsPlanExt, wins_install};
+use winstorm_netbios::wins::model::plan::wins_install;
 use winstorm_scenario::document::{Span, text_node};
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::definition::slug;
@@ -30,10 +28,6 @@ pub(super) struct ClusterSetup;
 impl Setup for ClusterSetup {
     fn is_used_by(&self, plan: &Plan) -> bool {
         !plan.clusters().is_empty()
-    }
-
-    fn process_name(&self, plan: &WorldPlan, host: HostId) -> Option<&'static str> {
-        plan.cluster_of(host).map(|_| super::service::SERVICE)
     }
 
     fn keys(&self) -> &'static [ContributedKeys] {
@@ -79,10 +73,6 @@ impl Setup for ClusterSetup {
     fn may_refer_to(&self, text: &str, kind: EntityKind) -> bool {
         let roles = ["both-nodes", "all-nodes", "quorum-owner"];
         kind == EntityKind::HostComposite && roles.iter().any(|word| text.contains(word))
-    }
-
-    fn virtual_server(&self, plan: &WorldPlan, text: &str) -> Option<(Ipv4Addr, HostId)> {
-        clustered_server(plan, text).map(|server| (plan.server_address(server), server))
     }
 
     fn placeholder_values(

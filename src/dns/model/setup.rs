@@ -15,8 +15,8 @@ use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::possible_holders::Assignee;
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::{
-    Describer, ExplainSections, MemoryUse, Plan, PlanBuilder, ReadPass, Setup, WorldBuilder,
-    WorldPlan,
+    Describer, ExplainSections, MemoryUse, Plan, PlanBuilder, ReadPass, ServiceDescription,
+    ServiceRole, Setup, WorldBuilder, WorldPlan,
 };
 use winstorm_sim::HostId;
 use winstorm_wire::NameError;
@@ -44,13 +44,15 @@ impl Setup for DnsSetup {
             if let Some(node) = table.get("dns_server") {
                 let config = dns_server(builder, host, node);
                 builder.plan.set_part_of_group(host, config);
+                let service = ServiceDescription {
+                    process_name: Some(super::server::SERVICE),
+                    role: Some(ServiceRole::Resolver),
+                    ..ServiceDescription::default()
+                };
+                builder.plan.add_service_to_group(host, service);
             }
         }
         declare_dns_names(&mut builder.plan);
-    }
-
-    fn resolves_for_others(&self, plan: &WorldPlan, host: HostId) -> bool {
-        plan.dns_server_of(host).is_some()
     }
 
     fn is_used_by(&self, plan: &Plan) -> bool {
@@ -73,10 +75,6 @@ impl Setup for DnsSetup {
                 .extend(plan.resolver_of(host).map(|it| row(describe_resolver(&describer, it))));
         }
         text.after_hosts.extend([("DNS servers", servers), ("resolvers", resolvers)]);
-    }
-
-    fn process_name(&self, plan: &WorldPlan, host: HostId) -> Option<&'static str> {
-        plan.dns_server_of(host).map(|_| super::server::SERVICE)
     }
 
     fn install(&self, builder: &mut WorldBuilder<'_>) -> Result<(), NameError> {

@@ -3,7 +3,7 @@
 use super::classes::{Actor, Circumstance, ClassKey, Classes};
 use super::point::{Part, Point, PointFault};
 use winstorm_base::{SimDuration, SimTime, SortedSet, unique_in_order};
-use winstorm_scenario::{Plan, RelaysRequests};
+use winstorm_scenario::{Plan, RelaysRequests, ServiceRole};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{Carrier, LinkId, RouterId};
 
@@ -16,17 +16,17 @@ pub(super) fn actors(plan: &Plan) -> Vec<Actor> {
         plan.installed.iter().filter(|it| it.what.facts.of::<RelaysRequests>().next().is_some());
     let relays = SortedSet::from_iter(relays.flat_map(|it| it.hosts.iter().copied()));
     let actor = |host: HostId| {
-        let (own, mut setups) = (&plan.hosts[host.index()], plan.plugins.setups());
+        let own = &plan.hosts[host.index()];
         if host.index() >= plan.host_count() {
             // The host runs the services of a router, and fails only with it.
             Actor::Client
         } else if own.has_server
             || own.needs_registry
             || relays.contains(&host)
-            || plan.plugins.setups().any(|it| it.resolves_for_others(plan, host))
+            || plan.has_role(host, ServiceRole::Resolver)
         {
             Actor::Server(host)
-        } else if setups.any(|it| it.serves_its_subnet(plan, host)) {
+        } else if plan.has_role(host, ServiceRole::SubnetPeer) {
             Actor::Peer
         } else {
             Actor::Client

@@ -189,8 +189,7 @@ pub(super) fn blocked(
     let (plan, net, address) = (inquiry.view.plan, &inquiry.view.world.net, question.to);
     let route = Route::of(question, receiver, inquiry);
     // A virtual address is absent while its service is offline, which its protocol explains.
-    let is_virtual =
-        || plan.plugins.setups().any(|it| it.virtual_server(plan, &address.to_string()).is_some());
+    let is_virtual = || plan.clustered_name_server(&address.to_string()).is_some();
     let route = match route {
         Some(route) if receiver.is_some() || route.is_broadcast || is_virtual() => route,
         _ => {

@@ -438,6 +438,7 @@ pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPla
         are_clients: false,
         registry: Vec::new(),
         programs: Vec::new(),
+        services: Vec::new(),
     }
 }
 

@@ -5,6 +5,7 @@ use super::hosts::group;
 use crate::document::{Entry, Table};
 use crate::installed::{InstalledPlan, InstalledService};
 use crate::keyword::KeywordSelector;
+use crate::service_description::ServiceDescription;
 use crate::setup::ReadPass;
 use crate::types::{DurationRange, GroupRef};
 use crate::world_plan::{GroupPlan, HostPlan};
@@ -64,8 +65,17 @@ impl PlanBuilder<'_> {
             self.installing.clone_from(&hosts);
             // An entry with an error may have produced no hosts.
             if let Some(what) = self.read_keyword(keyword, entry).filter(|_| !hosts.is_empty()) {
-                for host in &hosts {
-                    self.plan.hosts[host.index()].has_server |= what.is_server;
+                let service =
+                    ServiceDescription { process_name: what.process_name, ..Default::default() };
+                let mut previous_group = None;
+                for &host in &hosts {
+                    let own = &mut self.plan.hosts[host.index()];
+                    own.has_server |= what.is_server;
+                    // An entry consists of whole groups, and the hosts of a group are adjacent.
+                    if previous_group != Some(own.group) {
+                        previous_group = Some(own.group);
+                        self.plan.add_service_to_group(host, service);
+                    }
                 }
                 self.plan.installed.push(InstalledPlan { hosts: hosts.clone(), what });
             }

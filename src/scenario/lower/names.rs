@@ -256,7 +256,8 @@ impl PlanBuilder<'_> {
     /// the host that has it, if any.
     pub fn address_of(&mut self, node: &Item) -> Option<(Ipv4Addr, Option<HostId>)> {
         let text = node.text()?;
-        let server = self.plugins.setups().find_map(|setup| setup.virtual_server(&self.plan, text));
+        let server =
+            self.plan.clustered_name_server(text).map(|server| (server.address, server.host));
         if let Ok(address) = text.parse::<Ipv4Addr>() {
             let host = self.host_with(address);
             return Some((address, host.or(server.map(|(_, server)| server))));

@@ -214,10 +214,8 @@ impl PlanBuilder<'_> {
         let is_it = |own: &str| own.eq_ignore_ascii_case(name);
         let mut is_built_in = false;
         for &host in hosts {
-            let installed = self.plan.installed.iter().filter(|it| it.hosts.contains(&host));
             let mut known: Vec<&str> =
-                self.plugins.setups().filter_map(|it| it.process_name(&self.plan, host)).collect();
-            known.extend(installed.filter_map(|it| it.what.process_name));
+                self.plan.services_of(host).filter_map(|service| service.process_name).collect();
             is_built_in |= known.iter().any(|own| is_it(own));
             let group = self.plan.group_of(host);
             known.extend(group.programs.iter().map(|program| program.name.as_str()));

@@ -2,6 +2,7 @@
 //!
 //! Each function returns the reason why a plan can never record a metric, or `None` if it can.
 
+use crate::service_description::ServiceRole;
 use crate::{FaultPlan, Plan};
 
 type Unmet = Option<&'static str>;
@@ -35,19 +36,19 @@ pub(super) fn may_exceed_budget(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
 }
 
 pub(super) fn has_two_servers(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
-    (name_servers(plan) < 2).then_some("this metric needs at least two WINS servers")
+    (plan.name_servers.len() < 2).then_some("this metric needs at least two WINS servers")
 }
 
 /// Checks that `plan` has a WINS server, for metrics that need one. If it has none, returns the
 /// reason why the metric is unavailable.
 pub fn has_server(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
-    (name_servers(plan) == 0).then_some("no host runs WINS")
+    plan.name_servers.is_empty().then_some("no host runs WINS")
 }
 
 pub(super) fn hits_server(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {
     // Any candidate of a dynamic target may turn out to be the host that is hit.
     let mut hosts = faults.iter().flat_map(|fault| &fault.what.hosts).flat_map(|all| &all.hosts);
-    let is_hit = hosts.any(|&host| plan.plugins.setups().any(|it| it.serves_names(plan, host)));
+    let is_hit = hosts.any(|&host| plan.has_role(host, ServiceRole::NameServer));
     (!is_hit).then_some("the fault does not affect a WINS server")
 }
 
@@ -64,8 +65,4 @@ fn has_budget(plan: &Plan, withholds: bool) -> Unmet {
     swarm
         .is_none_or(|it| it.withholds != withholds)
         .then_some("the scenario has no swarm with this kind of fault budget")
-}
-
-fn name_servers(plan: &Plan) -> usize {
-    plan.plugins.setups().map(|setup| setup.name_server_count(plan)).sum()
 }

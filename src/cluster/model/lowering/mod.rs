@@ -34,7 +34,9 @@ use winstorm_base::{SimDuration, SortedMap};
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Entry, Item, Span, Table, text_node};
 use winstorm_scenario::language::DISK_PARAMETERS;
-use winstorm_scenario::{DurationRange, PlanBuilder, netbios_uppercase, values};
+use winstorm_scenario::{
+    DurationRange, PlanBuilder, ServiceDescription, netbios_uppercase, values,
+};
 use winstorm_sim::HostId;
 use winstorm_sim::disk::DiskParams;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -71,6 +73,7 @@ pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
         check_cluster(builder, &draft);
         draft.plan.switches = start_switches(builder, &draft.plan, table);
         publish(&mut builder.plan, &mut draft.plan, draft.wins);
+        servers::describe_clustered_server(&mut builder.plan, &draft.plan);
         mark_nodes(builder, &draft.plan);
         builder.plan.parts.of_mut().push(draft.plan);
     }
@@ -81,7 +84,13 @@ pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
 /// NetBT is unbound from adapters on internal-only networks, as Microsoft advises, because clients
 /// could not reach those addresses (Q193890, Q258750).
 fn mark_nodes(builder: &mut PlanBuilder<'_>, cluster: &ClusterPlan) {
-    for host in &cluster.hosts {
+    let service = ServiceDescription {
+        process_name: Some(crate::model::service::SERVICE),
+        exports_registry: true,
+        ..ServiceDescription::default()
+    };
+    for &host in &cluster.hosts {
+        builder.plan.add_service_to_host(host, service);
         let own = &mut builder.plan.hosts[host.index()];
         own.needs_registry = true;
         own.has_server |= cluster.wins.is_some();

@@ -3,13 +3,11 @@
 use super::refs::group_key;
 use crate::ResourceKind;
 use crate::model::plan::{ClusterPlan, ClusterPlanExt};
-use std::net::Ipv4Addr;
-use winstorm_netbios::wins::model::plan::{ClusteredWins, WinsPlanExt};
+use winstorm_netbios::wins::model::plan::{ClusteredWins, WINS_SERVICE, WinsPlanExt};
 use winstorm_netbios::wins::model::server_config::read_wins_server;
 use winstorm_netbios::wins::model::warnings::warn_unused_partner_settings;
 use winstorm_scenario::document::Table;
-use winstorm_scenario::{PlanBuilder, WorldPlan};
-use winstorm_sim::HostId;
+use winstorm_scenario::{NameServer, PlanBuilder, WorldPlan};
 
 /// Reads the partners, parameters and mappings of each cluster's WINS server.
 pub(crate) fn clustered_servers(builder: &mut PlanBuilder<'_>) {
@@ -75,32 +73,34 @@ pub(crate) fn wins_tables<'a>(builder: &PlanBuilder<'a>) -> Vec<(usize, &'a Tabl
     found
 }
 
-/// Finds the clustered WINS server that `text` refers to, and returns the first node of its
-/// cluster.
+/// Describes the WINS server of `cluster`, if it has one.
 ///
-/// `text` may be the server's address, a network name in its group, the group's name or the
-/// resource's name. A group or resource name may be prefixed with the cluster's name.
-pub(crate) fn clustered_server(plan: &WorldPlan, text: &str) -> Option<HostId> {
-    let text = text.trim();
-    let address = text.parse::<Ipv4Addr>().ok();
-    let all = plan.clusters().iter().filter(|cluster| cluster.wins.is_some());
-    let mut fitting = all.filter(|cluster| {
-        let Some(id) = cluster.wins_resource() else { return false };
-        let resources = &cluster.config.resources;
-        let own = &resources[usize::from(id.0)];
-        if address.is_some() {
-            return address == cluster.wins_address();
+/// A scenario may refer to the server by its address, a network name in its group, the group's name
+/// or the resource's name. A group or resource name may be prefixed with the cluster's name.
+pub(super) fn describe_clustered_server(plan: &mut WorldPlan, cluster: &ClusterPlan) {
+    let Some(id) = cluster.wins.and(cluster.wins_resource()) else { return };
+    // A cluster without nodes has been reported.
+    let Some(&host) = cluster.hosts.first() else { return };
+    for &node in &cluster.hosts {
+        plan.add_service_to_host(node, WINS_SERVICE);
+    }
+
+    let own = cluster.resource(id);
+    let mut network_names = Vec::new();
+    for resource in &cluster.config.resources {
+        if resource.group == own.group
+            && let ResourceKind::NetworkName { name } = &resource.kind
+        {
+            network_names.push(name.to_string());
         }
-        let is_name = resources.iter().filter(|r| r.group == own.group).any(|r| {
-            matches!(&r.kind, ResourceKind::NetworkName { name } if name.eq_ignore_ascii_case(text))
-        });
-        let group = group_key(&cluster.config.groups[usize::from(own.group.0)].name);
-        let key = own.name.rsplit('/').next().unwrap_or_default();
-        let rest = text.strip_prefix(&cluster.name).and_then(|rest| rest.strip_prefix('/'));
-        let rest = rest.unwrap_or(text);
-        is_name || rest == group || rest == key || rest == format!("{group}/{key}")
-    });
-    let found = fitting.next()?.hosts.first().copied();
-    // A name that two clusters use is ambiguous and needs the cluster prefix.
-    fitting.next().is_none().then_some(found).flatten()
+    }
+    let group = group_key(&cluster.config.groups[usize::from(own.group.0)].name);
+    let key = own.name.rsplit('/').next().unwrap_or_default();
+    let mut aliases = Vec::from_iter(cluster.wins_address().map(|address| address.to_string()));
+    for alias in [group.to_string(), key.to_string(), format!("{group}/{key}")] {
+        aliases.push(format!("{}/{alias}", cluster.name));
+        aliases.push(alias);
+    }
+    let (name, address) = (plan.server_name(host), plan.server_address(host));
+    plan.name_servers.push(NameServer { host, name, address, network_names, aliases });
 }

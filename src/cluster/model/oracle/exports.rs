@@ -5,14 +5,25 @@ use crate::model::ClusterWorld;
 use crate::model::current::service;
 use crate::model::plan::ClusterPlanExt;
 use winstorm_registry::{Caller, Checks, Registry, RestoreOptions};
-use winstorm_scenario::Plan;
+use winstorm_scenario::{ExportedFile, Plan};
 use winstorm_sim::World;
 
 /// The identity under which checkpoints are read for export or display.
 pub(super) const CALLER: Caller<'static> = Caller { process: "winstorm", account: "SYSTEM" };
 
+/// Returns the checkpoints of all clusters, as files in the folder `checkpoints`.
+pub(in crate::model) fn exports(plan: &Plan, world: &World) -> Vec<ExportedFile> {
+    let mut files = Vec::new();
+    for index in 0..plan.clusters().len() {
+        for (name, contents) in checkpoints(plan, world, index) {
+            files.push(ExportedFile { path: vec!["checkpoints".into(), name], contents });
+        }
+    }
+    files
+}
+
 /// Returns the file name and content of each checkpoint of the cluster at `index`.
-pub(super) fn checkpoints(plan: &Plan, world: &World, index: usize) -> Vec<(String, Vec<u8>)> {
+fn checkpoints(plan: &Plan, world: &World, index: usize) -> Vec<(String, Vec<u8>)> {
     let mut files = Vec::new();
     let (cluster, site) = (&plan.clusters()[index], &world.clusters()[index]);
     let Some(disk) = site.spec().quorum_signature() else { return files };

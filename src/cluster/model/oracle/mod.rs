@@ -22,6 +22,7 @@ use invariants::Invariants;
 use keys::KeyTracker;
 
 pub(super) use describe::{describe_give_up, describe_halt, describe_inaction};
+pub(super) use exports::exports;
 pub(super) use formatter::formatter;
 pub(super) use key_history::name_reader;
 pub use keys::KeyLoss;
@@ -171,15 +172,6 @@ impl Oracle for ClusterOracle {
         let (site, _) = self.nodes[event.host.0 as usize]?;
         let config = &self.clusters[site].config;
         Some(describe::cause(event.kind.protocol_event()?, host, config))
-    }
-
-    fn shows_registry(&self, host: HostId) -> bool {
-        self.nodes[host.index()].is_some()
-    }
-
-    fn exports(&self, world: &World) -> Vec<(Vec<String>, Vec<u8>)> {
-        let files = (0..self.sites.len()).flat_map(|n| exports::checkpoints(&self.plan, world, n));
-        files.map(|(name, bytes)| (vec!["checkpoints".into(), name], bytes)).collect()
     }
 }
 

@@ -18,7 +18,7 @@ use crate::nbt::model::warnings::warn_about_clients;
 use crate::wins::model::descriptions::server_lines;
 use crate::wins::model::keywords::SERVER;
 use crate::wins::model::memory::wins_memory;
-use crate::wins::model::plan::{WinsPlanExt, wins_install};
+use crate::wins::model::plan::{WINS_SERVICE, WinsPlanExt, wins_install};
 use crate::wins::model::registry::check_server_edit;
 use crate::wins::model::server_config::{add_wins_server, read_wins_server};
 use crate::wins::model::warnings::warn_about_wins_servers;
@@ -29,9 +29,9 @@ use winstorm_scenario::document::{Span, Table, text_node};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, key};
 use winstorm_scenario::{
-    Describer, EntityKind, ExplainSections, IdleService, KeywordMatch, Keywords, MemoryUse, Plan,
-    PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Reporting, Setup, WorldBuilder, WorldPlan,
-    host_row,
+    Describer, EntityKind, ExplainSections, IdleService, KeywordMatch, Keywords, MemoryUse,
+    NameServer, Plan, PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Reporting,
+    ServiceDescription, ServiceRole, Setup, WorldBuilder, WorldPlan, host_row,
 };
 use winstorm_sim::HostId;
 use winstorm_wire::NameError;
@@ -206,6 +206,7 @@ impl Setup for NameSetup {
             ReadPass::Settings => {
                 for (host, table) in builder.first_hosts() {
                     read_client(builder, host, table.inner("nbt"));
+                    describe_services(&mut builder.plan, host);
                     let Some(mut wins) = builder.plan.own_wins(host).cloned() else { continue };
                     read_wins_server(builder, [host; 2], &mut wins, table.inner("wins"));
                     builder.plan.set_part_of_group(host, wins);
@@ -275,22 +276,6 @@ impl Setup for NameSetup {
         (word == "SERVER").then(|| plan.wins_servers().map(|s| plan.server_name(s)).collect())
     }
 
-    fn name_server_count(&self, plan: &WorldPlan) -> usize {
-        plan.wins_servers().count()
-    }
-
-    fn process_name(&self, plan: &WorldPlan, host: HostId) -> Option<&'static str> {
-        plan.server_on(host).map(|_| wins::SERVICE)
-    }
-
-    fn client_port(&self) -> Option<u16> {
-        Some(winstorm_wire::name_service::PORT)
-    }
-
-    fn serves_names(&self, plan: &WorldPlan, host: HostId) -> bool {
-        plan.server_on(host).is_some()
-    }
-
     fn assumed_lookups(&self, plan: &Plan) -> Option<String> {
         const HOSTS_MAX: usize = 200;
         const LOOKUPS_PER_HOST: u64 = 200;
@@ -301,10 +286,6 @@ impl Setup for NameSetup {
         let every = (plan.duration.secs() / LOOKUPS_PER_HOST).max(1);
         let keys = format!("hosts = {hosts}, names = {hosts}, every = \"{every}s\", cache = false");
         (all.len() > 1).then(|| format!("{{ lookups = {{ {keys} }}, estimated = true }}"))
-    }
-
-    fn resolves_for_others(&self, plan: &WorldPlan, host: HostId) -> bool {
-        plan.nbt_of(host).is_some_and(|nbt| nbt.profile.proxy)
     }
 
     fn memory(&self, plan: &Plan) -> Vec<MemoryUse> {
@@ -345,6 +326,34 @@ impl Setup for NameSetup {
             }
         }
         Ok(())
+    }
+}
+
+/// Describes the WINS proxy and the standalone WINS server of the group that begins with `host`.
+fn describe_services(plan: &mut WorldPlan, host: HostId) {
+    // An external program takes the place of both.
+    if plan.runs_program(host) {
+        return;
+    }
+    if plan.nbt_of(host).is_some_and(|nbt| nbt.profile.proxy) {
+        let proxy = ServiceDescription {
+            role: Some(ServiceRole::Resolver),
+            client_port: Some(winstorm_wire::name_service::PORT),
+            ..ServiceDescription::default()
+        };
+        plan.add_service_to_group(host, proxy);
+    }
+    // A WINS server is configured individually, so `host` is the whole group.
+    if plan.own_wins(host).is_some() {
+        plan.add_service_to_group(host, WINS_SERVICE);
+        let server = NameServer {
+            host,
+            name: plan.server_name(host),
+            address: plan.server_address(host),
+            network_names: Vec::new(),
+            aliases: Vec::new(),
+        };
+        plan.name_servers.push(server);
     }
 }
 

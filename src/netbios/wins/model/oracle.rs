@@ -8,7 +8,6 @@ use super::metrics::{ServerFinding, ServerIndex};
 use super::plan::WinsPlanExt;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::wins::{NameKind, Observation, Owner, RecordState, VersionId};
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::ExpectationResult;
@@ -128,15 +127,6 @@ impl Oracle for WinsOracle {
             }
             WinsProtocolEvent::Committed => return None,
         })
-    }
-
-    fn server_at(&self, address: Ipv4Addr) -> Option<String> {
-        let server = self.servers.iter().find(|one| self.plan.server_address(**one) == address)?;
-        Some(self.plan.server_name(*server))
-    }
-
-    fn shows_registry(&self, host: HostId) -> bool {
-        self.places.get(host).is_some()
     }
 }
 

@@ -9,7 +9,9 @@ use crate::wins::{
 use std::fmt;
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
-use winstorm_scenario::{Assumption, HostProfile, ParameterOverride, Plan, WorldPlan};
+use winstorm_scenario::{
+    Assumption, HostProfile, ParameterOverride, Plan, ServiceDescription, ServiceRole, WorldPlan,
+};
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 
@@ -242,6 +244,14 @@ impl WinsPlanExt for WorldPlan {
         mappings.flat_map(|mapping| self.mapped_names(server, &mapping)).collect()
     }
 }
+
+/// The WINS service of a standalone server, or of each node that can run a clustered one.
+pub const WINS_SERVICE: ServiceDescription = ServiceDescription {
+    process_name: Some(winstorm_registry::services::wins::SERVICE),
+    role: Some(ServiceRole::NameServer),
+    client_port: Some(winstorm_wire::name_service::PORT),
+    exports_registry: true,
+};
 
 /// Returns the default WINS configuration for a host profile.
 pub fn default_wins_plan(profile: HostProfile) -> WinsPlan {

@@ -95,9 +95,7 @@ pub(crate) fn wins_services(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<H
 /// Returns the clustered server that `node` names, unless a host has the same name.
 fn clustered_named(builder: &PlanBuilder<'_>, node: &Item) -> Option<HostId> {
     let text = node.text().filter(|text| !builder.hosts_by_name.contains_key(text))?;
-    let server =
-        builder.plugins.setups().find_map(|setup| setup.virtual_server(&builder.plan, text));
-    server.map(|(_, host)| host)
+    builder.plan.clustered_name_server(text).map(|server| server.host)
 }
 
 fn require_wins(builder: &mut PlanBuilder<'_>, host: HostId, span: Span) -> bool {
