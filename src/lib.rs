@@ -103,7 +103,9 @@ pub mod plugin {
         ProbeSource, ReadPass, Recording, RegistryValues, Reporting, Selection, Setup, Step, Tally,
         Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan,
     };
-    pub use winstorm_scenario::{ExportedFile, NameServer, ServiceDescription, ServiceRole};
+    pub use winstorm_scenario::{
+        EntryDescription, ExportedFile, NameServer, ServiceDescription, ServiceRole,
+    };
     pub use winstorm_wire::NameError;
 }
 

@@ -45,7 +45,7 @@ pub(crate) fn check_expansion(plugins: &Plugins, root: &Table) -> Result<(), Dia
     }
     let hosts = root.inner("host");
     for entry in &hosts.entries {
-        if plugins.setups().any(|setup| setup.configures_individually(entry.node.keys())) {
+        if plugins.describe_entry(entry.node.keys()).is_individual {
             totals.add_individual_hosts(entry)?;
         }
     }

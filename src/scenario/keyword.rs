@@ -56,8 +56,6 @@ pub struct Plugin {
     pub keywords: Keywords,
     /// Hooks for any setup that keywords cannot express.
     pub setup: Option<&'static dyn Setup>,
-    /// Checks of the finished plan, for problems that no single keyword can detect.
-    pub checks: &'static [fn(&mut PlanBuilder<'_>)],
     /// The oracles, collectors and invariants that observe a run.
     pub instrumentation: Instrumentation,
     /// The descriptions that traces and reports use.
@@ -72,7 +70,6 @@ impl Plugin {
             ports: &[],
             keywords: Keywords::EMPTY,
             setup: None,
-            checks: &[],
             instrumentation: Instrumentation::EMPTY,
             reporting: Reporting::EMPTY,
         }

@@ -3,13 +3,14 @@
 //! The list is a value that the program passes to the loader; there is no global registry. Its
 //! order is the order in which services are installed and keys are listed, so digests depend on it.
 
+use crate::document::Table;
 use crate::grammar::Vocabulary;
 use crate::invariant::InvariantSet;
 use crate::keyword::{Keyword, KeywordSelector, Plugin};
 use crate::metrics::ProgramIdentity;
 use crate::metrics::catalogue::Catalogue;
 use crate::plan::Plan;
-use crate::setup::Setup;
+use crate::setup::{EntryDescription, Setup};
 use std::sync::Arc;
 
 /// An ordered list of plugins, with the scenario keys and metrics that they define. Cloning is cheap.
@@ -65,6 +66,18 @@ impl Plugins {
     /// Iterates over the [`Setup`] hooks of the plugins that have any.
     pub fn setups(&self) -> impl Iterator<Item = &'static dyn Setup> + use<> {
         self.iter().filter_map(|plugin| plugin.setup)
+    }
+
+    /// Returns what all plugins together say about the scenario entry `host`.
+    pub(crate) fn describe_entry(&self, host: &Table) -> EntryDescription {
+        let mut combined = EntryDescription::default();
+        for setup in self.setups() {
+            let own = setup.describe_entry(host);
+            combined.is_individual |= own.is_individual;
+            combined.obtains_address |= own.obtains_address;
+            combined.address_pools.extend(own.address_pools);
+        }
+        combined
     }
 
     /// Returns the keys that the plugins add to the scenario language.

@@ -28,7 +28,7 @@ use winstorm_wire::NameError;
 /// | phase | purpose | first hook |
 /// | --- | --- | --- |
 /// | declare | extend the language, before any file is read | [`Setup::keys`] |
-/// | read | turn tables into parts of the plan | [`Setup::configures_individually`] |
+/// | read | turn tables into parts of the plan | [`Setup::describe_entry`] |
 /// | resolve | answer references from faults, steps and expectations | [`Setup::host_selectors`] |
 /// | check | report settings without effect, and describe the plan | [`Setup::is_used_by`] |
 /// | install | build the world, once per run | [`Setup::install`] |
@@ -52,10 +52,10 @@ pub trait Setup: Sync {
 
     // Phase 2: read.
 
-    /// Returns `true` if the hosts of the scenario entry `host` each have their own configuration
-    /// instead of sharing one. A host that names its partners is an example.
-    fn configures_individually(&self, host: &Table) -> bool {
-        false
+    /// Returns what the loader must know about the scenario entry `host` before it creates the
+    /// entry's hosts. The entry may not have been validated yet.
+    fn describe_entry(&self, host: &Table) -> EntryDescription {
+        EntryDescription::default()
     }
 
     /// Called when `host` is created from the scenario entry `entry`. `number` is the text that
@@ -63,20 +63,7 @@ pub trait Setup: Sync {
     /// yet.
     fn read_host(&self, builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table, number: &str) {}
 
-    /// Returns whether the hosts of the entry `host` obtain their addresses at run time, in which
-    /// case the plan assigns none.
-    fn obtains_address(&self, host: &Table) -> bool {
-        false
-    }
-
-    /// Returns the address ranges that the hosts of the scenario entry `host` lease to other hosts.
-    /// Each range is given by its first and last address. The plan never uses these addresses as
-    /// fixed host addresses.
-    fn address_pools(&self, host: &Table) -> Vec<(Ipv4Addr, Ipv4Addr)> {
-        Vec::new()
-    }
-
-    /// Reads the part of the file that this protocol handles in `pass`.
+    /// Reads the part of the file that this protocol handles in `pass`, or checks the finished plan.
     fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {}
 
     // Phase 3: resolve.
@@ -185,6 +172,19 @@ pub trait Setup: Sync {
     fn join(&self, builder: &mut WorldBuilder<'_>) {}
 }
 
+/// The properties of a host entry that decide how its hosts are created and given addresses.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct EntryDescription {
+    /// Whether the hosts each have their own configuration instead of sharing one. A host that
+    /// names its partners is an example.
+    pub is_individual: bool,
+    /// Whether the hosts obtain their addresses at run time, in which case the plan assigns none.
+    pub obtains_address: bool,
+    /// The address ranges that the hosts lease to other hosts, each as its first and last address.
+    /// The plan never uses these addresses as fixed host addresses.
+    pub address_pools: Vec<(Ipv4Addr, Ipv4Addr)>,
+}
+
 /// The result of asking a plugin to interpret a keyword. `None` means that the plugin does not
 /// recognize the keyword. `Some(Err(_))` means that the plugin recognized the keyword and reported
 /// an error.
@@ -215,6 +215,8 @@ pub enum ReadPass {
     /// The pass in which settings are read. All entities have been named by then, so a setting can
     /// refer to any of them.
     Settings,
+    /// The last pass, which checks the finished plan for problems that no single keyword can detect.
+    Checks,
 }
 
 /// The kinds of entity in a scenario, ordered so that each depends only on earlier kinds.

@@ -52,7 +52,6 @@ pub static BROWSERS: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     setup: Some(&setup::BrowserSetup),
-    checks: &[checks::check],
     instrumentation: Instrumentation {
         oracle: invariants::oracle,
         collector: metrics::collector,

@@ -40,37 +40,10 @@ impl Setup for BrowserSetup {
     }
 
     fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {
-        if pass != ReadPass::Settings {
-            return;
-        }
-        for (host, entry) in builder.first_hosts() {
-            if entry.get("browser").is_some() && entry.switch("browser") != Some(false) {
-                needs_netbt(builder, host, entry.span("browser"));
-                let plan = read(&builder.plan, host, entry.inner("browser"));
-                for service in &READS {
-                    check_values(builder, &plan, &builder.service_values(host, service.name));
-                }
-                builder.plan.set_part_of_group(host, Arc::new(plan));
-                // An external program takes the place of the simulated browser.
-                if !builder.plan.runs_program(host) {
-                    let service = ServiceDescription {
-                        process_name: Some(super::service::SERVICE),
-                        role: Some(ServiceRole::SubnetPeer),
-                        ..ServiceDescription::default()
-                    };
-                    builder.plan.add_service_to_group(host, service);
-                }
-            }
-        }
-        for host in Vec::from_iter(builder.plan.browsers()) {
-            plan_names(&mut builder.plan, host);
-        }
-        for host in
-            Vec::from_iter(builder.plan.browsers().filter(|&it| builder.plan.runs_program(it)))
-        {
-            let own = ExternalBrowser(builder.plan.hosts[host.index()].subnet);
-            builder.plan.parts.of_mut().push(own);
-            builder.plan.remove_part_of_group::<Arc<BrowserPlan>>(host);
+        match pass {
+            ReadPass::BeforeHosts | ReadPass::AfterHosts => {}
+            ReadPass::Settings => read_browsers(builder),
+            ReadPass::Checks => super::checks::check(builder),
         }
     }
 
@@ -176,6 +149,38 @@ impl Setup for BrowserSetup {
             builder.world.add_service(host, Box::new(service));
         }
         Ok(())
+    }
+}
+
+/// Reads the `browser` key of every host entry.
+fn read_browsers(builder: &mut PlanBuilder<'_>) {
+    for (host, entry) in builder.first_hosts() {
+        if entry.get("browser").is_some() && entry.switch("browser") != Some(false) {
+            needs_netbt(builder, host, entry.span("browser"));
+            let plan = read(&builder.plan, host, entry.inner("browser"));
+            for service in &READS {
+                check_values(builder, &plan, &builder.service_values(host, service.name));
+            }
+            builder.plan.set_part_of_group(host, Arc::new(plan));
+            // An external program takes the place of the simulated browser.
+            if !builder.plan.runs_program(host) {
+                let service = ServiceDescription {
+                    process_name: Some(super::service::SERVICE),
+                    role: Some(ServiceRole::SubnetPeer),
+                    ..ServiceDescription::default()
+                };
+                builder.plan.add_service_to_group(host, service);
+            }
+        }
+    }
+    for host in Vec::from_iter(builder.plan.browsers()) {
+        plan_names(&mut builder.plan, host);
+    }
+    for host in Vec::from_iter(builder.plan.browsers().filter(|&it| builder.plan.runs_program(it)))
+    {
+        let own = ExternalBrowser(builder.plan.hosts[host.index()].subnet);
+        builder.plan.parts.of_mut().push(own);
+        builder.plan.remove_part_of_group::<Arc<BrowserPlan>>(host);
     }
 }
 

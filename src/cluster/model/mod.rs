@@ -37,7 +37,6 @@ pub(crate) use service::CLUSTER_KEY;
 pub use service::ClusterHost;
 pub use site::{ClusterSite, ClusterSpec};
 
-use crate::model::lowering::servers::check_ineffective_cluster_settings;
 use plan::ClusterPlanExt;
 use winstorm_scenario::metrics::catalogue::InvariantGroup;
 use winstorm_scenario::metrics::{Caption, Heading, Rank};
@@ -66,7 +65,6 @@ pub static CLUSTER: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     setup: Some(&scenario::ClusterSetup),
-    checks: &[|builder| check_ineffective_cluster_settings(builder)],
     instrumentation: Instrumentation {
         oracle: oracle::oracle,
         collector: metrics::collector,

@@ -6,7 +6,7 @@ use super::plan::{ClusterPlan, ClusterPlanExt};
 use super::{ClusterSpec, ClusterWorld, explain, grammar};
 use crate::ClusterProfile;
 use crate::model::lowering::refs::{cluster_named, dynamic_node_target};
-use crate::model::lowering::servers::clustered_servers;
+use crate::model::lowering::servers::{check_ineffective_cluster_settings, clustered_servers};
 use crate::model::lowering::{read_clusters, reserve_virtual_addresses};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
@@ -43,6 +43,7 @@ impl Setup for ClusterSetup {
             ReadPass::BeforeHosts => reserve_virtual_addresses(builder),
             ReadPass::AfterHosts => read_clusters(builder),
             ReadPass::Settings => clustered_servers(builder),
+            ReadPass::Checks => check_ineffective_cluster_settings(builder),
         }
     }
 

@@ -9,8 +9,8 @@ use winstorm_registry::services::dhcp;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::{
-    Assumption, HostProfile, IdleService, MemoryUse, NeedsFixedAddress, Plan, PlanBuilder, Setup,
-    WorldPlan,
+    Assumption, EntryDescription, HostProfile, IdleService, MemoryUse, NeedsFixedAddress, Plan,
+    PlanBuilder, ReadPass, Setup, WorldPlan,
 };
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
@@ -90,7 +90,7 @@ pub(super) fn diagnose(error: &ConfigError, scope: Span, table: &Table) -> Diagn
 }
 
 /// Validates the finished plan, emitting errors and warnings.
-pub(super) fn check(builder: &mut PlanBuilder<'_>) {
+fn check(builder: &mut PlanBuilder<'_>) {
     let (servers, targets) = (by_host::<ServerFact>(&builder.plan), relay_targets(&builder.plan));
     let mut diagnostics = static_address_conflicts(builder, &servers);
     diagnostics.extend(relays_to_non_servers(&builder.plan, &servers, &targets));
@@ -372,12 +372,18 @@ fn unserved_subnets(plan: &Plan, targets: &RelayTargets) -> Vec<Diagnostic> {
 pub(super) struct DhcpSetup;
 
 impl Setup for DhcpSetup {
-    fn obtains_address(&self, host: &Table) -> bool {
-        super::keywords::is_client(host)
+    fn describe_entry(&self, host: &Table) -> EntryDescription {
+        EntryDescription {
+            obtains_address: super::keywords::is_client(host),
+            address_pools: super::keywords::ranges(host),
+            ..EntryDescription::default()
+        }
     }
 
-    fn address_pools(&self, host: &Table) -> Vec<(Ipv4Addr, Ipv4Addr)> {
-        super::keywords::ranges(host)
+    fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {
+        if pass == ReadPass::Checks {
+            check(builder);
+        }
     }
 
     fn is_used_by(&self, plan: &Plan) -> bool {

@@ -29,7 +29,6 @@ pub static DHCP: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     setup: Some(&checks::DhcpSetup),
-    checks: &[checks::check],
     instrumentation: Instrumentation {
         collector: metrics::collector,
         metrics: &[(Heading::NAMES, metrics::METRICS)],

@@ -320,7 +320,7 @@ impl PlanBuilder<'_> {
     }
 
     fn obtains_address(&self, host: &Table) -> bool {
-        self.plugins.setups().any(|setup| setup.obtains_address(host))
+        self.plugins.describe_entry(host).obtains_address
     }
 
     /// Reads the addresses for a group of hosts. `hosts` is the number of hosts.
@@ -372,7 +372,7 @@ impl PlanBuilder<'_> {
     }
 
     fn assign_remaining_addresses(&mut self, templates: &[(&Table, Vec<HostId>)]) {
-        let pools = |host| self.plugins.setups().flat_map(move |setup| setup.address_pools(host));
+        let pools = |host| self.plugins.describe_entry(host).address_pools;
         self.address_pools = self.host_entries.iter().flat_map(|entry| pools(entry.own)).collect();
         sort_by_key(&mut self.address_pools, |pool| pool.0);
         let mut highest = Ipv4Addr::UNSPECIFIED;
@@ -434,7 +434,7 @@ pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPla
         timer_phase: table
             .parse("timer_phase", values::duration)
             .map(|elapsed| TimerPhase { elapsed }),
-        is_individual: plugins.setups().any(|setup| setup.configures_individually(table)),
+        is_individual: plugins.describe_entry(table).is_individual,
         are_clients: false,
         registry: Vec::new(),
         programs: Vec::new(),

@@ -29,7 +29,7 @@ fn inherited(plugins: &Plugins, hosts: &Table, parents: &[Option<usize>], index:
     let Some(parent) = parents[index] else { return own.clone() };
     let mut table = inherited(plugins, hosts, parents, parent);
     // A member's way of getting an address replaces the template's.
-    let obtains_address = |host: &Table| plugins.setups().any(|setup| setup.obtains_address(host));
+    let obtains_address = |host: &Table| plugins.describe_entry(host).obtains_address;
     if obtains_address(own) {
         table.remove("address");
     } else if own.get("address").is_some() {

@@ -137,7 +137,7 @@ pub(crate) fn lower(
     builder.kb();
     builder.report_no_effect();
     builder.warn_ineffective_keys();
-    plugins.iter().flat_map(|p| p.checks).for_each(|check| check(&mut builder));
+    builder.run_read_pass(ReadPass::Checks);
     builder.out.decode_names(builder.plan.code_page);
     builder.plan.decode_names();
     Plan { source_digest: builder.source_digest.value(), ..builder.plan }

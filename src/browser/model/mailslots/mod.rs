@@ -20,7 +20,8 @@ use service::MailslotProgram;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{
-    Instrumentation, Keywords, Plan, Plugin, Port, Reporting, Setup, WorldBuilder,
+    Instrumentation, Keywords, Plan, PlanBuilder, Plugin, Port, ReadPass, Reporting, Setup,
+    WorldBuilder,
 };
 use winstorm_wire::NameError;
 
@@ -34,7 +35,6 @@ pub static MAILSLOTS: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     setup: Some(&MailslotSetup),
-    checks: &[keywords::check],
     instrumentation: Instrumentation {
         oracle: |plan| MailslotSetup.is_used_by(plan).then(|| Box::new(DatagramOracle) as _),
         collector: |plan| {
@@ -56,6 +56,12 @@ pub static MAILSLOTS: Plugin = Plugin {
 struct MailslotSetup;
 
 impl Setup for MailslotSetup {
+    fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {
+        if pass == ReadPass::Checks {
+            keywords::check(builder);
+        }
+    }
+
     fn is_used_by(&self, plan: &Plan) -> bool {
         !plan.parts.of::<PlannedDatagram>().is_empty()
     }

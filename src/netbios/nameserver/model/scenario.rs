@@ -29,8 +29,8 @@ use winstorm_scenario::document::{Span, Table, text_node};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, key};
 use winstorm_scenario::{
-    Describer, EntityKind, ExplainSections, IdleService, KeywordMatch, Keywords, MemoryUse,
-    NameServer, Plan, PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Reporting,
+    Describer, EntityKind, EntryDescription, ExplainSections, IdleService, KeywordMatch, Keywords,
+    MemoryUse, NameServer, Plan, PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Reporting,
     ServiceDescription, ServiceRole, Setup, WorldBuilder, WorldPlan, host_row,
 };
 use winstorm_sim::HostId;
@@ -112,7 +112,6 @@ pub static NAMES: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     setup: Some(&NameSetup),
-    checks: &[|builder| warn_about_clients(builder), |builder| warn_about_wins_servers(builder)],
     reporting: Reporting { investigator, ..Reporting::EMPTY },
     ..Plugin::named("name-service")
 };
@@ -184,13 +183,12 @@ impl Setup for NameSetup {
         (table == "domain").then_some(EntityKind::HostContainer)
     }
 
-    fn configures_individually(&self, host: &Table) -> bool {
-        host.is_on("wins") || host.get("wins").is_some_and(|node| node.table().is_some())
+    fn describe_entry(&self, host: &Table) -> EntryDescription {
+        EntryDescription { is_individual: has_wins_key(host), ..EntryDescription::default() }
     }
 
     fn read_host(&self, builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table, number: &str) {
-        let (runs_wins, group) =
-            (self.configures_individually(entry), builder.plan.hosts[host.index()].group);
+        let (runs_wins, group) = (has_wins_key(entry), builder.plan.hosts[host.index()].group);
         if runs_wins {
             add_wins_server(builder, host, entry);
         }
@@ -211,6 +209,10 @@ impl Setup for NameSetup {
                     read_wins_server(builder, [host; 2], &mut wins, table.inner("wins"));
                     builder.plan.set_part_of_group(host, wins);
                 }
+            }
+            ReadPass::Checks => {
+                warn_about_clients(builder);
+                warn_about_wins_servers(builder);
             }
         }
     }
@@ -327,6 +329,11 @@ impl Setup for NameSetup {
         }
         Ok(())
     }
+}
+
+/// Returns `true` if the hosts of a scenario entry run WINS.
+fn has_wins_key(entry: &Table) -> bool {
+    entry.is_on("wins") || entry.get("wins").is_some_and(|node| node.table().is_some())
 }
 
 /// Describes the WINS proxy and the standalone WINS server of the group that begins with `host`.
