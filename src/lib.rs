@@ -104,7 +104,7 @@ pub mod plugin {
         Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan,
     };
     pub use winstorm_scenario::{
-        EntryDescription, ExportedFile, NameServer, ServiceDescription, ServiceRole,
+        EntryDescription, ExportedFile, NameServer, PacketFormat, ServiceDescription, ServiceRole,
     };
     pub use winstorm_wire::NameError;
 }

@@ -80,7 +80,7 @@ pub fn packet_fields(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Pack
     }
     out.length("Payload length", payload.len());
     if let Some((plugin, _)) = recognize(plan, header, payload) {
-        (plugin.reporting.packet_fields)(header, payload, &mut out);
+        (plugin.reporting.packets.fields)(header, payload, &mut out);
     }
     for (_, name, value) in &mut out.rows {
         plan.code_page.decode_escapes(name);
@@ -99,9 +99,9 @@ fn recognize(
     if payload.is_empty() && header.transport != Transport::Udp {
         return None;
     }
-    plan.plugins
-        .iter()
-        .find_map(|plugin| Some((plugin, (plugin.reporting.packet)(plan, header, payload)?)))
+    plan.plugins.iter().find_map(|plugin| {
+        Some((plugin, (plugin.reporting.packets.describe)(plan, header, payload)?))
+    })
 }
 
 /// Returns the name of the plugin that declares either port of a TCP segment.

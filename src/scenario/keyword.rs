@@ -158,13 +158,8 @@ pub struct Reporting {
     pub formatter: fn(&Arc<Plan>) -> Option<Box<dyn EventFormatter>>,
     /// Creates the investigator, which explains failures while they are diagnosed.
     pub investigator: fn(&Arc<Plan>) -> Option<Box<dyn Investigator>>,
-    /// Describes a packet, or returns `None` if it belongs to another protocol.
-    pub packet: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketDescription>,
-    /// Appends the decoded fields of a UDP or TCP payload that `packet` has recognized, starting
-    /// with a heading at depth 0. The payload may be corrupted or hold only part of a message.
-    pub packet_fields: fn(&PacketHeader, &[u8], &mut PacketFields),
-    /// Every label that `packet` can give. Triggers and message faults select messages by these kinds.
-    pub message_kinds: &'static [&'static str],
+    /// How the plugin's packets are recognized and shown.
+    pub packets: PacketFormat,
     /// The kinds of disk write that the plugin's services make. The first kind that matches applies.
     pub write_kinds: &'static [WriteKind],
     /// Adds a host's current protocol state to the state tables.
@@ -193,9 +188,7 @@ impl Reporting {
         events: Vec::new,
         formatter: |_| None,
         investigator: |_| None,
-        packet: |_, _, _| None,
-        packet_fields: |_, _, _| (),
-        message_kinds: &[],
+        packets: PacketFormat::NONE,
         write_kinds: &[],
         state: |_, _| (),
         name_reader: |_, _| None,
@@ -205,6 +198,25 @@ impl Reporting {
         programs: |_| Vec::new(),
         exports: |_, _| Vec::new(),
     };
+}
+
+/// The packets of a protocol, as traces, triggers and the view show them.
+#[derive(Copy, Clone)]
+pub struct PacketFormat {
+    /// Every label that `describe` can give. Triggers and message faults select messages by these
+    /// kinds.
+    pub kinds: &'static [&'static str],
+    /// Describes a packet, or returns `None` if it belongs to another protocol.
+    pub describe: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketDescription>,
+    /// Appends the decoded fields of a UDP or TCP payload that `describe` has recognized, starting
+    /// with a heading at depth 0. The payload may be corrupted or hold only part of a message.
+    pub fields: fn(&PacketHeader, &[u8], &mut PacketFields),
+}
+
+impl PacketFormat {
+    /// A format that recognizes no packet, for use with struct update syntax.
+    pub const NONE: PacketFormat =
+        PacketFormat { kinds: &[], describe: |_, _, _| None, fields: |_, _, _| () };
 }
 
 /// A file that a run writes for other tools.

@@ -164,7 +164,7 @@ pub use action_context::{
 pub use assumption::Assumption;
 pub use keyword::{
     BuiltinInvariants, ExportedFile, Instrumentation, Keyword, KeywordReader, KeywordSelector,
-    Keywords, Plugin, Reporting, keyword, table_keyword,
+    Keywords, PacketFormat, Plugin, Reporting, keyword, table_keyword,
 };
 pub use oracle::{
     Annotation, CompletedLookup, EventFormatter, Oracle, OracleSink, host_at, host_name_at,

@@ -131,7 +131,7 @@ pub(crate) fn packet(
             && (receiver.is_none() || it.1 == to)
             && describe_packet(plan, it.2, it.3).label == kind
     });
-    let is_known = plan.plugins.iter().any(|it| it.reporting.message_kinds.contains(&&*kind));
+    let is_known = plan.plugins.iter().any(|it| it.reporting.packets.kinds.contains(&&*kind));
     let drop = name(sender).filter(|_| is_known && to != Some(sender)).map(|from| {
         let to = receiver.as_ref().map_or(String::new(), |it| format!(", to = {it}"));
         let (kind, nth) = (quoted(&kind), similar.count());

@@ -313,7 +313,7 @@ impl Run {
         });
         let settings =
             plan.vary.iter().map(|it| Vec::from_iter(it.values.iter().map(|it| &it.pick)));
-        let protocols = plan.plugins.iter().filter(|it| !it.reporting.message_kinds.is_empty());
+        let protocols = plan.plugins.iter().filter(|it| !it.reporting.packets.kinds.is_empty());
         let mut run = json!({
             "about": plan.opening_comment,
             "change_at": plan.impact_since.map(data::micros),

@@ -304,7 +304,7 @@ fn every_message_of_the_shipped_scenarios_has_a_declared_kind() {
         }
     }
     let declared =
-        SortedSet::from_iter(plugins.iter().flat_map(|it| it.reporting.message_kinds).copied());
+        SortedSet::from_iter(plugins.iter().flat_map(|it| it.reporting.packets.kinds).copied());
     let undeclared = Vec::from_iter(seen.iter().filter(|it| !declared.contains(it.as_str())));
     assert!(undeclared.is_empty() && seen.len() > 70, "{undeclared:?} of {}", seen.len());
 }

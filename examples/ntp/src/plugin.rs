@@ -9,7 +9,7 @@ use winstorm::machine::{SimDuration, SimTime};
 use winstorm::metrics::{Collector, Heading, PacketDescription, Readings, Violation, metrics};
 use winstorm::plugin::{
     Checking, Fault, FaultPlan, History, InstalledService, Instrumentation, Invariant,
-    InvariantSet, Keywords, Plan, Plugin, Port, Recording, Reporting,
+    InvariantSet, Keywords, PacketFormat, Plan, Plugin, Port, Recording, Reporting,
 };
 use winstorm::sim::HostEvent;
 use winstorm::sim::HostId;
@@ -33,11 +33,14 @@ pub static NTP: Plugin = Plugin {
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {
-        packet: |_, header, bytes| {
-            let label = describe(bytes).filter(|_| header.has_port(PORT))?;
-            Some(PacketDescription::new(label, format!("a {label}")))
+        packets: PacketFormat {
+            describe: |_, header, bytes| {
+                let label = describe(bytes).filter(|_| header.has_port(PORT))?;
+                Some(PacketDescription::new(label, format!("a {label}")))
+            },
+            kinds: &["time request", "time reply", "time reply with alarm"],
+            ..PacketFormat::NONE
         },
-        message_kinds: &["time request", "time reply", "time reply with alarm"],
         investigator: |plan| is_used(plan).then(|| Box::new(TimeInvestigator::default()) as _),
         ..Reporting::EMPTY
     },

@@ -11,13 +11,15 @@ use crate::wire::smb::{SmbMessage, rap};
 use crate::wire::{datagram, session, smb};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, keyword_of};
-use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
+use winstorm_scenario::{PacketFormat, Plan};
 use winstorm_sim::net::PacketHeader;
 use winstorm_wire::{NetbiosName, Suffix};
 
+pub(super) const FORMAT: PacketFormat = PacketFormat { kinds: KINDS, describe: packet, fields };
+
 /// Every label that [`packet`] can give.
-pub(super) const KINDS: &[&str] = &[
+const KINDS: &[&str] = &[
     "host announcement",
     "announcement request",
     "election frame",
@@ -51,7 +53,7 @@ pub(super) const KINDS: &[&str] = &[
     "other reply",
 ];
 
-pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
+fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     if header.has_port(session::PORT) {
         return Some(describe_session(payload));
     }
@@ -217,7 +219,7 @@ const SERVER_TYPES: &[(u32, &str)] = &[
 ];
 
 /// Appends the fields of a datagram, or of the whole packets that a TCP segment starts with.
-pub(super) fn fields(header: &PacketHeader, mut payload: &[u8], out: &mut PacketFields) {
+fn fields(header: &PacketHeader, mut payload: &[u8], out: &mut PacketFields) {
     if !header.has_port(session::PORT) {
         if datagram_fields(payload, out.heading(0, "NetBIOS Datagram Service")).is_none() {
             out.length(UNDECODED, payload.len());

@@ -94,9 +94,7 @@ pub static CLUSTER: Plugin = Plugin {
         events: events::events,
         formatter: oracle::formatter,
         investigator: investigator::investigator,
-        packet: packets::packet,
-        packet_fields: packets::fields,
-        message_kinds: packets::KINDS,
+        packets: packets::FORMAT,
         write_kinds: &[
             winstorm_scenario::WriteKind {
                 name: "quorum log",

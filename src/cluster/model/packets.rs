@@ -7,12 +7,14 @@ use crate::wire::{
     Update, UpdateMessage, Wire,
 };
 use winstorm_base::figures::abbreviate_list;
-use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
+use winstorm_scenario::{PacketFormat, Plan};
 use winstorm_sim::net::PacketHeader;
 
+pub(super) const FORMAT: PacketFormat = PacketFormat { kinds: KINDS, describe: packet, fields };
+
 /// Every label that [`packet`] can give.
-pub(super) const KINDS: &[&str] = &[
+const KINDS: &[&str] = &[
     "heartbeat",
     "regroup",
     "poison",
@@ -48,7 +50,7 @@ pub(super) const KINDS: &[&str] = &[
     "file response",
 ];
 
-pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
+fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     let packet = header.has_port(PORT).then(|| Packet::decode(payload).ok())??;
     // Mix in the instance, to keep the transactions of different clusters apart.
     let transaction_id = |number: u64| u64::from(packet.header.instance) << 32 ^ number;
@@ -214,7 +216,7 @@ fn describe_file_message(message: FileMessage) -> PacketDescription {
 }
 
 /// Appends the fields of a packet. An RPC message is summarized in one field.
-pub(super) fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
+fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
     let Ok(Packet { header, body }) = Packet::decode(payload) else { return };
     let nodes = |mask| {
         Vec::from_iter(NodeSet::from_bits(mask).iter().map(|it| it.0.to_string())).join(", ")

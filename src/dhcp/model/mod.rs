@@ -41,9 +41,7 @@ pub static DHCP: Plugin = Plugin {
         events: events::all,
         formatter: formatter::formatter,
         investigator: investigator::investigator,
-        packet: packets::packet,
-        packet_fields: packets::fields,
-        message_kinds: packets::KINDS,
+        packets: packets::FORMAT,
         write_kinds: &[winstorm_scenario::WriteKind {
             name: "DHCP database",
             has_file: |path| path.to_lowercase().ends_with("dhcp.mdb"),

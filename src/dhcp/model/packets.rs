@@ -2,13 +2,15 @@
 
 use super::addressing::owner_of;
 use crate::{DhcpMessage, MessageType, OptionCode, Options, SERVER_PORT};
-use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
+use winstorm_scenario::{PacketFormat, Plan};
 use winstorm_sim::net::PacketHeader;
 use winstorm_wire::name_service::NodeType;
 
+pub(super) const FORMAT: PacketFormat = PacketFormat { kinds: KINDS, describe: packet, fields };
+
 /// Every label that [`packet`] can give.
-pub(super) const KINDS: &[&str] = &[
+const KINDS: &[&str] = &[
     "DHCPDISCOVER",
     "DHCPOFFER",
     "DHCPREQUEST",
@@ -19,11 +21,7 @@ pub(super) const KINDS: &[&str] = &[
     "DHCPINFORM",
 ];
 
-pub(super) fn packet(
-    plan: &Plan,
-    header: &PacketHeader,
-    bytes: &[u8],
-) -> Option<PacketDescription> {
+fn packet(plan: &Plan, header: &PacketHeader, bytes: &[u8]) -> Option<PacketDescription> {
     let message = header.has_port(SERVER_PORT).then(|| DhcpMessage::decode(bytes).ok())??;
     let label = format!("DHCP{:?}", message.kind).to_uppercase();
     let address = [message.yours, message.client].into_iter().find(|it| !it.is_unspecified());
@@ -45,7 +43,7 @@ pub(super) fn packet(
 }
 
 /// Appends the fields (RFC 2131 section 2) and options (RFC 2132) of a message.
-pub(super) fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
+fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
     let Ok(message) = DhcpMessage::decode(payload) else { return };
     out.heading(0, "Dynamic Host Configuration Protocol")
         .field("Opcode (op)", if message.is_request { "BOOTREQUEST" } else { "BOOTREPLY" })

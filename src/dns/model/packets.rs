@@ -6,12 +6,14 @@ use hickory_proto::op::{Message, MessageType, OpCode};
 use hickory_proto::rr::RData;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::hash_bytes;
-use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
+use winstorm_scenario::{PacketFormat, Plan};
 use winstorm_sim::net::PacketHeader;
 
+pub(super) const FORMAT: PacketFormat = PacketFormat { kinds: KINDS, describe: packet, fields };
+
 /// Every label that [`packet`] can give.
-pub(super) const KINDS: &[&str] = &[
+const KINDS: &[&str] = &[
     "DNS query",
     "DNS positive response",
     "DNS negative response",
@@ -25,7 +27,7 @@ pub(super) const KINDS: &[&str] = &[
     "mDNS positive response",
 ];
 
-pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
+fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     let ports = [(PORT, "DNS"), (LLMNR_PORT, "LLMNR"), (MDNS_PORT, "mDNS")];
     let (_, protocol) = ports.into_iter().find(|(port, _)| header.has_port(*port))?;
     let DnsMessage { id, name, body } = DnsMessage::decode(payload)?;
@@ -70,7 +72,7 @@ pub(super) fn about(name: &DnsName) -> Vec<String> {
 }
 
 /// Appends the fields of a message (RFC 1035 4.1, RFC 2136 section 2, RFC 4795 2.1.1).
-pub(super) fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
+fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
     // `DnsMessage` keeps neither the flags nor the individual records.
     let (Ok(message), &[_, _, high, low, ..]) = (Message::from_vec(payload), payload) else {
         return;

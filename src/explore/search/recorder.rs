@@ -81,7 +81,7 @@ impl Recorder {
     /// Creates a recorder. If `is_exhaustive`, it keeps every point instead of a sample of each class.
     pub(super) fn new(plan: Arc<Plan>, is_exhaustive: bool, scope: Scope) -> Recorder {
         let kinds =
-            plan.plugins.iter().flat_map(|it| it.reporting.message_kinds).copied().collect();
+            plan.plugins.iter().flat_map(|it| it.reporting.packets.kinds).copied().collect();
         let (latest, in_flight, writes, hosts, carriers, phase, points) = Default::default();
         let actors = actors(&plan);
         Recorder {

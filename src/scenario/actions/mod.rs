@@ -13,7 +13,7 @@ pub(crate) use investigator::running_offender;
 pub(crate) use questions::MissingValue;
 pub use questions::{FailedService, UnreplicatedValue, UnstartedService, VacantRole};
 
-use crate::{Keywords, Plugin, Reporting};
+use crate::{Keywords, PacketFormat, Plugin, Reporting};
 
 /// The plugin for the faults, steps, workloads and conditions of hosts and the network.
 pub static COMMON: Plugin = Plugin {
@@ -27,7 +27,10 @@ pub static COMMON: Plugin = Plugin {
     reporting: Reporting {
         investigator: crate::causes::investigator,
         // The TCP segments without data, and the packets that no plugin recognizes.
-        message_kinds: &["connect", "connected", "ack", "close", "reset", "unknown"],
+        packets: PacketFormat {
+            kinds: &["connect", "connected", "ack", "close", "reset", "unknown"],
+            ..PacketFormat::NONE
+        },
         write_kinds: &[crate::WriteKind {
             name: "registry hive",
             has_file: |path| path.starts_with("config/"),

@@ -52,7 +52,7 @@ impl PlanBuilder<'_> {
         table: &Table,
         noun: &str,
     ) -> Option<(MessageSelector, String)> {
-        let known = self.plugins.iter().flat_map(|it| it.reporting.message_kinds).copied();
+        let known = self.plugins.iter().flat_map(|it| it.reporting.packets.kinds).copied();
         let kind = self.kind(table, "message", known);
         let mut text = noun.to_string();
         text.extend(kind.flatten().map(|kind| format!(" of kind \"{kind}\"")));

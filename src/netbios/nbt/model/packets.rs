@@ -2,13 +2,15 @@
 
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::hash_bytes;
-use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
+use winstorm_scenario::{PacketFormat, Plan};
 use winstorm_sim::net::PacketHeader;
 use winstorm_wire::name_service::{NamePacket, Opcode, PORT, Rcode, TYPE_NB, TYPE_NBSTAT};
 
+pub(super) const FORMAT: PacketFormat = PacketFormat { kinds: KINDS, describe: packet, fields };
+
 /// Every label that [`packet`] can give.
-pub(super) const KINDS: &[&str] = &[
+const KINDS: &[&str] = &[
     "query",
     "positive response",
     "negative response",
@@ -24,7 +26,7 @@ pub(super) const KINDS: &[&str] = &[
     "node status",
 ];
 
-pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
+fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     // Check both ports, because a DNS server queries from its own port, which is the lower one.
     let is_name_service = header.source.port() == PORT || header.destination.port() == PORT;
     let packet = is_name_service.then(|| NamePacket::decode(payload).ok())??;
@@ -82,7 +84,7 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
 }
 
 /// Appends the fields of a name service packet (RFC 1002 4.2.1).
-pub(super) fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
+fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
     let Ok(packet) = NamePacket::decode(payload) else { return };
     let flags = [
         (0x8000, "response"),

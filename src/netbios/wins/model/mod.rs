@@ -53,9 +53,7 @@ pub static WINS: Plugin = Plugin {
         charts: &[Caption { id: "queue", title: "Queue length", axis: "requests waiting" }],
         events: events::events,
         formatter: formatter::formatter,
-        packet: packets::packet,
-        packet_fields: packets::fields,
-        message_kinds: packets::KINDS,
+        packets: packets::FORMAT,
         write_kinds: &[winstorm_scenario::WriteKind {
             name: "WINS database",
             has_file: |path| path.to_lowercase().ends_with("wins.mdb"),

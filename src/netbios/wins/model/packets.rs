@@ -6,12 +6,14 @@ use crate::wire::replication::{
     FrameReader, Message, OwnerRecord, PORT, ReplicaAddresses, ReplicaRecord, ReplicationBody,
 };
 use winstorm_base::figures::{abbreviate_list, pluralize};
-use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
+use winstorm_scenario::{PacketFormat, Plan};
 use winstorm_sim::net::{PacketHeader, Transport};
 
+pub(super) const FORMAT: PacketFormat = PacketFormat { kinds: KINDS, describe: packet, fields };
+
 /// Every label that [`packet`] can give.
-pub(super) const KINDS: &[&str] = &[
+const KINDS: &[&str] = &[
     "announcement",
     "start request",
     "start response",
@@ -24,11 +26,7 @@ pub(super) const KINDS: &[&str] = &[
 ];
 
 /// Describes a packet to or from port 42. Returns `None` for other ports and unknown messages.
-pub(super) fn packet(
-    plan: &Plan,
-    header: &PacketHeader,
-    payload: &[u8],
-) -> Option<PacketDescription> {
+fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     let described = |label: &str, text: &str| Some(PacketDescription::new(label, text));
     if !header.has_port(PORT) {
         return None;
@@ -86,7 +84,7 @@ pub(super) fn packet(
 }
 
 /// Appends the fields of an announcement, or of the whole messages that a TCP segment starts with.
-pub(super) fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
+fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
     if header.transport == Transport::Udp {
         let Ok(it) = Announcement::decode(payload) else { return };
         out.heading(0, "WINS partner autodiscovery")
