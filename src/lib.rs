@@ -103,6 +103,9 @@ pub mod plugin {
         ProbeSource, ReadPass, Recording, RegistryValues, Reporting, Selection, Setup, Step, Tally,
         Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan, host_at,
     };
+    pub use winstorm_scenario::{
+        EntryDescription, ExportedFile, NameServer, PacketFormat, ServiceDescription, ServiceRole,
+    };
     pub use winstorm_wire::NameError;
 }
 

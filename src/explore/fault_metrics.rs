@@ -9,7 +9,7 @@ use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{Failover, FaultSpan, Heading, Metric, Readings, faults};
 use winstorm_scenario::serving::{endpoint, is_serving};
-use winstorm_scenario::{Occurrence, Plan, View};
+use winstorm_scenario::{Occurrence, Plan, ServiceRole, View};
 use winstorm_sim::HostId;
 
 /// The maximum number of fault occurrences that get their own metrics. A fault that recurs every
@@ -159,8 +159,7 @@ impl EndedRun<'_> {
 
     fn effects_on_servers(&self, faults: &[Occurrence]) -> Vec<ServerEffect> {
         let (View { plan, world, .. }, end) = (self.view, self.end);
-        let serves_names =
-            |&host: &HostId| plan.plugins.setups().any(|it| it.serves_names(plan, host));
+        let serves_names = |&host: &HostId| plan.has_role(host, ServiceRole::NameServer);
         let hosts = plan.host_refs().filter(|host| plan.hosts[host.index()].has_server);
         let servers = Vec::from_iter(hosts.filter(serves_names));
         let endpoints = Vec::from_iter(servers.iter().map(|&server| endpoint(server, world)));

@@ -16,6 +16,7 @@
 )]
 
 mod events;
+mod exports;
 mod history;
 mod invariants;
 mod investigator;
@@ -41,7 +42,6 @@ pub static EXTERNAL: Plugin = Plugin {
         history: history::history,
         // The other histories would take a host with a program for one without a server.
         answers_first: true,
-        oracle: observers::oracle,
         metrics: &[(Heading::NETWORK, history::METRICS)],
         invariant_sets: invariants::SETS,
         ..Instrumentation::EMPTY
@@ -52,6 +52,7 @@ pub static EXTERNAL: Plugin = Plugin {
         topology: setup::topology,
         assumptions: setup::assumptions,
         programs: setup::identities,
+        exports: exports::exports,
         ..Reporting::EMPTY
     },
     ..Plugin::named("external")

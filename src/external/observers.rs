@@ -12,10 +12,6 @@ use winstorm_sim::{HostEvent, HostEventKind, ProgramState, World};
 /// The number of a program's latest lines that its state table shows.
 const LINES_SHOWN: usize = 20;
 
-pub(crate) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
-    plan.has_programs().then(|| Box::new(ProgramOracle { plan: plan.clone() }) as _)
-}
-
 pub(crate) fn lane(event: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {
     let Some(event) = event.protocol_event() else { return };
     let program = program_of(view.plan, view.me).expect("only programs emit these events");
@@ -39,40 +35,5 @@ pub(crate) fn state(view: &HostView<'_>, out: &mut StateTables) {
     let log = log_of(view.me, view.world);
     for (at, line) in log.iter().rev().take(LINES_SHOWN) {
         out.row(("latest program output", &["time", "line"]), &[at, line]);
-    }
-}
-
-/// Exports the files of programs, and observes nothing.
-struct ProgramOracle {
-    plan: Arc<Plan>,
-}
-
-impl Oracle for ProgramOracle {
-    fn on_event(&mut self, _: &HostEvent<'_>, _: &World, _: &mut dyn OracleSink) {}
-
-    fn end(&mut self, _: SimTime, _: &World, _: &mut dyn OracleSink) -> Vec<ExpectationResult> {
-        Vec::new()
-    }
-
-    fn cause(&self, _: &HostEvent<'_>, _: &str) -> Option<String> {
-        None
-    }
-
-    fn exports(&self, world: &World) -> Vec<(Vec<String>, Vec<u8>)> {
-        let mut files = Vec::new();
-        for (host, _) in programs(&self.plan) {
-            let folder = ["programs", self.plan.name_of(host)].map(String::from);
-            let log = log_of(host, world)
-                .iter()
-                .flat_map(|(at, line)| format!("{at}  {line}\n").into_bytes());
-            let own = written_files(world.host(host))
-                .into_iter()
-                .chain([("output.log".into(), log.collect())]);
-            for (path, bytes) in own {
-                let parts = path.iter().map(|it| it.display().to_string());
-                files.push((folder.iter().cloned().chain(parts).collect(), bytes));
-            }
-        }
-        files
     }
 }

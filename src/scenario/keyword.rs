@@ -30,7 +30,7 @@ use crate::metrics::{
 use std::sync::Arc;
 use winstorm_base::StateMachine;
 use winstorm_sim::net::PacketHeader;
-use winstorm_sim::{HostEventKind, LogEntry};
+use winstorm_sim::{HostEventKind, LogEntry, World};
 
 /// A keyword of the scenario language, together with the function that reads an entry using the
 /// keyword and produces a `T` for the plan.
@@ -56,8 +56,6 @@ pub struct Plugin {
     pub keywords: Keywords,
     /// Hooks for any setup that keywords cannot express.
     pub setup: Option<&'static dyn Setup>,
-    /// Checks of the finished plan, for problems that no single keyword can detect.
-    pub checks: &'static [fn(&mut PlanBuilder<'_>)],
     /// The oracles, collectors and invariants that observe a run.
     pub instrumentation: Instrumentation,
     /// The descriptions that traces and reports use.
@@ -72,7 +70,6 @@ impl Plugin {
             ports: &[],
             keywords: Keywords::EMPTY,
             setup: None,
-            checks: &[],
             instrumentation: Instrumentation::EMPTY,
             reporting: Reporting::EMPTY,
         }
@@ -165,13 +162,8 @@ pub struct Reporting {
     pub formatter: fn(&Arc<Plan>) -> Option<Box<dyn EventFormatter>>,
     /// Creates the investigator, which explains failures while they are diagnosed.
     pub investigator: fn(&Arc<Plan>) -> Option<Box<dyn Investigator>>,
-    /// Describes a packet, or returns `None` if it belongs to another protocol.
-    pub packet: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketDescription>,
-    /// Appends the decoded fields of a UDP or TCP payload that `packet` has recognized, starting
-    /// with a heading at depth 0. The payload may be corrupted or hold only part of a message.
-    pub packet_fields: fn(&PacketHeader, &[u8], &mut PacketFields),
-    /// Every label that `packet` can give. Triggers and message faults select messages by these kinds.
-    pub message_kinds: &'static [&'static str],
+    /// How the plugin's packets are recognized and shown.
+    pub packets: PacketFormat,
     /// The kinds of disk write that the plugin's services make. The first kind that matches applies.
     pub write_kinds: &'static [WriteKind],
     /// Adds a host's current protocol state to the state tables.
@@ -187,6 +179,8 @@ pub struct Reporting {
     pub assumptions: fn(&Plan) -> Vec<Assumption>,
     /// Identifies the external programs that the plugin runs for a plan.
     pub programs: fn(&Plan) -> Vec<ProgramIdentity>,
+    /// Returns the files that the plugin adds to the output folder, given the world after a run.
+    pub exports: fn(&Plan, &World) -> Vec<ExportedFile>,
 }
 
 impl Reporting {
@@ -198,9 +192,7 @@ impl Reporting {
         events: Vec::new,
         formatter: |_| None,
         investigator: |_| None,
-        packet: |_, _, _| None,
-        packet_fields: |_, _, _| (),
-        message_kinds: &[],
+        packets: PacketFormat::NONE,
         write_kinds: &[],
         state: |_, _| (),
         name_reader: |_, _| None,
@@ -208,7 +200,37 @@ impl Reporting {
         topology: |_| Topology::default(),
         assumptions: |_| Vec::new(),
         programs: |_| Vec::new(),
+        exports: |_, _| Vec::new(),
     };
+}
+
+/// The packets of a protocol, as traces, triggers and the view show them.
+#[derive(Copy, Clone)]
+pub struct PacketFormat {
+    /// Every label that `describe` can give. Triggers and message faults select messages by these
+    /// kinds.
+    pub kinds: &'static [&'static str],
+    /// Describes a packet, or returns `None` if it belongs to another protocol.
+    pub describe: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketDescription>,
+    /// Appends the decoded fields of a UDP or TCP payload that `describe` has recognized, starting
+    /// with a heading at depth 0. The payload may be corrupted or hold only part of a message.
+    pub fields: fn(&PacketHeader, &[u8], &mut PacketFields),
+}
+
+impl PacketFormat {
+    /// A format that recognizes no packet, for use with struct update syntax.
+    pub const NONE: PacketFormat =
+        PacketFormat { kinds: &[], describe: |_, _, _| None, fields: |_, _, _| () };
+}
+
+/// A file that a run writes for other tools.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ExportedFile {
+    /// The components of the path within the output folder. Characters that a file system might
+    /// reject are replaced when the file is written.
+    pub path: Vec<String>,
+    /// The bytes of the file.
+    pub contents: Vec<u8>,
 }
 
 /// Invariants that are checked in addition to a file's expectations. A violation fails the run.

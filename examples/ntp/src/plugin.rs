@@ -7,7 +7,7 @@ use winstorm::language::{Keyword, Kind, Spec, key, keyword, spec, table_keyword,
 use winstorm::machine::SimDuration;
 use winstorm::metrics::{Heading, PacketDescription};
 use winstorm::plugin::{
-    Checking, Fault, InstalledService, Instrumentation, InvariantSet, Keywords, Plan, Plugin, Port,
+    Checking, Fault, InstalledService, Instrumentation, InvariantSet, Keywords, PacketFormat, Plan, Plugin, Port,
     Reporting,
 };
 use winstorm::sim::HostId;
@@ -29,11 +29,14 @@ pub static NTP: Plugin = Plugin {
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {
-        packet: |_, header, bytes| {
-            let label = describe(bytes).filter(|_| header.has_port(PORT))?;
-            Some(PacketDescription::new(label, format!("a {label}")))
+        packets: PacketFormat {
+            describe: |_, header, bytes| {
+                let label = describe(bytes).filter(|_| header.has_port(PORT))?;
+                Some(PacketDescription::new(label, format!("a {label}")))
+            },
+            kinds: &["time request", "time reply", "time reply with alarm"],
+            ..PacketFormat::NONE
         },
-        message_kinds: &["time request", "time reply", "time reply with alarm"],
         ..Reporting::EMPTY
     },
     ..Plugin::named("ntp")

@@ -50,7 +50,6 @@ pub static BROWSERS: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     setup: Some(&setup::BrowserSetup),
-    checks: &[checks::check],
     instrumentation: Instrumentation {
         history: history::history,
         metrics: &[
@@ -70,9 +69,7 @@ pub static BROWSERS: Plugin = Plugin {
         ],
         charts: &metrics::CHARTS,
         events: descriptions::events,
-        packet: packets::packet,
-        packet_fields: packets::fields,
-        message_kinds: packets::KINDS,
+        packets: packets::FORMAT,
         state: state::state,
         lane: state::lane,
         assumptions: setup::assumptions,

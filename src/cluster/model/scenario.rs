@@ -1,19 +1,17 @@
 //! The scenario setup hooks for clusters: their additions to the language and the plan, and their
 //! installation in a world.
 
-use super::lowering::servers::clustered_server;
 use super::metrics::RULES;
 use super::plan::{ClusterPlan, ClusterPlanExt};
 use super::{ClusterSpec, ClusterWorld, explain, grammar};
 use crate::ClusterProfile;
 use crate::model::lowering::refs::{cluster_named, dynamic_node_target};
-use crate::model::lowering::servers::clustered_servers;
+use crate::model::lowering::servers::{check_ineffective_cluster_settings, clustered_servers};
 use crate::model::lowering::{read_clusters, reserve_virtual_addresses};
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::nameserver::model::install_clustered_wins;
-use winstorm_netbios::wins::model::plan::{WinsPlanExt, wins_install};
+use winstorm_netbios::wins::model::plan::wins_install;
 use winstorm_scenario::document::{Span, text_node};
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::definition::slug;
@@ -32,10 +30,6 @@ impl Setup for ClusterSetup {
         !plan.clusters().is_empty()
     }
 
-    fn process_name(&self, plan: &WorldPlan, host: HostId) -> Option<&'static str> {
-        plan.cluster_of(host).map(|_| super::service::SERVICE)
-    }
-
     fn keys(&self) -> &'static [ContributedKeys] {
         grammar::KEYS
     }
@@ -49,6 +43,7 @@ impl Setup for ClusterSetup {
             ReadPass::BeforeHosts => reserve_virtual_addresses(builder),
             ReadPass::AfterHosts => read_clusters(builder),
             ReadPass::Settings => clustered_servers(builder),
+            ReadPass::Checks => check_ineffective_cluster_settings(builder),
         }
     }
 
@@ -79,10 +74,6 @@ impl Setup for ClusterSetup {
     fn may_refer_to(&self, text: &str, kind: EntityKind) -> bool {
         let roles = ["both-nodes", "all-nodes", "quorum-owner"];
         kind == EntityKind::HostComposite && roles.iter().any(|word| text.contains(word))
-    }
-
-    fn virtual_server(&self, plan: &WorldPlan, text: &str) -> Option<(Ipv4Addr, HostId)> {
-        clustered_server(plan, text).map(|server| (plan.server_address(server), server))
     }
 
     fn placeholder_values(

@@ -30,7 +30,6 @@ pub static DHCP: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     setup: Some(&checks::DhcpSetup),
-    checks: &[checks::check],
     instrumentation: Instrumentation {
         history: history::history,
         metrics: &[(Heading::NAMES, metrics::METRICS)],
@@ -41,9 +40,7 @@ pub static DHCP: Plugin = Plugin {
     reporting: Reporting {
         ranks: &[("dhcp.", Rank::First(25))],
         events: events::all,
-        packet: packets::packet,
-        packet_fields: packets::fields,
-        message_kinds: packets::KINDS,
+        packets: packets::FORMAT,
         write_kinds: &[winstorm_scenario::WriteKind {
             name: "DHCP database",
             has_file: |path| path.to_lowercase().ends_with("dhcp.mdb"),

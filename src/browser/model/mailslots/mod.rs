@@ -17,7 +17,8 @@ use service::MailslotProgram;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{
-    Instrumentation, Keywords, Plan, Plugin, Port, Reporting, Setup, WorldBuilder,
+    Instrumentation, Keywords, Plan, PlanBuilder, Plugin, Port, ReadPass, Reporting, Setup,
+    WorldBuilder,
 };
 use winstorm_wire::NameError;
 
@@ -31,7 +32,6 @@ pub static MAILSLOTS: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     setup: Some(&MailslotSetup),
-    checks: &[keywords::check],
     instrumentation: Instrumentation {
         history: |plan, _| {
             MailslotSetup.is_used_by(plan).then(|| Box::<DatagramHistory>::default() as _)
@@ -46,6 +46,12 @@ pub static MAILSLOTS: Plugin = Plugin {
 struct MailslotSetup;
 
 impl Setup for MailslotSetup {
+    fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {
+        if pass == ReadPass::Checks {
+            keywords::check(builder);
+        }
+    }
+
     fn is_used_by(&self, plan: &Plan) -> bool {
         !plan.parts.of::<PlannedDatagram>().is_empty()
     }
