@@ -205,7 +205,7 @@ impl SimDuration {
 
 impl fmt::Display for SimTime {
     /// Formats the time as `09:00:41.220`, or with a day count (`2d 09:00:41.220`) from the second
-    /// day on.
+    /// day on. The alternate form, `{:#}`, is for sentences: it omits milliseconds that are zero.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let millis = self.0 / 1_000_000;
         let (days, millis) = (millis / 86_400_000, millis % 86_400_000);
@@ -214,7 +214,9 @@ impl fmt::Display for SimTime {
         if days > 0 {
             write!(f, "{days}d ")?;
         }
-        write!(f, "{hours:02}:{mins:02}:{:02}.{:03}", millis / 1000, millis % 1000)
+        let (secs, millis) = (millis / 1000, millis % 1000);
+        write!(f, "{hours:02}:{mins:02}:{secs:02}")?;
+        if f.alternate() && millis == 0 { Ok(()) } else { write!(f, ".{millis:03}") }
     }
 }
 

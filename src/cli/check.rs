@@ -122,7 +122,7 @@ fn check_each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
 fn describe_removals(name: &str, plan: &Plan, outcome: &AblationResult) -> (String, bool) {
     let (mut text, mut is_ok) = (format!("{name}\n"), outcome.unsound.is_empty());
     for expectation in &outcome.unsound {
-        let detail = &expectation.detail;
+        let detail = expectation.describe();
         let _ = writeln!(
             text,
             "  WRONG  does not pass in the unmodified scenario: {}: {detail}",

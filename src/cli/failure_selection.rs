@@ -57,7 +57,7 @@ impl FailureSelection {
                     result.seed
                 );
                 for one in result.expectations.iter().filter(|it| it.verdict != Verdict::Pass) {
-                    noteln!("  `{}` is inconclusive: {}", one.title(), one.detail);
+                    noteln!("  `{}` is inconclusive: {}", one.title(), one.describe());
                 }
             } else {
                 noteln!("seed {} does not fail", result.seed);

@@ -75,7 +75,7 @@ pub(super) fn add_caveats(
         }
     }
     // The effect of such a setting is unknown, so any verdict may depend on it.
-    let ignored = plan.notes.iter().filter(|it| it.is_about_unsimulated_setting()).count() as u64;
+    let ignored = plan.notes.iter().filter(|it| it.is_about_unsimulated_setting).count() as u64;
     if ignored > 0 {
         result.add_caveat(&format!("{} not simulated", pluralize(ignored, "registry setting")));
     }

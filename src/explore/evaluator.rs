@@ -5,11 +5,11 @@ use super::caveats::add_caveats;
 use super::faults::Moments;
 use super::formatting::describe_lookup;
 use super::signal::Truth;
-use super::signal::{Mode, Signal, VerdictWithDetail};
+use super::signal::{FailedPeriod, Mode, Observation, Signal, VerdictWithDetail};
 use super::subscribers::Subscribers;
 use super::tallies::{
     account_for_empty_windows, count, evaluate_intervals, evaluate_metric, evaluate_tallies,
-    interval_violation_time, metric_is_final,
+    failed_interval, metric_is_final,
 };
 use super::tracking::{Members, Tracking};
 use std::net::Ipv4Addr;
@@ -21,7 +21,7 @@ use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
 use winstorm_scenario::serving::{Hung, Isolated, Reachable, is_silent_change};
 use winstorm_scenario::{
     Assumption, CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan,
-    FailedLookup, Level, Moment, Plan, StepRef, View, hosts_by_name,
+    FailedLookup, Level, MetricCondition, Moment, Offenders, Plan, StepRef, View, hosts_by_name,
 };
 use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 
@@ -158,7 +158,7 @@ impl Evaluator {
             self.observations.pop_first();
             let Expectation { plan, tracking, .. } = &mut self.expectations[index];
             if let Tracking::Signal(signal) = tracking {
-                signal.note(at, || observed_state(&plan.condition.evaluation, view));
+                signal.note(at, || observed_state(plan, None, view));
             }
         }
     }
@@ -335,7 +335,7 @@ impl Evaluator {
                 evaluated = match (until > end, evaluated.0) {
                     (true, Verdict::Fail) => evaluated,
                     (true, _) => {
-                        (Verdict::Inconclusive, format!("{few} before the run ended at {end}"))
+                        (Verdict::Inconclusive, format!("{few} before the run ended at {end:#}"))
                     }
                     (false, _) => (Verdict::Fail, few),
                 };
@@ -350,7 +350,8 @@ impl Evaluator {
             }
             let (name, kind) = (one.plan.name.clone(), one.plan.kind.keyword());
             let violation = (verdict == Verdict::Fail).then(|| one.violation(end, view, &detail));
-            let mut result = ExpectationResult { name, kind, verdict, detail, violation };
+            let mut result =
+                ExpectationResult { name, kind, verdict, detail, caveats: Vec::new(), violation };
             add_caveats(&mut result, &one.plan, &self.plan, metric_caveats, assumptions);
             result
         };
@@ -410,13 +411,35 @@ fn cause(
     }
 }
 
-/// Describes the current state of the subject of a condition.
-fn observed_state(how: &ConditionEvaluation, view: &View<'_>) -> Option<String> {
-    match how {
+/// Returns the current state of the subject of an expectation that does not hold.
+fn observed_state(expect: &ExpectPlan, changed_by: Option<HostId>, view: &View<'_>) -> Observation {
+    let mut offenders = expect.condition.offenders.as_ref().map(|find| find(view));
+    let description = match &expect.condition.evaluation {
         ConditionEvaluation::Level(level) => (level.found)(view),
-        ConditionEvaluation::Each(each) => (each.found)(view),
+        ConditionEvaluation::Each(each) => {
+            let is_never = matches!(expect.kind, ExpectKind::Never(_));
+            let first = each.hosts.iter().find(|&&host| (each.holds)(host, view) == is_never);
+            offenders.get_or_insert_with(|| Offenders::hosts(first.copied()));
+            (each.found)(view)
+        }
         _ => None,
+    };
+    Observation { description, offenders, changed_by }
+}
+
+/// Returns the hosts and objects in the name of a metric, such as the server of `server.hub.pulls`.
+fn subjects_of(metric: &MetricCondition, plan: &Plan) -> Offenders {
+    let mut subjects = Offenders::default();
+    let Some(definition) = metric.definition else { return subjects };
+    let parts = definition.parts(&metric.name).unwrap_or_default();
+    for (placeholder, part) in definition.placeholders().zip(parts) {
+        match placeholder {
+            "SERVER" | "HOST" => subjects.hosts.extend(plan.host(part)),
+            "GROUP" | "NAME" => subjects.objects.push(part.to_string()),
+            _ => {}
+        }
     }
+    subjects
 }
 
 /// The times at which a condition must hold, and the intervals to which that applies.
@@ -477,7 +500,10 @@ impl Expectation {
             (ConditionEvaluation::Event(hosts, wanted), HostEventKind::Logged(entry))
                 if u32::from(entry.id) == *wanted && hosts.binary_search(&host).is_ok() =>
             {
-                return signal.pulse(at, true);
+                signal.pulse(at, true);
+                let offenders = || Some(Offenders::hosts([host]));
+                return signal
+                    .note(at, || Observation { offenders: offenders(), ..Default::default() });
             }
             (ConditionEvaluation::Each(each), _) => {
                 if !self.members.update(host, each, view) {
@@ -490,7 +516,7 @@ impl Expectation {
         };
         let Some(value) = value else { return signal.set_no_subject(at) };
         signal.set_by(at, value, || cause(host_event, view));
-        signal.note_change(at, || observed_state(how, view));
+        signal.note_change(at, || observed_state(&self.plan, Some(host), view));
     }
 
     /// Returns whether the lookups that are overdue at the `end` of the run can still violate the
@@ -549,37 +575,77 @@ impl Expectation {
         (verdict, detail)
     }
 
-    /// Returns when and how the expectation failed.
+    /// Returns the violation of an expectation that has failed with the verdict text `detail`.
     fn violation(&self, end: SimTime, view: &View<'_>, detail: &str) -> Violation {
+        let condition = &self.plan.condition;
+        let mut violation = self.own_violation(end, view).unwrap_or_else(|| {
+            let FailedPeriod { since, at, observation } = self.failed_period(end, view);
+            if let Some(of_lookup) = self.violation_by_lookup(at, view) {
+                return of_lookup;
+            }
+            let Observation { description, offenders, changed_by } = observation;
+            let offenders = offenders.or_else(|| Some(condition.offenders.as_ref()?(view)));
+            // The event of an unrelated host may merely be the first to reveal a change.
+            let changed_by = changed_by.filter(|host| condition.about.contains(host));
+            let violation = Violation::at(at, description.unwrap_or(detail.into())).since(since);
+            match offenders {
+                Some(Offenders { hosts, objects }) => {
+                    Violation { objects, ..violation.with_hosts(hosts).with_hosts(changed_by) }
+                }
+                None => violation.with_hosts(changed_by).with_hosts(condition.about.clone()),
+            }
+        });
+        violation.condition = Some(self.plan.keyword);
+        if violation.objects.is_empty() {
+            violation.objects.clone_from(&condition.objects);
+        }
+        violation
+    }
+
+    /// Returns the violation that an interval condition has recorded itself, if it has.
+    fn own_violation(&self, end: SimTime, view: &View<'_>) -> Option<Violation> {
+        let Tracking::Intervals(intervals) = &self.tracking else { return None };
+        let find =
+            self.plan.condition.first_violation.as_ref().filter(|_| self.mode != Mode::Never)?;
+        let mut begun = intervals.iter().filter(|&&(from, _)| from <= end);
+        begun.find_map(|&(from, until)| find(view, (from, until.min(end))))
+    }
+
+    /// Returns the period in which the expectation failed. That is the whole run for a metric, and
+    /// if there were too few lookups.
+    fn failed_period(&self, end: SimTime, view: &View<'_>) -> FailedPeriod {
         let wanted = self.mode != Mode::Never;
-        let (at, found) = match (&self.tracking, &self.plan.condition.evaluation) {
-            (Tracking::Signal(signal), _) => signal.first_violation(end).unzip(),
-            (Tracking::Tally(_, counted, _), ConditionEvaluation::Tally(tally)) => {
-                let failed = counted.iter().find(|one| one.all > 0 && one.holds(tally) != wanted);
-                (failed.and_then(|one| one.changed_at), None)
+        let mut observation = Observation::default();
+        let period = match (&self.tracking, &self.plan.condition.evaluation) {
+            (Tracking::Signal(signal), _) => match signal.first_violation(end) {
+                Some(failed) => return failed,
+                None => None,
+            },
+            (Tracking::Tally(intervals, counted, _), ConditionEvaluation::Tally(tally)) => {
+                let mut all = intervals.iter().zip(counted);
+                let failed = all.find(|(_, one)| one.all > 0 && one.holds(tally) != wanted);
+                failed.and_then(|(&(from, _), one)| Some((from, one.changed_at?)))
             }
             (Tracking::Intervals(intervals), ConditionEvaluation::Interval(condition)) => {
-                if let Some(look) = self.plan.condition.first_violation.as_ref().filter(|_| wanted)
-                    && let Some(violation) = intervals.iter().find_map(|&within| look(view, within))
-                {
-                    return violation;
-                }
-                (interval_violation_time(condition, wanted, intervals, view, end), None)
+                failed_interval(condition, wanted, intervals, view, end)
             }
-            _ => (None, None),
+            (Tracking::Metric, ConditionEvaluation::Metric(metric)) => {
+                observation.offenders = Some(subjects_of(metric, view.plan));
+                None
+            }
+            _ => unreachable!("the tracking matches the condition"),
         };
-        let describe = |suspect: &SuspectLookup| {
-            let ended = CompletedLookup { found: &suspect.found, ..suspect.ended };
-            let client = view.plan.name_of(HostId(ended.lookup.client));
-            (
-                format!("{client} {}", describe_lookup(&ended).description),
-                FailedLookup::from(&ended),
-            )
-        };
-        let suspect = self.suspect_lookups.iter().find(|it| Some(it.ended.lookup.ended) == at);
-        let (described, lookup) = suspect.map(describe).unzip();
-        let description = found.flatten().or(described).unwrap_or(detail.into());
-        Violation { lookup, ..Violation::at(at.unwrap_or(end), description) }
+        let (since, at) = period.unwrap_or((SimTime::ZERO, end));
+        FailedPeriod { since, at, observation }
+    }
+
+    /// Returns the violation by the lookup that ended at `at`, if a lookup violated the expectation.
+    fn violation_by_lookup(&self, at: SimTime, view: &View<'_>) -> Option<Violation> {
+        let suspect = self.suspect_lookups.iter().find(|one| one.ended.lookup.ended == at)?;
+        let ended = CompletedLookup { found: &suspect.found, ..suspect.ended };
+        let client = view.plan.name_of(HostId(ended.lookup.client));
+        let description = format!("{client} {}", describe_lookup(&ended).description);
+        Some(Violation::at(at, description).with_lookup(FailedLookup::from(&ended)))
     }
 
     /// Returns the last time that is relevant to the expectation.
@@ -623,6 +689,6 @@ impl Expectation {
         if evaluated.0 == final_verdict {
             return evaluated;
         }
-        (Verdict::Inconclusive, format!("{detail}, but the run ended at {end}, before {until}"))
+        (Verdict::Inconclusive, format!("{detail}, but the run ended at {end:#}, before {until:#}"))
     }
 }

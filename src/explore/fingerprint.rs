@@ -6,13 +6,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use winstorm_base::SimTime;
-use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
-
-/// The maximum number of host names that a fingerprint takes from the description of a violation.
-/// The first two are the host that caused the violation and the host affected by it. Any hosts
-/// named later are only examples.
-const HOSTS_MAX: usize = 2;
 
 /// A summary of a failure, used to classify similar failures together.
 ///
@@ -22,8 +16,8 @@ const HOSTS_MAX: usize = 2;
 pub struct Fingerprint {
     /// The short name of the invariant, or the title of the expectation.
     pub violated: String,
-    /// The roles of the first hosts named in the violation's description. A role is a host name
-    /// without its distinguishing number or letter, such as `client` or `wins`.
+    /// The roles of the first hosts of the violation. A role is a host name without its
+    /// distinguishing number or letter, such as `client` or `wins`.
     pub roles: BTreeSet<String>,
     /// The state of the faults at the time of the violation.
     pub phase: FaultPhase,
@@ -44,10 +38,9 @@ pub enum FaultPhase {
 }
 
 impl Fingerprint {
-    /// Returns the fingerprint of `failure` in a run of `plan`.
-    pub fn of(plan: &Plan, result: &RunResult, failure: &ExpectationResult) -> Fingerprint {
+    /// Returns the fingerprint of `failure` in the run `result`.
+    pub fn of(result: &RunResult, failure: &ExpectationResult) -> Fingerprint {
         let violation = failure.violation.as_ref();
-        let words = violation.map_or(&failure.detail, |violation| &violation.description);
         let at = violation.map_or(result.sim_time, |violation| violation.at.since(SimTime::ZERO));
         let at = at.as_secs_f64();
         let begun = result.faults.iter().filter(|fault| fault.from <= at);
@@ -58,7 +51,7 @@ impl Fingerprint {
         let invariant = violation.and_then(|it| it.invariant).map(String::from);
         Fingerprint {
             violated: invariant.unwrap_or_else(|| failure.title()),
-            roles: roles_in(words, plan),
+            roles: violation.iter().flat_map(|one| one.roles()).map(String::from).collect(),
             phase: phases.max().unwrap_or(FaultPhase::NoFault),
         }
     }
@@ -76,32 +69,5 @@ impl fmt::Display for Fingerprint {
             write!(f, " (hosts: {})", Vec::from_iter(self.roles.iter().cloned()).join(", "))?;
         }
         Ok(())
-    }
-}
-
-/// Returns the roles of the first hosts of `plan` that `text` names.
-pub(super) fn roles_in(text: &str, plan: &Plan) -> BTreeSet<String> {
-    let words = text.split(|c: char| !c.is_alphanumeric() && !"-_".contains(c));
-    let hosts = words.filter(|word| plan.hosts.iter().any(|host| host.name == *word));
-    hosts.take(HOSTS_MAX).map(|name| role_of(name).to_string()).collect()
-}
-
-/// Returns a host's name without the number or letter that distinguishes it from its peers.
-pub(super) fn role_of(name: &str) -> &str {
-    let is_digit = |c: char| c.is_ascii_digit();
-    match name.rsplit_once(['-', '_']) {
-        Some((stem, last)) if last.trim_matches(is_digit).len() <= 1 => stem,
-        _ => Some(name.trim_end_matches(is_digit)).filter(|stem| stem.len() > 1).unwrap_or(name),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_role_is_a_name_without_its_number_or_letter() {
-        let names = ["client-17", "hub-a", "pc07", "w95", "nt40-2", "file-server"];
-        assert_eq!(names.map(role_of), ["client", "hub", "pc", "w95", "nt40", "file-server"]);
     }
 }

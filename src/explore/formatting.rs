@@ -6,13 +6,10 @@ use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::hash_bytes;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::metrics::{Incident, PacketDescription, PacketFields};
+use winstorm_scenario::metrics::{PacketDescription, PacketFields, Topic};
 use winstorm_scenario::{Annotation, CompletedLookup, EventFormatter, Plan, Plugin, Port};
 use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
 use winstorm_sim::{HostEvent, HostEventKind, World};
-
-/// The words with which the description of a failed lookup begins.
-pub(super) const NOT_RESOLVED: &str = "fails to resolve";
 
 /// Returns the event formatters for a run of `plan`.
 pub(super) fn formatters(plan: &Arc<Plan>) -> Vec<Box<dyn EventFormatter>> {
@@ -170,16 +167,12 @@ pub(super) fn describe_lookup(ended: &CompletedLookup<'_>) -> Annotation {
     };
     let description = match found {
         [] if lookup.answer == LookupResult::ClientDown => {
-            format!("{NOT_RESOLVED} {name} because the client itself is down")
+            format!("fails to resolve {name} because the client itself is down")
         }
-        [] => format!("{NOT_RESOLVED} {name} after {took}"),
+        [] => format!("fails to resolve {name} after {took}"),
         all => format!("resolves {name} to {} in {took}{flaw}", abbreviate_list(all.iter())),
     };
     let kind = if found.is_empty() || !flaw.is_empty() { Decision } else { Routine };
-    Annotation::new(kind, description, vec![name.to_string()])
-}
-
-/// Returns whether `incident` was made by [`describe_lookup`].
-pub(super) fn is_lookup_result(incident: &Incident) -> bool {
-    [NOT_RESOLVED, "resolves "].iter().any(|verb| incident.description.starts_with(verb))
+    let topic = Some(if found.is_empty() { Topic::NotResolved } else { Topic::Resolved });
+    Annotation { topic, ..Annotation::new(kind, description, vec![name.to_string()]) }
 }

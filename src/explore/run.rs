@@ -454,14 +454,9 @@ fn evaluate(
     });
     expectations.extend(violations);
     driver.budgets.excuse(&mut expectations);
-    let whole_run = format!(" from {} to {end}", SimTime::ZERO);
-    for one in &mut expectations {
-        let violation = one.violation.as_mut().map(|it| &mut it.description);
-        for text in violation.into_iter().chain([&mut one.detail]) {
-            // A verdict names its period only if that is not the whole run.
-            *text = text.replacen(&whole_run, "", 1);
-            remove_zero_milliseconds(text);
-        }
+    for violation in expectations.iter_mut().filter_map(|one| one.violation.as_mut()) {
+        violation.host_names =
+            violation.hosts.iter().map(|&host| plan.name_of(host).into()).collect();
     }
     let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, world);
     let mut faults = observers.timeline.spans(end, occurrences, hit);
@@ -500,18 +495,6 @@ fn evaluate(
         activity,
         swarm: driver.budgets.result(plan),
         ..RunResult::default()
-    }
-}
-
-/// Shortens each time such as `09:00:00.000` in the text of a verdict to `09:00:00`.
-fn remove_zero_milliseconds(text: &mut String) {
-    let is_whole_second = |&(at, _): &(usize, _)| {
-        let (before, after) = text.as_bytes().split_at(at);
-        matches!(before, [.., b':', _, _, b':', _, _])
-            && !after.get(4).is_some_and(u8::is_ascii_digit)
-    };
-    for at in Vec::from_iter(text.rmatch_indices(".000").filter(is_whole_second).map(|it| it.0)) {
-        text.replace_range(at..at + 4, "");
     }
 }
 

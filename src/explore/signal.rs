@@ -8,6 +8,8 @@ use super::active_intervals::ActiveIntervals;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::Verdict::{self, Fail, Inconclusive, Pass};
+use winstorm_scenario::{Offenders, amounts};
+use winstorm_sim::HostId;
 
 /// When a condition must hold.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -70,6 +72,27 @@ impl Pulses {
     }
 }
 
+/// What was observed at a time when a condition had the value that it must not have.
+#[derive(Clone, Default, Debug)]
+pub(super) struct Observation {
+    /// A description of the state, unless that of the condition is enough.
+    pub description: Option<String>,
+    /// The hosts and objects that were to blame, if the condition can tell.
+    pub offenders: Option<Offenders>,
+    /// The host whose event had just given the condition that value, if one had.
+    pub changed_by: Option<HostId>,
+}
+
+/// The first period in which a signal violated its expectation.
+pub(super) struct FailedPeriod {
+    /// The time since which the condition has had the wrong value, or else the start of the interval.
+    pub since: SimTime,
+    /// The time of the violation.
+    pub at: SimTime,
+    /// The state at `at`, with the host that changed the condition at `since`.
+    pub observation: Observation,
+}
+
 /// The recorded history of a condition, with the intervals in which it must hold.
 #[derive(Clone, Debug)]
 pub(super) struct Signal {
@@ -84,9 +107,8 @@ pub(super) struct Signal {
     /// A description of the event that caused each change in the condition's value, with the time
     /// of the change.
     causes: Vec<(SimTime, String)>,
-    /// Descriptions of what was observed whenever the condition had an unexpected value, each with
-    /// its time. Failure reports use these descriptions.
-    found: Vec<(SimTime, String)>,
+    /// What was observed whenever the condition had an unexpected value, each with its time.
+    found: Vec<(SimTime, Observation)>,
     /// Whether the condition counts as not met during an interval in which nothing was observed.
     ///
     /// This is `true` for conditions on event log entries, where a missing entry is a definite
@@ -167,33 +189,43 @@ impl Signal {
         found.map_or(String::new(), |place| format!(" ({})", self.causes[place].1))
     }
 
-    /// Records a description of the state at time `at`, if the condition does not have the expected
-    /// value. `found` produces the description.
-    pub(super) fn note(&mut self, at: SimTime, found: impl FnOnce() -> Option<String>) {
-        let Truth::Level(changes) = &self.truth else { return };
-        let wanted = self.mode != Mode::Never;
-        let is_broken = changes.last().is_some_and(|&(_, last)| last) != wanted;
-        self.found.pop_if(|(time, _)| *time == at);
+    /// Records the state at time `at`, which `observe` returns, if the condition does not have the
+    /// expected value.
+    pub(super) fn note(&mut self, at: SimTime, observe: impl FnOnce() -> Observation) {
+        let is_broken = match &self.truth {
+            Truth::Level(changes) => {
+                changes.last().is_some_and(|&(_, last)| last) == (self.mode == Mode::Never)
+            }
+            Truth::Pulses(_) => self.may_cite(at),
+        };
+        // The state at an instant is its last one, but the first event has made the change.
+        let earlier = self.found.pop_if(|(time, _)| *time == at);
         if is_broken && self.found.len() < CAUSES_MAX {
-            self.found.extend(found().map(|found| (at, found)));
+            let mut observation = observe();
+            observation.changed_by =
+                earlier.and_then(|(_, first)| first.changed_by).or(observation.changed_by);
+            self.found.push((at, observation));
         }
     }
 
-    /// Records a description of the current state, if the condition changed to the unexpected value
-    /// at time `now`. `found` produces the description.
-    pub(super) fn note_change(&mut self, now: SimTime, found: impl FnOnce() -> Option<String>) {
+    /// Like [`Signal::note`], but only if the condition has changed at time `now`.
+    pub(super) fn note_change(&mut self, now: SimTime, observe: impl FnOnce() -> Observation) {
         if let Truth::Level(changes) = &self.truth
             && changes.last().is_some_and(|&(at, _)| at == now)
         {
-            self.note(now, found);
+            self.note(now, observe);
         }
     }
 
-    /// Returns a description of the state observed at time `at`, preceded by `: ` so that it can be
-    /// appended to a message. Returns an empty string if nothing was recorded at that time.
-    fn found(&self, at: SimTime) -> String {
-        let found = self.found.iter().rev().find(|(time, _)| *time == at);
-        found.map_or(String::new(), |(_, found)| format!(": {found}"))
+    fn observation(&self, at: SimTime) -> Option<&Observation> {
+        self.found.iter().rfind(|(time, _)| *time == at).map(|(_, observation)| observation)
+    }
+
+    /// Returns `lead` and a description of the state observed at time `at`, to be appended to a
+    /// message. Returns an empty string if there is no such description.
+    fn found(&self, lead: &str, at: SimTime) -> String {
+        let found = self.observation(at).and_then(|seen| seen.description.as_ref());
+        found.map_or(String::new(), |found| format!("{lead}{found}"))
     }
 
     /// Sets the condition's value from `now` until the next call.
@@ -263,8 +295,8 @@ impl Signal {
         let shown = (since + stays).min(end);
         let text = || {
             format!(
-                "reached at {since} and must hold for {stays}, but there were no lookups after \
-                 {last}"
+                "reached at {since:#} and must hold for {stays}, but there were no lookups after \
+                 {last:#}"
             )
         };
         (last < shown && shown.since(last) > SimDuration(stays.0 / 2)).then(text)
@@ -273,14 +305,14 @@ impl Signal {
     fn evaluate_interval(&self, i: usize, end: SimTime) -> VerdictWithDetail {
         let (from, until) = self.intervals[i];
         if from > end {
-            return (Inconclusive, format!("the run ended before {from}"));
+            return (Inconclusive, format!("the run ended before {from:#}"));
         }
         let evaluated = match &self.truth {
             Truth::Level(changes) => self.evaluate_level(changes, from, until, end),
             Truth::Pulses(pulses) if self.silence_counts && pulses[i] == Pulses::default() => {
                 match self.mode {
                     Mode::Never => (Pass, "never occurred".into()),
-                    _ if until > end => (Inconclusive, format!("the run ended before {until}")),
+                    _ if until > end => (Inconclusive, format!("the run ended before {until:#}")),
                     _ => (Fail, "never occurred".into()),
                 }
             }
@@ -299,14 +331,13 @@ impl Signal {
             Mode::Goal { .. } => false,
         };
         match open && until > end {
-            true => (Inconclusive, format!("the run ended at {end}, before {until}")),
+            true => (Inconclusive, format!("the run ended at {end:#}, before {until:#}")),
             false => evaluated,
         }
     }
 
-    /// Returns the time of the first violation and the state observed then, or `None` if the
-    /// condition did not fail.
-    pub(super) fn first_violation(&self, end: SimTime) -> Option<(SimTime, Option<String>)> {
+    /// Returns the first violation, or `None` if the condition did not fail.
+    pub(super) fn first_violation(&self, end: SimTime) -> Option<FailedPeriod> {
         let i = (0..self.intervals.len()).find(|&i| self.evaluate_interval(i, end).0 == Fail)?;
         let (from, until) = self.intervals[i];
         let from = self.without_subject_at(from).map_or(from, |(_, back)| back);
@@ -320,8 +351,24 @@ impl Signal {
             }
             (Truth::Pulses(pulses), mode) => pulses[i].violating_pulse(mode),
         };
+        let is_of_event = at.is_some();
         let at = at.unwrap_or(until).min(end);
-        Some((at, self.found.iter().rfind(|(time, _)| *time == at).map(|(_, found)| found.clone())))
+        let since = match &self.truth {
+            Truth::Level(changes) => {
+                let latest = changes.iter().rfind(|&&(time, _)| time <= at);
+                match latest {
+                    Some(&(time, value)) if value == (self.mode == Mode::Never) => time,
+                    // The value is right, so the condition failed because it had lost its subject.
+                    Some(_) => self.without_subject_at(at).map_or(at, |(gone, _)| gone),
+                    None => SimTime::ZERO,
+                }
+            }
+            Truth::Pulses(_) if is_of_event => at,
+            Truth::Pulses(_) => from.min(at),
+        };
+        let mut observation = self.observation(at).cloned().unwrap_or_default();
+        observation.changed_by = self.observation(since).and_then(|seen| seen.changed_by);
+        Some(FailedPeriod { since, at, observation })
     }
 
     /// Returns how often the condition has become true between the start of its first interval and
@@ -403,7 +450,7 @@ impl Signal {
                 return match self.mode {
                     Mode::Always | Mode::Never => (Inconclusive, NO_SUBJECT.into()),
                     _ if until > end => (Inconclusive, NO_SUBJECT.into()),
-                    _ => (Fail, format!("{NO_SUBJECT} after {since}")),
+                    _ => (Fail, format!("{NO_SUBJECT} after {since:#}")),
                 };
             }
             start = back;
@@ -420,19 +467,19 @@ impl Signal {
                 let wanted = self.mode == Mode::Always;
                 let state = if wanted { "held" } else { "never true" };
                 match held(changes, !wanted, start, until.min(end)).next() {
-                    None => (Pass, format!("{state} from {from} to {until}")),
+                    None => (Pass, format!("{state}{}", amounts::during((from, until), end))),
                     Some((at, back)) => {
                         let (lasted, cause) = (back.since(at), self.cause(at));
-                        let found = self.found(at);
-                        (Fail, format!("violated at {at} for {lasted}{cause}{found}"))
+                        let found = self.found(": ", at);
+                        (Fail, format!("violated at {at:#} for {lasted}{cause}{found}"))
                     }
                 }
             }
             Mode::Reach => match held(changes, true, start, until.min(end)).next() {
-                Some((at, _)) => (Pass, format!("reached at {at}")),
+                Some((at, _)) => (Pass, format!("reached at {at:#}")),
                 None => {
-                    let found = self.found(until);
-                    (Fail, format!("not reached between {from} and {until}{found}"))
+                    let found = self.found(": ", until);
+                    (Fail, format!("not reached between {from:#} and {until:#}{found}"))
                 }
             },
             Mode::Goal { stays } => {
@@ -444,18 +491,18 @@ impl Signal {
                         let took = at.since(from);
                         let before = changes.partition_point(|&(change, _)| change < from);
                         match at == from && before > 0 && changes[before - 1].1 {
-                            true => (Pass, format!("{HELD_ALREADY} {from}")),
-                            false => (Pass, format!("reached at {at}, {took} after {from}")),
+                            true => (Pass, format!("{HELD_ALREADY} {from:#}")),
+                            false => (Pass, format!("reached at {at:#}, {took} after {from:#}")),
                         }
                     }
                     Some((at, _)) => (
                         Inconclusive,
                         format!(
-                            "reached at {at}, but the run ended too soon to confirm that it holds"
+                            "reached at {at:#}, but the run ended too soon to confirm that it holds"
                         ),
                     ),
                     None if until > end => {
-                        (Inconclusive, format!("the run ended before the deadline ({until})"))
+                        (Inconclusive, format!("the run ended before the deadline ({until:#})"))
                     }
                     None => (Fail, self.not_reached(changes, (start, until), stays, end)),
                 }
@@ -474,19 +521,24 @@ impl Signal {
         let mut runs = held(changes, true, from, end);
         match runs.next() {
             None => {
-                format!("not reached by the deadline ({until}) or afterward{}", self.found(until))
+                format!(
+                    "not reached by the deadline ({until:#}) or afterward{}",
+                    self.found(": ", until)
+                )
             }
             Some((at, _)) if at > until => {
-                format!("missed the deadline ({until}); reached at {at}{}", self.cause(at))
+                let (cause, found) = (self.cause(at), self.found("; at the deadline, ", until));
+                format!("missed the deadline ({until:#}); reached at {at:#}{cause}{found}")
             }
             Some((at, broken)) => {
                 let (after, cause) = (broken.since(at), self.cause(broken));
+                let found = self.found(": ", broken);
                 let lasted = match runs.next() {
                     Some((back, _)) => format!("for {}", back.since(broken)),
                     None => "until the end".to_string(),
                 };
                 format!(
-                    "reached at {at}, but false from {broken} ({after} later) {lasted}{cause}; \
+                    "reached at {at:#}, but false from {broken:#} ({after} later) {lasted}{cause}{found}; \
                      must hold for {stays}"
                 )
             }
@@ -512,32 +564,35 @@ fn evaluate_pulses(
         Mode::Always => match p.first_bad {
             None if are_events => (Pass, logged()),
             None => (Pass, format!("{all} of {all} lookups passed")),
-            Some(at) => {
-                (Fail, format!("{} of {all} lookups violated the condition, first at {at}", p.bad))
-            }
+            Some(at) => (
+                Fail,
+                format!("{} of {all} lookups violated the condition, first at {at:#}", p.bad),
+            ),
         },
         Mode::Never => match p.first_good {
             None => (Pass, format!("0 of {all} lookups matched")),
-            Some(at) if are_events => (Fail, format!("{}, first at {at}", logged())),
-            Some(at) => (Fail, format!("{} of {all} lookups matched, first at {at}", p.good)),
+            Some(at) if are_events => (Fail, format!("{}, first at {at:#}", logged())),
+            Some(at) => (Fail, format!("{} of {all} lookups matched, first at {at:#}", p.good)),
         },
         Mode::Reach => match p.first_good {
-            Some(at) => (Pass, format!("reached at {at}")),
+            Some(at) => (Pass, format!("reached at {at:#}")),
             None => (Fail, format!("0 of {} lookups matched", p.bad)),
         },
         Mode::Goal { .. } => match (p.good_since, p.last_bad) {
-            (Some(at), _) if at <= until => (Pass, format!("reached at {at}")),
+            (Some(at), _) if at <= until => (Pass, format!("reached at {at:#}")),
             _ if until > end => {
-                (Inconclusive, format!("the run ended before the deadline ({until})"))
+                (Inconclusive, format!("the run ended before the deadline ({until:#})"))
             }
             (_, Some(at)) => match p.first_good.filter(|first| *first < at) {
                 Some(first) => {
-                    let relapse = format!("true at {first}, but false again at {at}");
-                    (Fail, format!("{relapse}; it had to stay true from {until} at the latest"))
+                    let relapse = format!("true at {first:#}, but false again at {at:#}");
+                    (Fail, format!("{relapse}; it had to stay true from {until:#} at the latest"))
                 }
-                None => (Fail, format!("still false at {at}")),
+                None => (Fail, format!("still false at {at:#}")),
             },
-            (Some(at), None) => (Fail, format!("missed the deadline ({until}); reached at {at}")),
+            (Some(at), None) => {
+                (Fail, format!("missed the deadline ({until:#}); reached at {at:#}"))
+            }
             (None, None) => unreachable!("every pulse is good or bad"),
         },
     }
@@ -608,14 +663,14 @@ mod tests {
     #[test]
     fn a_goal_that_did_not_last_reports_the_time_and_cause() {
         let text = |changes: &[(u64, bool)]| evaluate(goal(500), 100, 160, changes);
-        let broken = "reached at 00:01:50.000, but false from 00:03:20.000 (1 min 30 s later)";
+        let broken = "reached at 00:01:50, but false from 00:03:20 (1 min 30 s later)";
         let broken = |lasted| format!("{broken} {lasted} (event 200); must hold for 8 min 20 s");
         assert_eq!(text(&[(110, true)]).0, Pass);
         assert_eq!(text(&[(110, true), (200, false), (202, true)]).1, broken("for 2 s"));
         assert_eq!(text(&[(110, true), (200, false)]).1, broken("until the end"));
-        let late = "missed the deadline (00:02:40.000); reached at 00:05:00.000 (event 300)";
+        let late = "missed the deadline (00:02:40); reached at 00:05:00 (event 300)";
         assert_eq!(text(&[(300, true)]).1, late);
-        assert_eq!(text(&[]).1, "not reached by the deadline (00:02:40.000) or afterward");
+        assert_eq!(text(&[]).1, "not reached by the deadline (00:02:40) or afterward");
     }
 
     #[test]
@@ -644,6 +699,20 @@ mod tests {
     #[test]
     fn a_change_reverted_at_the_same_instant_is_ignored() {
         assert_eq!(evaluate(Mode::Never, 0, 100, &[(5, true), (5, false)]).0, Pass);
+    }
+
+    #[test]
+    fn the_failed_period_begins_when_the_condition_became_false() {
+        let period = |mode, changes: &[(u64, bool)]| {
+            let mut signal = Signal::level(mode, vec![(at(100), at(200))]);
+            changes.iter().for_each(|&(time, value)| signal.set(at(time), value));
+            signal.first_violation(at(1000)).map(|failed| (failed.since, failed.at))
+        };
+        let broken = [(10, true), (20, false), (30, true), (90, false), (300, true)];
+        assert_eq!(period(goal(0), &broken), Some((at(90), at(200))));
+        assert_eq!(period(Mode::Always, &broken), Some((at(90), at(100))));
+        assert_eq!(period(Mode::Never, &[(150, true)]), Some((at(150), at(150))));
+        assert_eq!(period(Mode::Reach, &[]), Some((at(0), at(200))));
     }
 
     #[test]

@@ -134,7 +134,7 @@ impl Budgets {
         for one in expectations.iter_mut().filter(|one| one.kind != ExpectationKind::Never) {
             if one.violation.take_if(|it| it.invariant.is_none() && it.at >= since).is_some() {
                 one.verdict = Verdict::Inconclusive;
-                one.detail = format!("the fault budget was exceeded at {since}; {}", one.detail);
+                one.detail = format!("the fault budget was exceeded at {since:#}; {}", one.detail);
             }
         }
     }

@@ -2,7 +2,6 @@
 //! others.
 
 use super::diagnosis::{Diagnosis, DiagnosisError, explain_impact};
-use super::fingerprint::role_of;
 use super::guesses::weigh_guesses;
 use super::investigation::Investigation;
 use super::pool::{catch_panic, in_order};
@@ -14,6 +13,7 @@ use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use winstorm_base::{Digest, SortedMap, SortedSet, unique_in_order};
+use winstorm_scenario::metrics::failures::role_of;
 use winstorm_scenario::metrics::sweep::{
     Combination, CommonFaults, FinishedRun, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
 };

@@ -13,7 +13,7 @@ use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{Metric, Verdict};
 use winstorm_scenario::{
-    Figure, IntervalCondition, Limit, LimitValue, MetricCondition, Tally, View,
+    Figure, IntervalCondition, Limit, LimitValue, MetricCondition, Tally, View, amounts,
 };
 use winstorm_sim::HostId;
 
@@ -129,11 +129,11 @@ pub(super) fn evaluate_tallies(
         // A single window that satisfies the condition is enough; for a goal, the windows end at
         // its deadline.
         (Mode::Reach | Mode::Goal { .. }, _, Some(((from, _), t))) => {
-            (Verdict::Pass, format!("{}, starting at {from}", text(t)))
+            (Verdict::Pass, format!("{}, starting at {from:#}", text(t)))
         }
         (Mode::Never, _, Some((_, t))) => (Verdict::Pass, text(t)),
         (_, Some(((from, until), t)), _) => {
-            (Verdict::Fail, format!("{} from {from} to {until}", text(t)))
+            (Verdict::Fail, text(t) + &amounts::during((*from, *until), end))
         }
         (_, None, _) => {
             let (hits, all) =
@@ -192,18 +192,18 @@ pub(super) fn evaluate_intervals(
     found.unwrap_or((Verdict::Inconclusive, "the run ended before the checked period".into()))
 }
 
-/// Returns the time of the first violation of an interval condition, or `None` if the condition has
-/// the value `wanted` in every interval.
+/// Returns the start of the first failing interval and the time of its violation, or `None` if the
+/// condition has the value `wanted` in every interval.
 ///
-/// If the violation cannot be undone by later events, the result is the moment at which it
-/// occurred. Otherwise, the result is the end of the first failing interval.
-pub(super) fn interval_violation_time(
+/// If the violation cannot be undone by later events, its time is the moment at which it
+/// occurred. Otherwise, it is the end of the interval.
+pub(super) fn failed_interval(
     condition: &IntervalCondition,
     wanted: bool,
     intervals: &[(SimTime, SimTime)],
     view: &View<'_>,
     end: SimTime,
-) -> Option<SimTime> {
+) -> Option<(SimTime, SimTime)> {
     let fails =
         |from, until: SimTime| (condition.evaluate)(view, (from, until.min(end))).0 != wanted;
     let &(from, until) =
@@ -215,7 +215,7 @@ pub(super) fn interval_violation_time(
             *(if fails(from, middle) { &mut broken } else { &mut valid }) = middle;
         }
     }
-    Some(broken)
+    Some((from, broken))
 }
 
 /// Returns `true` if the result of checking a metric against its limit can no longer change during

@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{
-    EventOrigin, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit,
+    EventOrigin, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit, Topic,
 };
 use winstorm_scenario::{
     Annotation, Occurrence, Oracle, Plan, Selection, StepRef, describe_hosts, host_name_at,
@@ -83,7 +83,15 @@ impl Timeline {
                     let about = Vec::from_iter(name.iter().map(ToString::to_string).chain(peer));
                     let colon = if about.is_empty() { "" } else { ": " };
                     let text = format!("logs event {id} ({message}){colon}{}", about.join(", "));
-                    self.note_if(is_new, at, host, text);
+                    self.trace(at, ActorId(host.0), || {
+                        let about = name.iter().map(ToString::to_string).collect();
+                        let annotation =
+                            Annotation::new(IncidentKind::Notable, text.clone(), about);
+                        Annotation { topic: Some(Topic::Logged(id.into())), ..annotation }
+                    });
+                    if is_new {
+                        self.add_host_line(at, host, text);
+                    }
                 }
             }
             _ => {}
@@ -119,7 +127,13 @@ impl Timeline {
         };
         let action = &fault.what.description;
         let is_chosen = fault.what.hosts.as_ref().is_some_and(|it| it.selection != Selection::All);
-        let is_implied = !is_chosen && action.contains(&hit);
+        // The description of a fault names its targets, but not the outcome of a choice among them.
+        let is_plain = o.no_effect_reason.is_none() && o.effective_from.is_none();
+        let is_implied = hit.is_empty() || is_plain && !is_chosen && fault.what.hosts.is_some();
+        // A default label repeats the scenario's syntax, whose words may also be names of hosts.
+        let is_part = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
+        let is_named_after_hosts = (fault.has_own_label || !is_chosen)
+            && fault.label.split(|c| !is_part(c)).any(|word| word == hit);
         FaultSpan {
             name: fault.label.clone(),
             description: if is_implied { action.clone() } else { format!("{action} ({hit})") },
@@ -127,6 +141,7 @@ impl Timeline {
             from: o.from.as_secs_f64(),
             until: o.repaired_at.or(o.until).unwrap_or(last).min(end).as_secs_f64(),
             hit,
+            is_named_after_hosts,
             hosts: o.hosts.clone(),
             had_no_effect: o.no_effect_reason.is_some(),
             effective_from: o.effective_from,
@@ -168,27 +183,25 @@ impl Timeline {
 
     fn add_incident(&mut self, at: SimTime, actor: ActorId, annotation: Annotation) {
         let Some(incidents) = &mut self.incidents else { return };
-        let Annotation { kind, mut description, mut about } = annotation;
+        let Annotation { kind, mut description, mut about, topic } = annotation;
         let texts = about.iter_mut().chain([&mut description]);
         texts.for_each(|it| self.plan.code_page.decode_escapes(it));
         // Skip duplicates: a protocol may describe a generic host event for its own servers too.
         let mut recent = incidents.iter().rev().take(8);
         if !recent.any(|known| known.actor == actor && known.description == description) {
-            incidents.push(Incident { at, actor, kind, description, about });
+            incidents.push(Incident { at, actor, kind, description, about, topic });
         }
     }
 
     pub(super) fn note(&mut self, at: SimTime, host: HostId, what: String) {
-        self.note_if(true, at, host, what);
+        self.trace_text(at, ActorId(host.0), IncidentKind::Notable, &what);
+        self.add_host_line(at, host, what);
     }
 
-    /// Adds an event to the trace, and also to the timeline if `is_notable`.
-    fn note_if(&mut self, is_notable: bool, at: SimTime, host: HostId, what: String) {
-        self.trace_text(at, ActorId(host.0), IncidentKind::Notable, &what);
-        if is_notable {
-            let who = self.plan.name_of(host).into();
-            self.push_notable(NotableEvent { at, who, what, by: EventOrigin::Host });
-        }
+    /// Adds an event of `host` to the timeline only.
+    fn add_host_line(&mut self, at: SimTime, host: HostId, what: String) {
+        let who = self.plan.name_of(host).into();
+        self.push_notable(NotableEvent { at, who, what, by: EventOrigin::Host });
     }
 
     /// Adds an incident that concerns no particular object to the trace, if tracing is on.

@@ -10,13 +10,15 @@ use winstorm_scenario::metrics::{Explanation, Hop, RunResult};
 /// The number of hops that the summary of a run lists.
 const SHORT_HOPS_MAX: usize = 2;
 
-/// The statement that an explanation has events, but no cause.
-pub(super) const NO_CAUSE: &str = "no root cause was found; the events above are the best clues";
-
 /// Appends the causes with their settings and paths. Without a cause, appends the most relevant
 /// events and what was ruled out.
 pub(super) fn text(out: &mut String, why: &Explanation, is_detailed: bool, style: Style) {
     let (causes, width) = (&why.findings.causes, style.width.max(WIDTH_MIN));
+    // The summary of a run shows events without calling them a cause, so it needs no disclaimer.
+    let shows_only_events = !is_detailed && causes.is_empty() && !why.brief.is_empty();
+    if let Some(statement) = missing_mechanism(why).filter(|_| !shows_only_events) {
+        out.push_str(&format!("  {}\n", hanging(statement, 2, width)));
+    }
     for cause in causes {
         // A deeper indent shows where one of several causes ends.
         let summary = hanging(&cause.summary, if causes.len() > 1 { 4 } else { 2 }, width);
@@ -29,17 +31,19 @@ pub(super) fn text(out: &mut String, why: &Explanation, is_detailed: bool, style
         let label = style.paint(Paint::Dim, &format!("{label:9}"));
         out.push_str(&format!("  {label}  {}\n", hanging(&text, 13, width)));
     }
-    if is_unexplained(why) && (is_detailed || why.brief.is_empty()) {
-        let statement = if why.brief.is_empty() { "no root cause was found" } else { NO_CAUSE };
-        out.push_str(&format!("  ({statement})\n"));
-    }
 }
 
-/// Returns whether no cause was found. The events that led to a violated invariant count as its
-/// explanation.
-pub(super) fn is_unexplained(why: &Explanation) -> bool {
-    let is_invariant = why.failure.violation.as_ref().is_some_and(|it| it.invariant.is_some());
-    why.findings.causes.is_empty() && (!is_invariant || why.brief.is_empty())
+/// Returns the statement that no investigator has found the cause, unless one has.
+pub(super) fn missing_mechanism(why: &Explanation) -> Option<&'static str> {
+    if why.findings.has_mechanism() {
+        None
+    } else if !why.findings.causes.is_empty() {
+        Some("No mechanism found: a trial shows what the failure depends on, but not how.")
+    } else if !why.brief.is_empty() {
+        Some("No mechanism found: the events are clues, not a confirmed cause.")
+    } else {
+        Some("No mechanism found.")
+    }
 }
 
 /// Returns the labeled lines that follow the causes: the settings, the loader's warnings, and the

@@ -23,7 +23,7 @@ const BAR: u32 = 40;
 
 fn headline(result: &RunResult, failure: &ExpectationResult, style: Style) -> String {
     let title = style.paint(Paint::Strong, &one_line(&failure.title()));
-    let detail = hanging(&failure.detail, 6, style.width.max(WIDTH_MIN));
+    let detail = hanging(&failure.describe(), 6, style.width.max(WIDTH_MIN));
     format!("{}  {title} · seed {}\n      {detail}\n", style.paint(Paint::Bad, "FAIL"), result.seed)
 }
 
@@ -72,6 +72,7 @@ pub fn why_json(result: &RunResult, why: &Explanation, full: bool) -> Value {
         "seed": result.seed,
         "failure": why.failure,
         "time_ns": why.at.0,
+        "mechanism_found": why.findings.has_mechanism(),
         "causes": why.findings.causes,
         "ruled_out": why.findings.ruled_out,
         "fix": why.findings.fix,

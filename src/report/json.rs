@@ -46,6 +46,9 @@ struct RunSummary<'a> {
     /// The causes of the first failure, what was ruled out, and the fix. Absent if nothing failed.
     #[serde(flatten)]
     findings: Option<&'a Findings>,
+    /// Whether any of the causes was found otherwise than by trial. Absent if nothing failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mechanism_found: Option<bool>,
     /// Further findings about the first failure, and the limits of its analysis.
     #[serde(skip_serializing_if = "<[String]>::is_empty")]
     remarks: &'a [String],
@@ -134,6 +137,7 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         swarm: result.swarm.as_ref(),
         why: result.why.iter().flat_map(|why| &why.brief).map(reason_json).collect(),
         findings: result.why.as_ref().map(|why| &why.findings),
+        mechanism_found: result.why.as_ref().map(|why| why.findings.has_mechanism()),
         remarks: result.why.as_ref().map_or(&[], |why| &why.warnings),
     }
 }

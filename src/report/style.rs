@@ -50,7 +50,7 @@ pub(super) enum Paint {
 /// Appends one line per reason: time, actor and description.
 pub(super) fn reasons(out: &mut String, reasons: &[Reason], style: Style) {
     // Milliseconds are omitted if they are zero in every line.
-    let is_whole = reasons.iter().all(|it| it.at.to_string().ends_with(".000"));
+    let is_whole = reasons.iter().all(|it| it.at.0 % 1_000_000_000 < 1_000_000);
     let time_of =
         |it: &Reason| if is_whole { clock(it.at.as_secs_f64()) } else { it.at.to_string() };
     let time = reasons.iter().map(|it| columns(&time_of(it))).max().unwrap_or(0);

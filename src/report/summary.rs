@@ -255,8 +255,8 @@ fn expectations(out: &mut String, result: &RunResult, limits: Limits, style: Sty
     let indent = 2 + marks + 2;
     let beside = indent + names + 2;
     for e in &shown {
-        let (name, detail) =
-            (one_line(&e.title()), one_line(if is_detailed(e) { &e.detail } else { "" }));
+        let name = one_line(&e.title());
+        let detail = if is_detailed(e) { one_line(&e.describe()) } else { String::new() };
         let verdict = style.paint(verdict_paint(e.verdict), mark(e.verdict));
         let gap = " ".repeat(marks - mark(e.verdict).len());
         out.push_str(&format!("  {verdict}{gap}  {}", hanging(&name, indent, style.width)));

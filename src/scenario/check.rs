@@ -3,7 +3,7 @@
 //! Reports unknown and missing keys, wrong types and bad units. A document that passes can be read
 //! without further type checks. Whether names exist and settings are consistent is checked later.
 
-use super::diagnose::{Basis, Diagnostic, Diagnostics, listed, nearest};
+use super::diagnose::{Basis, Diagnostic, Diagnostics, has_word, listed, nearest, nearest_key};
 use super::document::{Entry, Item, Span, Table, Toml, text_node, write_value};
 use super::grammar::{Key, Kind, Spec, Vocabulary};
 use super::host_templates::HostTemplates;
@@ -70,7 +70,7 @@ pub(crate) fn meant_key(
 ) -> Option<&'static str> {
     match resolve_alias(vocabulary, word, spec) {
         Some(AliasTarget::Here(key)) => Some(key.name),
-        _ => nearest(word, spec.all_keys(vocabulary).map(|key| key.name)),
+        _ => nearest_key(word, &Vec::from_iter(spec.all_keys(vocabulary).map(|key| key.name))),
     }
 }
 
@@ -84,8 +84,12 @@ fn unknown_key(
     table: &Table,
 ) -> (Diagnostic, Option<&'static str>) {
     let diagnostic = Diagnostic::new(span, format!("unknown key `{key}`"));
-    let names = || spec.all_keys(vocabulary).map(|key| key.name);
-    let takes = |near| format!("{} accepts: {}", spec.what, listed(near, names(), KEYS_LISTED));
+    let mut names = Vec::from_iter(spec.all_keys(vocabulary).map(|key| key.name));
+    // The list of keys is cut off, so those that contain the unknown word come first.
+    winstorm_base::sort_by_key(&mut names, |name| !has_word(name, key));
+    let takes = |near| {
+        format!("{} accepts: {}", spec.what, listed(near, names.iter().copied(), KEYS_LISTED))
+    };
     if REMOVED_KEYS.contains(&key) {
         let hint = "to simulate the failure of a service, use the fault `service_crash`";
         return (Diagnostic::new(span, format!("`{key}` has been removed")).hint(hint), None);
@@ -102,7 +106,7 @@ fn unknown_key(
         let diagnostic = diagnostic.note(format!("`{}`: {}", same.name, same.doc));
         return (diagnostic.note(takes(Some(same.name))), Some(same.name));
     }
-    let near = nearest(key, names());
+    let near = nearest_key(key, &names);
     let diagnostic = match (near, lead) {
         (None, Some(AliasTarget::Inside(inner, same))) => diagnostic
             .hint(format!("did you mean `{}` in `{inner}`?", same.name))

@@ -26,6 +26,11 @@ pub struct Condition {
     /// The hosts that the condition is about. The list is used to detect a condition that holds
     /// only because none of these hosts was ever powered on.
     pub about: Vec<HostId>,
+    /// The names, keys, groups or services that the condition is about, spelled as in traces.
+    pub objects: Vec<String>,
+    /// Finds the hosts and objects that give the condition its current value. Without this
+    /// function, a violation names all of `about` and `objects`.
+    pub offenders: Option<ViewFn<Offenders>>,
     /// Whether the condition's filter is also offered
     /// [routine events](winstorm_sim::ProtocolEvent::is_routine).
     pub watches_routine_events: bool,
@@ -39,9 +44,33 @@ pub struct Condition {
     /// Describes why the condition still does not hold at the end of the run. The text supplements
     /// the description recorded at the time of the violation.
     pub final_state: Option<ViewFn<String>>,
-    /// For a condition on named invariants, finds the first violation within an interval.
+    /// For an [`IntervalCondition`], finds the first violation within an interval, with its hosts,
+    /// objects and period.
     pub first_violation:
         Option<Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> Option<Violation> + Send + Sync>>,
+}
+
+/// The hosts and objects because of which a condition has the value that it must not have.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct Offenders {
+    /// The hosts, in the order of [`Violation::hosts`].
+    pub hosts: Vec<HostId>,
+    /// The objects, spelled as in traces. If empty, [`Condition::objects`] apply.
+    pub objects: Vec<String>,
+}
+
+impl Offenders {
+    /// Creates offenders that are only hosts.
+    pub fn hosts(hosts: impl IntoIterator<Item = HostId>) -> Offenders {
+        Offenders { hosts: hosts.into_iter().collect(), objects: Vec::new() }
+    }
+
+    /// Adds an object.
+    #[must_use]
+    pub fn with_object(mut self, object: impl ToString) -> Offenders {
+        self.objects.push(object.to_string());
+        self
+    }
 }
 
 /// The way in which a condition is evaluated.
@@ -187,6 +216,11 @@ pub struct View<'a> {
 }
 
 impl<'a> View<'a> {
+    /// Returns the time at which the scenario ends. A run may be stopped earlier.
+    pub fn planned_end(&self) -> SimTime {
+        SimTime::ZERO + self.plan.duration
+    }
+
     /// Returns the history of type `T`, or `None` if the plan does not use its protocol.
     pub fn history<T: History>(&self) -> Option<&'a T> {
         self.histories.iter().find_map(|history| (&**history as &dyn Any).downcast_ref())
@@ -207,6 +241,8 @@ impl Condition {
             description,
             evaluation,
             about,
+            objects: Vec::new(),
+            offenders: None,
             watches_routine_events: false,
             facts: Facts::default(),
             echoes: Box::new(|_| false),
@@ -246,7 +282,21 @@ impl Condition {
             [AffectedNames::One(name), AffectedNames::All].contains(&filter(what))
         });
         let level = Level { concerns, now, found, name: Some((name, filter)) };
-        Condition::new(description, about, ConditionEvaluation::Level(level))
+        Condition::new(description, about, ConditionEvaluation::Level(level)).with_objects([name])
+    }
+
+    /// Adds to [`Condition::objects`].
+    pub fn with_objects(mut self, objects: impl IntoIterator<Item: ToString>) -> Condition {
+        self.objects.extend(objects.into_iter().map(|object| object.to_string()));
+        self
+    }
+
+    /// Sets [`Condition::offenders`].
+    pub fn with_offenders(
+        self,
+        offenders: impl Fn(&View<'_>) -> Offenders + Send + Sync + 'static,
+    ) -> Condition {
+        Condition { offenders: Some(Box::new(offenders)), ..self }
     }
 
     /// Sets [`Condition::has_subject`].

@@ -59,6 +59,8 @@ pub struct Diagnostic {
     pub line: Option<Box<FileLine>>,
     /// The other parts of the scenario that the diagnostic depends on.
     pub basis: Basis,
+    /// See [`Note::is_about_unsimulated_setting`].
+    pub is_about_unsimulated_setting: bool,
 }
 
 /// A line of a file that a scenario refers to.
@@ -102,8 +104,21 @@ const LINE_MAX: usize = 160;
 impl Diagnostic {
     /// Creates a diagnostic at `span`.
     pub fn new(span: Span, message: impl Into<String>) -> Diagnostic {
-        let (message, basis) = (message.into(), Basis::Nearby);
-        Diagnostic { span, message, hint: None, notes: Vec::new(), line: None, basis }
+        Diagnostic {
+            span,
+            message: message.into(),
+            hint: None,
+            notes: Vec::new(),
+            line: None,
+            basis: Basis::Nearby,
+            is_about_unsimulated_setting: false,
+        }
+    }
+
+    /// Marks a warning about a setting that a real system obeys and the simulation ignores. Every
+    /// verdict of the scenario then has a caveat.
+    pub fn not_simulated(self) -> Diagnostic {
+        Diagnostic { is_about_unsimulated_setting: true, ..self }
     }
 
     /// Points the diagnostic at line `number` of the file `path`, which the scenario refers to.
@@ -268,6 +283,8 @@ impl Diagnostics {
             hint: diagnostic.hint.clone(),
             details: diagnostic.notes.clone(),
             rendered: self.render(level, diagnostic),
+            underlined: place.text.chars().skip(place.column - 1).take(place.marked).collect(),
+            is_about_unsimulated_setting: diagnostic.is_about_unsimulated_setting,
         }
     }
 
@@ -456,6 +473,23 @@ pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&
     };
     let near = known.filter_map(|k| Some((distance(k)?, k)));
     near.min_by_key(|&(d, k)| (d, k)).map(|(_, k)| k)
+}
+
+/// Like [`nearest`], for the keys of a table. A key of which `word` is a whole word, such as
+/// `set_registry` for `registry`, is nearer than any key that is more than one edit away. Of several
+/// such keys, the shortest is chosen.
+pub(crate) fn nearest_key<'a>(word: &str, keys: &[&'a str]) -> Option<&'a str> {
+    let misspelled = nearest(word, keys.iter().copied());
+    if misspelled.is_some_and(|key| distance(word, key) <= 1) {
+        return misspelled;
+    }
+    let longer = keys.iter().copied().filter(|key| has_word(key, word));
+    longer.min_by_key(|key| key.len()).or(misspelled)
+}
+
+/// Returns `true` if `word` is one of the words that underscores join in `key`, or several in a row.
+pub(crate) fn has_word(key: &str, word: &str) -> bool {
+    format!("_{key}_").contains(&format!("_{word}_"))
 }
 
 /// Joins the names in `known` with commas, for use in a message. The name `near` comes first, and

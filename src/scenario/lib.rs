@@ -99,7 +99,7 @@ mod world_plan;
 
 pub use condition::{
     AffectedNames, Condition, ConditionEvaluation, EventFilter, IntervalCondition, Level,
-    MetricCondition, NameFilter, PerHostCondition, Tally, View, ViewFn, first_mismatch,
+    MetricCondition, NameFilter, Offenders, PerHostCondition, Tally, View, ViewFn, first_mismatch,
 };
 pub use diagnose::{Diagnostic, Diagnostics, closing_line, nearest};
 pub use document::Span;

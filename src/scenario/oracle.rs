@@ -82,12 +82,14 @@ pub struct Annotation {
     pub description: String,
     /// The names, addresses or keys that the incident concerns.
     pub about: Vec<String>,
+    /// See [`Incident::topic`](crate::metrics::Incident::topic).
+    pub topic: Option<crate::metrics::Topic>,
 }
 
 impl Annotation {
-    /// Creates an annotation from its fields.
+    /// Creates an annotation without a topic.
     pub fn new(kind: IncidentKind, description: String, about: Vec<String>) -> Annotation {
-        Annotation { kind, description, about }
+        Annotation { kind, description, about, topic: None }
     }
 }
 

@@ -52,9 +52,9 @@ pub(crate) fn sweep(
     let sweep = winstorm_explore::sweep(loaded, &options, empty, |sweep, _| {
         let row = sweep.rows.last().expect("a run has just finished");
         let picks = loaded.picks(row.combination as usize);
-        let failures = row.failures.iter().map(|(index, detail)| match index {
-            Some(index) => format!("{}: {detail}", sweep.expectations[*index as usize]),
-            None => detail.clone(),
+        let failures = row.failures.iter().map(|failure| match failure.expectation {
+            Some(index) => format!("{}: {}", sweep.expectations[index as usize], failure.detail),
+            None => failure.detail.clone(),
         });
         let verdict =
             (!row.verdicts.is_empty() || row.verdict != Verdict::Pass).then_some(row.verdict);

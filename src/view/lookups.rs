@@ -8,6 +8,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use winstorm_base::{SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_report::data::micros;
+use winstorm_scenario::metrics::Violation;
 use winstorm_scenario::metrics::impact::NOTICED_NS;
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
@@ -197,14 +198,10 @@ pub(crate) fn as_failure(
         Effect::ClientDown => "did not finish because the client is down",
     };
     let title = format!("the lookup of {name} by {} {outcome}", plan.name_of(host));
-    let mut failure = ExpectationResult::violated(&title, "", *ended, title.clone());
-    failure.detail =
-        format!("it began at {} and took {}", lookup.started, ended.since(lookup.started));
-    failure
-        .violation
-        .iter_mut()
-        .for_each(|it| (it.invariant, it.lookup) = (None, Some(lookup.clone())));
-    Ok(failure)
+    let mut violation = Violation::at(*ended, title.clone()).with_lookup(lookup.clone());
+    violation.host_names.push(plan.name_of(host).into());
+    let detail = format!("it began at {} and took {}", lookup.started, ended.since(lookup.started));
+    Ok(ExpectationResult { detail, ..ExpectationResult::of_invariant(title, violation) })
 }
 
 /// Returns sentences about what the lookups of a run cannot show.

@@ -11,9 +11,7 @@ use winstorm_explore::{
 use winstorm_report::data;
 use winstorm_scenario::Plan;
 use winstorm_scenario::document::quoted;
-use winstorm_scenario::metrics::{
-    EntryKind, Incident, IncidentKind, MessageDelivery, RunResult, mentions,
-};
+use winstorm_scenario::metrics::{EntryKind, Incident, IncidentKind, MessageDelivery, RunResult};
 use winstorm_sim::HostId;
 use winstorm_sim::net::PacketEvent;
 
@@ -56,7 +54,12 @@ impl Filter {
                 && (self.hosts.is_empty() || receivers.chain([incident.actor]).any(is_chosen))
                 && (self.name.is_empty()
                     || incident.about.iter().any(is_name)
-                    || message.is_some_and(|it| mentions(&it.label.to_lowercase(), &self.name)))
+                    || message.is_some_and(|message| self.is_in_label(&message.label)))
+    }
+
+    /// Returns `true` if the words that the user searches for are part of a message's `label`.
+    fn is_in_label(&self, label: &str) -> bool {
+        format!(" {} ", label.to_lowercase()).contains(&format!(" {} ", self.name))
     }
 }
 

@@ -360,9 +360,7 @@ fn a_fix_replaces_an_earlier_option_for_the_same_key() {
 fn without_a_cause_why_says_so_and_what_it_ruled_out() {
     let expect = "expect=[{ reach = 'x', event_logged = { id = 4319, hosts = 'pc' } }]";
     let why = output(0, &["why", "--set", expect], SITES);
-    for part in
-        ["no root cause was found", "pc runs, but has not logged event 4319", "none of them"]
-    {
+    for part in ["No mechanism found", "pc runs, but has not logged event 4319", "none of them"] {
         assert!(why.contains(part), "{part}: {why}");
     }
 }

@@ -33,7 +33,7 @@ fn only_results_about_a_server_that_is_not_modeled_are_marked() {
     assert!(modeled.metric_caveats.is_empty());
     assert!(!modeled.expectations.iter().any(|it| it.has_caveat()));
     let result = run(&partners("w2019"));
-    let marked = result.expectations[..4].iter().map(|it| it.caveats().eq([WINS]));
+    let marked = result.expectations[..4].iter().map(|it| it.caveats == [WINS]);
     assert_eq!(Vec::from_iter(marked), [true, true, false, false]);
     let metrics = ["replication.lag", "server.wb.pulls", "server.wa.pulls", "lookup.success"];
     assert_eq!(

@@ -13,7 +13,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use winstorm_explore::Diagnosis;
-use winstorm_scenario::metrics::{RunResult, Verdict, mentions};
+use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, schema};
 use winstorm_test_support::digests::on_two_threads;
 use winstorm_test_support::{generated, sample};
@@ -43,7 +43,10 @@ impl CatalogueEntry {
     fn is_named_in(&self, text: &str) -> bool {
         let text = text.to_lowercase();
         let has = |word: &String| text.contains(&word.to_lowercase());
-        mentions(&text, &self.host.to_lowercase()) && has(&self.object) && self.step.iter().any(has)
+        let mut words = text.split(|c: char| !c.is_alphanumeric() && !"-_<\\".contains(c));
+        words.any(|word| word == self.host.to_lowercase())
+            && has(&self.object)
+            && self.step.iter().any(has)
     }
 }
 

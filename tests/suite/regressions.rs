@@ -14,7 +14,7 @@ use winstorm_scenario::{Plan, load};
 pub(crate) fn failure_of(plan: &Arc<Plan>, seed: u64) -> Option<String> {
     let result = run_plan(plan, with_seed(seed));
     assert_ne!(result.verdict(), Verdict::Inconclusive, "{}", plan.title);
-    result.first_failure().map(|failure| Fingerprint::of(plan, &result, failure).to_string())
+    result.first_failure().map(|failure| Fingerprint::of(&result, failure).to_string())
 }
 
 /// Returns `text` with its lists of injected bugs emptied.

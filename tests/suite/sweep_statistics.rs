@@ -22,7 +22,14 @@ const NEVER: &str = "not within the run (over 1 h)";
 fn run(seed: u64, seconds: u64, is_lower_bound: bool) -> RunResult {
     let time = faults::CONVERGENCE_TIME.count(&["cut"], seconds as f64);
     let (name, kind, detail) = ("it holds".into(), ExpectationKind::Always, String::new());
-    let holds = ExpectationResult { name, kind, verdict: Verdict::Pass, detail, violation: None };
+    let holds = ExpectationResult {
+        name,
+        kind,
+        verdict: Verdict::Pass,
+        detail,
+        caveats: Vec::new(),
+        violation: None,
+    };
     let metrics = vec![Metric { is_lower_bound, ..time }];
     RunResult { seed, digest: seed, metrics, expectations: vec![holds], ..RunResult::default() }
 }

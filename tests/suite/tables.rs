@@ -33,7 +33,14 @@ fn result(seed: u64, times: &[u64]) -> RunResult {
         events: 7,
         sim_time: DURATION,
         overrides: vec!["x=1s".into()],
-        expectations: vec![ExpectationResult { name, kind, verdict, detail, violation: None }],
+        expectations: vec![ExpectationResult {
+            name,
+            kind,
+            verdict,
+            detail,
+            caveats: Vec::new(),
+            violation: None,
+        }],
         metrics: vec![winstorm_scenario::metrics::lookups::COUNT.count(&[], time.n as f64), time],
         series: vec![Series { chart, line, unit, steps: true, points: vec![(2.0, 99.5)] }],
         ..RunResult::default()

@@ -9,7 +9,7 @@
 use super::causal_trace::Suspect;
 use super::failure::{Diagnosis, DiagnosisError, without};
 use super::focus::Focus;
-use super::reasons::{moments, without_numbers};
+use super::reasons::{Moment, moments};
 use crate::run::RunOptions;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -84,11 +84,11 @@ impl Diagnosis<'_> {
     /// that occur in only one of the two runs, counting only faults that begin by the time of the
     /// failure.
     fn distance(&self, other: &RunResult) -> u32 {
-        let mut balance: SortedMap<String, i32> = SortedMap::new();
+        let mut balance: SortedMap<_, i32> = SortedMap::new();
         for (run, sign) in [(self.result, 1), (other, -1)] {
             let before =
                 run.faults.iter().filter(|span| span.from <= self.violation.at.as_secs_f64());
-            before.for_each(|span| *balance.entry(span.title()).or_default() += sign);
+            before.for_each(|span| *balance.entry((&span.name, &span.hosts)).or_default() += sign);
         }
         balance.into_values().map(i32::unsigned_abs).sum()
     }
@@ -118,8 +118,7 @@ impl Diagnosis<'_> {
         // A focus refers to hosts by number, which a setting can change.
         let has_same_hosts =
             plan.hosts.iter().map(|it| &it.name).eq(self.plan.hosts.iter().map(|it| &it.name));
-        let their_focus =
-            (!has_same_hosts).then(|| Focus::of(&theirs, at, &focus.description, &their_trace));
+        let their_focus = (!has_same_hosts).then(|| Focus::of(&theirs, at, &their_trace));
         let theirs = moments(&their_trace, their_focus.as_ref().unwrap_or(&focus));
         let rows = side_by_side(moments(&trace, &focus), theirs, &other);
         Ok(RunDivergence { failure: self.failure.clone(), at, other, verdict, rows })
@@ -140,25 +139,28 @@ fn options_of(other: &ComparisonRun) -> RunOptions<'static> {
 ///
 /// The result starts one row before the first difference between the runs.
 fn side_by_side(
-    ours: Vec<Reason>,
-    theirs: Vec<Reason>,
+    ours: Vec<Moment>,
+    theirs: Vec<Moment>,
     other: &ComparisonRun,
 ) -> Vec<[Option<Reason>; 2]> {
-    let mut rows = Vec::from_iter(ours.into_iter().map(|reason| [Some(reason), None]));
-    let mut left = theirs;
+    let mut rows = Vec::from_iter(ours.iter().map(|moment| [Some(moment.reason.clone()), None]));
+    let mut left = Vec::from_iter(&theirs);
     // Pair exact matches first, so that a missing fault is not paired with its next occurrence.
     // Only with a different seed may matching actions be arbitrarily far apart.
     let any = matches!(other, ComparisonRun::Seed(_)).then_some(u64::MAX);
-    for within in [0, SHIFT_MAX.0].into_iter().chain(any) {
-        let key = |it: &Reason| (it.who.clone(), without_numbers(&it.description));
+    let distances = [0, SHIFT_MAX.0].into_iter().chain(any);
+    for (within, is_exact) in distances.flat_map(|within| [(within, true), (within, false)]) {
+        let key = |moment: &Moment| {
+            (moment.likeness.clone(), is_exact.then(|| moment.reason.description.clone()))
+        };
         let mut open: SortedMap<_, VecDeque<(u64, usize)>> = SortedMap::new();
-        for (place, row) in rows.iter().enumerate() {
-            if let [Some(reason), None] = row {
-                open.entry(key(reason)).or_default().push_back((reason.at.0, place));
+        for (place, moment) in ours.iter().enumerate() {
+            if rows[place][1].is_none() {
+                open.entry(key(moment)).or_default().push_back((moment.reason.at.0, place));
             }
         }
-        left.retain(|reason| {
-            let Some(twins) = open.get_mut(&key(reason)) else { return true };
+        left.retain(|moment @ Moment { reason, .. }| {
+            let Some(twins) = open.get_mut(&key(moment)) else { return true };
             twins
                 .drain(..twins.partition_point(|twin| twin.0.saturating_add(within) < reason.at.0));
             let is_near = twins.front().is_some_and(|twin| twin.0.abs_diff(reason.at.0) <= within);
@@ -166,7 +168,7 @@ fn side_by_side(
             twin.inspect(|twin| rows[twin.1][1] = Some(reason.clone())).is_none()
         });
     }
-    rows.extend(left.into_iter().map(|reason| [None, Some(reason)]));
+    rows.extend(left.into_iter().map(|moment| [None, Some(moment.reason.clone())]));
     sort_by_key(&mut rows, |row| row.iter().flatten().next().map(|reason| reason.at));
     let first = rows.iter().position(|row| row.contains(&None));
     let first = first.or_else(|| rows.iter().position(|row| row[0] != row[1]));

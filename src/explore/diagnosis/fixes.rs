@@ -14,7 +14,6 @@ use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominenc
 use winstorm_scenario::metrics::lookups::{FAILED, SUCCESS};
 use winstorm_scenario::metrics::{
     BlamedSetting, Cause, CauseKind, ExpectationResult, Findings, Origin, RunResult, Verdict,
-    mentions,
 };
 use winstorm_scenario::{Plan, is_replaced, keys_of, path_of};
 
@@ -93,7 +92,7 @@ impl<'a> Trials<'a> {
     ) -> Result<Vec<String>, DiagnosisError> {
         let (diagnosis, causes, mut remarks) = (self.diagnosis, &mut findings.causes, Vec::new());
         let (further, mut fix) = self.repair(causes, &[], 1)?;
-        // The setting that can be corrected matters more than the event that exposed it.
+        // What changed in the period comes first, and then the setting that can be corrected.
         let is_corrected = |cause: &Cause| {
             let all = candidates(cause, diagnosis.plan);
             cause.kind != CauseKind::Event
@@ -101,6 +100,7 @@ impl<'a> Trials<'a> {
         };
         if let Some(index) = causes.iter().position(is_corrected) {
             causes[..=index].rotate_right(1);
+            sort_by_key(causes, |cause| !diagnosis.is_change_in_period(cause));
         }
         causes.extend(further);
         // An invariant must hold with any settings, so changing one only hides the violation.
@@ -172,7 +172,8 @@ impl<'a> Trials<'a> {
             // points, does not exist in the original run.
             let values = candidate.iter().filter_map(|it| Some(it.split_once('=')?.1));
             let is_pointed_to = |other: &Cause| {
-                other.kind == CauseKind::Event && values.clone().any(|it| mentions(it, &other.host))
+                other.kind == CauseKind::Event
+                    && values.clone().any(|value| lists(value, &other.host))
             };
             next.retain(|other| !other.settings.iter().any(is_changed) && !is_pointed_to(other));
             let (further, fix) = self.repair(&next, &overrides, depth + 1)?;
@@ -224,7 +225,11 @@ impl<'a> Trials<'a> {
             };
             other.skipped = skipped;
             for mut cause in other.causes()?.causes {
-                if causes.iter().all(|it| !it.summary.ends_with(&cause.summary)) {
+                let is_known = |known: &Cause| {
+                    (known.code, &known.host, &known.fault)
+                        == (cause.code, &cause.host, &cause.fault)
+                };
+                if !causes.iter().any(is_known) {
                     mark_as_hypothetical(&mut cause, &condition);
                     causes.push(cause);
                 }
@@ -277,7 +282,7 @@ impl<'a> Trials<'a> {
                     })
                 }));
                 // A fault or step that is merely necessary is often just the occasion of a failure.
-                let diagnosed = causes.iter().take_while(|it| !it.code.starts_with("trial."));
+                let diagnosed = causes.iter().take_while(|it| !it.is_found_by_trial());
                 causes.insert(diagnosed.count(), cause);
             }
             return Ok(Some(Fix { overrides, effect }));
@@ -341,7 +346,7 @@ fn is_workaround(fix: &Fix, causes: &[Cause]) -> bool {
 /// file that only a trial blames.
 fn evades(overrides: &[String], causes: &[Cause], plan: &Plan) -> bool {
     let (by_trial, diagnosed): (Vec<_>, Vec<_>) =
-        causes.iter().partition(|it| it.code.starts_with("trial."));
+        causes.iter().partition(|it| it.is_found_by_trial());
     let changed =
         Vec::from_iter(overrides.iter().filter_map(|it| Some(keys_of(it.split_once('=')?.0))));
     let is_changed = |cause: &&Cause| {
@@ -358,6 +363,11 @@ fn evades(overrides: &[String], causes: &[Cause], plan: &Plan) -> bool {
         && !diagnosed.iter().any(is_changed)
         && !plan.source.overrides().iter().any(|old| is_replaced(old, overrides))
         && (by_trial.iter().any(is_changed) || changed.iter().all(is_bystander))
+}
+
+/// Returns `true` if `value`, in scenario syntax, is the name `host` or a list that contains it.
+fn lists(value: &str, host: &str) -> bool {
+    !host.is_empty() && value.split(['[', ']', ',', '"', '\'', ' ']).any(|item| item == host)
 }
 
 /// Marks `cause` as a finding of a run that differs from the user's run by `condition`.
@@ -489,7 +499,7 @@ impl Diagnosis<'_> {
     /// Returns the changes that each remove or invert one setting, starting with the settings of
     /// the hosts and objects for which `is_involved` holds.
     fn removals(&self, causes: &[Cause], is_involved: &dyn Fn(&str) -> bool) -> Vec<Change> {
-        let is_diagnosed = causes.iter().any(|it| !it.code.starts_with("trial."));
+        let is_diagnosed = causes.iter().any(|it| !it.is_found_by_trial());
         let mut settings = self.plan.source.settings();
         settings.retain(|(keys, item)| self.may_change(keys, item, is_diagnosed));
         sort_by_key(&mut settings, |(keys, _)| !keys.iter().skip(1).any(|key| is_involved(key)));

@@ -1,47 +1,49 @@
 //! Determines the subject of a failure, and how relevant each traced action is to it.
 //!
-//! Conditions need not declare their subject. Hosts and objects have the same name everywhere, so
-//! the subject is whatever the text of the failure mentions.
+//! The subject is the hosts and objects of the violation. An action concerns the objects in its
+//! [`about`](winstorm_scenario::metrics::Incident::about) list.
 
-use super::causal_trace::{CausalTrace, TracedAction};
+use super::causal_trace::{CausalTrace, Suspect, TracedAction};
 use super::failure::Diagnosis;
-use crate::formatting::is_lookup_result;
 use winstorm_base::{ActorId, SimTime, SortedSet};
-use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, mentions};
+use winstorm_scenario::ConditionEvaluation;
+use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, Topic};
 
 /// The number of recent actions that are examined to find the hosts involved in a failure.
 ///
-/// An action counts only if it concerns something that the failure mentions, such as a name or a
-/// group. A host is involved if it performed or received such an action.
+/// An action counts only if it concerns an object of the failure, such as a name or a group. A host
+/// is involved if it performed or received such an action.
 const INVOLVING_ACTIONS: usize = 12;
 
 /// How relevant an action is to a failure, from least to most.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Relevance {
-    /// The action was performed by a host that the failure does not mention, but that recently
-    /// interacted with the hosts or objects that it does mention.
+    /// The action was performed by a host that the violation does not name, but that recently
+    /// interacted with the hosts or objects that it does name.
     Involved,
-    /// The action was performed or received by a host that the failure mentions. However, the
-    /// action concerns none of the objects, such as names or groups, that the failure mentions.
+    /// The action was performed or received by a host of the violation, but concerns none of its
+    /// objects.
     Host,
-    /// The action concerns an object, such as a name or a group, that the failure mentions.
+    /// The action concerns an object of the violation, such as a name or a group.
     Object,
-    /// The action concerns an object that the failure mentions, and was performed or received by a
-    /// host that the failure also mentions.
+    /// The action concerns an object of the violation, and was performed or received by one of its
+    /// hosts.
     Both,
 }
 
 /// The subject of a failure: the hosts and objects that it concerns.
 pub(super) struct Focus {
-    /// The description of the failure.
+    /// The description of the failure, which no reason should repeat.
     pub description: String,
+    /// The start of the period that failed, unless that is the start of the run or of a lookup.
+    pub since: Option<SimTime>,
     /// The time of the failure.
     pub at: SimTime,
-    /// The word stems of the expectation's description.
-    topics: SortedSet<String>,
-    /// The names, addresses and keys that the failure mentions.
+    /// The topic of the incidents that the expectation tests.
+    topic: Option<Topic>,
+    /// The names, addresses and keys of the violation that occur in the trace.
     objects: Vec<String>,
-    /// The hosts that the failure mentions.
+    /// The hosts of the violation.
     hosts: SortedSet<ActorId>,
     /// The hosts that took part in the latest actions on `objects`.
     involved: SortedSet<ActorId>,
@@ -59,46 +61,45 @@ pub(super) struct Focus {
 }
 
 impl Focus {
-    pub(super) fn of(
-        diagnosis: &Diagnosis<'_>,
-        at: SimTime,
-        what: &str,
-        trace: &CausalTrace,
-    ) -> Focus {
-        let condition = diagnosis.expectation().map_or("", |expect| &expect.condition.description);
-        let of_hosts =
-            trace.actions.iter().filter(|action| action.incident.kind < IncidentKind::Step);
-        let known: SortedSet<&String> =
-            of_hosts.flat_map(|action| &action.incident.about).collect();
-        // Prefer the observed state to the expectation's text, which may cover all hosts.
-        let objects = [what, condition].into_iter().map(|text| {
-            Vec::from_iter(known.iter().filter(|it| mentions(text, it)).map(|it| it.to_string()))
-        });
-        let hosts = [what, condition].into_iter().map(|text| {
-            let plan = diagnosis.plan;
-            let named = plan.host_refs().filter(|&host| {
-                mentions(text, plan.name_of(host)) || mentions(text, &plan.group_of(host).template)
-            });
-            SortedSet::from_iter(named.map(|host| ActorId(host.0)))
-        });
-        let topics = stems(condition).filter(|_| diagnosis.violation.invariant.is_none());
+    /// Returns the subject of the failure at `at` in the run that `trace` records.
+    pub(super) fn of(diagnosis: &Diagnosis<'_>, at: SimTime, trace: &CausalTrace) -> Focus {
+        let violation = diagnosis.violation;
+        // `diff` may trace another plan, which numbers its hosts differently.
+        let hosts = violation.host_names.iter().filter_map(|name| diagnosis.plan.host(name));
+        let mut hosts = SortedSet::from_iter(hosts.map(|host| ActorId(host.0)));
+        let of_hosts = trace.actions.iter().filter(|one| one.incident.kind < IncidentKind::Step);
+        let mut objects = violation.objects.clone();
+        objects.retain(|object| of_hosts.clone().any(|one| one.incident.about.contains(object)));
+        if at < violation.at
+            && let Some(last) = of_hosts.clone().rfind(|action| action.message.is_none())
+        {
+            // A metric exceeded its limit at `at`, because of the action that has just completed.
+            hosts.insert(last.incident.actor);
+            objects.extend_from_slice(&last.incident.about);
+        }
+        let topic = match diagnosis.expectation().map(|expect| &expect.condition.evaluation) {
+            Some(ConditionEvaluation::Event(_, id)) => Some(Topic::Logged(*id)),
+            _ => None,
+        };
+        let has_own_start = violation.lookup.is_none() && violation.since > SimTime::ZERO;
         let mut focus = Focus {
-            objects: { objects }.find(|found| !found.is_empty()).unwrap_or_default(),
-            hosts: { hosts }.find(|found| !found.is_empty()).unwrap_or_default(),
-            topics: topics.map(String::from).collect(),
+            objects,
+            hosts,
+            topic,
             involved: SortedSet::new(),
             quiet_since: at,
             survivors: SortedSet::new(),
-            description: what.into(),
+            description: violation.description.clone(),
+            since: has_own_start.then_some(violation.since),
             at,
-            is_expectation: diagnosis.violation.invariant.is_none(),
+            is_expectation: violation.invariant.is_none(),
             lookup: None,
             other_clients: SortedSet::new(),
         };
-        if let Some(lookup) = &diagnosis.violation.lookup {
+        if let Some(lookup) = &violation.lookup {
             let (client, name) = (ActorId(lookup.client.0), lookup.name.to_string());
             let incidents = trace.actions.iter().map(|action| &action.incident);
-            let lookups = incidents.filter(|it| it.about.contains(&name) && is_lookup_result(it));
+            let lookups = incidents.filter(|it| it.about.contains(&name) && it.is_lookup_result());
             // A server may perform lookups too, but its actions are part of the path.
             let is_client = |it: &ActorId| !diagnosis.plan.hosts[it.0 as usize].has_server;
             let others = lookups.map(|it| it.actor).filter(|it| *it != client && is_client(it));
@@ -129,11 +130,15 @@ impl Focus {
         focus
     }
 
-    /// Returns whether an action mentions the topic of the expectation, such as an election, a
-    /// datagram or event 1148.
+    /// Returns whether an action is of the kind that the expectation tests, such as the logging of
+    /// event 1148.
     pub(crate) fn is_on_topic(&self, action: &TracedAction) -> bool {
-        self.objects.is_empty()
-            && stems(&action.incident.description).any(|stem| self.topics.contains(stem))
+        self.topic.is_some() && action.incident.topic == self.topic
+    }
+
+    /// Returns whether `action` concerns an object of the failure.
+    pub(super) fn is_about_object(&self, action: &TracedAction) -> bool {
+        self.objects.iter().any(|object| action.incident.about.contains(object))
     }
 
     /// Returns the hosts that the failure names or involves.
@@ -174,12 +179,9 @@ impl Focus {
     pub(crate) fn relevance(&self, action: &TracedAction) -> Option<Relevance> {
         let incident = &action.incident;
         let is_named = parties(action).any(|party| self.hosts.contains(&party));
-        let is_about = |object: &String| match incident.about.is_empty() {
-            true => mentions(&incident.description, object),
-            false => incident.about.contains(object),
-        };
         let is_whole = incident.about.is_empty() || self.objects.is_empty();
-        match self.objects.iter().any(is_about) {
+        // The event that the expectation tests is relevant whichever name it concerns.
+        match self.is_about_object(action) || self.is_on_topic(action) {
             true if is_named => Some(Relevance::Both),
             true => Some(Relevance::Object),
             false if self.objects.is_empty() && (is_named || self.hosts.is_empty()) => {
@@ -197,27 +199,36 @@ impl Focus {
     }
 
     /// Returns `true` if the fault or step in `action` directly targets the subject of the failure.
-    /// A fault does so if it targets a host that the failure mentions. A step does so if its
-    /// description names an object that the failure mentions.
+    /// A fault does so if it targets a host of the violation. Both do so if a host acts on an object
+    /// of the violation at the same instant.
     pub(crate) fn is_hit_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
-        let is_victim =
-            |&host: &ActorId| action.incident.about.iter().any(|it| it == trace.name(host));
-        self.hosts.iter().any(is_victim)
-            || self.objects.iter().any(|it| mentions(&action.incident.description, it))
+        let mut effects = trace
+            .actions_at(action.incident.at)
+            .filter(|one| one.incident.kind < IncidentKind::Step);
+        self.hosts.iter().any(|&host| is_victim(host, action, trace))
+            || effects.any(|effect| self.is_about_object(effect))
     }
 
     /// Returns `true` if the fault or step in `action` may affect the hosts or objects involved in
     /// the failure. This is always assumed for a fault without target hosts, because such a fault
     /// affects the network.
     pub(crate) fn is_touched_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
-        let incident = &action.incident;
-        let hosts = self.parties().map(|host| trace.name(host));
-        let mut names = hosts.chain(self.objects.iter().map(String::as_str));
-        incident.kind == IncidentKind::Fault && incident.about.is_empty()
-            || names.any(|name| {
-                mentions(&incident.description, name) || incident.about.iter().any(|it| it == name)
-            })
+        let touches_host = match action.suspect {
+            Some(Suspect::Step(step)) => {
+                trace.performers(step).any(|host| self.parties().any(|party| party == host))
+            }
+            _ => {
+                action.incident.about.is_empty()
+                    || self.parties().any(|host| is_victim(host, action, trace))
+            }
+        };
+        touches_host || self.is_hit_by(action, trace)
     }
+}
+
+/// Returns `true` if `action` is a fault that targets `host`.
+fn is_victim(host: ActorId, action: &TracedAction, trace: &CausalTrace) -> bool {
+    action.incident.about.iter().any(|victim| victim == trace.name(host))
 }
 
 /// Returns the actor of an action, and its actual and intended recipients.
@@ -227,15 +238,4 @@ fn parties(action: &TracedAction) -> impl Iterator<Item = ActorId> + '_ {
         delivery.to.into_iter().chain(delivery.taken.iter().map(|taken| taken.0)).chain(missed)
     });
     others.chain([action.incident.actor])
-}
-
-/// Extracts keywords from `text` for matching actions to the topic of an expectation.
-///
-/// Returns the first seven letters of each long lowercase word, and the first four digits of each
-/// long number. Shorter words are skipped because they occur in every sentence.
-fn stems(text: &str) -> impl Iterator<Item = &str> {
-    text.split(' ').filter_map(|word| {
-        let number = word.get(..4).filter(|stem| stem.bytes().all(|c| c.is_ascii_digit()));
-        number.or(word.get(..7).filter(|stem| stem.bytes().all(|c| c.is_ascii_lowercase())))
-    })
 }

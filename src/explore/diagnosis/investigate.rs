@@ -4,13 +4,13 @@ use super::failure::{Diagnosis, DiagnosisError};
 use crate::investigation::{Investigation, LookupSelector};
 use crate::run::RunOptions;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SortedSet};
+use winstorm_base::{SimDuration, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::impact::NOTICED_NS;
 use winstorm_scenario::metrics::lookups::LookupResult::{
     self, ClientDown, Failed, Ghost, Right, RightlyAbsent, Stale, Wrong,
 };
-use winstorm_scenario::metrics::{Cause, ExpectationKind, Findings, Violation};
+use winstorm_scenario::metrics::{Cause, CauseKind, ExpectationKind, Findings, Violation};
 use winstorm_scenario::{
     CompletedLookup, ConditionEvaluation, ExpectPlan, FailedInvariant, FailedMetric,
     HostUnavailable, Inquiry, MetricCondition, Plan, UnexpectedEvent,
@@ -60,9 +60,21 @@ impl Diagnosis<'_> {
             _ => investigation.at_end,
         };
         tidy(&mut findings.causes, self.plan);
+        sort_by_key(&mut findings.causes, |cause| !self.is_change_in_period(cause));
         let hops = findings.ruled_out.iter_mut();
         hops.for_each(|hop| self.plan.code_page.decode_escapes(&mut hop.description));
         Ok((value, findings))
+    }
+
+    /// Returns `true` if `cause` is something that happened in the period that failed, rather than a
+    /// standing setting, a timer, or a fault that was over by then.
+    pub(super) fn is_change_in_period(&self, cause: &Cause) -> bool {
+        let [since, at] = [self.violation.since, self.violation.at].map(|time| time.as_secs_f64());
+        let is_active = |label: &String| {
+            let mut spans = self.result.faults.iter().filter(|span| span.name == *label);
+            spans.any(|span| span.from <= at && since <= span.until)
+        };
+        cause.kind == CauseKind::Event && cause.fault.as_ref().is_none_or(is_active)
     }
 }
 

@@ -3,11 +3,10 @@
 
 use super::causal_trace::{ActionTrigger, CausalTrace, TracedAction};
 use super::focus::{Focus, Relevance};
-use crate::fingerprint::role_of;
-use crate::formatting::NOT_RESOLVED;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, Reason};
+use winstorm_scenario::metrics::failures::role_of;
+use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, Reason, Topic};
 use winstorm_sim::net::DropCause;
 
 /// The transit time above which a message counts as late. This is the shortest response timeout of
@@ -22,7 +21,7 @@ const REPEATS_WITHIN: usize = 8;
 /// when its timer expired.
 const AWAITED_WITHIN: usize = 30;
 
-/// The bonus added to an action's ranking as a cause of a failure if the action mentions the topic
+/// The bonus added to an action's ranking as a cause of a failure if the action has the topic
 /// of the failed expectation.
 const ON_TOPIC: usize = 6;
 
@@ -31,19 +30,50 @@ pub(super) struct Clue {
     pub reason: Reason,
     /// The index of the action in the causal trace.
     pub index: usize,
-    /// The actor's role and the action's description without times or counts. Comparing this text
-    /// avoids listing the same action for many similar hosts, such as `client-7` and `client-8`. A host
-    /// that the failure mentions keeps its own name.
-    pub role_shape: String,
+    /// The shape of the action with roles in place of hosts, so that the same action is not listed for
+    /// many similar hosts, such as `client-7` and `client-8`. A host of the violation keeps its name.
+    pub role_shape: Shape,
     /// How informative the reason is; higher is better.
     pub weight: i32,
+}
+
+/// What the repetitions of an action have in common.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub(super) struct Shape {
+    actor: String,
+    receiver: Option<String>,
+    about: Vec<String>,
+    /// The label of a message. For another action, the description, which is only ever compared.
+    what: String,
+    is_lost: bool,
+    is_late: bool,
+}
+
+impl Shape {
+    fn of(action: &TracedAction, trace: &CausalTrace) -> Shape {
+        let (incident, message) = (&action.incident, action.message.as_ref());
+        Shape {
+            actor: trace.actor_label(action).into(),
+            receiver: message.and_then(|message| Some(trace.name(message.to?).into())),
+            about: incident.about.clone(),
+            what: message.map_or(&incident.description, |message| &message.label).clone(),
+            is_lost: message.is_some_and(|message| !message.lost.is_empty()),
+            is_late: message.is_some_and(|message| lateness(action, message).is_some()),
+        }
+    }
+}
+
+/// An action as `diff` and `when` list it.
+pub(super) struct Moment {
+    pub reason: Reason,
+    /// What the action has in common with its counterpart in another run, whose values may differ.
+    pub likeness: (IncidentKind, Shape),
 }
 
 /// A clue and the earlier repetitions of its action.
 struct Repeated {
     clue: Clue,
-    /// The actor's name and the action's description without times or counts.
-    shape: String,
+    shape: Shape,
     times: u32,
     /// The time of the earliest repetition.
     since: SimTime,
@@ -61,29 +91,29 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
     // The number of later clues of each weight. A clue followed by many of similar weight is less
     // informative.
     let mut later = [0u32; 32];
+    // The latest decision about an object, such as a refusal, stands until something changes.
+    let standing_decision = near.iter().find_map(|&(index, action, _)| {
+        let incident = &action.incident;
+        let is_decision = incident.kind == IncidentKind::Decision && !incident.is_lookup_result();
+        (focus.is_expectation && is_decision && focus.is_about_object(action)).then_some(index)
+    });
     for (i, &(index, action, relevance)) in near.iter().enumerate() {
         let (at, who) = (action.incident.at, trace.actor_label(action).to_string());
         let mut description = describe_action(action, trace);
-        let shape = format!("{who} {}", without_numbers(&description));
+        let shape = Shape::of(action, trace);
         let role = if focus.names(action.incident.actor) { &who } else { role_of(&who) };
-        let role_shape = shape.replacen(&who, role, 1);
+        let role_shape = Shape { actor: role.into(), ..shape.clone() };
         let mut recent = clues.iter_mut().rev().take(REPEATS_WITHIN);
         let repeats = action.message.is_some() || action.incident.kind == IncidentKind::Routine;
-        // A lookup that took seconds is not a repetition of one that was instant.
-        let is_again = |it: &Repeated| {
-            it.shape == shape
-                && (action.message.is_some()
-                    || it.clue.reason.description.starts_with(&description))
-        };
-        if let Some(known) = recent.find(|it| repeats && is_again(it)) {
+        if let Some(known) = recent.find(|known| repeats && known.shape == shape) {
             (known.times, known.since) = (known.times + 1, at);
             continue;
         }
         let earlier = near[i + 1..].iter().take(AWAITED_WITHIN).map(|near| near.1);
         let trigger = describe_trigger(action, earlier, trace);
         // The failed lookup is the failure itself. Only what it was waiting for is informative.
-        let is_denied =
-            action.trigger != ActionTrigger::Deadline && description.starts_with(NOT_RESOLVED);
+        let is_denied = action.trigger != ActionTrigger::Deadline
+            && action.incident.topic == Some(Topic::NotResolved);
         if focus.is_the_lookup(action) && (trigger.is_none() || is_denied) {
             continue;
         }
@@ -94,23 +124,17 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
         let behind: u32 = later[own.saturating_sub(2)..].iter().sum();
         later[own] += 1;
         let age = (focus.at.since(at).secs() / 4 + 1).ilog(4);
-        // A time that the failure mentions gets no age penalty, and an action that restates the
-        // failure is not a reason.
-        let is_named =
-            SimTime::ZERO < at && at < focus.at && focus.description.contains(&at.to_string());
-        let restated = focus.description.strip_prefix(&who).map(str::trim);
         let is_echo = at == focus.at
-            && restated == Some(&action.incident.description)
-            && action.incident.kind == IncidentKind::Notable;
-        // A refusal lasts until something changes, so its age does not matter either.
-        let is_refusal = focus.is_expectation
-            && action.message.is_none()
-            && action.incident.kind >= IncidentKind::Change
-            && action.incident.description.contains("refuse");
-        let weight = match (is_echo, is_named || is_refusal) {
-            (true, _) => 0,
-            (_, true) => own as i32 + 2,
-            _ => own as i32 - ((behind + 1).ilog2() + age) as i32,
+            && action.incident.kind == IncidentKind::Notable
+            && focus.description == format!("{who} {}", action.incident.description);
+        let begins_period = at < focus.at && focus.since == Some(at);
+        let weight = if is_echo {
+            // A line of the timeline that states the failure is not a reason for it.
+            0
+        } else if begins_period || standing_decision == Some(index) {
+            own as i32 + 2
+        } else {
+            own as i32 - ((behind + 1).ilog2() + age) as i32
         };
         let clue = Clue { reason: Reason { at, who, description }, index, role_shape, weight };
         clues.push(Repeated { clue, shape, times: 1, since: at });
@@ -268,18 +292,9 @@ fn describe_trigger<'a>(
     Some(format!("; the wait times out: the {label}{way} {fate}"))
 }
 
-/// Removes times, durations and counts from a sentence. Names and addresses are kept.
-pub(super) fn without_numbers(description: &str) -> String {
-    let is_figure = |word: &str| {
-        word.trim_start_matches('(').starts_with(|c: char| c.is_ascii_digit())
-            && word.matches('.').count() < 3
-    };
-    description.split(' ').filter(|word| !is_figure(word)).collect::<Vec<_>>().join(" ")
-}
-
 /// Returns the faults, steps and actions relevant to a failure, in order, excluding messages that
 /// arrived on time.
-pub(super) fn moments(trace: &CausalTrace, focus: &Focus) -> Vec<Reason> {
+pub(super) fn moments(trace: &CausalTrace, focus: &Focus) -> Vec<Moment> {
     let worth = trace.actions.iter().filter(|action| match action.incident.kind {
         IncidentKind::Fault | IncidentKind::Heal | IncidentKind::Step => true,
         _ if action.message.is_some() => {
@@ -289,10 +304,16 @@ pub(super) fn moments(trace: &CausalTrace, focus: &Focus) -> Vec<Reason> {
         IncidentKind::Routine => focus.relevance(action) == Some(Relevance::Both),
         _ => focus.relevance(action).is_some(),
     });
-    let reported = worth.map(|action| Reason {
-        at: action.incident.at,
-        who: trace.actor_label(action).into(),
-        description: describe_action(action, trace),
-    });
-    reported.collect()
+    let mut moments = Vec::new();
+    for action in worth {
+        let (incident, mut shape) = (&action.incident, Shape::of(action, trace));
+        let who = shape.actor.clone();
+        // An action on an object may have other values in another run, such as another version.
+        if action.message.is_none() && !incident.about.is_empty() {
+            shape.what.clear();
+        }
+        let reason = Reason { at: incident.at, who, description: describe_action(action, trace) };
+        moments.push(Moment { reason, likeness: (incident.kind, shape) });
+    }
+    moments
 }

@@ -62,7 +62,8 @@ impl Diagnosis<'_> {
         }
         if let Some([(from, _), (until, _)]) = curve.step() {
             let (_, trace, focus) = self.failure_context()?;
-            curve.reasons = reasons::moments(&trace, &focus);
+            curve.reasons =
+                reasons::moments(&trace, &focus).into_iter().map(|one| one.reason).collect();
             curve.reasons.retain(|it| from < it.at && it.at <= until);
         }
         Ok(curve)

@@ -9,14 +9,13 @@ use super::causal_trace::{CausalTrace, Suspect, TracedAction};
 use super::failure::{Diagnosis, DiagnosisError, without};
 use super::fixes::Trials;
 use super::focus::Focus;
-use super::reasons::{Clue, clues, is_lost, without_numbers};
+use super::reasons::{Clue, clues, is_lost};
 use crate::run::RunOptions;
 use std::cmp::Reverse;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::{
-    Cause, CauseKind, Explanation, Findings, IncidentKind, Note, Origin, Reason, Verdict,
-    Violation, mentions,
+    Cause, CauseKind, Explanation, Findings, IncidentKind, Note, Origin, Reason, Verdict, Violation,
 };
 use winstorm_scenario::{ConditionEvaluation, PerformsLookups, amounts, path_of};
 
@@ -53,11 +52,6 @@ impl Diagnosis<'_> {
     pub fn why(&self) -> Result<Explanation, DiagnosisError> {
         let ((at, trace, focus), mut findings) = self.investigating(|it| self.context_with(it))?;
         let (mut warnings, mut sufficient) = (Vec::new(), SortedSet::new());
-        if !self.failure.detail.contains(&self.violation.description)
-            && self.violation.lookup.is_none()
-        {
-            warnings.push(format!("at the time of the failure, {}", self.violation.description));
-        }
         let mut clues = clues(&trace, &focus);
         let suspects = self.suspects(&trace, &focus, &mut sufficient, &mut warnings)?;
         if trace.from > SimTime::ZERO {
@@ -68,8 +62,8 @@ impl Diagnosis<'_> {
             ));
         }
         // The short explanation ends with the root cause. Prefer a fault to a step, and then the
-        // latest.
-        let is_fault = |clue: &Clue| clue.reason.who == "fault";
+        // latest, which is the nearest to the period that failed.
+        let is_fault = |clue: &Clue| trace.actions[clue.index].incident.kind == IncidentKind::Fault;
         let related = suspects.iter().filter(|it| it.weight > UNRELATED);
         let root = related.max_by_key(|it| (it.weight, is_fault(it), it.index));
         if let Some(lost) = root.and_then(|root| self.message_lost_to(root, &mut clues, &trace)) {
@@ -99,7 +93,10 @@ impl Diagnosis<'_> {
         }
         let hosts = self.hosts_involved(&findings, &focus, &trace);
         drop(trace);
-        let is_involved = |name: &str| hosts.contains(name) || mentions(&focus.description, name);
+        let is_involved = |name: &str| {
+            let mut objects = self.violation.objects.iter().chain(&self.violation.scope);
+            hosts.contains(name) || objects.any(|object| object == name)
+        };
         if self.failure_index().is_some() {
             warnings.extend(Trials::new(self).complete(&mut findings, &is_involved)?);
         }
@@ -148,8 +145,8 @@ impl Diagnosis<'_> {
         hosts.flat_map(both).collect()
     }
 
-    /// Returns the loader's warnings that mention one of `hosts` or a name in the failure, or that
-    /// point at a setting of those hosts or at the failed expectation.
+    /// Returns the loader's warnings that point at one of `hosts`, at a setting of those hosts, at
+    /// an object of the failure or at the failed expectation.
     fn notes_about(&self, hosts: &SortedSet<String>) -> Vec<Note> {
         let (source, index) =
             (&self.plan.source, self.failure_index().map(|it| (it + 1).to_string()));
@@ -161,15 +158,13 @@ impl Diagnosis<'_> {
         let settings = if self.plan.notes.is_empty() { Vec::new() } else { source.settings() };
         let own = settings.iter().filter(|(keys, _)| is_related(keys));
         let places = Vec::from_iter(own.filter_map(|(keys, _)| source.origin_of(&path_of(keys))));
-        let condition = self.expectation().map_or("", |it| &it.condition.description);
-        let subject = format!("{} {condition}", self.violation.description).replace('<', " ");
         let concerns = |note: &&Note| {
-            // A warning quotes a name as the file spells it, such as `files#1c` for FILES<1C>.
-            let quoted = note.message.split('`').skip(1).step_by(2);
-            let mut names = quoted.filter_map(|it| it.split(['#', '<']).next());
+            let written = note.underlined.trim_matches(['"', '\'']);
+            let is_object =
+                |object: &String| stem_of(object).eq_ignore_ascii_case(stem_of(written));
             places.contains(&Origin::File { file: note.file.clone(), line: note.line })
-                || hosts.iter().any(|name| mentions(&note.message, name))
-                || names.any(|name| mentions(&subject, &name.to_uppercase()))
+                || hosts.contains(written)
+                || self.violation.objects.iter().any(is_object)
         };
         self.plan.notes.iter().filter(concerns).cloned().collect()
     }
@@ -210,15 +205,7 @@ impl Diagnosis<'_> {
     ) -> Result<(SimTime, CausalTrace, Focus), DiagnosisError> {
         let at = self.failure_time()?;
         let trace = self.causal_trace(at, options)?;
-        let mut what = self.violation.description.clone();
-        if at < self.violation.at {
-            // A metric names no host, so use the action that has just completed.
-            let last = trace.actions.iter().rfind(|action| action.message.is_none());
-            what.extend(last.map(|action| {
-                format!(" {} {}", trace.actor_label(action), action.incident.description)
-            }));
-        }
-        let focus = Focus::of(self, at, &what, &trace);
+        let focus = Focus::of(self, at, &trace);
         Ok((at, trace, focus))
     }
 
@@ -262,7 +249,8 @@ impl Diagnosis<'_> {
         sort_by_key(&mut all, |(_, action, _)| !focus.is_touched_by(action, trace));
         let trials = self.trial_runs().min(TRIALS_MAX);
         let is_alike = |other: &Violation| {
-            without_numbers(&other.description) == without_numbers(&self.violation.description)
+            other.hosts.first() == self.violation.hosts.first()
+                && other.signature() == self.violation.signature()
         };
         let has_faults =
             all.iter().any(|(_, action, _)| action.incident.kind == IncidentKind::Fault);
@@ -319,7 +307,7 @@ impl Diagnosis<'_> {
             let description = self.describe_suspect(action, suspect) + &outcome;
             let who = trace.actor_label(action).into();
             let reason = Reason { at: action.incident.at, who, description };
-            clues.push(Clue { reason, index, role_shape: String::new(), weight });
+            clues.push(Clue { reason, index, role_shape: Default::default(), weight });
         }
         if self.violation.at == SimTime::ZERO {
             warnings
@@ -356,6 +344,11 @@ impl Diagnosis<'_> {
         };
         format!("{}{length}", span.description)
     }
+}
+
+/// Returns a name without its suffix, which a file spells `files#1c` and a trace `FILES<1C>`.
+fn stem_of(name: &str) -> &str {
+    name.split_once(['#', '<']).map_or(name, |(stem, _)| stem)
 }
 
 /// Returns the first `count` clues, skipping any that repeats an earlier clue. A clue is also

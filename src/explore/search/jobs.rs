@@ -343,7 +343,7 @@ impl Search {
         let open =
             open.filter(|(expect, it)| it.verdict != Verdict::Pass && !expect.is_for_some_run());
         let notes = open.map(|(_, it)| {
-            format!("`{}` does not pass in the run {run}: {}.", it.title(), it.detail)
+            format!("`{}` does not pass in the run {run}: {}.", it.title(), it.describe())
         });
         self.outline.notes.extend(notes);
         let unfired = result.warnings.iter().filter(|it| it.contains(NEVER_OCCURRED));
@@ -631,7 +631,8 @@ impl Search {
         results.impact_runs = u64::from(!failures.is_empty());
         for (index, _) in failures {
             let failure = &result.expectations[index];
-            let reproduction = trial.reproduction(job, baseline, failure.title(), &failure.detail);
+            let reproduction =
+                trial.reproduction(job, baseline, failure.title(), &failure.describe());
             results.impact.insert(
                 titles_of(result).swap_remove(index),
                 Reproduction { excused: trial.others(index), ..reproduction },
@@ -690,7 +691,7 @@ impl Trial {
         let violated = invariant.clone().unwrap_or_else(|| failure.title());
         let (signature, cause) = cause.unzip();
         let key = invariant.or(signature).unwrap_or_else(|| failure.title());
-        let reproduction = self.reproduction(job, baseline, violated, &failure.detail);
+        let reproduction = self.reproduction(job, baseline, violated, &failure.describe());
         Ok((key, Reproduction { cause, excused: self.others(index), ..reproduction }))
     }
 }

@@ -5,6 +5,7 @@ use crate::fingerprint::Fingerprint;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{DrawnActions, Plan};
 
 /// The label prefix for `loss` faults that the shrinker creates. Each such fault replaces the
@@ -28,6 +29,8 @@ pub(super) struct Counterexample {
     pub violated_at: SimTime,
     /// A description of the state at the time of the violation.
     pub found: String,
+    /// The outcome of the lookup that violated the expectation, if one did.
+    pub lookup_result: Option<LookupResult>,
     /// Whether the failure being shrunk is the earliest failure in the run.
     pub is_first: bool,
     pub property: PropertyKind,

@@ -2,24 +2,23 @@
 
 use super::cuts::hosts_of;
 use super::node::ScenarioNode;
-use crate::fingerprint::{role_of, roles_in};
 use winstorm_base::SortedSet;
-use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::failures::role_of;
 use winstorm_scenario::metrics::{Cause, Findings, Origin};
 
 /// Returns `true` if the investigation of a smaller scenario, `now`, agrees with the investigation
-/// `then` of the `original` scenario.
+/// `then` of the original scenario.
 ///
-/// Both must have the same causes: the same reasons at the same stage of the path, involving hosts
+/// Both must have the same causes: the same reasons at the same stage of the path, at hosts
 /// with the same roles, and with the same values of the settings that the original gives and that
 /// are to blame. If the original has no known cause, the hosts that were examined must remain.
-pub(super) fn is_same_cause(now: &Findings, then: &Findings, original: &Plan) -> bool {
+pub(super) fn is_same_cause(now: &Findings, then: &Findings) -> bool {
     let roles = |it: &Findings| {
         SortedSet::from_iter(it.ruled_out.iter().map(|hop| role_of(&hop.host).to_string()))
     };
     now.causes.len() >= then.causes.len()
-        && then.causes.iter().all(|old| now.causes.iter().any(|new| keeps(new, old, original)))
-        && now.causes.iter().all(|new| then.causes.iter().any(|old| keeps(new, old, original)))
+        && then.causes.iter().all(|old| now.causes.iter().any(|new| keeps(new, old)))
+        && now.causes.iter().all(|new| then.causes.iter().any(|old| keeps(new, old)))
         && (!then.causes.is_empty() || roles(now) == roles(then))
 }
 
@@ -32,12 +31,12 @@ pub(super) fn is_same_reason(a: &Cause, b: &Cause) -> bool {
 /// `visible` causes hide them. A setting that was merely found by trial is no further cause.
 pub(super) fn hidden_causes(explained: &Findings, visible: &[Cause]) -> Vec<Cause> {
     let is_hidden = |it: &&Cause| {
-        !it.code.starts_with("trial.") && !visible.iter().any(|other| is_same_reason(it, other))
+        !it.is_found_by_trial() && !visible.iter().any(|other| is_same_reason(it, other))
     };
     explained.causes.iter().filter(is_hidden).cloned().collect()
 }
 
-fn keeps(new: &Cause, old: &Cause, original: &Plan) -> bool {
+fn keeps(new: &Cause, old: &Cause) -> bool {
     let key = |path: &str| path.rsplit('.').next().map(str::to_string);
     let mut written = old.settings.iter().filter(|setting| {
         setting.origin.iter().any(|it| matches!(it, Origin::File { .. } | Origin::CommandLine))
@@ -45,7 +44,6 @@ fn keeps(new: &Cause, old: &Cause, original: &Plan) -> bool {
     // One reason, such as a host that is down, can stop a path at different stages.
     old.path.iter().all(|old| new.path.iter().any(|new| new.code == old.code))
         && is_same_reason(new, old)
-        && roles_in(&new.summary, original) == roles_in(&old.summary, original)
         && written.all(|old| {
             new.settings
                 .iter()

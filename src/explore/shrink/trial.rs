@@ -14,7 +14,7 @@ use crate::fingerprint::Fingerprint;
 use crate::run::{RunOptions, run};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{CauseKind, ExpectationResult, Findings, RunResult, Verdict};
 use winstorm_scenario::{Boot, Boots, DrawnActions, PerformsLookups, Plan, Step, Undo};
 
@@ -154,7 +154,7 @@ impl Trial<'_> {
         let is_it = |one: &&ExpectationResult| one.verdict == Verdict::Fail && is_about(one, like);
         let later = result.expectations.iter().find(is_it).filter(|_| !like.is_first);
         let failure = later.unwrap_or(first);
-        let (fingerprint, wanted) = (Fingerprint::of(plan, &result, failure), &like.fingerprint);
+        let (fingerprint, wanted) = (Fingerprint::of(&result, failure), &like.fingerprint);
         // Removing a fault that is unrelated to the failure can lower its phase.
         let faults_due = result.faults.len();
         let has_fewer = faults_due < like.faults_due;
@@ -166,6 +166,7 @@ impl Trial<'_> {
         }
         let violation = failure.violation.as_ref();
         let found = violation.map_or(&failure.detail, |it| &it.description).clone();
+        let lookup_result = violation.and_then(|violation| violation.lookup_result());
         let violated_at = violation.map_or(SimTime::ZERO + result.sim_time, |it| it.at);
         let (scenario, plan, is_first) = (scenario.clone(), plan.clone(), failure == first);
         let failure = result.expectations.iter().position(|one| one == failure);
@@ -179,6 +180,7 @@ impl Trial<'_> {
             fingerprint,
             violated_at,
             found,
+            lookup_result,
             is_first,
             run,
             ..*like
@@ -214,7 +216,7 @@ impl Trial<'_> {
             return Ok(());
         }
         let findings = self.investigate(it)?;
-        if is_same_cause(&findings, &self.findings, self.original) {
+        if is_same_cause(&findings, &self.findings) {
             return Ok(());
         }
         let other = findings.causes.first().map_or("unknown", |cause| &cause.summary);
@@ -239,13 +241,13 @@ impl Trial<'_> {
 
     /// Checks that the counterexample `it` fails for the same reason as `before`.
     ///
-    /// An expectation can fail in several ways, so the two failure messages are compared word by
-    /// word. The messages must use the same words. If the cause is known or the trial has control
-    /// runs, it is enough that most words match.
+    /// An expectation on lookups can fail in several ways, so the lookups must have the same
+    /// outcome. If a known cause or a control run verifies the reason, any outcome will do, but the
+    /// failure must not turn into a lack of lookups.
     ///
     /// # Errors
     ///
-    /// Returns a rejection if the messages or causes differ, or if `it` also fails a control run.
+    /// Returns a rejection if the outcomes or causes differ, or if `it` also fails a control run.
     pub(crate) fn check_controls(
         &self,
         it: &Counterexample,
@@ -263,9 +265,8 @@ impl Trial<'_> {
                 return Err(Rejection::Reconfigured);
             }
         }
-        let (now, then) = (wording(&it.found), wording(&before.found));
-        let shared = now.iter().filter(|&it| then.contains(it)).count();
-        let is_alike = now == then || self.can_verify() && 2 * shared >= now.len().min(then.len());
+        let (now, then) = (it.lookup_result, before.lookup_result);
+        let is_alike = now == then || self.can_verify() && now.is_some() == then.is_some();
         if it.property != PropertyKind::Invariant && !is_alike {
             return Err(Rejection::Another(it.found.clone()));
         }
@@ -380,11 +381,6 @@ fn fails_while_settling(it: &Counterexample) -> bool {
         };
         (first..last + SETTLING_TIME).contains(&it.violated_at)
     })
-}
-
-/// Returns the words of a failure message, excluding words that contain digits.
-fn wording(found: &str) -> SortedSet<&str> {
-    found.split(' ').filter(|word| !word.contains(|c: char| c.is_ascii_digit())).collect()
 }
 
 fn is_about(one: &ExpectationResult, counterexample: &Counterexample) -> bool {

@@ -49,7 +49,7 @@ pub fn picture(result: &RunResult, plan: &Plan, spans_max: usize) -> Value {
 pub fn outcome(result: &RunResult) -> Value {
     let expectations = result.expectations.iter().map(|it| {
         let at = it.violation.as_ref().map(|it| micros(it.at));
-        json!({ "title": it.title(), "verdict": it.verdict, "detail": it.detail, "at": at })
+        json!({ "title": it.title(), "verdict": it.verdict, "detail": it.describe(), "at": at })
     });
     let events = crate::timeline::entries(result).into_iter();
     let events = events.map(|it| json!({ "at": micros_of(it.at), "who": it.who, "what": it.what }));
@@ -89,10 +89,10 @@ fn metric(result: &RunResult, metric: &Metric) -> Value {
 /// Returns the `Explanation` of a failure.
 pub fn explanation(result: &RunResult, why: &Explanation) -> Value {
     let event = |it: &Reason| json!({ "at": micros(it.at), "who": it.who, "what": it.description });
-    let no_cause = causes::is_unexplained(why).then(|| causes::NO_CAUSE.to_string());
+    let no_cause = causes::missing_mechanism(why).map(String::from);
     json!({
         "title": why.failure.title(),
-        "detail": why.failure.detail,
+        "detail": why.failure.describe(),
         "at": micros(why.at),
         "causes": Vec::from_iter(why.findings.causes.iter().map(|it| &it.summary)),
         "details": causes::details(why, usize::MAX),

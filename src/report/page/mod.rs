@@ -143,10 +143,13 @@ fn cause(page: &mut Html, result: &RunResult, why: &Explanation) {
         let time = time_cell(it.at.as_secs_f64(), "", &it.at.to_string());
         time + td("t", &it.who) + td("", &it.description)
     };
-    let (title, detail) = (escape(&why.failure.title()), escape(&why.failure.detail));
+    let (title, detail) = (escape(&why.failure.title()), escape(&why.failure.describe()));
     page.markup(&format!(
         "<section class=\"card\" id=\"cause\"><b class=\"fail\">{title}</b>: {detail}"
     ));
+    if let Some(statement) = causes::missing_mechanism(why) {
+        page.paragraph("soft", statement);
+    }
     for cause in &why.findings.causes {
         let (code, summary) = (escape(cause.code), escape(&cause.summary));
         page.markup(&format!("<p data-cause=\"{code}\"><b>{summary}</b></p>"));
@@ -161,9 +164,6 @@ fn cause(page: &mut Html, result: &RunResult, why: &Explanation) {
     }
     page.markup("<h3>Most relevant events, latest first</h3>");
     page.table(&[], why.brief.iter().map(row));
-    if causes::is_unexplained(why) {
-        page.paragraph("soft", causes::NO_CAUSE);
-    }
     why.warnings.iter().for_each(|warning| page.paragraph("soft", warning));
     page.markup("<details><summary>Show the full chain of causes</summary>");
     page.table(&[], why.chain.iter().map(row));
@@ -204,7 +204,8 @@ fn expectations(page: &mut Html, result: &RunResult) {
         let class = format!("t verdict {}", verdict_key(e.verdict));
         let there =
             e.violation.iter().map(|it| format!(" {}", link(it.at.as_secs_f64(), "", "messages")));
-        let detail = Markup(format!("<td>{}{}</td>", escape(&e.detail), there.collect::<String>()));
+        let detail =
+            Markup(format!("<td>{}{}</td>", escape(&e.describe()), there.collect::<String>()));
         td(&class, verdict_word(e.verdict)) + td("", e.title()) + detail
     });
     page.table(&[], rows);

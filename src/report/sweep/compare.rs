@@ -83,7 +83,7 @@ fn append_sweep(whole: &mut Sweep, name: &str, sweep: Sweep) {
     let mut rows = sweep.rows.clone();
     for row in &mut rows {
         row.verdicts.iter_mut().for_each(|(id, _)| *id = place(*id));
-        row.failures.iter_mut().for_each(|(id, _)| *id = id.map(place));
+        row.failures.iter_mut().for_each(|one| one.expectation = one.expectation.map(place));
         row.causes.iter_mut().for_each(|it| it.expectation = place(it.expectation));
         row.caveats.iter_mut().for_each(|(id, _)| *id = place(*id));
         row.inconclusive.iter_mut().for_each(|(id, _)| *id = place(*id));

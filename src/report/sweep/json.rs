@@ -116,6 +116,8 @@ pub(super) struct StoredFault {
     /// The affected hosts, if they were the same in all runs.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     hit: String,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_named_after_hosts: bool,
 }
 
 #[derive(Serialize)]
@@ -368,13 +370,19 @@ impl SweepHeader {
 impl StoredFault {
     pub(super) fn of(span: &FaultSpan) -> StoredFault {
         let ns = |seconds: f64| (seconds * 1e9).round() as u64;
-        let (name, hit) = (span.name.clone(), span.hit.clone());
-        StoredFault { name, from_ns: ns(span.from), until_ns: ns(span.until), hit }
+        StoredFault {
+            name: span.name.clone(),
+            from_ns: ns(span.from),
+            until_ns: ns(span.until),
+            hit: span.hit.clone(),
+            is_named_after_hosts: span.is_named_after_hosts,
+        }
     }
 
     pub(super) fn span(self) -> FaultSpan {
         let [from, until] = [self.from_ns, self.until_ns].map(|ns| SimTime(ns).as_secs_f64());
-        FaultSpan { name: self.name, from, until, hit: self.hit, ..FaultSpan::default() }
+        let StoredFault { name, hit, is_named_after_hosts, .. } = self;
+        FaultSpan { name, from, until, hit, is_named_after_hosts, ..FaultSpan::default() }
     }
 }
 

@@ -175,8 +175,8 @@ fn runs(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
 fn expectations(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
     // The details and the caveats of each expectation.
     let mut texts: SortedMap<Option<u32>, [Vec<&str>; 2]> = SortedMap::new();
-    for (id, detail) in &row.failures {
-        texts.entry(*id).or_default()[0].push(detail);
+    for failure in &row.failures {
+        texts.entry(failure.expectation).or_default()[0].push(&failure.detail);
     }
     for (column, all) in [&row.inconclusive, &row.caveats].into_iter().enumerate() {
         all.iter().for_each(|(id, text)| texts.entry(Some(*id)).or_default()[column].push(text));

@@ -175,7 +175,7 @@ fn failures(page: &mut Html, sweep: &Sweep) {
     page.paragraph(
         "soft",
         "Runs are grouped if they failed the same expectation for the same cause or, if the cause is \
-         unknown, with the same message, ignoring numbers.",
+         unknown, with the same kinds of host and object.",
     );
     let head = [
         "setting",

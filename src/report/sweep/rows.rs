@@ -14,6 +14,7 @@ use std::fmt::{Display, Write};
 use std::path::Path;
 use winstorm_base::columnar::runs_of;
 use winstorm_scenario::metrics::distribution::BIN_MAX;
+use winstorm_scenario::metrics::failures::RowFailure;
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::metrics::sampled::{CELLS, SampledSeries};
 use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep, VERSION};
@@ -55,7 +56,12 @@ struct RowJson {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     metrics: Vec<(String, String)>,
     verdicts: Vec<(u32, Verdict)>,
+    /// The expectation index and the detail of each failure.
     failures: Vec<(Option<u32>, String)>,
+    /// The signature of each failure. Rows of earlier versions have none, so their failures without a
+    /// cause are grouped by expectation alone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    signatures: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     causes: Vec<FailureCause>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -222,7 +228,8 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         events: row.events,
         metrics,
         verdicts: row.verdicts.clone(),
-        failures: row.failures.clone(),
+        failures: row.failures.iter().map(|one| (one.expectation, one.detail.clone())).collect(),
+        signatures: row.failures.iter().map(|one| one.signature.clone()).collect(),
         causes: row.causes.clone(),
         inconclusive: row.inconclusive.clone(),
         caveats: row.caveats.clone(),
@@ -302,6 +309,12 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     let series = line.series.into_iter().map(|(chart, line, unit, from, until, values)| {
         Some(SampledSeries { chart, line, unit, from, until, values: unpack_values(&values)? })
     });
+    let mut signatures = line.signatures.into_iter();
+    let failures = line.failures.into_iter().map(|(expectation, detail)| RowFailure {
+        expectation,
+        detail,
+        signature: signatures.next().unwrap_or_default(),
+    });
     let row = Row {
         combination: line.combination,
         seed: line.seed,
@@ -309,7 +322,7 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         digest: u64::from_str_radix(&line.digest, 16).ok()?,
         events: line.events,
         verdicts: line.verdicts,
-        failures: line.failures,
+        failures: failures.collect(),
         causes: line.causes,
         inconclusive: line.inconclusive,
         caveats: line.caveats,

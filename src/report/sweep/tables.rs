@@ -11,6 +11,7 @@ use crate::summary::verdict_name;
 use std::fmt::{self, Write};
 use winstorm_base::csv_row;
 use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::failures::RowFailure;
 use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep};
 
 /// Column suffixes for the six statistics of a distribution.
@@ -98,12 +99,8 @@ pub(crate) fn verdict_of(row: &Row) -> &'static str {
 
 /// Describes the failures of a run: each failed expectation and what was observed.
 pub(crate) fn describe_failures(sweep: &Sweep, row: &Row) -> String {
-    let one = |(expectation, detail): &(Option<u32>, String)| {
-        format!(
-            "{}: {}",
-            sweep.expectation_name(*expectation),
-            row.signature_of(*expectation, detail)
-        )
+    let one = |failure: &RowFailure| {
+        format!("{}: {}", sweep.expectation_name(failure.expectation), row.signature_of(failure))
     };
     row.failures.iter().map(one).collect::<Vec<_>>().join("; ")
 }
@@ -149,18 +146,20 @@ pub(crate) fn failures_csv(sweep: &Sweep) -> String {
         ["combination", "seed", "expectation", "what", "detail", "rerun", "verdict", "cause"];
     csv_row(&mut out, head);
     for row in &sweep.rows {
-        let failed = row.failures.iter().map(|(id, why)| (*id, why, Verdict::Fail));
-        let open = row.inconclusive.iter().map(|(id, why)| (Some(*id), why, Verdict::Inconclusive));
-        for (expectation, detail, verdict) in failed.chain(open) {
+        let failed = row.failures.iter().map(|failure| {
+            (failure.expectation, row.signature_of(failure), &failure.detail, Verdict::Fail)
+        });
+        let open =
+            row.inconclusive.iter().map(|(id, why)| (Some(*id), "", why, Verdict::Inconclusive));
+        for (expectation, what, detail, verdict) in failed.chain(open) {
             let (c, seed) = (row.combination as usize, row.seed);
-            let (name, what) =
-                (sweep.expectation_name(expectation), row.signature_of(expectation, detail));
+            let name = sweep.expectation_name(expectation);
             let (number, again) = ((c + 1).to_string(), replay_command(sweep, c, seed));
             let verdict = verdict_name(verdict);
             let cause = row.cause_of(expectation).map_or("", |cause| &cause.summary);
             csv_row(
                 &mut out,
-                [&number, &seed.to_string(), name, &what, detail, &again, verdict, cause],
+                [&number, &seed.to_string(), name, what, detail, &again, verdict, cause],
             );
         }
     }

@@ -22,8 +22,10 @@ use crate::summary::{
     DONE, Paint, Style, SummaryExtras, WIDTH_MIN, files, heading, labelled, more, table_line,
     verdict_paint, verdict_word,
 };
+use winstorm_base::SortedMap;
 use winstorm_base::text::{column_widths, hanging, one_line, wrap};
 use winstorm_scenario::metrics::definition::Better;
+use winstorm_scenario::metrics::failures::FailureGroup;
 use winstorm_scenario::metrics::sweep::{INTERNAL_EXPECTATION, Sweep};
 
 /// Maximum number of failure kinds printed. The output files list all of them.
@@ -290,40 +292,67 @@ fn settings(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
 /// Appends the kinds of failure. If there are too many, those of the settings with the lowest
 /// `ranks` are kept.
 fn failures(out: &mut String, sweep: &Sweep, ranks: &[usize], limits: Limits, style: Style) {
+    let is_internal = |group: &FailureGroup| group.expectation == INTERNAL_EXPECTATION;
+    let rank = |group: &FailureGroup| ranks[group.combination as usize];
     // Internal errors come first, so that they are never omitted.
-    let groups = sorted_by_key(sweep.failure_groups(), |g| g.expectation != INTERNAL_EXPECTATION);
-    let most = limits.failures.min(FAILURES_MAX);
+    let groups = sorted_by_key(sweep.failure_groups(), |group| !is_internal(group));
     if groups.is_empty() {
         return;
     }
+    // A kind of failure has one group for each setting under which it occurs, lowest rank first.
+    let (mut kinds, mut places) = (Vec::<Vec<&FailureGroup>>::new(), SortedMap::new());
+    for group in &groups {
+        let place = *places.entry((&group.expectation, &group.signature)).or_insert(kinds.len());
+        if place == kinds.len() {
+            kinds.push(Vec::new());
+        }
+        kinds[place].push(group);
+    }
+    for kind in &mut kinds {
+        winstorm_base::sort_by_key(kind, |group| rank(group));
+    }
     heading(out, "failures", style);
-    let shown = select(&Vec::from_iter(&groups), most, |g| {
-        (g.expectation != INTERNAL_EXPECTATION, ranks[g.combination as usize])
-    });
-    for g in &shown {
-        let label = setting_label(sweep, g.combination as usize);
-        let of = if sweep.axes.is_empty() { String::new() } else { format!("{label}: ") };
-        let what = format!(
-            "{of}{} · {} of {} ({}), first with seed {}",
-            one_line(&g.expectation),
-            grouped(g.count),
-            pluralize(g.runs, "run"),
-            value(g.share(), "%"),
-            g.first_seed
-        );
-        finding(out, (Paint::Bad, "FAIL"), [&what, g.cause.as_ref().unwrap_or(&g.detail)], style);
-        let command = replay_command(sweep, g.combination as usize, g.first_seed);
+    let most = limits.failures.min(FAILURES_MAX);
+    let shown =
+        select(&Vec::from_iter(&kinds), most, |kind| (!is_internal(kind[0]), rank(kind[0])));
+    for kind in &shown {
+        let example = kind[0];
+        let seen = example.cause.as_ref().unwrap_or(&example.detail);
+        finding(out, (Paint::Bad, "FAIL"), [&failure_heading(sweep, kind), seen], style);
+        let command = replay_command(sweep, example.combination as usize, example.first_seed);
         out.push_str(&format!("  rerun  {command}\n"));
     }
-    if let Some(first) =
-        shown.iter().copied().chain(&groups).find(|group| group.expectation != INTERNAL_EXPECTATION)
-    {
+    let mut examples = shown.iter().map(|kind| kind[0]).chain(&groups);
+    if let Some(first) = examples.find(|group| !is_internal(group)) {
         out.push_str(&format!("  cause  {}\n", why_command(sweep, first)));
     }
-    if groups.len() > most {
-        let more = pluralize((groups.len() - most) as u64, "more kind");
+    if kinds.len() > most {
+        let more = pluralize((kinds.len() - most) as u64, "more kind");
         out.push_str(&format!("  and {more} of failure\n"));
     }
+}
+
+/// Says how often a kind of failure occurs under the setting of its first group, and under how many
+/// other settings it occurs too.
+fn failure_heading(sweep: &Sweep, kind: &[&FailureGroup]) -> String {
+    let example = kind[0];
+    let mut text = String::new();
+    if !sweep.axes.is_empty() {
+        text += &format!("{}: ", setting_label(sweep, example.combination as usize));
+    }
+    text += &format!(
+        "{} · {} of {} ({}), first with seed {}",
+        one_line(&example.expectation),
+        grouped(example.count),
+        pluralize(example.runs, "run"),
+        value(example.share(), "%"),
+        example.first_seed
+    );
+    if kind.len() > 1 {
+        let others = pluralize(kind.len() as u64 - 1, "other setting");
+        text += &format!(" · the same failure under {others}");
+    }
+    text
 }
 
 /// Appends one finding to the summary. The first line has the verdict and `texts[0]`, which names

@@ -9,8 +9,8 @@ use crate::metrics::catalogue;
 use crate::parameters::EnumKind;
 use crate::{
     CONDITION_NODES_HELP, Condition, ConditionEvaluation, Edits, Figure, HostTarget, Keyword,
-    PlanBuilder, Selection, View, amounts, data_of, first_mismatch, keyword, table_keyword,
-    value_name,
+    Offenders, PlanBuilder, Selection, View, amounts, data_of, first_mismatch, keyword,
+    table_keyword, value_name,
 };
 use winstorm_registry::{KeyPath, Value as Data};
 use winstorm_sim::HostEventKind::{Down, Program, Registry, Up};
@@ -43,7 +43,13 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let any = if hosts.len() == 1 { "" } else { "at least one of " };
             let description =
                 format!("{} is logged on {any}{on}", catalogue::describe_event(id, &events));
-            Some(Condition::new(description, hosts.clone(), ConditionEvaluation::Event(hosts, id)))
+            let condition =
+                Condition::new(description, hosts.clone(), ConditionEvaluation::Event(hosts, id));
+            if table.get("hosts").is_some() {
+                return Some(condition);
+            }
+            // If any host may log the event, no particular one is to blame for its absence.
+            Some(condition.with_offenders(|_| Offenders::default()))
         },
     ),
     keyword(
@@ -78,7 +84,7 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
             let description =
                 format!("{program} is running on {}", builder.describer().target(&hosts));
             let question = ServiceRuns(hosts.clone(), program.clone());
-            let wanted = program.clone();
+            let (wanted, object) = (program.clone(), program.clone());
             let concerns = move |what: &HostEventKind| {
                 matches!(what, Program { .. } | Up | Down(_))
                     || what.moves_roles()
@@ -92,6 +98,7 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
                 false => format!("{program} is not running on {name}"),
             };
             let condition = host_condition(description, hosts, concerns, holds, found)
+                .with_objects([object])
                 .with_fact(DependsOnHistory);
             Some(Condition { watches_routine_events: is_built_in, ..condition.with_fact(question) })
         },
@@ -256,6 +263,7 @@ fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
         move |host: &Host, name: &str| describe_registry_value(host, name, &path, value.as_deref());
     Some(
         host_condition(description, hosts, concerns, has, found)
+            .with_objects([&key])
             .with_fact(check)
             .with_fact(DependsOnHistory)
             .echoes(move |step| {
@@ -299,13 +307,18 @@ fn host_condition(
     holds: impl Fn(&Host) -> bool + Clone + Send + Sync + 'static,
     found: impl Fn(&Host, &str) -> String + Send + Sync + 'static,
 ) -> Condition {
-    let (same, fits) = (hosts.clone(), holds.clone());
+    let (same, fits, about) = (hosts.clone(), holds.clone(), hosts.hosts.clone());
     let now = move |view: &View<'_>| same.holds_for_all(view.world, &holds);
-    let about = hosts.hosts.clone();
-    Condition::level(description, about, concerns, now, move |View { plan, world, .. }| {
-        let targets = hosts.resolve(&hosts.hosts, world);
-        let example = first_mismatch(&targets, |host| fits(world.host(host)))?;
-        let (host, name) = (world.host(example), plan.name_of(example));
+    let offender = move |view: &View<'_>| {
+        let targets = hosts.resolve(&hosts.hosts, view.world);
+        first_mismatch(&targets, |host| fits(view.world.host(host)))
+    };
+    let example = offender.clone();
+    let describe = move |view: &View<'_>| {
+        let example = example(view)?;
+        let (host, name) = (view.world.host(example), view.plan.name_of(example));
         Some(if host.is_up() { found(host, name) } else { format!("{name} is not running") })
-    })
+    };
+    Condition::level(description, about, concerns, now, describe)
+        .with_offenders(move |view| Offenders::hosts(offender(view)))
 }

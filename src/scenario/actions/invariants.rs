@@ -1,5 +1,6 @@
 //! The `invariants_hold` condition.
 
+use crate::amounts;
 use crate::document::{Entry, Item, Toml};
 use crate::invariant::RequestedInvariants;
 use crate::{
@@ -63,9 +64,9 @@ pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> O
 fn evaluate(rules: &[Invariant], view: &View<'_>, within: (SimTime, SimTime)) -> (bool, String) {
     if let Some(violation) = view.invariants.first_violation(rules, within) {
         let name = violation.invariant.expect("the log has only violations of invariants");
-        return (false, format!("{name} violated at {}: {violation}", violation.at));
+        return (false, format!("{name} violated at {:#}: {violation}", violation.at));
     }
-    let mut text = format!("no violations from {} to {}", within.0, within.1);
+    let mut text = format!("no violations{}", amounts::during(within, view.planned_end()));
     let idle = unchecked(rules, view);
     if !idle.is_empty() {
         text += &format!("; nothing tested {}", names_of(&idle));

@@ -12,11 +12,19 @@ pub fn span(from: SimTime, until: SimTime) -> String {
     format!("{}..{}", clock(from), clock(until))
 }
 
+/// Returns ` from A to B` for the period of a verdict, or nothing if the period is the whole of a
+/// run that ends at `end`.
+pub fn during((from, until): (SimTime, SimTime), end: SimTime) -> String {
+    if from == SimTime::ZERO && until >= end {
+        return String::new();
+    }
+    format!(" from {from:#} to {until:#}")
+}
+
 /// Formats a time, omitting seconds and fractions that are zero.
 pub fn clock(at: SimTime) -> String {
-    let text = at.to_string();
-    let text = text.strip_suffix(".000").unwrap_or(&text);
-    text.strip_suffix(":00").unwrap_or(text).to_string()
+    let text = format!("{at:#}");
+    text.strip_suffix(":00").unwrap_or(&text).to_string()
 }
 
 /// Formats a duration without rounding, such as `1 h 5 min 30 s`.

@@ -102,7 +102,7 @@ impl PlanBuilder<'_> {
             };
             self.out.warn(match belongs_in {
                 Some(key) => warning.hint(format!("this value belongs in `{key}`")),
-                None => warning.suggest(nearest(name, known.iter().copied())),
+                None => warning.not_simulated().suggest(nearest(name, known.iter().copied())),
             });
         }
         let key = service_key(service.name);

@@ -120,6 +120,12 @@ impl Cause {
         Cause { code, kind, host, summary, path, settings, fault: None, candidates }
     }
 
+    /// Returns `true` if only a run without some fault, step or setting points to this cause. Such
+    /// a trial shows that the failure depends on it, but not by which mechanism.
+    pub fn is_found_by_trial(&self) -> bool {
+        self.code.starts_with("trial.")
+    }
+
     /// Adds a setting that is to blame.
     pub fn blame(&mut self, setting: BlamedSetting) -> &mut Cause {
         self.settings.push(setting);
@@ -148,7 +154,8 @@ impl std::fmt::Display for BlamedSetting {
 /// The result of investigating a failure.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Findings {
-    /// The independent causes, in the order of the path. Empty if none was found.
+    /// The independent causes: first the events of the period that failed, and then the others in
+    /// the order of the path. Empty if none was found.
     pub causes: Vec<Cause>,
     /// The hops that were found to work and that lead to no cause.
     pub ruled_out: Vec<Hop>,
@@ -156,6 +163,13 @@ pub struct Findings {
     pub fix: Vec<String>,
     /// The effect of `fix`, such as `the run passes`. Empty if there is no fix.
     pub fix_effect: String,
+}
+
+impl Findings {
+    /// Returns `true` if an investigator has followed the failure to a cause.
+    pub fn has_mechanism(&self) -> bool {
+        self.causes.iter().any(|cause| !cause.is_found_by_trial())
+    }
 }
 
 /// The causes of one failed expectation, in the short form that a sweep stores for each run.

@@ -1,13 +1,91 @@
 //! Groups the failures of a sweep. Runs that fail the same expectation for the same cause count as
-//! one finding. If the cause is unknown, the messages are compared instead, ignoring numbers.
+//! one finding. If the cause is unknown, the code, roles and objects of the violations are compared.
 
 use super::cause::FailureCause;
 use super::sweep::{INTERNAL_EXPECTATION, Row, Sweep};
-use winstorm_base::figures::seconds_per;
+use super::violation::Violation;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 
-/// The maximum length of a failure signature, in characters.
+/// The maximum length of the signature of an aborted run, in characters.
 const SIGNATURE_LEN_MAX: usize = 160;
+
+/// The number of hosts of a violation that characterize it: the host at fault, and the first that it
+/// affected. Further hosts are only examples, as are further objects.
+const LEADING_MAX: usize = 2;
+
+/// A failure in one run of a sweep.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RowFailure {
+    /// The index of the expectation, or `None` for a panic in winstorm.
+    pub expectation: Option<u32>,
+    /// The description of the failure.
+    pub detail: String,
+    /// What the failure has in common with others of its kind; see [`Violation::signature`].
+    pub signature: String,
+}
+
+impl RowFailure {
+    /// Creates the failure of a run that panicked or stalled. Its message is all that is known.
+    pub(super) fn aborted(message: String) -> RowFailure {
+        let masked = mask_numbers(&message);
+        let signature =
+            masked.chars().filter(|c| !c.is_control()).take(SIGNATURE_LEN_MAX).collect();
+        RowFailure { expectation: None, detail: message, signature }
+    }
+}
+
+impl Violation {
+    /// Returns the [roles](role_of) of the host at fault and of the first host that it affected.
+    pub fn roles(&self) -> SortedSet<&str> {
+        self.host_names.iter().take(LEADING_MAX).map(|name| role_of(name)).collect()
+    }
+
+    /// Returns the code, roles and objects as a key that does not depend on the seed, such as
+    /// `server_knows at spoke about CLIENT-#<20>`.
+    pub fn signature(&self) -> String {
+        let mut signature = self.code().to_string();
+        if let Some(result) = self.lookup_result() {
+            signature += &format!(" ({result:?})").to_lowercase();
+        }
+        if !self.host_names.is_empty() {
+            signature += &format!(" at {}", Vec::from_iter(self.roles()).join(", "));
+        }
+        let mut kinds = SortedSet::new();
+        for object in self.objects.iter().take(LEADING_MAX) {
+            // The suffix of a NetBIOS name tells a service, not one of several peers.
+            let (name, suffix) = object.split_at(object.rfind('<').unwrap_or(object.len()));
+            kinds.insert(mask_numbers(name) + suffix);
+        }
+        if !kinds.is_empty() {
+            signature += &format!(" about {}", Vec::from_iter(kinds).join(", "));
+        }
+        signature
+    }
+}
+
+/// Returns a host's name without the number or letter that distinguishes it from its peers.
+pub fn role_of(name: &str) -> &str {
+    let is_digit = |c: char| c.is_ascii_digit();
+    match name.rsplit_once(['-', '_']) {
+        Some((stem, last)) if last.trim_matches(is_digit).len() <= 1 => stem,
+        _ => Some(name.trim_end_matches(is_digit)).filter(|stem| stem.len() > 1).unwrap_or(name),
+    }
+}
+
+/// Replaces each run of digits in `text` with `#`.
+fn mask_numbers(text: &str) -> String {
+    let mut masked = String::new();
+    let mut is_in_number = false;
+    for c in text.chars() {
+        if !c.is_ascii_digit() {
+            masked.push(c);
+        } else if !is_in_number {
+            masked.push('#');
+        }
+        is_in_number = c.is_ascii_digit();
+    }
+    masked
+}
 
 impl Row {
     /// Returns the cause of this run's failure of an expectation, if it is known.
@@ -15,46 +93,11 @@ impl Row {
         self.causes.iter().find(|cause| Some(cause.expectation) == expectation)
     }
 
-    /// Returns the signature by which this run's failure of an expectation is grouped: that of its
-    /// cause, or else the message `detail` with its numbers masked.
-    pub fn signature_of(&self, expectation: Option<u32>, detail: &str) -> String {
-        let cause = self.cause_of(expectation);
-        cause.map_or_else(|| failure_signature(detail), |cause| cause.signature.clone())
+    /// Returns the signature by which a failure of this run is grouped: that of its cause, or else
+    /// its own.
+    pub fn signature_of<'a>(&'a self, failure: &'a RowFailure) -> &'a str {
+        self.cause_of(failure.expectation).map_or(&failure.signature, |cause| &cause.signature)
     }
-}
-
-/// Returns the message `detail` with its numbers masked.
-fn failure_signature(detail: &str) -> String {
-    let mut words: Vec<String> = Vec::new();
-    for word in without_digits(detail).split(' ') {
-        let core = word.trim_end_matches([',', ';', ':', '.', ')']);
-        let (core, end) = word.split_at(core.len());
-        // Treat `3 min 20 s` and `45 s` alike, as a single number.
-        let is_time = core == "#" || seconds_per(core.trim_start_matches('#')).is_some();
-        match words.last_mut().filter(|last| *last == "#") {
-            Some(figure) if is_time => figure.push_str(end),
-            // Strip the plural ending, so that one lookup and two lookups give the same signature.
-            Some(_) if core.len() > 3 => words.push(format!("{}{end}", core.trim_end_matches('s'))),
-            _ if is_time && core.starts_with('#') => words.push(format!("#{end}")),
-            _ => words.push(word.to_string()),
-        }
-    }
-    words.join(" ").chars().take(SIGNATURE_LEN_MAX).collect()
-}
-
-fn without_digits(detail: &str) -> String {
-    let mut out = String::new();
-    let mut number = false;
-    for c in detail.chars().filter(|c| !c.is_control()).take(4 * SIGNATURE_LEN_MAX) {
-        let digit = c.is_ascii_digit() || number && (c == '.' || c == ':' || c == ',');
-        match (digit, number) {
-            (true, false) => out.push('#'),
-            (true, true) => {}
-            (false, _) => out.push(c),
-        }
-        number = digit;
-    }
-    out
 }
 
 /// A group of runs in a sweep that used the same combination of settings and failed in the same
@@ -106,12 +149,12 @@ impl Sweep {
             for row in rows {
                 // A run counts once per group, however often it fails in that way.
                 let mut counted = SortedSet::new();
-                for (id, detail) in &row.failures {
-                    let key = (*id, row.signature_of(*id, detail));
-                    let group = found.entry(key.clone()).or_insert_with(|| FailureGroup {
+                for failure @ RowFailure { expectation: id, detail, .. } in &row.failures {
+                    let key = (*id, row.signature_of(failure));
+                    let group = found.entry(key).or_insert_with(|| FailureGroup {
                         combination: combination as u32,
                         expectation: self.expectation_name(*id).to_string(),
-                        signature: key.1.clone(),
+                        signature: key.1.to_string(),
                         cause: row.cause_of(*id).map(|cause| cause.summary.clone()),
                         detail: detail.clone(),
                         count: 0,
@@ -137,20 +180,28 @@ mod tests {
     use crate::metrics::Verdict;
 
     #[test]
-    fn a_signature_does_not_depend_on_numbers() {
-        for (one, other) in [
-            ("lookup.count: 1 lookup, wanted 3", "lookup.count: 2,000 lookups, wanted 3"),
-            ("away for 3min 20s at most", "away for 45s at most"),
-            ("recovered after 1 h 2 min, wanted 4 s", "recovered after 750 ms, wanted 4 s"),
-        ] {
-            assert_eq!(failure_signature(one), failure_signature(other));
-        }
-        assert_ne!(failure_signature("1 change lost"), failure_signature("1 answer lost"));
-        assert_eq!(failure_signature("2 of 10 (20.00 %), 3 s is late"), "# of # (# %), # is late");
+    fn a_role_is_a_name_without_its_number_or_letter() {
+        let names = ["client-17", "hub-a", "pc07", "w95", "nt40-2", "file-server"];
+        assert_eq!(names.map(role_of), ["client", "hub", "pc", "w95", "nt40", "file-server"]);
     }
 
     #[test]
-    fn failures_are_grouped_by_message_and_not_by_numbers() {
+    fn a_signature_depends_on_neither_numbers_nor_wording() {
+        let signature = |host: &str, object: &str, description: &str| {
+            let mut violation = Violation::at(Default::default(), description.into());
+            violation.condition = Some("server_knows");
+            violation.host_names.push(host.into());
+            violation.with_object(object).signature()
+        };
+        let expected = "server_knows at spoke about PC-#<20>";
+        assert_eq!(signature("spoke-1", "PC-7<20>", "no record"), expected);
+        assert_eq!(signature("spoke-2", "PC-12<20>", "hub is down"), expected);
+        assert_ne!(signature("hub", "PC-7<20>", "no record"), expected);
+        assert_ne!(signature("spoke-1", "PC-7<00>", "no record"), expected);
+    }
+
+    #[test]
+    fn failures_are_grouped_whatever_their_messages() {
         let mut sweep = empty();
         for seed in 1..=10 {
             sweep.add(0, seed, result(seed, [3, 4, 9].contains(&seed), "x"));
@@ -161,7 +212,7 @@ mod tests {
         assert_eq!(groups.len(), 2, "{groups:?}");
         assert_eq!((groups[0].count, groups[0].runs, groups[0].first_seed), (3, 10, 3));
         assert_eq!(groups[0].share(), 30.0);
-        assert_eq!(groups[0].signature, "# of # at #");
+        assert_eq!(groups[1].signature, "index # of #");
         assert_eq!(groups[1].expectation, INTERNAL_EXPECTATION);
         assert!(sweep.panicked() && sweep.verdict() == Verdict::Fail);
     }

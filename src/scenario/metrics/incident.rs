@@ -19,6 +19,26 @@ pub struct Incident {
     /// The display names of the objects involved (names, addresses, keys, groups), or of the
     /// targets of a fault.
     pub about: Vec<String>,
+    /// What the incident reports, if that is something that an expectation can test directly.
+    pub topic: Option<Topic>,
+}
+
+/// Something that an [`Incident`] reports and that an expectation can test directly.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Topic {
+    /// A lookup has ended with at least one address.
+    Resolved,
+    /// A lookup has ended without an address.
+    NotResolved,
+    /// The host has logged the event with this ID.
+    Logged(u32),
+}
+
+impl Incident {
+    /// Returns `true` if the incident is the end of a lookup.
+    pub fn is_lookup_result(&self) -> bool {
+        matches!(self.topic, Some(Topic::Resolved | Topic::NotResolved))
+    }
 }
 
 /// The category of an [`Incident`].
@@ -73,33 +93,5 @@ impl PacketDescription {
     /// Creates the description of a keep-alive packet.
     pub fn routine(label: &str, description: &str) -> PacketDescription {
         PacketDescription { is_routine: true, ..PacketDescription::new(label, description) }
-    }
-}
-
-/// Returns `true` if `text` contains `name` other than as part of a longer name.
-pub fn mentions(text: &str, name: &str) -> bool {
-    let is_part = |c: char| c.is_alphanumeric() || "-_".contains(c);
-    !name.is_empty()
-        && text.match_indices(name).any(|(at, _)| {
-            let (before, after) = (&text[..at], &text[at + name.len()..]);
-            !before.ends_with(|c| is_part(c) || c == '\\')
-                && !after.starts_with(|c| is_part(c) || c == '<')
-        })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::mentions;
-
-    #[test]
-    fn a_part_of_a_name_is_not_that_name() {
-        let text = "client-12 finds CORP<1D> at 10.1.0.25, in Software\\Stock";
-        let is_mentioned = |name| mentions(text, name);
-        assert!(
-            ["client-12", "CORP<1D>", "10.1.0.25", "Software\\Stock"].into_iter().all(is_mentioned)
-        );
-        assert!(
-            !["client-1", "client", "CORP", "10.1.0.2", "Stock", ""].into_iter().any(is_mentioned)
-        );
     }
 }

@@ -41,7 +41,7 @@ pub use collector::{Caption, Collector, Failover, Heading, Rank, Readings};
 pub use coverage::{Coverage, CoverageCell, CoverageMatrix};
 pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
-pub use incident::{Incident, IncidentKind, PacketDescription, mentions};
+pub use incident::{Incident, IncidentKind, PacketDescription, Topic};
 pub use outcomes::{
     EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
     PacketsHit, ProgramIdentity, Reason, SwarmResult, Verdict,

@@ -46,18 +46,13 @@ pub struct Note {
     /// The warning as rendered for a terminal, with the source line underlined.
     #[serde(skip)]
     pub rendered: String,
+    /// The source text that is underlined, such as `"files#1c"`.
+    #[serde(skip)]
+    pub underlined: String,
+    /// Whether the warning is about a setting that a real system obeys and the simulation ignores.
+    #[serde(skip)]
+    pub is_about_unsimulated_setting: bool,
 }
-
-impl Note {
-    /// Returns `true` if the warning says that the simulation ignores a setting which a real
-    /// system obeys.
-    pub fn is_about_unsimulated_setting(&self) -> bool {
-        self.message.contains(" is not simulated: ")
-    }
-}
-
-/// The text that precedes each caveat in [`ExpectationResult::detail`].
-const CAVEAT: &str = "; caveat: ";
 
 /// The outcome of an expectation or of a whole run.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -111,10 +106,13 @@ pub struct ExpectationResult {
     /// Whether the expectation passed, failed or was inconclusive.
     pub verdict: Verdict,
     /// A description of the observed values, including the time of the first violation for a
-    /// failure.
+    /// failure. [`ExpectationResult::describe`] adds the caveats.
     pub detail: String,
-    /// The time and circumstances of the violation, for a failure.
-    #[serde(skip)]
+    /// The guesses on which the verdict depends, and the things it depends on that are not modeled.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub caveats: Vec<String>,
+    /// The code, hosts, objects and period of the violation, for a failure.
+    #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     pub violation: Option<Violation>,
 }
 
@@ -203,6 +201,9 @@ pub struct FaultSpan {
     /// The hosts actually affected, as text such as `node-2`. Empty for faults that do
     /// not target hosts.
     pub hit: String,
+    /// Whether `name` already tells which hosts were affected, as `power_cut wins-a` does.
+    #[serde(skip)]
+    pub is_named_after_hosts: bool,
     /// The hosts that `hit` describes.
     #[serde(skip)]
     pub hosts: Vec<winstorm_sim::HostId>,
@@ -266,12 +267,10 @@ impl FaultSpan {
     ///
     /// Metric names use [`FaultSpan::slug`] instead, which does not depend on the affected hosts.
     pub fn title(&self) -> String {
-        let is_part = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
-        let is_mentioned = self.name.split(|c| !is_part(c)).any(|word| word == self.hit);
-        match self.hit.is_empty() || is_mentioned {
-            true => self.name.clone(),
-            false => format!("{} ({})", self.name, self.hit),
+        if self.hit.is_empty() || self.is_named_after_hosts {
+            return self.name.clone();
         }
+        format!("{} ({})", self.name, self.hit)
     }
 
     /// Returns the text for the start of the fault in a timeline or trace. A fault without a label
@@ -323,24 +322,29 @@ impl ExpectationResult {
             name,
             kind: ExpectationKind::Always,
             verdict: Verdict::Fail,
-            detail: format!("violated at {}: {violation}", violation.at),
+            detail: format!("violated at {:#}: {violation}", violation.at),
+            caveats: Vec::new(),
             violation: Some(violation),
         }
     }
 
-    /// Adds to the detail that the verdict depends on a guess, or on something that is not modeled.
+    /// Records that the verdict depends on a guess, or on something that is not modeled.
     pub fn add_caveat(&mut self, caveat: &str) {
-        self.detail.extend([CAVEAT, caveat]);
+        self.caveats.push(caveat.to_string());
     }
 
-    /// Returns the caveats in the detail.
-    pub fn caveats(&self) -> impl Iterator<Item = &str> {
-        self.detail.split(CAVEAT).skip(1)
-    }
-
-    /// Returns `true` if the detail has a caveat, in which case reports show it even for a pass.
+    /// Returns `true` if the verdict has a caveat, in which case reports describe even a pass.
     pub fn has_caveat(&self) -> bool {
-        self.detail.contains(CAVEAT)
+        !self.caveats.is_empty()
+    }
+
+    /// Returns the detail, followed by the caveats.
+    pub fn describe(&self) -> String {
+        let mut text = self.detail.clone();
+        for caveat in &self.caveats {
+            text += &format!("; caveat: {caveat}");
+        }
+        text
     }
 
     /// Returns the title shown in reports. See [`ExpectationKind::title`].

@@ -100,7 +100,9 @@ impl RunResult {
     /// Converts the names in all texts to the characters of `page`.
     pub fn decode_names(&mut self, page: CodePage) {
         let verdicts = self.expectations.iter_mut().flat_map(|it| {
-            let violation = it.violation.as_mut().map(|it| &mut it.description);
+            let violation = it.violation.iter_mut().flat_map(|violation| {
+                violation.objects.iter_mut().chain([&mut violation.description])
+            });
             [&mut it.name, &mut it.detail].into_iter().chain(violation)
         });
         let lanes = self.lanes.iter_mut().chain(&mut self.activity.other_lanes).flat_map(|lane| {

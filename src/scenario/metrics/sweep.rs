@@ -8,11 +8,13 @@ use super::catalogue::Catalogue;
 use super::cause::FailureCause;
 use super::coverage::Coverage;
 use super::definition::MetricDefinition;
+use super::failures::RowFailure;
 use super::impact::Impact;
 use super::outcomes::{ExpectationKind, FaultSpan, Verdict};
 use super::result::RunResult;
 use super::sampled::SampledSeries;
 use super::values::{Dispersion, Metric};
+use super::violation::Violation;
 use std::mem::take;
 use std::ops::RangeInclusive;
 use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key};
@@ -114,9 +116,8 @@ pub struct Row {
     pub events: u64,
     /// The verdicts, each with the index of its expectation.
     pub verdicts: Vec<(u32, Verdict)>,
-    /// The failures, as `(expectation index, message)`. The index is `None` for a panic in
-    /// winstorm.
-    pub failures: Vec<(Option<u32>, String)>,
+    /// The failures.
+    pub failures: Vec<RowFailure>,
     /// The causes of the failures, as far as they are known.
     pub causes: Vec<FailureCause>,
     /// The inconclusive expectations, as `(index, reason)`.
@@ -141,7 +142,7 @@ impl Row {
     /// Returns `true` if winstorm panicked during the run, in which case the row has no other
     /// results.
     pub fn panicked(&self) -> bool {
-        self.failures.iter().any(|(expectation, _)| expectation.is_none())
+        self.failures.iter().any(|failure| failure.expectation.is_none())
     }
 }
 
@@ -261,7 +262,7 @@ impl Sweep {
             coverage: Coverage::default(),
         };
         match finished {
-            FinishedRun::Aborted(message) => row.failures.push((None, message)),
+            FinishedRun::Aborted(message) => row.failures.push(RowFailure::aborted(message)),
             FinishedRun::Result(mut result, lines) => {
                 (row.impact, row.coverage) = (result.impact.take(), take(&mut result.coverage));
                 (row.digest, row.events, row.lines) = (result.digest, result.events, lines);
@@ -318,8 +319,8 @@ impl Sweep {
             let rule = e.violation.as_ref().and_then(|violation| violation.invariant);
             let group = rule.and_then(|rule| groups.iter().find(|(_, all)| all.contains(rule)));
             let (id, detail) = match (id_of(name), group) {
-                (Some(id), _) => (id, e.detail.clone()),
-                (None, Some(&(id, _))) => (id, format!("{name}: {}", e.detail)),
+                (Some(id), _) => (id, e.describe()),
+                (None, Some(&(id, _))) => (id, format!("{name}: {}", e.describe())),
                 // An oracle may report a violation that belongs to no group of invariants.
                 (None, None) => continue,
             };
@@ -330,12 +331,16 @@ impl Sweep {
             row.verdicts[place].1 = e.verdict.max(row.verdicts[place].1);
             let causes = result.causes.iter().filter(|it| it.expectation as usize == index);
             row.causes.extend(causes.map(|it| FailureCause { expectation: id, ..it.clone() }));
-            row.caveats.extend(e.caveats().map(|it| (id, it.to_string())));
+            row.caveats.extend(e.caveats.iter().map(|caveat| (id, caveat.clone())));
             match e.verdict {
                 _ if is_sweep && e.kind == ExpectationKind::ReachInSomeRun => {
                     row.for_some_run.push(id)
                 }
-                Verdict::Fail => row.failures.push((Some(id), detail)),
+                Verdict::Fail => {
+                    let signature =
+                        e.violation.as_ref().map(Violation::signature).unwrap_or_default();
+                    row.failures.push(RowFailure { expectation: Some(id), detail, signature });
+                }
                 Verdict::Inconclusive => row.inconclusive.push((id, detail)),
                 Verdict::Pass => {}
             }
@@ -596,7 +601,7 @@ pub(super) mod tests {
 
     fn outcome(name: &str, verdict: Verdict, detail: String) -> ExpectationResult {
         let (name, kind) = (name.into(), ExpectationKind::Always);
-        ExpectationResult { name, kind, verdict, detail, violation: None }
+        ExpectationResult { name, kind, verdict, detail, caveats: Vec::new(), violation: None }
     }
 
     #[test]

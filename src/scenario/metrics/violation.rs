@@ -3,8 +3,9 @@
 //! Code that groups, shrinks or explains failures reads these fields. The description is only for
 //! people.
 
-use super::lookups::FailedLookup;
+use super::lookups::{FailedLookup, LookupResult};
 use crate::invariant::Invariant;
+use serde::ser::{Serialize, SerializeStruct, Serializer};
 use winstorm_base::SimTime;
 use winstorm_sim::HostId;
 
@@ -14,6 +15,9 @@ pub struct Violation {
     /// The short name of the invariant, such as `one-holder`; `None` for an expectation of the
     /// scenario.
     pub invariant: Option<&'static str>,
+    /// The keyword of the condition that failed, such as `group_online`; `None` unless an
+    /// expectation of the scenario failed.
+    pub condition: Option<&'static str>,
     /// The part of the scenario within which the invariant holds, such as the name of a cluster;
     /// `None` for the whole scenario.
     pub scope: Option<String>,
@@ -25,6 +29,8 @@ pub struct Violation {
     pub at: SimTime,
     /// The hosts involved: first the one that is at fault, and then those that it affected.
     pub hosts: Vec<HostId>,
+    /// The names of `hosts`, for readers of a result that have no plan. Empty until the run ends.
+    pub host_names: Vec<String>,
     /// The names, addresses, keys, groups or resources involved, spelled as in traces.
     pub objects: Vec<String>,
     /// The lookup that violated the expectation, if one did.
@@ -38,7 +44,8 @@ pub struct Violation {
 }
 
 /// A reason why harm is not a bug of the simulated code.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, serde::Serialize)]
+#[serde(rename_all = "kebab-case", tag = "kind", content = "reason")]
 pub enum Excuse {
     /// The real product has this defect, as the Knowledge Base article with this number reports.
     Defect(&'static str),
@@ -54,10 +61,12 @@ impl Violation {
     pub fn at(at: SimTime, description: String) -> Violation {
         Violation {
             invariant: None,
+            condition: None,
             scope: None,
             since: at,
             at,
             hosts: Vec::new(),
+            host_names: Vec::new(),
             objects: Vec::new(),
             lookup: None,
             excuse: None,
@@ -89,15 +98,48 @@ impl Violation {
         self
     }
 
+    /// Sets the lookup that violated an expectation, with its client, its name and its start.
+    #[must_use]
+    pub fn with_lookup(self, lookup: FailedLookup) -> Violation {
+        let violation = self.with_hosts([lookup.client]).with_object(lookup.name);
+        Violation { since: lookup.started, lookup: Some(lookup), ..violation }
+    }
+
     /// Sets the start of the period that failed.
     #[must_use]
     pub fn since(self, since: SimTime) -> Violation {
         Violation { since, ..self }
     }
 
+    /// Returns what was violated: the name of the invariant, or else the keyword of the condition.
+    /// A single lookup that is explained on request has the code `lookup`.
+    pub fn code(&self) -> &'static str {
+        self.invariant.or(self.condition).unwrap_or("lookup")
+    }
+
+    /// Returns the outcome of the lookup that violated the expectation, if one did.
+    pub fn lookup_result(&self) -> Option<LookupResult> {
+        self.lookup.as_ref().map(|lookup| lookup.result)
+    }
+
     /// Returns `true` if this is a violation of `invariant`.
     pub fn is_of(&self, invariant: Invariant) -> bool {
         self.invariant == Some(invariant.name)
+    }
+}
+
+impl Serialize for Violation {
+    /// Writes `code`, `scope`, `hosts` (by name), `objects`, `since_ns`, `at_ns` and `excuse`.
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut object = serializer.serialize_struct("Violation", 7)?;
+        object.serialize_field("code", self.code())?;
+        object.serialize_field("scope", &self.scope)?;
+        object.serialize_field("hosts", &self.host_names)?;
+        object.serialize_field("objects", &self.objects)?;
+        object.serialize_field("since_ns", &self.since.0)?;
+        object.serialize_field("at_ns", &self.at.0)?;
+        object.serialize_field("excuse", &self.excuse)?;
+        object.end()
     }
 }
 

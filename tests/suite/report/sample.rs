@@ -45,6 +45,7 @@ pub(super) fn failover() -> RunResult {
             from: NINE,
             until: HALF_PAST,
             hit: "wins-a".into(),
+            is_named_after_hosts: true,
             packets: Some(PacketsHit { how: "dropped", count: 1234 }),
             ..FaultSpan::default()
         }],
@@ -57,6 +58,7 @@ pub(super) fn failover() -> RunResult {
 
 fn expectations() -> Vec<ExpectationResult> {
     let one = |name: &str, verdict, detail: &str| ExpectationResult {
+        caveats: Vec::new(),
         violation: None,
         name: name.into(),
         kind: ExpectationKind::Always,

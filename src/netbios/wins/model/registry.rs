@@ -132,7 +132,7 @@ fn warn_ignored_wins_values(builder: &mut PlanBuilder<'_>, text: &RegistryValues
         if value.is_some() && !usual {
             let message = format!("`{name}` is not simulated: it is stored but has no effect");
             let warning = builder.registry_diagnostic(origin, &parameters, name, message).hint(why);
-            builder.out.warn(warning);
+            builder.out.warn(warning.not_simulated());
         }
     }
 }

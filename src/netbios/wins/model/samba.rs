@@ -99,7 +99,7 @@ pub(super) fn warn_about_samba(builder: &mut PlanBuilder<'_>, host: HostId, wins
              that only DNS has, and lose them with WINS unless they query DNS themselves"
         );
         let hint = "add such names to `statics`, and set `wins.dns_proxy = false`";
-        builder.out.warn(Diagnostic::new(span, message.clone()).hint(hint));
+        builder.out.warn(Diagnostic::new(span, message.clone()).hint(hint).not_simulated());
         builder.plan.impact_caveats.push(message);
         builder.plan.parts.of_mut().push(UnsimulatedDnsProxy(host));
     }
