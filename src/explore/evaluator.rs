@@ -413,7 +413,9 @@ fn cause(
 
 /// Returns the current state of the subject of an expectation that does not hold.
 fn observed_state(expect: &ExpectPlan, changed_by: Option<HostId>, view: &View<'_>) -> Observation {
-    let mut offenders = expect.condition.offenders.as_ref().map(|find| find(view));
+    let find =
+        expect.condition.offenders.as_ref().filter(|_| expect.condition.final_state.is_none());
+    let mut offenders = find.map(|find| find(view));
     let description = match &expect.condition.evaluation {
         ConditionEvaluation::Level(level) => (level.found)(view),
         ConditionEvaluation::Each(each) => {
@@ -586,7 +588,8 @@ impl Expectation {
             let Observation { description, offenders, changed_by } = observation;
             let offenders = offenders.or_else(|| Some(condition.offenders.as_ref()?(view)));
             // The event of an unrelated host may merely be the first to reveal a change.
-            let changed_by = changed_by.filter(|host| condition.about.contains(host));
+            let is_alone = offenders.is_none() && condition.about.is_empty();
+            let changed_by = changed_by.filter(|host| is_alone || condition.about.contains(host));
             let violation = Violation::at(at, description.unwrap_or(detail.into())).since(since);
             match offenders {
                 Some(Offenders { hosts, objects }) => {

@@ -153,9 +153,10 @@ fn program_logged(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
                 .filter(|it| (from..=until).contains(&it.0) && it.1.contains(&text))
                 .count() as u64;
             let found = format!(
-                "{who} printed {} with {} from {from} to {until}",
+                "{who} printed {} with {}{}",
                 pluralize(count, "line"),
-                quoted(&text)
+                quoted(&text),
+                winstorm_scenario::amounts::during((from, until), view.planned_end())
             );
             (count >= least && most.is_none_or(|it| count <= it), found)
         }),

@@ -29,7 +29,8 @@ pub struct Condition {
     /// The names, keys, groups or services that the condition is about, spelled as in traces.
     pub objects: Vec<String>,
     /// Finds the hosts and objects that give the condition its current value. Without this
-    /// function, a violation names all of `about` and `objects`.
+    /// function, a violation names all of `about` and `objects`. If the condition has a
+    /// `final_state`, because its state is costly to examine, this too is called only at the end.
     pub offenders: Option<ViewFn<Offenders>>,
     /// Whether the condition's filter is also offered
     /// [routine events](winstorm_sim::ProtocolEvent::is_routine).

@@ -28,6 +28,7 @@ mod diagrams;
 mod dns_dhcp_causes;
 mod each_of;
 mod expectations;
+mod failure_data;
 mod failure_domains;
 mod fault_effects;
 mod file_safety;

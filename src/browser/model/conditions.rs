@@ -17,6 +17,7 @@ use crate::wire::browse::FrameKind;
 use crate::{BrowserRole, ListKind};
 use std::sync::Arc;
 use winstorm_base::EnumNames;
+use winstorm_scenario::Offenders;
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Entry, Span, Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
@@ -262,6 +263,13 @@ fn electorate_condition(
             found(mismatch, view)?
         ))
     })
+    .with_offenders(move |view| {
+        let Some(mismatch) = selected(filter, view).min_by_key(|state| fits(state)) else {
+            return Offenders::default();
+        };
+        let masters = mismatch.mastership.masters.iter().map(|id| HostId(id.0.0));
+        Offenders::hosts(masters).with_object(mismatch.electorate.group.text())
+    })
 }
 
 fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
@@ -368,6 +376,7 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     let description = format!("{what} {are}{not} in the browse {noun} of {whose}");
     let all = at.as_ref().map_or_else(|| builder.plan.browsers().collect(), |at| at.hosts.clone());
     let about = all.clone();
+    let objects = Vec::from_iter(entries.iter().map(|(_, name)| name.text()));
     let check = BrowserCheck::Listed { entries: entries.clone(), at: at.clone(), is_in: wanted };
     let keepers = move |view: &View<'_>| {
         let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.resolve(&all, view.world));
@@ -394,6 +403,7 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
         let lists = if wanted { "does not list" } else { "lists" };
         format!("{} {lists} {}", view.plan.name_of(host), name.text())
     });
+    let condition = condition.with_objects(objects);
     Some(condition.only_while(move |view| wanted || !same(view).is_empty()).with_fact(check))
 }
 
@@ -462,6 +472,7 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
     };
     Some(
         unless(description, hosts, concerns, mismatch, |found, _| found)
+            .with_objects(looked_for.0.iter().map(|name| name.text()))
             .with_fact(looked_for)
             .with_fact(check),
     )
@@ -479,7 +490,7 @@ fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
         evaluate: Box::new(move |view, within| {
             let sent = view.seen::<BrowserOracle>().map_or(0, |it| it.sent.within(&which, within));
             let frames = amounts::plural(sent, "frame");
-            (range.holds(sent as u64), format!("{frames} from {} to {}", within.0, within.1))
+            (range.holds(sent as u64), frames + &amounts::during(within, view.planned_end()))
         }),
         inconclusive_reason: Box::new(|_, _| None),
         is_final: Box::new(move |holds| range.is_final(holds)),

@@ -212,6 +212,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             };
             let check = ClusterCheck(cluster, Subject::Checkpoint(id));
             let condition = Condition::level(description, about, concerns, now, |_| None);
+            let condition = condition.with_objects(check.1.objects(builder.plan.cluster(cluster)));
             Some(condition.with_fact(check).with_fact(DependsOnHistory))
         },
     ),
@@ -458,6 +459,7 @@ fn on_state(
     let now = move |view: &View<'_>| Some(now(&view.world.clusters()[site], view.world));
     let found = move |view: &View<'_>| found(&view.world.clusters()[site], view);
     let mut condition = Condition::level(description, about, concerns, now, found);
+    condition.objects = subject.objects(builder.plan.cluster(cluster));
     if matches!(subject, Subject::Online(_, Some(_)) | Subject::Owner(..) | Subject::State(..)) {
         condition = condition.with_fact(DependsOnHistory);
     }

@@ -1,6 +1,6 @@
 //! The facts through which cluster conditions and steps address the cluster investigator.
 
-use super::plan::ClusterRef;
+use super::plan::{ClusterPlan, ClusterRef};
 use crate::{GroupId, NodeId, ResourceId, ResourceState};
 use winstorm_base::SimDuration;
 use winstorm_scenario::{Bounds, CountRange};
@@ -22,6 +22,26 @@ pub(super) enum Subject {
     Checkpoint(ResourceId),
     LostChanges(Option<ResourceId>, CountRange),
     Downtime(GroupId, Bounds<SimDuration>),
+}
+
+impl Subject {
+    /// Returns the groups, resources and registry keys of the subject, spelled as in traces.
+    pub(super) fn objects(&self, plan: &ClusterPlan) -> Vec<String> {
+        let group_name = |group: &GroupId| plan.config.groups[usize::from(group.0)].name.clone();
+        match self {
+            Subject::Online(groups, _) => groups.iter().map(group_name).collect(),
+            Subject::Owner(group, _)
+            | Subject::Resources(group, _)
+            | Subject::Downtime(group, _) => {
+                vec![group_name(group)]
+            }
+            Subject::State(id, _) => vec![plan.resource(*id).name.to_string()],
+            Subject::Checkpoint(id) | Subject::LostChanges(Some(id), _) => {
+                plan.resource(*id).checkpoints.iter().map(ToString::to_string).collect()
+            }
+            Subject::Members(..) | Subject::OneOwner | Subject::LostChanges(None, _) => Vec::new(),
+        }
+    }
 }
 
 /// Marks a step that moves a group.

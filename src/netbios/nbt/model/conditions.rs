@@ -166,6 +166,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                     let name = names.find(|name| held.is_contested(name, view.world))?;
                     Some(format!("{name} is owned by {}", hosts_by_name(view.plan, held.of(name))))
                 })
+                .with_objects(name)
                 .with_fact(NameCondition::OneHolder(name)),
             )
         },
@@ -380,7 +381,7 @@ fn lookup_condition(
             (asked && HostId(ended.lookup.client).index_in(&hosts).is_some()).then(|| holds(ended))
         }),
     );
-    Condition::new(description, Vec::new(), evaluation)
+    Condition::new(description, Vec::new(), evaluation).with_objects(name)
 }
 
 /// Builds a condition that is true when `holds` returns `true` for enough of `hosts`. `at_least` is

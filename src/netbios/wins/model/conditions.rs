@@ -16,6 +16,7 @@ use std::borrow::Cow;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
 use winstorm_base::figures::pluralize;
+use winstorm_scenario::Offenders;
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
@@ -60,6 +61,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let about = hosts_of(&servers, &builder.plan);
             let condition = Condition::level(description, about, affects_records, now, |_| None)
                 .with_fact(NameCondition::DatabasesAgree(servers.clone()));
+            let compared = servers.clone();
+            let condition = condition.with_offenders(move |view| disagreeing(&compared, view));
             Some(Condition {
                 final_state: Some(Box::new(move |view| {
                     let differs = difference(&servers, view);
@@ -297,9 +300,9 @@ fn record_condition(
     let holds = move |at, view: &View<'_>| fits(record_at(at, &sought, view).as_deref());
     let (all, same, fits) = (servers.clone(), servers.clone(), holds.clone());
     let now = move |view: &View<'_>| Some(all.iter().all(|server| holds(*server, view)));
-    let found = move |view: &View<'_>| {
-        Some(describe_record(first_mismatch(&same, |server| fits(server, view))?, &key, view))
-    };
+    let offender = move |view: &View<'_>| first_mismatch(&same, |server| fits(server, view));
+    let example = offender.clone();
+    let found = move |view: &View<'_>| Some(describe_record(example(view)?, &key, view));
     let about = hosts_of(&servers, &builder.plan);
     let causes = move |c: &RecordChanged| c.put == put && servers == [c.server] && c.name == name;
     Condition::level_of_name(
@@ -309,6 +312,7 @@ fn record_condition(
         Box::new(now),
         Box::new(found),
     )
+    .with_offenders(move |view| Offenders::hosts(hosts_of(offender(view).as_slice(), view.plan)))
     .with_fact(question)
     .echoes(move |step| step.facts.of::<RecordChanged>().any(&causes))
 }
@@ -331,10 +335,14 @@ fn count_condition(
     let now = move |view: &View<'_>| {
         all_run(&all, view).then(|| all.iter().all(|server| within.holds(count(*server, view))))
     };
+    let offender =
+        move |view: &View<'_>| first_mismatch(&servers, |server| within.holds(count(server, view)));
+    let example = offender.clone();
     Condition::level(description, about, affects_records, now, move |view| {
-        let server = first_mismatch(&servers, |server| within.holds(count(server, view)))?;
+        let server = example(view)?;
         Some(found(view.plan.server_name(server), count(server, view)))
     })
+    .with_offenders(move |view| Offenders::hosts(hosts_of(offender(view).as_slice(), view.plan)))
 }
 
 fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
@@ -402,6 +410,24 @@ fn difference(servers: &[HostId], view: &View<'_>) -> Option<String> {
     if let Some(stopped) = servers.iter().find(is_stopped) {
         return Some(format!("WINS is not running on {}", view.plan.server_name(*stopped)));
     }
+    let (pair, name) = first_difference(servers, view)?;
+    let [a, b] = pair.map(|server| describe_record(server, &name, view));
+    Some(format!("the servers disagree on {}{}: {a}, {b}", name.0, in_scope(&name.1)))
+}
+
+/// Returns two of `servers` that disagree and the name on which they do, or else all of them.
+fn disagreeing(servers: &[HostId], view: &View<'_>) -> Offenders {
+    match first_difference(servers, view).filter(|_| all_run(servers, view)) {
+        Some((pair, (name, _))) => Offenders::hosts(hosts_of(&pair, view.plan)).with_object(name),
+        None => Offenders::hosts(hosts_of(servers, view.plan)),
+    }
+}
+
+/// Returns the first two of `servers` that disagree, and the first name on which they do.
+fn first_difference(
+    servers: &[HostId],
+    view: &View<'_>,
+) -> Option<([HostId; 2], (NetbiosName, ScopeId))> {
     // A released record is compared in its active form, which is what partners still see.
     let fingerprints = |server: HostId| -> SortedMap<(NetbiosName, ScopeId), u64> {
         let names =
@@ -418,8 +444,7 @@ fn difference(servers: &[HostId], view: &View<'_>) -> Option<String> {
         let theirs = fingerprints(other);
         let differs = |name: &&(NetbiosName, ScopeId)| mine.get(name) != theirs.get(name);
         let name = mine.keys().chain(theirs.keys()).filter(differs).min()?;
-        let [a, b] = [first, other].map(|server| describe_record(server, name, view));
-        Some(format!("the servers disagree on {}{}: {a}, {b}", name.0, in_scope(&name.1)))
+        Some(([first, other], name.clone()))
     })
 }
 
