@@ -1,13 +1,10 @@
-//! The lanes, state tables and output files of programs.
+//! The lanes and state tables of programs.
 
 use crate::events::{ProgramEvent, log_of};
-use crate::linux::written_files;
-use crate::plan::{SERVICE, program_of, programs};
-use std::sync::Arc;
-use winstorm_base::SimTime;
-use winstorm_scenario::metrics::{ExpectationResult, LaneMarker, LaneTone, StateTables};
-use winstorm_scenario::{HostView, Oracle, OracleSink, Plan};
-use winstorm_sim::{HostEvent, HostEventKind, ProgramState, World};
+use crate::plan::{SERVICE, program_of};
+use winstorm_scenario::HostView;
+use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTables};
+use winstorm_sim::{HostEventKind, ProgramState};
 
 /// The number of a program's latest lines that its state table shows.
 const LINES_SHOWN: usize = 20;

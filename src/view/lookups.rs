@@ -184,13 +184,10 @@ pub(crate) fn as_failure(
         Harm::ClientDown => "did not finish because the client is down",
     };
     let title = format!("the lookup of {name} by {} {outcome}", plan.name_of(host));
-    let violation = Violation::at(*ended, title.clone()).since(lookup.started);
-    let violation = violation.with_hosts([host]).with_object(lookup.name);
-    let violation = Violation { lookup: Some(lookup.clone()), ..violation };
-    Ok(ExpectationResult {
-        detail: format!("it began at {} and took {}", lookup.started, ended.since(lookup.started)),
-        ..ExpectationResult::of_invariant(title, violation)
-    })
+    let mut violation = Violation::at(*ended, title.clone()).with_lookup(lookup.clone());
+    violation.host_names.push(plan.name_of(host).into());
+    let detail = format!("it began at {} and took {}", lookup.started, ended.since(lookup.started));
+    Ok(ExpectationResult { detail, ..ExpectationResult::of_invariant(title, violation) })
 }
 
 /// Returns sentences about what the lookups of a run cannot show.
