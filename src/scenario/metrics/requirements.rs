@@ -47,7 +47,7 @@ pub fn has_server(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
 
 pub(super) fn can_fail_over(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
     let has_cluster = || plan.host_refs().any(|host| plan.failover_set_of(host).is_some());
-    (name_servers(plan) < 2 && !has_cluster())
+    (plan.name_servers.len() < 2 && !has_cluster())
         .then_some("this metric needs a cluster or at least two WINS servers")
 }
 
