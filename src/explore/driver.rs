@@ -10,6 +10,7 @@ use super::swarm::Budgets;
 use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime, prefetch};
+use winstorm_scenario::adapters::update_adapters;
 use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::serving::{
     BootAborted, TrackedServer, update_isolation, update_reachability,
@@ -237,6 +238,7 @@ impl Driver {
         if matches!(event.payload & !kind::INDEX, kind::BEGIN | kind::END | kind::STEP) {
             let mut cut_off = update_reachability(&mut self.servers, &self.plan, world, now);
             cut_off.extend(update_isolation(&self.peers, &self.plan, world, now));
+            cut_off.extend(update_adapters(&self.plan, world, now));
             if event.payload & !kind::INDEX == kind::BEGIN {
                 self.occurrences[index].cut_off = cut_off;
             }

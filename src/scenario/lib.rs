@@ -27,6 +27,7 @@
 
 mod action_context;
 pub mod actions;
+pub mod adapters;
 mod assumption;
 mod cascading_errors;
 mod causes;

@@ -92,7 +92,9 @@ pub fn is_isolated(host: HostId, world: &World) -> bool {
 /// service reports such a change, because the host is unaware of it.
 #[inline]
 pub fn is_silent_change(event: &HostEventKind<'_>) -> bool {
-    matches!(event, HostEventKind::Paused(_)) || event.protocol_event::<Reachable>().is_some()
+    matches!(event, HostEventKind::Paused(_))
+        || event.protocol_event::<Reachable>().is_some()
+        || event.protocol_event::<crate::adapters::AdapterChanged>().is_some()
 }
 
 /// Returns the primary adapter of `host`, as an endpoint of the network.
