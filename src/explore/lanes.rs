@@ -29,9 +29,6 @@ const LOGGED_LOOKUPS_MAX: usize = 1_000_000;
 #[derive(Default)]
 pub(super) struct LaneRecorder {
     hosts: SortedMap<HostId, HostLane>,
-    resources: Vec<TimeLane>,
-    /// The index of each lane in `resources`, by name.
-    resource_indices: SortedMap<String, usize>,
     lookups: LookupTallies,
     lookup_log: Option<Vec<(SimTime, FailedLookup)>>,
     /// The hosts whose lanes show that the databases differ.
@@ -89,13 +86,11 @@ impl LaneRecorder {
         let Some(own) = self.hosts.get_mut(&me) else { return };
         let has_changed =
             matches!(host_event.kind, Up | Down(_) | Moved) || is_silent_change(&host_event.kind);
-        let (resources, databases, grain) = (&mut self.resources, &mut self.databases, self.grain);
+        let (databases, grain) = (&mut self.databases, self.grain);
         if matches!(host_event.kind, Down(_)) {
             databases.close(me);
         }
-        let resource_indices = &mut self.resource_indices;
-        let mut marker =
-            LaneUpdate { at, me, own, resources, resource_indices, databases, grain, has_changed };
+        let mut marker = LaneUpdate { at, me, own, databases, grain, has_changed };
         let view = HostView { plan, world, me, at };
         for plugin in plan.plugins.iter() {
             (plugin.reporting.lane)(&host_event.kind, &view, &mut marker);
@@ -171,15 +166,20 @@ impl LaneRecorder {
         }
     }
 
-    /// Returns the lanes (resources, `roles`, subnets with failed lookups, hosts) and the activity.
-    pub(crate) fn finish(self, plan: &Plan, roles: Vec<TimeLane>) -> (Vec<TimeLane>, Activity) {
+    /// Returns the lanes (`resources`, `roles`, subnets with failed lookups, hosts) and the activity.
+    pub(crate) fn finish(
+        self,
+        plan: &Plan,
+        resources: Vec<TimeLane>,
+        roles: Vec<TimeLane>,
+    ) -> (Vec<TimeLane>, Activity) {
         if self.hosts.is_empty() {
             return Default::default();
         }
         let (subnets, mut activity) = self.lookups.finish(plan);
         self.databases.finish(&mut activity);
         activity.lookup_log = self.lookup_log;
-        let mut lanes = self.resources;
+        let mut lanes = resources;
         for (all, what) in [(roles, "subnet roles"), (subnets, "subnets with failed lookups")] {
             if all.len() > SUBNETS_MAX {
                 let count = all.len();
@@ -237,8 +237,6 @@ struct LaneUpdate<'a> {
     own: &'a mut HostLane,
     databases: &'a mut Databases,
     grain: SimDuration,
-    resources: &'a mut Vec<TimeLane>,
-    resource_indices: &'a mut SortedMap<String, usize>,
     has_changed: bool,
 }
 
@@ -265,16 +263,5 @@ impl LaneMarker for LaneUpdate<'_> {
 
     fn set_record(&mut self, key: u64, value: u64) {
         self.databases.set(self.me, key, value);
-    }
-
-    fn set_resource_state(&mut self, name: &str, tone: LaneTone, description: &str) {
-        let Some(lane) = self.resource_indices.get(name).map(|&at| &mut self.resources[at]) else {
-            self.resource_indices.insert(name.into(), self.resources.len());
-            let spans = vec![(self.at, tone, description.into())];
-            return self.resources.push(TimeLane { spans, ..TimeLane::new(name.into(), None) });
-        };
-        let home = lane.spans.iter().find(|span| span.1 == LaneTone::Serving);
-        let is_away = tone == LaneTone::Serving && home.is_some_and(|home| home.2 != description);
-        lane.set(self.at, if is_away { LaneTone::FailedOver } else { tone }, description);
     }
 }

@@ -437,6 +437,7 @@ fn evaluate(
         histograms,
         mut interruptions,
         lanes,
+        resource_lanes,
         mut warnings,
         impact,
         failovers: _,
@@ -471,7 +472,7 @@ fn evaluate(
     charge_interruptions(&mut interruptions, &mut faults, &steps, end, |index, hosts| {
         occurrences[index].may_interrupt(hosts, end, plan, &driver.action_state, world)
     });
-    let (lanes, activity) = observers.lanes.finish(plan, lanes);
+    let (lanes, activity) = observers.lanes.finish(plan, resource_lanes, lanes);
     RunResult {
         catalogue: plan.plugins.catalogue().clone(),
         title: plan.title.clone(),

@@ -95,6 +95,7 @@ pub fn history_text(
     let mut out = title_line(result, style);
     let title = format!("history of {}", one_line(name));
     out += &format!("\n{}\n", style.paint(Paint::Strong, &title));
+    let changes = Vec::from_iter(changes.iter().filter(|change| !change.is_end_of_note()));
     let omitted = if full { 0 } else { changes.len().saturating_sub(CHANGES_MAX) };
     if omitted > 0 {
         out += &format!(
@@ -107,7 +108,7 @@ pub fn history_text(
         [&at.to_string(), host, entry.place, &entry.name, &state].map(one_line).to_vec()
     };
     let mut rows = vec![["time", "host", "place", "name", "state"].map(String::from).to_vec()];
-    rows.extend(changes[omitted..].iter().map(row));
+    rows.extend(changes[omitted..].iter().copied().map(row));
     aligned_table(&mut out, &rows, style);
     out
 }

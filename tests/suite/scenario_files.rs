@@ -49,7 +49,7 @@ fn quoted_articles(text: &str) -> SortedSet<&str> {
 #[test]
 fn violations_are_excused_only_by_articles_that_invariants_name() {
     let rules = ["invariants", "checkpoint_invariants"]
-        .map(|file| read_file(format!("src/cluster/model/oracle/{file}.rs")))
+        .map(|file| read_file(format!("src/cluster/model/history/{file}.rs")))
         .concat();
     let named = quoted_articles(&rules);
     assert!(named.len() >= 4, "the invariants name {named:?}");

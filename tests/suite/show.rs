@@ -205,3 +205,11 @@ fn the_history_of_a_name_says_when_wins_servers_disagree() {
     assert_contains(&at("3h"), &parts);
     assert!(!at("6h").contains("disagree"));
 }
+
+#[test]
+fn a_created_key_is_not_shown_as_removed() {
+    let file = "src/cluster/tests/integration/data/cases/offline-edit.toml";
+    let history = output_of(0, &["show", file, "--name", r"Software\Prices"]);
+    assert_contains(&history, &["the key is missing", "Vat"]);
+    assert!(!history.contains("removed"), "{history}");
+}

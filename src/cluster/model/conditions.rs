@@ -1,24 +1,26 @@
 //! The scenario conditions that can be asserted about clusters.
 
 use super::current::{
-    at_owner, crashed_resource, group_online, group_serves, is_service_exit, name_of,
-    owner_host_of, owner_impediment, resource, state_of,
+    at_owner, crashed_resource, group_serves, group_state, is_service_exit, name_of, owner_host_of,
+    owner_impediment, resource, serves_on, state_of,
 };
 use super::explain::{describe_group, describe_resource, node_names};
 use super::grammar::CLUSTER_SELECTOR;
+use super::history::observed;
+use super::interval_conditions::{downtime, lost_changes, no_violation, violation_condition};
 use super::keywords::ANY_CLUSTER;
 use super::lowering::node_of;
 use super::lowering::refs::{
     all_named, cluster_named, group_named, node_target, read_member, resource_named,
 };
-use super::oracle::{ClusterOracle, KeyLoss, ObservedCluster};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::questions::{ClusterCheck, Subject};
 use super::steps::checkpointed_key;
+use super::storage::own_path;
 use super::{ClusterHost, ClusterProtocolEvent, ClusterSite, ClusterWorld, ClusteredHost};
-use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
-use winstorm_base::figures::pluralize;
-use winstorm_base::{SimDuration, SimTime, SortedSet};
+use crate::quorum::replica_content;
+use crate::{ClusterObservation, GroupId, NodeId, QuorumKind, ResourceId, ResourceState};
+use winstorm_base::SortedSet;
 use winstorm_registry::{Caller, EVERYONE, KeyPath};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
@@ -26,14 +28,10 @@ use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
 use winstorm_scenario::serving::{Hung, is_unreachable};
 use winstorm_scenario::{
-    Condition, ConditionEvaluation, CountRange, DependsOnHistory, IntervalCondition, Keyword,
-    PlanBuilder, View, amounts, hosts_by_name, keyword, table_keyword, values,
+    Condition, CountRange, DependsOnHistory, Keyword, PlanBuilder, View, amounts, hosts_by_name,
+    keyword, table_keyword, values,
 };
 use winstorm_sim::{Host, HostEventKind, HostId, HostState, World};
-
-/// The maximum number of lost registry changes that are described individually in the result of a
-/// `lost_changes` condition. Further losses are only counted.
-const LOSSES_MAX: usize = 3;
 
 /// The cluster condition keywords, most commonly used first.
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
@@ -152,9 +150,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                     let name = &site.spec().config.groups[usize::from(group.0)].name;
                     Some(format!("{name} is owned by {}", hosts_by_name(view.plan, &owners)))
                 });
-            Some(condition.only_while(move |view| {
-                view.seen::<ClusterOracle>().is_some_and(|it| it.sites[cluster.index()].was_formed)
-            }))
+            Some(condition.only_while(move |view| observed(cluster, view).membership.was_formed))
         },
     ),
     keyword(
@@ -274,10 +270,6 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         },
     ),
 ];
-
-/// A cluster and the documented Windows defects, such as Q289863, that the scenario expects to
-/// violate its invariants.
-pub(crate) struct ExpectedQuirks(pub ClusterRef, pub Vec<String>);
 
 const ONLINE_DOC: &str = "The given groups are online: each has resources, and all of those \
      resources are online on a node that is neither paused nor unreachable.";
@@ -464,44 +456,6 @@ fn on_state(
     condition.with_fact(ClusterCheck(cluster, subject))
 }
 
-/// Builds a condition on a cluster that is evaluated from observations over a time interval.
-///
-/// `judge` returns whether the condition holds, and a description of what was observed. `is_final`
-/// returns `true` for a result that later observations cannot change. `doubt` returns the reason
-/// why the result is inconclusive, if it is.
-fn on_interval(
-    builder: &PlanBuilder<'_>,
-    cluster: ClusterRef,
-    description: String,
-    is_final: impl Fn(bool) -> bool + Send + Sync + 'static,
-    judge: impl Fn(&ObservedCluster, (SimTime, SimTime)) -> (bool, String) + Send + Sync + 'static,
-    doubt: impl Fn(&ObservedCluster, &View<'_>, (SimTime, SimTime)) -> Option<&'static str>
-    + Send
-    + Sync
-    + 'static,
-) -> Condition {
-    let about = builder.plan.cluster(cluster).hosts.clone();
-    Condition::new(
-        description,
-        about,
-        ConditionEvaluation::Interval(IntervalCondition {
-            evaluate: Box::new(move |view, within| match view.seen::<ClusterOracle>() {
-                Some(oracle) => judge(&oracle.sites[cluster.index()], within),
-                None => (false, "the cluster was not monitored in this run".to_string()),
-            }),
-            inconclusive_reason: Box::new(move |view, within| {
-                doubt(&view.seen::<ClusterOracle>()?.sites[cluster.index()], view, within)
-            }),
-            is_final: Box::new(is_final),
-        }),
-    )
-}
-
-/// Appends the time interval to the description of a finding.
-fn during(what: &str, (from, until): (SimTime, SimTime)) -> String {
-    format!("{what} from {from} to {until}")
-}
-
 /// Parses the number of the Knowledge Base article that documents a fault.
 fn parse_article(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<String> {
     let text = node.text()?;
@@ -536,8 +490,9 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
         on.map_or(String::new(), |on| format!(" on {}", node_names(builder, cluster, &[on])));
     let is = if names.len() == 1 { "is" } else { "are" };
     let description = format!("{} {is} online{where_to}", names.join(", "));
-    let there = move |group: GroupId, site: &ClusterSite, world: &World| {
-        group_serves(group, site, world) && on.is_none_or(|node| site.owner(group) == Some(node))
+    let there = move |group: GroupId, site: &ClusterSite, world: &World| match on {
+        Some(node) => serves_on(group, node, site, world),
+        None => group_serves(group, site, world),
     };
     let subject = Subject::Online(groups.clone(), on);
     let all = SortedSet::from_iter(groups.iter().copied());
@@ -550,8 +505,12 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
         let offender = groups.iter().find(|group| !there(**group, site, view.world));
         let group = *offender.or(groups.first())?;
         let name = site.spec().config.groups.get(usize::from(group.0))?.name.as_str();
-        let owner = node_name(site, site.owner(group), view);
-        if let Some(state) = owner_impediment(group, site, view.world) {
+        let state = group_state(group, site, view.world);
+        let owner = node_name(site, state.owner(), view);
+        if state.server().is_some() {
+            return Some(format!("{name} is online on {owner}"));
+        }
+        if let Some(state) = state.impediment() {
             return Some(format!("{name} is owned by {owner}, which is {state}"));
         }
         if let Some(id) = crashed_resource(group, site, view.world) {
@@ -562,13 +521,10 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
         }
         let service = at_owner(group, site, view.world).and_then(ClusterHost::service);
         let is_empty = service.is_some_and(|s| s.resources_of(group).next().is_none());
-        Some(match (group_online(group, site, view.world), is_empty) {
-            (true, _) => format!("{name} is online on {owner}"),
-            (false, true) => format!("{name} has no resources, so it counts as offline"),
-            (false, false) if site.owner(group).is_none() => {
-                format!("{name} is not online and has no owner")
-            }
-            (false, false) => format!("{name} is not online; its owner is {owner}"),
+        Some(match state.owner() {
+            _ if is_empty => format!("{name} has no resources, so it counts as offline"),
+            None => format!("{name} is not online and has no owner"),
+            Some(_) => format!("{name} is not online; its owner is {owner}"),
         })
     }))
 }
@@ -621,18 +577,20 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
         false => node_names(builder, cluster, &nodes),
     };
     let description = format!("cluster {} has {who} up", plan.name);
-    let subject = Subject::Members(nodes.clone(), range);
+    let (subject, wanted) = (Subject::Members(nodes.clone(), range), nodes.clone());
     let now = move |site: &ClusterSite, world: &World| {
         let there: Vec<NodeId> = nodes_that_are_up(site, world).collect();
         nodes.iter().all(|node| there.contains(node)) && range.holds(there.len() as u64)
     };
-    let condition = on_state(builder, cluster, subject, description, now, |site, view| {
-        let there = nodes_that_are_up(site, view.world).filter_map(|node| site.host(node));
-        let there: Vec<HostId> = there.collect();
-        Some(match there.len() {
+    let condition = on_state(builder, cluster, subject, description, now, move |site, view| {
+        let up = Vec::from_iter(nodes_that_are_up(site, view.world));
+        let down = Vec::from_iter(wanted.iter().copied().filter(|node| !up.contains(node)));
+        let (nodes, state) = if down.is_empty() { (up, "up") } else { (down, "down") };
+        let hosts = Vec::from_iter(nodes.into_iter().filter_map(|node| site.host(node)));
+        Some(match hosts.len() {
             0 => "no node is up".to_string(),
-            1 => format!("{} is up", hosts_by_name(view.plan, &there)),
-            _ => format!("{} are up", hosts_by_name(view.plan, &there)),
+            1 => format!("{} is {state}", hosts_by_name(view.plan, &hosts)),
+            _ => format!("{} are {state}", hosts_by_name(view.plan, &hosts)),
         })
     });
     Some(Condition { about: Vec::new(), ..condition })
@@ -650,7 +608,6 @@ fn checkpoint_equals(
 ) -> Option<bool> {
     let host = world.host(owner_host_of(id, site, world)?);
     let (service, system) = (host.cluster()?.service()?, host.system()?);
-    let disk = site.spec().quorum_signature()?;
     let database = service.database();
     let wanted = key.and_then(|key| KeyPath::parse(key).ok());
     let all = database.checkpoints(id);
@@ -658,121 +615,25 @@ fn checkpoint_equals(
     let caller = Caller { process: "", account: EVERYONE };
     all.peek()?;
     Some(all.all(|(number, key)| {
-        let file = site.bus(world).file_bytes(disk, &database.checkpoint_file(id, *number));
-        system.registry().save(key, caller).is_ok_and(|bytes| bytes == file)
+        let file = database.checkpoint_file(id, *number);
+        system.registry().save(key, caller).is_ok_and(|bytes| is_stored(site, &file, &bytes, world))
     }))
 }
 
-fn lost_changes(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Condition> {
-    let found = table.optional("resource", |node| resource_named(builder, node))?;
-    let range = builder.count_range(table, ["at_least", "at_most"], true);
-    let (cluster, id) = match found {
-        Some((cluster, id)) => (cluster, Some(id)),
-        None => (cluster_named(builder, table.get("cluster"), span)?, None),
-    };
-    let name = || builder.plan.cluster(cluster).name.clone();
-    let of = id.map_or_else(name, |id| describe_resource(builder, cluster, id));
-    let many = amounts::limits(range, "change");
-    let description = format!("the checkpointed keys of {of} lose {many}");
-    let is_final = move |holds| range.is_final(holds);
-    let doubt = move |seen: &ObservedCluster, view: &View<'_>, within: (SimTime, SimTime)| {
-        let site = &view.world.clusters()[cluster.index()];
-        // The group of a deleted resource is unknown.
-        let has_run = |id| {
-            resource(id, site, view.world).is_none_or(|it| seen.was_online(it.group, within.1))
+/// Returns `true` if the quorum resource holds `file` with the content `bytes`.
+fn is_stored(site: &ClusterSite, file: &str, bytes: &[u8], world: &World) -> bool {
+    let spec = site.spec();
+    if let Some(disk) = spec.quorum_signature() {
+        return site.bus(world).file_bytes(disk, file) == bytes;
+    }
+    let mut copies = 0;
+    for system in spec.hosts.iter().filter_map(|&host| world.host(host).system()) {
+        let stored = system.disk().peek(&own_path(file));
+        let content = match spec.config.quorum {
+            QuorumKind::MajorityNodeSet => replica_content(&stored),
+            QuorumKind::Disk(_) | QuorumKind::Local => Some(stored),
         };
-        match (seen.checkpointed(id).next(), id) {
-            (None, Some(_)) => {
-                Some("the resource has no `checkpoints`, so its changes were not tracked")
-            }
-            (None, None) => Some("no resource has `checkpoints`, so no changes were tracked"),
-            _ if seen.lost(id, within).next().is_some() || seen.checkpointed(id).any(has_run) => {
-                None
-            }
-            _ => Some("the group was never online"),
-        }
-    };
-    let evaluate = move |seen: &ObservedCluster, within| {
-        let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
-        let mut losses = seen.lost(id, within);
-        let named: Vec<String> = losses.by_ref().take(LOSSES_MAX).map(KeyLoss::text).collect();
-        let rest: u64 = losses.map(|loss| loss.count).sum();
-        let rest = if rest > 0 { format!("; and {rest} more") } else { String::new() };
-        let why = named.join("; ") + &rest;
-        let why = if why.is_empty() { why } else { format!(": {why}") };
-        let text = during(&format!("{} lost", pluralize(lost, "change")), within);
-        (range.holds(lost), text + &why)
-    };
-    let condition = on_interval(builder, cluster, description, is_final, evaluate, doubt);
-    Some(condition.with_fact(ClusterCheck(cluster, Subject::LostChanges(id, range))))
-}
-
-fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let node = table.get("group")?;
-    let found = group_named(builder, node);
-    let range = builder.bounds(table, "a downtime", node.span);
-    let (cluster, group) = found?;
-    let (who, long) = (describe_group(builder, cluster, group), range.describe(amounts::time));
-    let is_final = move |holds| range.is_final(holds);
-    let description = format!("the longest downtime of {who} is {long}");
-    let judge = move |observed: &ObservedCluster, within| {
-        let outage = observed.longest_outage(group, within);
-        let longest = outage.map_or(SimDuration::ZERO, |(longest, _)| longest);
-        let mut text = during("longest downtime", within) + &format!(": {longest} (limit: {long})");
-        if let Some((_, outage)) = outage {
-            text += &format!("; it began at {} ({})", outage.from, outage.why);
-            text.extend(outage.gave_up.iter().map(|gave_up| format!("; {gave_up}")));
-        }
-        (range.holds(longest), text)
-    };
-    let doubt = move |seen: &ObservedCluster, view: &View<'_>, within: (SimTime, SimTime)| {
-        let longest = seen.longest_outage(group, within).map_or(SimDuration::ZERO, |it| it.0);
-        let is_too_long = range.at_most.is_some_and(|most| longest > most);
-        if is_too_long || is_final(range.holds(longest)) && !longest.is_zero() {
-            return None;
-        }
-        if !seen.was_online(group, within.1) {
-            return Some("the group was never online");
-        }
-        let is_open = within.1 >= SimTime::ZERO + view.plan.duration && seen.is_down(group);
-        is_open.then_some("the group was still offline when the run ended")
-    };
-    let condition = on_interval(builder, cluster, description, is_final, judge, doubt);
-    Some(condition.with_fact(ClusterCheck(cluster, Subject::Downtime(group, range))))
-}
-
-/// Builds the condition that no invariant is violated, except by the documented faults in `except`.
-fn no_violation(builder: &PlanBuilder<'_>, cluster: ClusterRef, except: Vec<String>) -> Condition {
-    let name = &builder.plan.cluster(cluster).name;
-    let but = if except.is_empty() { "" } else { " except by " };
-    let description =
-        format!("no invariant of cluster {name} is violated{but}{}", except.join(", "));
-    violation_condition(builder, cluster, description, except, false)
-}
-
-/// Builds a condition that tests the causes of a cluster's invariant violations. `by` lists known
-/// Windows bugs by the numbers of the articles that document them.
-///
-/// If `wanted` is `true`, the condition holds if a listed bug causes a violation. If `wanted` is
-/// `false`, the condition holds if all violations, if there are any, are caused by listed bugs.
-fn violation_condition(
-    builder: &PlanBuilder<'_>,
-    of: ClusterRef,
-    description: String,
-    by: Vec<String>,
-    wanted: bool,
-) -> Condition {
-    let (fact, is_final) = (ExpectedQuirks(of, by.clone()), move |holds| holds == wanted);
-    let none = if wanted { "no such violation" } else { "no violation" };
-    let doubt = |seen: &ObservedCluster, _: &View<'_>, within| {
-        let is_vacuous = !seen.was_formed && seen.violations(within).next().is_none();
-        is_vacuous.then_some("the cluster was never formed")
-    };
-    let evaluate = move |seen: &ObservedCluster, within| {
-        let is_listed = |quirk: Option<&str>| by.iter().any(|own| Some(&**own) == quirk);
-        let found = seen.violations(within).find(|violation| is_listed(violation.quirk) == wanted);
-        found
-            .map_or_else(|| (!wanted, during(none, within)), |violation| (wanted, violation.text()))
-    };
-    on_interval(builder, of, description, is_final, evaluate, doubt).with_fact(fact)
+        copies += usize::from(content.is_some_and(|content| content == bytes));
+    }
+    copies > spec.hosts.len() / 2
 }

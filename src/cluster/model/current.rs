@@ -8,7 +8,8 @@ use crate::{
     ClusterNode, GroupId, NodeId, ResourceConfig, ResourceId, ResourceKind, ResourceState,
 };
 use std::net::Ipv4Addr;
-use winstorm_scenario::serving::is_serving;
+use winstorm_scenario::adapters::is_severed_on;
+use winstorm_scenario::serving::is_unreachable;
 use winstorm_sim::{HostEventKind, HostId, HostState, ServiceControlEvent, World};
 
 /// Returns a host's cluster service, or `None` if it is not running.
@@ -98,20 +99,121 @@ pub(crate) fn is_owned(cluster: usize, group: Option<GroupId>, world: &World) ->
 /// Returns `true` if a group has resources and all of them are online on its owner
 /// (`GetClusterGroupState`).
 pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
-    let is_on = site.owner_host(group).is_some_and(|id| world.host(id).state() != HostState::Off);
-    let Some(node) = at_owner(group, site, world).filter(|_| is_on) else { return false };
+    site.owner_host(group).is_some_and(|owner| is_online_on(group, owner, world))
+}
+
+fn is_online_on(group: GroupId, host: HostId, world: &World) -> bool {
+    let host = world.host(host);
+    let Some(node) = host.cluster().filter(|_| host.state() != HostState::Off) else {
+        return false;
+    };
     let Some(service) = node.service() else { return false };
     // The last resource tends to be the last to go online and the first to go offline.
     let mut resources = service.resources_of(group).rev().peekable();
     resources.peek().is_some() && resources.all(|id| node.state(id) == ResourceState::Online)
 }
 
-/// Returns `true` if users can use a group: it is online on an owner that is neither paused nor
-/// unreachable, and none of its services has crashed. Metrics, conditions and lanes use this test.
+/// The state of a group as its clients experience it, with the node that has the group.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum GroupState {
+    Unowned,
+    /// Not all resources are online.
+    NotOnline(NodeId),
+    Paused(NodeId),
+    /// Faults separate the clients from the node, or from an address of the group.
+    Unreachable(NodeId),
+    /// The group is online, but another node has taken one of its addresses.
+    AddressTaken(NodeId),
+    /// The group is online, but one of its services has exited.
+    Crashed(NodeId),
+    /// Clients can use the group.
+    Serving(NodeId),
+}
+
+impl GroupState {
+    /// Returns the node that has the group.
+    pub(crate) fn owner(self) -> Option<NodeId> {
+        match self {
+            GroupState::Unowned => None,
+            GroupState::NotOnline(node)
+            | GroupState::Paused(node)
+            | GroupState::Unreachable(node)
+            | GroupState::AddressTaken(node)
+            | GroupState::Crashed(node)
+            | GroupState::Serving(node) => Some(node),
+        }
+    }
+
+    /// Returns the node on which clients can use the group.
+    pub(crate) fn server(self) -> Option<NodeId> {
+        match self {
+            GroupState::Serving(node) => Some(node),
+            _ => None,
+        }
+    }
+
+    /// Returns an adjective for an owner that is up but cannot serve.
+    pub(crate) fn impediment(self) -> Option<&'static str> {
+        match self {
+            GroupState::Paused(_) => Some("paused"),
+            GroupState::Unreachable(_) | GroupState::AddressTaken(_) => Some("unreachable"),
+            _ => None,
+        }
+    }
+}
+
+/// Returns the state of a group. This is the one definition of whether a group can be used, which
+/// metrics, conditions, lanes and explanations share.
+pub(crate) fn group_state(group: GroupId, site: &ClusterSite, world: &World) -> GroupState {
+    let Some(owner) = site.owner(group) else { return GroupState::Unowned };
+    let state = state_on(group, owner, site, world);
+    if state.server().is_some() {
+        return state;
+    }
+    // While two nodes believe that they own the group, clients do not care which one is right.
+    let others = site.claimants(group).except(owner).iter();
+    let mut states = others.map(|node| state_on(group, node, site, world));
+    states.find(|state| state.server().is_some()).unwrap_or(state)
+}
+
+/// Returns `true` if clients can use a group: it is online on a node that is not paused, they can
+/// reach the node and the group's addresses, and none of its services has crashed.
 pub fn group_serves(group: GroupId, site: &ClusterSite, world: &World) -> bool {
-    site.owner_host(group).is_some_and(|owner| is_serving(owner, world))
-        && group_online(group, site, world)
-        && crashed_resource(group, site, world).is_none()
+    group_state(group, site, world).server().is_some()
+}
+
+/// Returns `true` if clients can use a group on `node`.
+pub(crate) fn serves_on(group: GroupId, node: NodeId, site: &ClusterSite, world: &World) -> bool {
+    site.claimants(group).contains(node) && state_on(group, node, site, world).server().is_some()
+}
+
+/// Returns the state of a group on `node`, which claims to own it.
+fn state_on(group: GroupId, node: NodeId, site: &ClusterSite, world: &World) -> GroupState {
+    let id = site.host(node).expect("a claimant is a node");
+    let host = world.host(id);
+    if host.state() == HostState::Paused {
+        return GroupState::Paused(node);
+    }
+    if host.is_running() && is_unreachable(id, world) {
+        return GroupState::Unreachable(node);
+    }
+    if !host.is_running() || !is_online_on(group, id, world) {
+        return GroupState::NotOnline(node);
+    }
+    let own = host.cluster().expect("the group is online on this node");
+    if own.crashed_in(group).is_some() {
+        return GroupState::Crashed(node);
+    }
+    for (address, interface) in own.addresses_of(group) {
+        if world.net.interface_at(address) != Some(interface) {
+            return GroupState::AddressTaken(node);
+        }
+        let (subnet, ..) = world.net.interface(interface);
+        if !world.net.is_interface_up(interface) || is_severed_on(id, subnet, world) {
+            return GroupState::Unreachable(node);
+        }
+    }
+    GroupState::Serving(node)
 }
 
 /// Returns a resource of `group` whose service has crashed without the cluster having noticed yet.
@@ -135,12 +237,7 @@ pub(crate) fn owner_impediment(
     site: &ClusterSite,
     world: &World,
 ) -> Option<&'static str> {
-    let owner = site.owner_host(group)?;
-    match world.host(owner).state() {
-        HostState::Paused => Some("paused"),
-        HostState::On if !is_serving(owner, world) => Some("unreachable"),
-        _ => None,
-    }
+    group_state(group, site, world).impediment()
 }
 
 /// Returns `true` if the cluster database marks every resource of the group as meant to be online.

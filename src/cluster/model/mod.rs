@@ -10,12 +10,14 @@ mod events;
 mod explain;
 mod faults;
 mod grammar;
+mod history;
+mod interval_conditions;
+mod invariant;
 mod investigator;
 mod key_watches;
 pub mod keywords;
 mod lowering;
 pub mod metrics;
-pub mod oracle;
 mod packets;
 pub mod plan;
 mod publish;
@@ -38,10 +40,8 @@ pub use service::ClusterHost;
 pub use site::{ClusterSite, ClusterSpec};
 
 use crate::model::lowering::servers::check_ineffective_cluster_settings;
-use plan::ClusterPlanExt;
-use winstorm_scenario::metrics::catalogue::InvariantGroup;
 use winstorm_scenario::metrics::{Caption, Heading, Rank};
-use winstorm_scenario::{BuiltinInvariants, Instrumentation, Keywords, Plugin, Port, Reporting};
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
 /// The plugin that registers clusters with the simulator.
 pub static CLUSTER: Plugin = Plugin {
@@ -68,18 +68,10 @@ pub static CLUSTER: Plugin = Plugin {
     setup: Some(&scenario::ClusterSetup),
     checks: &[|builder| check_ineffective_cluster_settings(builder)],
     instrumentation: Instrumentation {
-        oracle: oracle::oracle,
-        collector: metrics::collector,
+        history: history::history,
+        oracle: history::oracle,
         metrics: &[(Heading::FAILOVER, metrics::METRICS)],
-        builtin_invariants: Some(BuiltinInvariants {
-            group: InvariantGroup {
-                title: "cluster invariants hold",
-                names: metrics::RULES,
-                invariants: &[],
-                violations: &metrics::VIOLATIONS,
-            },
-            apply_to: |plan| !plan.clusters().is_empty(),
-        }),
+        invariant_sets: &[invariant::SET],
         state_machines: &[
             &crate::membership::coverage::MEMBERSHIP,
             &crate::global_update::coverage::GLOBAL_UPDATE,
@@ -94,8 +86,6 @@ pub static CLUSTER: Plugin = Plugin {
             axis: "group: owner",
         }],
         events: events::events,
-        formatter: oracle::formatter,
-        investigator: investigator::investigator,
         packet: packets::packet,
         packet_fields: packets::fields,
         message_kinds: packets::KINDS,
@@ -117,9 +107,9 @@ pub static CLUSTER: Plugin = Plugin {
                 has_file: |path| path.contains("MSCS"),
             },
         ],
-        state: oracle::state,
-        name_reader: oracle::name_reader,
-        lane: oracle::lane,
+        state: history::state,
+        name_reader: history::name_reader,
+        lane: history::lane,
         topology: topology::topology,
         assumptions: plan::assumptions,
         ..Reporting::EMPTY

@@ -2,9 +2,8 @@
 //! installation in a world.
 
 use super::lowering::servers::clustered_server;
-use super::metrics::RULES;
 use super::plan::{ClusterPlan, ClusterPlanExt};
-use super::{ClusterSpec, ClusterWorld, explain, grammar};
+use super::{ClusterSpec, ClusterWorld, explain, grammar, invariant};
 use crate::ClusterProfile;
 use crate::model::lowering::refs::{cluster_named, dynamic_node_target};
 use crate::model::lowering::servers::clustered_servers;
@@ -98,7 +97,7 @@ impl Setup for ClusterSetup {
                 let meant = all.filter(|cluster| within.is_none_or(|name| name == cluster.name));
                 meant.flat_map(|c| &c.config.groups).map(|group| slug(&group.name)).collect()
             }
-            "INVARIANT" => RULES.iter().map(|rule| rule.to_string()).collect(),
+            "INVARIANT" => invariant::ALL.iter().map(|invariant| invariant.name.into()).collect(),
             _ => return None,
         })
     }

@@ -45,7 +45,7 @@ pub struct ClusterSite {
     /// A counter that increases whenever the service account's password changes. Each cluster
     /// service uses the value from the time it started as its security token.
     pub(super) account: u32,
-    /// The node that most recently took ownership of each group, indexed by group.
+    /// The owner of each group, indexed by group. See [`ClusterSite::owner`].
     pub(super) owners: Vec<Option<NodeId>>,
     /// The nodes whose service claims to own each group, indexed by group.
     pub(super) claimants: Vec<NodeSet>,
@@ -110,10 +110,16 @@ impl ClusterSite {
         world.bus(self.bus)
     }
 
-    /// Returns the node that last took `group`, unless it has since released the group.
+    /// Returns the node that owns `group`. If several nodes claim to, the owner is the one that took
+    /// the group last, for as long as it keeps its claim.
     #[inline]
     pub fn owner(&self, group: GroupId) -> Option<NodeId> {
         self.owners.get(usize::from(group.0)).copied().flatten()
+    }
+
+    /// Returns the nodes whose service claims to own `group`.
+    pub(super) fn claimants(&self, group: GroupId) -> NodeSet {
+        self.claimants.get(usize::from(group.0)).copied().unwrap_or_default()
     }
 
     /// Returns the host of `node`.
@@ -137,7 +143,10 @@ impl ClusterSite {
             self.owners[index] = Some(node);
         } else {
             claimants.remove(node);
-            self.owners[index].take_if(|owner| *owner == node);
+            if self.owners[index] == Some(node) {
+                // A node that had the group before this one took it may still run it.
+                self.owners[index] = claimants.lowest();
+            }
         }
         match claimants.len() > 1 {
             true => self.contested.insert(group),

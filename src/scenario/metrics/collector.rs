@@ -107,6 +107,9 @@ pub struct Readings {
     pub failovers: Vec<Failover>,
     /// The lanes of roles that move between hosts and that only the collector can follow.
     pub lanes: Vec<super::TimeLane>,
+    /// The lanes of resources that the scenario declares, such as cluster groups. Unlike
+    /// [`Readings::lanes`], all of them are shown.
+    pub resource_lanes: Vec<super::TimeLane>,
     /// Warnings about the run that no metric conveys by itself.
     pub warnings: Vec<String>,
     /// The analysis of how a change in the scenario affected lookups, or `None` if the scenario

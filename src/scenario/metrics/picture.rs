@@ -62,12 +62,6 @@ pub trait LaneMarker {
     /// The state lasts until the host goes down.
     fn set_host_state(&mut self, aspect: &'static str, state: Option<(LaneTone, String)>);
 
-    /// Sets the state of the resource `name`, which has its own lane in the timeline.
-    ///
-    /// If `tone` is `Serving` and `description` differs from the resource's first description, the
-    /// resource is shown as failed over.
-    fn set_resource_state(&mut self, name: &str, tone: LaneTone, description: &str);
-
     /// Counts one client request that the host has answered. `service` names the protocol, such as
     /// `DNS`.
     fn count_answer(&mut self, service: &'static str);

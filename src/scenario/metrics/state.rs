@@ -108,6 +108,17 @@ pub struct NameChange {
     pub entry: NameEntry,
 }
 
+impl NameChange {
+    /// The name of an entry that is only a note on why a place has no other entries.
+    pub const NOTE: &str = "(note)";
+
+    /// Returns `true` if a note has ended because entries have appeared. These have changes of
+    /// their own, so a list of changes leaves this one out.
+    pub fn is_end_of_note(&self) -> bool {
+        self.kind == NameChangeKind::Removed && self.entry.name == NameChange::NOTE
+    }
+}
+
 /// The way in which an entry for a name changed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum NameChangeKind {

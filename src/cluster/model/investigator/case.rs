@@ -1,8 +1,8 @@
 //! The context of one question about one cluster, with the names and settings that answers quote.
 
-use super::history::History;
 use crate::model::current::{name_of, resource, service, state_of};
 use crate::model::explain::{describe_profile, group_phrase};
+use crate::model::history::{NodeEvents, ObservedCluster, Outage};
 use crate::model::lowering::refs::group_key;
 use crate::model::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use crate::model::resources::program_of;
@@ -22,7 +22,9 @@ pub(super) struct Case<'a, 'i> {
     pub plan: &'a ClusterPlan,
     pub site: &'a ClusterSite,
     pub world: &'a World,
-    pub history: &'i History,
+    pub observed: &'i ObservedCluster,
+    /// The events of the nodes.
+    pub history: &'i NodeEvents,
     pub now: SimTime,
     pub inquiry: &'i mut Inquiry<'a>,
 }
@@ -30,12 +32,39 @@ pub(super) struct Case<'a, 'i> {
 impl<'a, 'i> Case<'a, 'i> {
     pub(super) fn new(
         cluster: ClusterRef,
-        history: &'i History,
+        observed: &'i ObservedCluster,
         inquiry: &'i mut Inquiry<'a>,
     ) -> Self {
         let View { plan, world, .. } = inquiry.view;
         let (plan, site) = (plan.cluster(cluster), &world.clusters()[cluster.index()]);
-        Case { cluster, plan, site, world, history, now: inquiry.at, inquiry }
+        Case {
+            cluster,
+            plan,
+            site,
+            world,
+            observed,
+            history: &observed.events,
+            now: inquiry.at,
+            inquiry,
+        }
+    }
+
+    /// Returns the periods in which a group did not serve, beginning with its first start.
+    pub(super) fn outages(&self, group: GroupId) -> Vec<Outage> {
+        let Some(history) = self.observed.groups.get(usize::from(group.0)) else {
+            return Vec::new();
+        };
+        let later = history.outages.iter().filter(|outage| outage.served_before.is_some());
+        [history.first_start()].into_iter().chain(later.copied()).collect()
+    }
+
+    /// Returns the period by which `outage` is explained. If faults prevented the first start of a
+    /// group, that is the whole start.
+    pub(super) fn explicable(&self, outage: Outage) -> Outage {
+        match outage.served_before {
+            Some(_) => outage,
+            None => self.observed.group(outage.group).first_start(),
+        }
     }
 
     /// Reports a cause for which settings may be to blame.

@@ -4,11 +4,10 @@
 //! resource is online, the node saves it, and the next owner restores it.
 
 use super::case::Case;
-use super::history::{NodeEvent, NodeEventKind};
 use crate::ClusterObservation::CheckpointSaved;
 use crate::model::ClusterProtocolEvent::Observed;
 use crate::model::current::{group_online, member, owner_of, resource, service};
-use crate::model::oracle::ClusterOracle;
+use crate::model::history::{NodeEvent, NodeEventKind};
 use crate::model::registry::CALLER;
 use crate::model::{CLUSTER_KEY, KeyEvent};
 use crate::{ClusterObservation, Database, NodeId, ResourceId, ResourceState};
@@ -262,11 +261,9 @@ impl Case<'_, '_> {
 
     /// Explains the most recent loss of a change, in the keys of the resource `of` if one is given.
     pub(super) fn lost_change(&mut self, of: Option<ResourceId>) -> Option<()> {
-        let observed = &self.inquiry.view.seen::<ClusterOracle>()?.sites[self.cluster.index()];
-        let losses = Vec::from_iter(observed.lost(of, (SimTime::ZERO, self.now)));
-        let unsaved = losses.iter().rev().find_map(|loss| {
-            let node = self.plan.config.node_ids().find(|&node| self.name(node) == loss.node)?;
-            let (at, what) = (loss.changed.1, &loss.subject());
+        let observed = self.observed;
+        let unsaved = observed.keys.lost(of, (SimTime::ZERO, self.now)).rev().find_map(|loss| {
+            let (node, at, what) = (loss.node, loss.changed.1, &loss.subject());
             self.unsaved(&Change { node, at, what, resource: loss.resource, key: &loss.key })
         });
         unsaved.or_else(|| {
@@ -314,7 +311,7 @@ impl Case<'_, '_> {
     }
 
     /// Returns the resource, number and key of each checkpoint that the cluster has now.
-    fn checkpoints(&self) -> Vec<(ResourceId, u32, KeyPath)> {
+    pub(super) fn checkpoints(&self) -> Vec<(ResourceId, u32, KeyPath)> {
         match member(self.site, self.world).and_then(|host| service(host, self.world)) {
             Some(service) => service.database().all_checkpoints(),
             None => Database::initial_checkpoints(&self.plan.config),

@@ -1,10 +1,10 @@
 //! Explains why a resource failed, and why its node stopped restarting it.
 
+use super::REQUEST_TIME;
 use super::case::Case;
-use super::history::{NodeEvent, NodeEventKind, REQUEST_TIME};
 use crate::model::ClusterProtocolEvent::ResourceError;
 use crate::model::current::resource;
-use crate::model::oracle::describe_give_up;
+use crate::model::history::{NodeEvent, NodeEventKind, describe_give_up};
 use crate::model::questions::FailsResource;
 use crate::{GiveUpReason, ResourceId, ResourceKind, ResourceState};
 use winstorm_base::SimTime;

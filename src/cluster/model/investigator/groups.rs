@@ -1,16 +1,16 @@
 //! Explains an outage of a group: what began it, and which phase of the recovery took the time.
 
 use super::case::Case;
-use super::history::{NodeEvent, NodeEventKind, Outage};
 use crate::model::ClusterProtocolEvent::Up;
-use crate::model::current::{resource, service};
+use crate::model::current::{GroupState, resource, service};
+use crate::model::history::{NodeEvent, NodeEventKind, Outage, OutageCause, describe_outage_cause};
 use crate::{
-    ClusterObservation, Failback, GiveUpReason, GroupId, Inaction, NodeId, ResourceId,
+    ClusterObservation, Failback, GiveUpReason, GroupId, Inaction, NodeId, QuorumKind, ResourceId,
     ResourceKind, ResourceState,
 };
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::amounts;
-use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 
 /// A part of an outage. The phases of different resources may overlap.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,15 +22,50 @@ enum Phase {
     Resource(ResourceId, ResourceState),
     /// The owner does not start the group. The field is the index of that decision in the history.
     Declined(usize),
+    /// The group counts as online, but is of no use to clients. These phases come last, so that
+    /// they win a tie with the attempts at recovery that they contain.
+    Crashed(ResourceId),
+    AddressTaken,
+    Unreachable,
+    Paused,
 }
+
+/// The events that report a disk that a node could not mount.
+const MOUNT_FAILED: [u16; 3] = [1034, 1035, 1066];
 
 /// The time that an outage spent in one phase.
 #[derive(Copy, Clone)]
 struct Spent {
     time: SimDuration,
+    /// The number of times that the outage entered the phase.
+    count: u64,
+    /// The time at which the phase last began.
+    since: SimTime,
     /// The node on which the phase last took place.
     node: NodeId,
     is_ongoing: bool,
+}
+
+impl Spent {
+    /// Returns `true` if a delay of `each` per occurrence accounts for at least half of the time.
+    /// A setting that does not is not the cause.
+    fn is_explained_by(self, each: SimDuration) -> bool {
+        each * self.count * 2 >= self.time
+    }
+}
+
+/// The time that an outage spent in each of its phases.
+#[derive(Default)]
+struct Phases(SortedMap<Phase, Spent>);
+
+impl Phases {
+    /// Adds an occurrence of `phase` on `node`, which has lasted from `since` to `until`.
+    fn add(&mut self, phase: Phase, node: NodeId, since: SimTime, until: SimTime) -> &mut Spent {
+        let none = Spent { time: SimDuration::ZERO, count: 0, since, node, is_ongoing: false };
+        let spent = self.0.entry(phase).or_insert(none);
+        *spent = Spent { time: spent.time + until.since(since), count: spent.count + 1, ..none };
+        spent
+    }
 }
 
 impl Case<'_, '_> {
@@ -41,9 +76,9 @@ impl Case<'_, '_> {
         group: GroupId,
         focus: Option<ResourceId>,
     ) -> Option<()> {
-        let outage = self.history.outages(group).next_back()?;
+        let outage = self.outages(group).pop()?;
         let given = self.history.events().rfind(|it| it.is(ClusterObservation::GroupGiven(group)));
-        if outage.from() == self.now || given.is_some_and(|it| it.at == self.now) {
+        if outage.from == self.now || given.is_some_and(|it| it.at == self.now) {
             return self.trigger(outage);
         }
         if let Some(owner) = self.site.owner(group) {
@@ -62,11 +97,17 @@ impl Case<'_, '_> {
 
     /// Explains why an outage began.
     pub(super) fn trigger(&mut self, outage: Outage) -> Option<()> {
-        let (group, Some(start)) = (outage.group, outage.start) else {
-            return self.missing_members(&[]);
-        };
-        let (name, what, at) = (self.name(start.node), self.group_name(group), start.at);
-        let instant = self.history.on(start.node).filter(|it| it.at == at);
+        let Outage { group, node, from: at, .. } = outage;
+        match outage.cause {
+            OutageCause::RunBegan => return self.missing_members(&[]),
+            OutageCause::CutOff | OutageCause::AlreadyCutOff => return self.cut_off(node, at, ""),
+            OutageCause::ServiceExited(_) | OutageCause::AddressTaken => {
+                return self.event(node, "cluster.group-unusable", self.beginning(outage));
+            }
+            _ => {}
+        }
+        let (name, what) = (self.name(node), self.group_name(group));
+        let instant = self.history.on(node).filter(|it| it.at == at);
         let own = instant.clone().filter(|it| it.group == Some(group));
         if let Some(departure) = instant.clone().find(|it| it.is_departure()) {
             self.departure(departure)
@@ -76,12 +117,12 @@ impl Case<'_, '_> {
             self.inaction(decision)
         } else if let Some(step) = self.move_that_began(outage) {
             let summary = format!("A step moved {what} away from {name} at {}.", step.at);
-            self.event(start.node, "cluster.moved", summary)
-        } else if !self.is_on(start.node) {
-            self.unavailable(start.node)
+            self.event(node, "cluster.moved", summary)
+        } else if !self.is_on(node) {
+            self.unavailable(node)
         } else {
             let config = self.group(group);
-            let mut preferred = config.preferred_owners.iter().take_while(|&&it| it != start.node);
+            let mut preferred = config.preferred_owners.iter().take_while(|&&it| it != node);
             let to = self.name(*preferred.find(|&&node| self.is_on(node))?);
             let policy = match config.failback {
                 Failback::Prevent => return None,
@@ -93,7 +134,7 @@ impl Case<'_, '_> {
                  {policy})."
             );
             let suspect = self.group_key(group, "failback", policy, "never");
-            self.report(start.node, Setting, "cluster.failed-back", summary, [suspect])
+            self.report(node, Setting, "cluster.failed-back", summary, [suspect])
         }
     }
 
@@ -102,9 +143,9 @@ impl Case<'_, '_> {
         let (group, history) = (outage.group, self.history);
         let needed = focus.map(|id| self.plan.dependency_closure(id));
         let matters = |id| needed.as_ref().is_none_or(|all| all.contains(&id));
-        let during = history.events().filter(|&it| outage.contains(it));
+        let during = history.events().filter(|&it| outage.contains(it.at));
         let own = during.clone().filter(|it| it.group == Some(group));
-        if outage.end.is_none() && !self.plan.config.node_ids().any(|node| self.is_member(node)) {
+        if outage.until.is_none() && !self.plan.config.node_ids().any(|node| self.is_member(node)) {
             return self.missing_members(&[]);
         }
 
@@ -128,8 +169,11 @@ impl Case<'_, '_> {
             }
         }
 
-        let phases = self.phases(outage, &matters);
+        if self.unmounted_quorum(outage).is_some() {
+            return Some(());
+        }
 
+        let Phases(phases) = self.phases(outage, &matters);
         let longest = phases.iter().max_by_key(|(phase, it)| {
             (matches!(phase, Phase::Declined(_)) && it.is_ongoing, it.time)
         });
@@ -137,17 +181,17 @@ impl Case<'_, '_> {
         let node = spent.node;
         // The arbitration phase lasts until a node takes the group. If most of the phase came
         // after the arbitration was won, the arbitration timers are not the cause.
-        if let (Phase::Arbitration, Some(start)) = (longest, outage.start) {
+        if longest == Phase::Arbitration && outage.served_before.is_some() {
             let won = ClusterObservation::ArbitrationEnded { won: true };
-            let win = history.on(node).rfind(|it| outage.contains(*it) && it.is(won));
-            if win.is_some_and(|it| it.at.since(start.at) * 2 < spent.time) {
+            let win = history.on(node).rfind(|it| outage.contains(it.at) && it.is(won));
+            if win.is_some_and(|it| it.at.since(outage.from) * 2 < spent.time) {
                 return None;
             }
         }
-        // The timing of the recovery is irrelevant if the owner does not start the group at all.
-        let is_declined = matches!(longest, Phase::Declined(_));
+        // The timing of the recovery is irrelevant if the group stays where it is of no use.
+        let is_stuck = matches!(longest, Phase::Declined(_) | Phase::Unreachable | Phase::Paused);
         for (&phase, &spent) in &phases {
-            if phase != longest && !spent.time.is_zero() && !is_declined {
+            if phase != longest && !spent.time.is_zero() && !is_stuck {
                 let code = match phase {
                     Phase::NoCluster => "cluster.formed",
                     Phase::Detection => "cluster.failure-detected",
@@ -157,16 +201,44 @@ impl Case<'_, '_> {
                     Phase::Resource(_, ResourceState::OnlinePending) => "cluster.resource-started",
                     Phase::Resource(_, ResourceState::OfflinePending) => "cluster.resource-stopped",
                     Phase::Resource(..) => "cluster.resource-restarted",
+                    Phase::Crashed(_) => "cluster.crash-noticed",
+                    Phase::AddressTaken | Phase::Unreachable | Phase::Paused => {
+                        "cluster.owner-unusable"
+                    }
                 };
                 self.passed(spent.node, code, self.describe_phase(phase, spent));
             }
         }
-        let effect = self.describe_phase(longest, spent);
-        let profile = &self.plan.config.profile;
-        match longest {
+        let found = self.slow_phase(outage, longest, spent);
+        if found.is_none() {
+            self.passed(node, "cluster.unexplained-delay", self.describe_phase(longest, spent));
+        }
+        found
+    }
+
+    /// Explains the time that an outage spent in its longest phase.
+    fn slow_phase(&mut self, outage: Outage, phase: Phase, spent: Spent) -> Option<()> {
+        let (history, profile, node) = (self.history, &self.plan.config.profile, spent.node);
+        let during = history.events().filter(|it| outage.contains(it.at));
+        let delay = self.describe_phase(phase, spent);
+        let effect = match outage.served_before {
+            Some(_) => format!("{} {delay}", self.beginning(outage)),
+            None => delay.clone(),
+        };
+        let timeout = profile.heartbeat * u64::from(profile.node_lost_after + 1);
+        match phase {
+            Phase::Detection if !spent.is_explained_by(timeout) => None,
+            Phase::Regroup if !spent.is_explained_by(profile.regroup_stage_timeout * 4) => None,
+            Phase::Crashed(id) => self.slow_poll(id, node, &effect),
+            Phase::AddressTaken => self.event(node, "cluster.address-taken", effect + "."),
+            Phase::Unreachable => self.cut_off(node, spent.since, &format!(" {delay}.")),
+            Phase::Paused => {
+                let mut earlier = history.on(node).filter(|it| it.at <= spent.since);
+                self.departure(earlier.rfind(|it| it.kind == NodeEventKind::Paused)?)
+            }
             Phase::NoCluster => {
                 let mut earlier =
-                    history.on(node).filter(|it| outage.end.is_none_or(|end| it.at <= end.at));
+                    history.on(node).filter(|it| outage.until.is_none_or(|end| it.at <= end));
                 let booted = earlier.rfind(|it| it.kind == NodeEventKind::Booted)?;
                 let mut departures =
                     during.clone().filter(|it| it.is_departure() && !it.has_member);
@@ -191,25 +263,91 @@ impl Case<'_, '_> {
                 self.report(node, Timer, "cluster.slow-regroup", summary, [tick, stage])
             }
             Phase::Declined(index) => self.inaction(history.events().nth(index)?),
-            Phase::Resource(id, state) => self.slow_resource(id, state, node, effect),
+            Phase::Resource(id, state) => self.slow_resource(id, state, spent, effect),
         }
     }
 
+    /// Returns a sentence that says what began an outage.
+    fn beginning(&self, outage: Outage) -> String {
+        let resource = |id| self.resource_name(id);
+        let cause = describe_outage_cause(&outage, self.name(outage.node), &resource);
+        // A resource does not go offline by itself, so the step of that instant is the real change.
+        let mut steps = self.inquiry.view.plan.steps.iter().filter(|step| step.at == outage.from);
+        match (outage.cause, steps.next(), steps.next()) {
+            (OutageCause::ResourceOffline(_), Some(step), None) => {
+                format!("At {}, {}, and {cause}.", outage.from, step.action.description)
+            }
+            _ => format!("At {}, {cause}.", outage.from),
+        }
+    }
+
+    /// Explains why clients could not reach `node` at the time `at`. `consequence` is appended to
+    /// the summary.
+    fn cut_off(&mut self, node: NodeId, at: SimTime, consequence: &str) -> Option<()> {
+        let (host, name) = (self.plan.host(node), self.name(node));
+        let fault = self.inquiry.faults().rfind(|fault| {
+            let is_active = fault.from <= at && fault.until.is_none_or(|until| at < until);
+            is_active && fault.cut_off.contains(&host)
+        });
+        let change = match fault {
+            Some(fault) => format!("Because of {}", self.inquiry.describe_fault(fault)),
+            None => format!("From {at}"),
+        };
+        let summary = format!("{change}, clients cannot reach {name}.{consequence}");
+        let faults = &self.inquiry.view.plan.faults;
+        self.inquiry.stopped(host, Event, "cluster.owner-unreachable", summary).fault =
+            fault.map(|occurrence| faults[occurrence.fault.index()].label.clone());
+        Some(())
+    }
+
+    /// Reports that the winner of the quorum disk could not mount it, if the group has had no owner
+    /// since and that node is still the quorum's owner.
+    fn unmounted_quorum(&mut self, outage: Outage) -> Option<()> {
+        if outage.until.is_some() || self.site.owner(outage.group).is_some() {
+            return None;
+        }
+        let during = self.history.events().filter(|it| outage.contains(it.at));
+        let win =
+            during.clone().rfind(|it| it.is(ClusterObservation::ArbitrationEnded { won: true }))?;
+        let later = during.filter(|it| it.index > win.index && it.node == win.node);
+        let has_moved_on = |event: NodeEvent| {
+            event.is_departure()
+                || matches!(event.kind.observed(), Some(ClusterObservation::GroupTaken(_)))
+        };
+        let (failure, id) = later.clone().find_map(|event| match event.kind {
+            NodeEventKind::Logged(id) if MOUNT_FAILED.contains(&id) => Some((event, id)),
+            _ => None,
+        })?;
+        // The event does not name its disk, but a node releases the disk that it cannot mount.
+        let release =
+            ClusterObservation::DiskHeld { disk: self.plan.config.quorum_disk()?, held: false };
+        if later.clone().any(has_moved_on) || !later.clone().any(|event| event.is(release)) {
+            return None;
+        }
+        let because = failure
+            .defect
+            .map_or(String::new(), |defect| format!(", because the disk {}", defect.description()));
+        let summary = format!(
+            "{} {} won the quorum disk, but could not mount it at {} (event {id}){because}. The \
+             node remains a member, and has taken no group since.",
+            self.beginning(outage),
+            self.name(win.node),
+            failure.at
+        );
+        self.event(win.node, "cluster.quorum-not-mounted", summary)
+    }
+
     /// Divides an outage into phases.
-    fn phases(
-        &self,
-        outage: Outage,
-        matters: &dyn Fn(ResourceId) -> bool,
-    ) -> SortedMap<Phase, Spent> {
+    fn phases(&self, outage: Outage, matters: &dyn Fn(ResourceId) -> bool) -> Phases {
         use ClusterObservation::{ArbitrationBegan, Formed, GroupGiven, GroupTaken, RegroupBegan};
-        let mut phases = SortedMap::<Phase, Spent>::new();
-        let mut open = Vec::from_iter(outage.start.is_none().then_some((
+        let mut phases = self.unusable_phases(outage);
+        let mut open = Vec::from_iter(outage.served_before.is_none().then_some((
             Phase::NoCluster,
             SimTime::ZERO,
             NodeId(1),
         )));
-        let mut owner = outage.start.map(|start| start.node);
-        for event in self.history.events().filter(|&it| outage.contains(it)) {
+        let mut owner = outage.served_before;
+        for event in self.history.events().filter(|&it| outage.contains(it.at)) {
             let is_own = event.group == Some(outage.group);
             let is_in = |phase| open.iter().any(|it| it.0 == phase);
             let mut only = None;
@@ -256,24 +394,16 @@ impl Case<'_, '_> {
                 _ => true,
             };
             for (phase, since, node) in open.extract_if(.., ends) {
-                let total = phases.get(&phase).map_or(SimDuration::ZERO, |it| it.time);
                 let node = if phase == Phase::NoCluster { event.node } else { node };
-                phases.insert(
-                    phase,
-                    Spent { time: total + event.at.since(since), node, is_ongoing: false },
-                );
+                phases.add(phase, node, since, event.at);
             }
             open.extend(next.map(|phase| (phase, event.at, event.node)));
         }
-        if outage.end.is_some() {
+        if outage.until.is_some() {
             return phases;
         }
         for (phase, since, node) in open {
-            let total = phases.get(&phase).map_or(SimDuration::ZERO, |it| it.time);
-            phases.insert(
-                phase,
-                Spent { time: total + self.now.since(since), node, is_ongoing: true },
-            );
+            phases.add(phase, node, since, self.now).is_ongoing = true;
         }
         // An expectation can fail before the slowest phase has run its course, or even begun.
         let mut members = self.plan.config.node_ids().filter(|&node| self.is_member(node));
@@ -294,15 +424,50 @@ impl Case<'_, '_> {
             };
             if let Some(expected) = expected.filter(|_| self.state(id) != ResourceState::Online) {
                 let phase = Phase::Resource(id, ResourceState::OnlinePending);
-                if phases.get(&phase).is_none_or(|it| it.time < expected) {
-                    phases.insert(phase, Spent { time: expected, node, is_ongoing: false });
+                if phases.0.get(&phase).is_none_or(|it| it.time < expected) {
+                    let spent = Spent {
+                        time: expected,
+                        count: 1,
+                        since: self.now,
+                        node,
+                        is_ongoing: false,
+                    };
+                    phases.0.insert(phase, spent);
                 }
             }
         }
         phases
     }
 
-    fn describe_phase(&self, phase: Phase, Spent { time, node, is_ongoing }: Spent) -> String {
+    /// Returns the phases of an outage in which the group had an owner that clients could not use.
+    fn unusable_phases(&self, outage: Outage) -> Phases {
+        let (mut phases, changes) = (Phases::default(), &self.observed.group(outage.group).changes);
+        for (index, change) in changes.iter().enumerate() {
+            let next = changes.get(index + 1);
+            let until = next.map_or(self.now, |next| next.at);
+            if !outage.contains(change.at) || !outage.contains(until) {
+                continue;
+            }
+            let (phase, node) = match (change.state, outage.cause) {
+                (GroupState::Unreachable(node), _) => (Phase::Unreachable, node),
+                (GroupState::AddressTaken(node), _) => (Phase::AddressTaken, node),
+                (GroupState::Crashed(node), OutageCause::ServiceExited(id)) => {
+                    (Phase::Crashed(id), node)
+                }
+                // If another node took over, the time went into the phases of that failover.
+                (GroupState::Paused(node), _)
+                    if next.is_none_or(|next| next.state.owner() == Some(node)) =>
+                {
+                    (Phase::Paused, node)
+                }
+                _ => continue,
+            };
+            phases.add(phase, node, change.at, until).is_ongoing = next.is_none();
+        }
+        phases
+    }
+
+    fn describe_phase(&self, phase: Phase, Spent { time, node, is_ongoing, .. }: Spent) -> String {
         let name = self.name(node);
         let time = if is_ongoing { format!("at least {time}") } else { time.to_string() };
         match phase {
@@ -311,6 +476,10 @@ impl Case<'_, '_> {
             Phase::Regroup => format!("The regroup takes {time}"),
             Phase::Arbitration => format!("The quorum arbitration takes {time}"),
             Phase::Declined(_) => format!("{name} keeps the group offline for {time}"),
+            Phase::Crashed(_) => format!("{name} does not notice the exit for {time}"),
+            Phase::AddressTaken => format!("{name} runs the group without its address for {time}"),
+            Phase::Unreachable => format!("The group stays on {name}, out of reach, for {time}"),
+            Phase::Paused => format!("The group stays on {name}, which is paused, for {time}"),
             Phase::Resource(id, state) => {
                 let purpose = match state {
                     ResourceState::OnlinePending => "to come online",
@@ -327,13 +496,20 @@ impl Case<'_, '_> {
         &mut self,
         id: ResourceId,
         state: ResourceState,
-        node: NodeId,
+        spent: Spent,
         effect: String,
     ) -> Option<()> {
-        let kind = &resource(id, self.site, self.world)?.kind;
+        let (kind, node) = (&resource(id, self.site, self.world)?.kind, spent.node);
+        if state == ResourceState::OnlinePending && self.slow_restore(id, spent, &effect).is_some()
+        {
+            return Some(());
+        }
         let (code, reason, suspects) = match (state, self.program(id, node), kind) {
             (ResourceState::Failed, ..) => {
                 let delay = self.plan.config.profile.restart_delay;
+                if !spent.is_explained_by(delay) {
+                    return None;
+                }
                 let suspect = self.timer("restart_delay", delay, "500ms");
                 ("cluster.restart-delay", format!(": `restart_delay` is {delay}"), vec![suspect])
             }
@@ -344,6 +520,9 @@ impl Case<'_, '_> {
                     }
                     _ => ("cluster.slow-stop", "stops_in", program.stops_in),
                 };
+                if !spent.is_explained_by(takes.1) {
+                    return None;
+                }
                 let reason = format!(
                     ": `{key}` of the service {} is {}",
                     program.name,
@@ -379,5 +558,44 @@ impl Case<'_, '_> {
             _ => ("cluster.slow-resource", String::new(), Vec::new()),
         };
         self.report(node, Timer, code, format!("{effect}{reason}."), suspects)
+    }
+
+    /// Reports that a starting resource spent most of the time waiting for its registry
+    /// checkpoints, if that is so. Its code starts only after they are restored.
+    fn slow_restore(&mut self, id: ResourceId, spent: Spent, effect: &str) -> Option<()> {
+        self.checkpoints().iter().find(|(resource, ..)| *resource == id)?;
+        let mut events = self.history.on(spent.node).filter(|event| event.at >= spent.since);
+        let start =
+            events.find(|event| event.state() == Some((id, ResourceState::OnlinePending)))?;
+        let end = events.find(|event| {
+            event.is_run_of(id)
+                || event.is_departure()
+                || event.state().is_some_and(|(of, _)| of == id)
+        });
+        let until = end.map_or(self.now, |end| end.at);
+        if !spent.is_explained_by(until.since(start.at)) {
+            return None;
+        }
+        let mut summary =
+            format!("{effect}: it waits for its registry checkpoint to be read from the quorum");
+        if let Some(since) = self.quorum_offline_since(until) {
+            summary += &format!(", and the quorum disk has not been online since {since}");
+        }
+        self.event(spent.node, "cluster.slow-restore", summary + ".")
+    }
+
+    /// Returns the time since which the quorum disk had not been online on any node at `until`, or
+    /// `None` if it was online then or there is no such disk.
+    fn quorum_offline_since(&self, until: SimTime) -> Option<SimTime> {
+        let QuorumKind::Disk(disk) = self.plan.config.quorum else { return None };
+        let events = self.history.events().filter(|event| event.at <= until);
+        let online =
+            events.clone().rfind(|event| event.state() == Some((disk, ResourceState::Online)))?;
+        let mut later =
+            events.filter(|event| event.index > online.index && event.node == online.node);
+        let end = later.find(|event| {
+            event.is_departure() || event.state().is_some_and(|(of, _)| of == disk)
+        })?;
+        Some(end.at)
     }
 }

@@ -4,58 +4,44 @@
 //! The path of a group leads through membership ([`nodes`]), the choice of an owner ([`owners`])
 //! and the start of each resource ([`groups`], [`failures`]). The path of a registry change is in
 //! [`checkpoints`]. A group may be online again by the time that an expectation fails, so most
-//! answers come from the recorded [`history`].
+//! answers come from the recorded [`history`](super::history).
 
 mod case;
 mod checkpoints;
 mod failures;
 mod groups;
-mod history;
 mod nodes;
 mod owners;
 
-use super::ClusterWorld;
 use super::current::{at_owner, name_of, resource};
-use super::metrics::{self, nodes_of, rule};
+use super::history::{NodeEventKind, ObservedCluster, Outage};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::questions::{ClusterCheck, Subject};
 use super::resources::program_of;
+use super::{invariant, metrics};
 use crate::{GroupId, NodeId, ResourceId, ResourceState};
 use case::Case;
-use history::{History, NodeEventKind};
 use std::any::Any;
-use std::sync::Arc;
+use winstorm_base::SimDuration;
 use winstorm_scenario::actions::{UnreplicatedValue, UnstartedService, VacantRole};
 use winstorm_scenario::metrics::definition::{MetricDefinition, slug};
 use winstorm_scenario::{
-    ConditionEvaluation, FailedInvariant, FailedMetric, Inquiry, Investigator, MissingName, Plan,
-    UnexpectedEvent, View,
+    Bounds, ConditionEvaluation, FailedInvariant, FailedMetric, Inquiry, MissingName,
+    UnexpectedEvent,
 };
-use winstorm_sim::{HostEvent, same_program};
+use winstorm_sim::same_program;
 
-struct ClusterInvestigator {
-    /// The cluster index and node ID of each host that is a node, indexed by host.
-    nodes: Vec<Option<(usize, NodeId)>>,
-    histories: Vec<History>,
-}
+/// The longest time from an administrator's request to its first effect on the group's owner.
+const REQUEST_TIME: SimDuration = SimDuration::from_secs(1);
 
-pub(super) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
-    let histories = plan.clusters().iter().map(History::new).collect();
-    Some(Box::new(ClusterInvestigator { nodes: nodes_of(plan)?, histories }))
-}
-
-impl Investigator for ClusterInvestigator {
-    fn on_event(&mut self, event: &HostEvent<'_>, view: &View<'_>) {
-        if let Some((index, node)) = self.nodes[event.host.0 as usize] {
-            self.histories[index].record(event, node, &view.world.clusters()[index], view.world);
-        }
-    }
-
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        for (index, history) in self.histories.iter().enumerate() {
-            Case::new(ClusterRef(index as u32), history, inquiry).answer(question);
-        }
-    }
+/// Answers `question` if it concerns `cluster`.
+pub(super) fn answer(
+    cluster: ClusterRef,
+    observed: &ObservedCluster,
+    question: &dyn Any,
+    inquiry: &mut Inquiry<'_>,
+) {
+    Case::new(cluster, observed, inquiry).answer(question);
 }
 
 impl Case<'_, '_> {
@@ -79,8 +65,11 @@ impl Case<'_, '_> {
         } else if let Some(&UnexpectedEvent(id, ref hosts)) = question.downcast_ref() {
             hosts.iter().find_map(|&host| self.logged(self.node_of(host)?, id.try_into().ok()?))
         } else if let Some(FailedInvariant(name)) = question.downcast_ref() {
-            let rules = [rule::ONE_OWNER, rule::ONE_HOLDER, rule::ONE_WRITER];
-            rules.contains(name).then(|| self.split_brain())?
+            let splits = [invariant::ONE_OWNER, invariant::ONE_HOLDER, invariant::ONE_WRITER];
+            let scope = self.inquiry.violation.as_ref().and_then(|failed| failed.scope.as_ref());
+            let is_own = scope.is_none_or(|scope| *scope == self.plan.name);
+            (is_own && splits.iter().any(|split| split.name == *name))
+                .then(|| self.split_brain())?
         } else {
             self.metric(&question.downcast_ref::<FailedMetric>()?.0)
         }
@@ -118,18 +107,26 @@ impl Case<'_, '_> {
             (&Subject::LostChanges(id, range), is_wanted) => {
                 (range.at_most.is_some() == is_wanted).then(|| self.lost_change(id))?
             }
-            (&Subject::Downtime(group, range), is_wanted) => {
-                let limit = if is_wanted { range.at_most } else { range.at_least }?;
-                // The failure is dated at the moment when an outage exceeds the limit. An open
-                // outage may have begun before the cluster noticed it.
-                let outage = self.history.outages(group).rfind(|it| {
-                    it.end.is_none() || it.start.is_some() && it.length(self.now) >= limit
-                })?;
-                self.outage(outage, None)
+            (&Subject::Downtime(group, range), _) => {
+                self.outage(self.failed_outage(group, range)?, None)
             }
             (Subject::Online(_, None) | Subject::Members(..) | Subject::Resources(..), false)
             | (Subject::OneOwner | Subject::Checkpoint(_), false) => None,
         }
+    }
+
+    /// Returns the outage that made a `downtime` condition fail.
+    fn failed_outage(&self, group: GroupId, range: Bounds<SimDuration>) -> Option<Outage> {
+        let mut outages = self.observed.group(group).outages.iter();
+        let outage = if self.inquiry.is_wanted {
+            let since = self.inquiry.violation.as_ref()?.since;
+            outages.rfind(|outage| range.at_most.is_some() && outage.from == since)?
+        } else {
+            // The failure is dated at the moment at which an outage reaches the forbidden length.
+            let least = range.at_least?;
+            outages.rfind(|outage| outage.length(self.now) >= least)?
+        };
+        Some(self.explicable(*outage))
     }
 
     /// Explains the event `id` by the failure that accompanies it, if `node` has just logged it.
@@ -179,9 +176,16 @@ impl Case<'_, '_> {
                     || is(&metrics::ONLINE)
                     || metrics::GROUP_DOWNTIME.named(&[own, &slug(&group.name)]) == name
             });
-            let outages = groups.flat_map(|(group, _)| self.history.outages(group));
-            let outages = outages.filter(|it| it.start.is_some() || is(&metrics::ONLINE));
-            self.outage(outages.max_by_key(|it| it.length(self.now))?, None)
+            let mut outages: Vec<Outage> = Vec::new();
+            for (group, _) in groups {
+                let history = self.observed.group(group);
+                outages.extend(&history.outages);
+                if is(&metrics::ONLINE) {
+                    outages.push(history.first_start());
+                }
+            }
+            let longest = outages.into_iter().max_by_key(|outage| outage.length(self.now))?;
+            self.outage(self.explicable(longest), None)
         }
     }
 }

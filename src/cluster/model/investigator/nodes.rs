@@ -1,11 +1,10 @@
 //! Explains why a node is not a member, and why the members were slow to notice it.
 
 use super::case::Case;
-use super::history::{NodeEvent, NodeEventKind};
 use crate::model::ClusterProtocolEvent::{Down, Up};
 use crate::model::ClusteredHost;
 use crate::model::events::ENDED_WITH_ERROR;
-use crate::model::oracle::describe_halt;
+use crate::model::history::{NodeEvent, NodeEventKind, describe_halt};
 use crate::model::service::SERVICE;
 use crate::{ClusterObservation, HaltReason, NetworkRole, NodeId, PORT, QuorumKind};
 use winstorm_base::{SimDuration, SimTime};

@@ -1,10 +1,10 @@
 //! Explains why a group is on one node rather than another.
 
+use super::REQUEST_TIME;
 use super::case::Case;
-use super::history::{NodeEvent, NodeEventKind, Outage, REQUEST_TIME};
 use crate::model::ClusterProtocolEvent::Answer;
-use crate::model::current::{group_online, resource, service};
-use crate::model::oracle::describe_inaction;
+use crate::model::current::{GroupState, group_online, group_state, resource, service};
+use crate::model::history::{NodeEvent, NodeEventKind, Outage, describe_inaction};
 use crate::model::questions::MovesGroup;
 use crate::{
     ClusterError, ClusterObservation, Failback, GroupId, Inaction, NodeId, ResourceId,
@@ -20,8 +20,10 @@ impl<'a> Case<'a, '_> {
     pub(super) fn group_online(&mut self, group: GroupId, on: Option<NodeId>) -> Option<()> {
         match on.filter(|&node| self.site.owner(group) != Some(node)) {
             Some(node) => self.wrong_owner(group, node),
-            None if group_online(group, self.site, self.world) => self.unnoticed_crash(group),
-            None => self.group_offline(group, None),
+            None => match group_state(group, self.site, self.world) {
+                GroupState::Serving(_) | GroupState::Crashed(_) => self.unnoticed_crash(group),
+                _ => self.group_offline(group, None),
+            },
         }
     }
 
@@ -104,26 +106,30 @@ impl<'a> Case<'a, '_> {
 
     /// Reports a resource that counts as online although its service has ended.
     fn unnoticed_crash(&mut self, group: GroupId) -> Option<()> {
-        let (owner, profile) = (self.site.owner(group)?, &self.plan.config.profile);
+        let owner = self.site.owner(group)?;
         let system = self.world.host(self.plan.host(owner)).system()?;
-        let (id, config) = self.resources().find(|&(id, config)| {
+        let (id, _) = self.resources().find(|&(id, config)| {
             let has_ended =
                 |name: &str| system.programs().any(|it| it == (name, ProgramState::Stopped));
             config.group == group
                 && self.state(id) == ResourceState::Online
                 && self.program(id, owner).is_some_and(|program| has_ended(&program.name))
         })?;
+        let (resource, name) = (self.resource_name(id), self.name(owner));
+        let effect = format!("The service of {resource} has crashed, but {name} has not noticed");
+        self.slow_poll(id, owner, &effect)
+    }
+
+    /// Blames the polling interval of a resource. `effect` is a sentence without a period that says
+    /// what `owner` has missed.
+    pub(super) fn slow_poll(&mut self, id: ResourceId, owner: NodeId, effect: &str) -> Option<()> {
+        let (config, profile) = (resource(id, self.site, self.world)?, &self.plan.config.profile);
         let (key, every) = std::cmp::min_by_key(
             ("looks_alive", config.looks_alive.unwrap_or(profile.looks_alive)),
             ("is_alive", config.is_alive.unwrap_or(profile.is_alive)),
             |poll| poll.1,
         );
-        let summary = format!(
-            "The service of {} has crashed, but {} has not noticed: it polls the resource only \
-             every {every} (`{key}`).",
-            config.name,
-            self.name(owner)
-        );
+        let summary = format!("{effect}: it polls the resource only every {every} (`{key}`).");
         let poll = self.policy(id, key, every.to_exact_string(), "1s");
         self.report(owner, Timer, "cluster.poll-not-due", summary, [poll])
     }
@@ -212,15 +218,15 @@ impl<'a> Case<'a, '_> {
     /// Returns `true` if a group was configured to start online or has been online.
     fn was_wanted(&self, group: GroupId) -> bool {
         self.plan.config.groups[usize::from(group.0)].online_at_start
-            || self.history.outages(group).any(|it| it.end.is_some())
+            || self.observed.group(group).has_served(self.now)
     }
 
     /// Explains why a group came to `node`, which should not own it.
     pub(super) fn arrival(&mut self, group: GroupId, node: NodeId) -> Option<()> {
         let taken =
             self.history.on(node).rfind(|it| it.is(ClusterObservation::GroupTaken(group)))?;
-        let outage = self.history.outages(group).rfind(|it| it.contains(taken));
-        if let Some(outage) = outage.filter(|it| it.start.is_some()) {
+        let outage = self.outages(group).into_iter().rfind(|outage| outage.contains(taken.at));
+        if let Some(outage) = outage.filter(|outage| outage.served_before.is_some()) {
             return self.trigger(outage);
         }
         let other = self.plan.config.node_ids().find(|&other| other != node)?;
@@ -231,7 +237,7 @@ impl<'a> Case<'a, '_> {
     fn not_preferred(&mut self, group: GroupId, taken: NodeEvent, wanted: NodeId) -> Option<()> {
         let (config, NodeEvent { node, at, .. }) = (self.group(group), taken);
         let (name, other, what) = (self.name(node), self.name(wanted), self.group_name(group));
-        let outage = self.history.outages(group).rfind(|it| it.contains(taken));
+        let outage = self.outages(group).into_iter().rfind(|outage| outage.contains(taken.at));
         if let Some(step) = outage.and_then(|it| self.move_that_began(it)) {
             let summary = format!("A step moved {what} to {name} at {}.", step.at);
             return self.event(node, "cluster.moved", summary);
@@ -271,7 +277,8 @@ impl<'a> Case<'a, '_> {
 
     /// Returns the step that began an outage by moving the group.
     pub(super) fn move_that_began(&self, outage: Outage) -> Option<&'a StepPlan> {
-        let step = self.last_move(outage.group, outage.start?.at)?;
-        (outage.from().since(step.at) <= REQUEST_TIME).then_some(step)
+        outage.served_before?;
+        let step = self.last_move(outage.group, outage.from)?;
+        (outage.from.since(step.at) <= REQUEST_TIME).then_some(step)
     }
 }

@@ -6,7 +6,9 @@
 
 use super::{DllBehavior, DllPhase, HeldAddress, ResourceFailure};
 use crate::model::service::ClusterHost;
-use crate::{FailureCause, NetworkId, ResourceId, ResourceKind};
+use crate::{FailureCause, GroupId, NetworkId, ResourceId, ResourceKind};
+use std::net::Ipv4Addr;
+use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{HostContext, HostNotice};
 
 /// `ERROR_CLUSTER_IPADDR_IN_USE`: another host has the address.
@@ -26,6 +28,21 @@ impl ClusterHost {
     /// Returns `true` if this node currently holds the address of `resource`.
     pub fn has_address(&self, resource: ResourceId) -> bool {
         self.addresses.contains_key(&resource)
+    }
+
+    /// Returns the addresses of `group` that this node has taken, each with its interface.
+    pub(in crate::model) fn addresses_of(
+        &self,
+        group: GroupId,
+    ) -> impl Iterator<Item = (Ipv4Addr, InterfaceId)> {
+        let resources = self.service().into_iter().flat_map(move |own| own.resources_of(group));
+        resources.filter_map(|id| {
+            let interface = self.addresses.get(&id)?.interface;
+            match self.config_at_start(id)?.kind {
+                ResourceKind::IpAddress { address, .. } => Some((address, interface)),
+                _ => None,
+            }
+        })
     }
 
     /// Assigns the address of an IP Address resource to this node once the ARP probes have

@@ -9,6 +9,7 @@ mod cluster_events;
 mod cluster_scenarios;
 mod cluster_support;
 mod clustered_wins;
+mod history;
 mod key_history;
 mod packet_fields;
 mod stores;

@@ -1,6 +1,7 @@
 //! Text descriptions of cluster events, for the timeline and for the explanations of failed
 //! expectations.
 
+use super::groups::{Outage, OutageCause};
 use crate::model::{ClusterProtocolEvent, KeyEvent};
 use crate::{
     ClusterConfig, ClusterObservation, GiveUpReason, GroupId, HaltReason, Inaction, NodeId,
@@ -31,6 +32,32 @@ pub(crate) fn describe_halt(why: HaltReason) -> &'static str {
 /// that mounted the disk more recently.
 pub(crate) fn describe_overwrite(disk: Signature, last: &str) -> String {
     format!("writes to disk {:08X}, which {last} has mounted in the meantime", disk.0)
+}
+
+/// Describes the event that began an outage, as a clause. `node` is the name of [`Outage::node`],
+/// and `resource` returns names.
+pub(in crate::model) fn describe_outage_cause(
+    outage: &Outage,
+    node: &str,
+    resource: &dyn Fn(ResourceId) -> String,
+) -> String {
+    match outage.cause {
+        OutageCause::RunBegan => "the run begins".into(),
+        OutageCause::HostStopped(how) => format!("{node} {}", how.description()),
+        OutageCause::HostPaused => format!("{node} is paused"),
+        OutageCause::BootAborted => format!("{node} goes down while booting"),
+        OutageCause::CutOff => format!("{node} becomes unreachable"),
+        OutageCause::AlreadyCutOff => format!("{node} is unreachable"),
+        OutageCause::AddressTaken => format!("another node takes the group's address from {node}"),
+        OutageCause::ClusterServiceStopped => format!("the cluster service stops on {node}"),
+        OutageCause::ServiceExited(id) => {
+            format!("the service of {} exits on {node}", resource(id))
+        }
+        OutageCause::ResourceFailed(id) => format!("{} fails on {node}", resource(id)),
+        OutageCause::ResourceOffline(id) => format!("{} goes offline on {node}", resource(id)),
+        OutageCause::HandedOver => format!("{node} hands over the group"),
+        OutageCause::ResourcesChanged => "the group's set of resources changes".into(),
+    }
 }
 
 /// Describes why a failed resource is not restarted.

@@ -1,17 +1,17 @@
 //! Tests each invariant with a history that violates it and one that nearly does.
 
-use super::super::inspector::SeenCheckpoint;
+use super::super::inspector::{ClusterInspector, Findings, SeenCheckpoint};
 use super::*;
 use crate::model::CLUSTER;
 use crate::model::events::{ClusterProtocolEvent, KeyEvent, entry};
 use crate::model::plan::ClusterPlanExt;
 use crate::{DiskId, ResourceState, SaveCause};
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedSet};
 use winstorm_netbios::nameserver::model::scenario::NAMES;
 use winstorm_netbios::nbt::model::NBT;
 use winstorm_netbios::wins::model::WINS;
 use winstorm_scenario::actions::{COMMON, REGISTRIES};
-use winstorm_scenario::{Plan, Plugins, load};
+use winstorm_scenario::{Invariant, Plan, Plugins, load};
 use winstorm_sim::shared::{BusViolation, Initiator, Signature};
 
 const A: NodeId = NodeId(1);
@@ -78,7 +78,7 @@ impl ClusterInspector for Fake {
     fn is_shared(&self, _: NodeId, key: u64) -> bool {
         self.listed.iter().filter(|it| it.key == key).count() > 1
     }
-    fn has_file(&self, file: &str) -> Option<bool> {
+    fn has_file(&self, _: NodeId, file: &str) -> Option<bool> {
         Some(self.files.iter().any(|name| name == file))
     }
     fn node(&self, node: NodeId) -> &str {
@@ -90,8 +90,30 @@ impl ClusterInspector for Fake {
     fn key(&self, _: NodeId, key: u64) -> String {
         format!("key {key:016x}")
     }
-    fn files(&self) -> Option<Vec<String>> {
-        Some(self.files.clone())
+    fn files(&self, _: NodeId) -> Vec<String> {
+        self.files.iter().filter(|name| *name != LOG).cloned().collect()
+    }
+    fn lost_disks_at(&self, _: NodeId) -> Option<SimTime> {
+        None
+    }
+    fn has_corrupted_message(&self) -> bool {
+        false
+    }
+}
+
+#[derive(Default)]
+struct Found {
+    violations: Vec<Violation>,
+    deadlines: SortedSet<SimTime>,
+}
+
+impl Findings for Found {
+    fn checked(&mut self, _: Invariant) {}
+    fn violated(&mut self, violation: Violation) {
+        self.violations.push(violation);
+    }
+    fn set_deadline(&mut self, at: SimTime) {
+        self.deadlines.insert(at);
     }
 }
 
@@ -99,6 +121,7 @@ struct History {
     plan: Plan,
     invariants: Invariants,
     cluster: Fake,
+    found: Found,
     at: SimTime,
     /// The group's resource.
     stock: ResourceId,
@@ -117,10 +140,21 @@ impl History {
         let stock = ResourceId(stock as u16);
         let file = FILE.to_string();
         let listed = vec![SeenCheckpoint { resource: stock, number: 1, key: KEY, file, digest: 5 }];
-        let cluster =
-            Fake { resources: vec![stock], listed, files: vec![FILE.into()], ..Fake::default() };
+        let cluster = Fake {
+            resources: vec![stock],
+            listed,
+            files: vec![FILE.into(), LOG.into()],
+            ..Fake::default()
+        };
         let at = SimTime::ZERO;
-        let mut history = History { plan, invariants: Invariants::default(), cluster, at, stock };
+        let mut history = History {
+            plan,
+            invariants: Invariants::default(),
+            cluster,
+            found: Found::default(),
+            at,
+            stock,
+        };
         for node in [A, B, C] {
             history.members(node, [A, B, C]);
         }
@@ -133,7 +167,13 @@ impl History {
 
     fn emit(&mut self, node: NodeId, what: HostEventKind) {
         self.at += SimDuration::from_millis(10);
-        self.invariants.on_event(self.at, what, node, &self.plan.clusters()[0], &self.cluster);
+        let History { plan, invariants, cluster, found, at: now, .. } = self;
+        let plan = &plan.clusters()[0];
+        while let Some(at) = found.deadlines.first().copied().filter(|at| at < now) {
+            found.deadlines.remove(&at);
+            invariants.on_deadline(&mut Checks { at, plan, cluster, out: found });
+        }
+        invariants.on_event(what, &mut Checks { at: *now, plan, cluster, out: found }.of(node));
     }
 
     fn report(&mut self, node: NodeId, event: ClusterProtocolEvent) {
@@ -205,11 +245,15 @@ impl History {
     }
 
     fn violated(&self) -> Vec<&'static str> {
-        self.invariants.violations.iter().map(|violation| violation.name).collect()
+        self.found.violations.iter().filter_map(|violation| violation.invariant).collect()
     }
 
     fn quirks(&self) -> Vec<Option<&'static str>> {
-        self.invariants.violations.iter().map(|violation| violation.quirk).collect()
+        let quirk = |violation: &Violation| match violation.excuse {
+            Some(Excuse::Defect(article)) => Some(article),
+            _ => None,
+        };
+        self.found.violations.iter().map(quirk).collect()
     }
 }
 
@@ -450,6 +494,9 @@ fn a_number_that_was_confirmed_is_not_given_to_another_change() {
         history.down(&[B, C]);
         history.members(A, [A]);
         history.seen(A, ClusterObservation::Applied { sequence: 1, digest: 11, is_routine: false });
+        assert_eq!(history.violated(), [""; 0], "the node may still read the log and halt");
+        history.at += removal_detection_time(&ClusterProfile::w2k(4));
+        history.members(A, [A]);
         assert_eq!(history.violated(), expected);
     }
 }
@@ -486,8 +533,22 @@ fn a_confirmed_change_that_is_not_replayed_is_lost() {
     assert_eq!(form(w2k(), 3, &[(2, 21), (3, 30)]).violated(), lost, "another with its number");
     let history = form(ClusterProfile::nt40(6), 3, &[(3, 30)]);
     assert_eq!(history.quirks(), [Some("Q225081")]);
-    let history = form(ClusterProfile::nt40(6), 2, &[(2, 20)]);
-    assert_eq!(history.quirks(), [Some("Q217147")]);
+    let history = form(ClusterProfile::nt40(4), 2, &[(2, 20)]);
+    assert_eq!(history.quirks(), [Some("Q217147")], "SP4 does not verify its checkpoint");
+}
+
+#[test]
+fn an_old_database_is_as_documented_only_if_the_log_was_unusable() {
+    for (has_log, quirk) in [(true, None), (false, Some("Q217147"))] {
+        let mut history = History::new(ClusterProfile::w2k3(2));
+        history.members(A, [A]);
+        history.update(&[A], 1, 10);
+        history.down(&[A]);
+        history.cluster.files.retain(|name| has_log || name != LOG);
+        history.seen(B, ClusterObservation::ArbitrationEnded { won: true });
+        history.seen(B, ClusterObservation::Formed);
+        assert_eq!(history.quirks(), [quirk]);
+    }
 }
 
 #[test]
@@ -643,9 +704,9 @@ fn what_is_deleted_leaves_neither_an_entry_nor_a_file() {
     let end = |change: &dyn Fn(&mut Fake)| {
         let mut history = History::w2k();
         change(&mut history.cluster);
-        let mut out = Vec::new();
-        CheckpointChecker::end(at, A, &history.cluster, &mut out);
-        out.len()
+        let (plan, cluster) = (&history.plan.clusters()[0], &history.cluster);
+        Invariants::end(&mut Checks { at, plan, cluster, out: &mut history.found });
+        history.violated().len()
     };
     assert_eq!(end(&|_| ()), 0);
     assert_eq!(end(&|cluster| cluster.resources.clear()), 1, "the entry");

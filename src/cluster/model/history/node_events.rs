@@ -1,28 +1,24 @@
-//! The record of what the nodes of one cluster did, and of when each group was not online.
+//! The events of the nodes of one cluster, which traces and explanations consult.
 
-use crate::model::current::{group_online, member, resource};
-use crate::model::plan::ClusterPlan;
+use crate::model::current::{member, resource};
 use crate::model::{ClusterProtocolEvent, ClusterSite, KeyEvent};
 use crate::{
     ClusterObservation, GroupId, Inaction, NodeId, ResourceId, ResourceKind, ResourceState,
 };
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::SimTime;
 use winstorm_registry::KeyPath;
 use winstorm_sim::shared::{DiskDefect, Initiator};
 use winstorm_sim::{HostEvent, HostEventKind, StopKind, World};
 
-/// The longest time from an administrator's request to its first effect on the group's owner.
-pub(super) const REQUEST_TIME: SimDuration = SimDuration::from_secs(1);
-
-pub(super) struct History {
+/// The events of all nodes, in order.
+#[derive(Clone, Default, Debug)]
+pub(in crate::model) struct NodeEvents {
     events: Vec<NodeEvent>,
-    /// The outages of each group in order, beginning with the time before it first came online.
-    outages: Vec<Vec<Outage>>,
 }
 
 /// An event on a node.
-#[derive(Copy, Clone)]
-pub(super) struct NodeEvent {
+#[derive(Copy, Clone, Debug)]
+pub(in crate::model) struct NodeEvent {
     /// The position of the event in the history.
     pub index: usize,
     pub at: SimTime,
@@ -38,8 +34,8 @@ pub(super) struct NodeEvent {
     pub needs_check: bool,
 }
 
-#[derive(Copy, Clone, PartialEq)]
-pub(super) enum NodeEventKind {
+#[derive(Copy, Clone, PartialEq, Debug)]
+pub(in crate::model) enum NodeEventKind {
     Booted,
     Stopped(StopKind),
     Paused,
@@ -49,23 +45,7 @@ pub(super) enum NodeEventKind {
     Service(ClusterProtocolEvent),
 }
 
-/// A period in which a group was not online.
-#[derive(Copy, Clone)]
-pub(super) struct Outage {
-    pub group: GroupId,
-    /// The event that began the outage, or `None` if the group had not been online before.
-    pub start: Option<NodeEvent>,
-    /// The event that ended the outage.
-    pub end: Option<NodeEvent>,
-}
-
-impl History {
-    pub(super) fn new(plan: &ClusterPlan) -> History {
-        let groups = (0..plan.config.groups.len() as u16).map(GroupId);
-        let outages = groups.map(|group| vec![Outage { group, start: None, end: None }]);
-        History { events: Vec::new(), outages: outages.collect() }
-    }
-
+impl NodeEvents {
     pub(super) fn record(
         &mut self,
         event: &HostEvent<'_>,
@@ -104,48 +84,29 @@ impl History {
         let event =
             NodeEvent { index, at: event.at, node, kind, group, has_member, defect, needs_check };
         self.events.push(event);
-
-        // The world is ahead of the events of an instant, so only the events that can change a
-        // group's state are taken for the start or end of an outage.
-        let concerns_all = event.is_departure() || kind == NodeEventKind::Resumed;
-        for outages in &mut self.outages {
-            let last = outages.last_mut().expect("a group starts with an outage");
-            let id = last.group;
-            if !concerns_all && group != Some(id) {
-                continue;
-            }
-            match (group_online(id, site, world), last.end) {
-                (true, None) => last.end = Some(event),
-                (false, Some(_)) => {
-                    outages.push(Outage { group: id, start: Some(event), end: None })
-                }
-                _ => {}
-            }
-        }
     }
 
-    pub(super) fn events(&self) -> impl DoubleEndedIterator<Item = NodeEvent> + Clone {
+    pub(in crate::model) fn events(&self) -> impl DoubleEndedIterator<Item = NodeEvent> + Clone {
         self.events.iter().copied()
     }
 
     /// Returns the events of one node.
-    pub(super) fn on(&self, node: NodeId) -> impl DoubleEndedIterator<Item = NodeEvent> + Clone {
+    pub(in crate::model) fn on(
+        &self,
+        node: NodeId,
+    ) -> impl DoubleEndedIterator<Item = NodeEvent> + Clone {
         self.events().filter(move |it| it.node == node)
     }
 
     /// Returns `true` if the node of `event` logged one of `ids` at the time of `event`.
-    pub(super) fn logged_with(&self, event: NodeEvent, ids: &[u16]) -> bool {
+    pub(in crate::model) fn logged_with(&self, event: NodeEvent, ids: &[u16]) -> bool {
         let mut same = self.on(event.node).filter(|it| it.at == event.at);
         same.any(|it| matches!(it.kind, NodeEventKind::Logged(id) if ids.contains(&id)))
-    }
-
-    pub(super) fn outages(&self, group: GroupId) -> impl DoubleEndedIterator<Item = Outage> {
-        self.outages[usize::from(group.0)].iter().copied()
     }
 }
 
 impl NodeEventKind {
-    pub(super) fn observed(self) -> Option<ClusterObservation> {
+    pub(in crate::model) fn observed(self) -> Option<ClusterObservation> {
         match self {
             NodeEventKind::Service(ClusterProtocolEvent::Observed(it)) => Some(it),
             _ => None,
@@ -155,20 +116,26 @@ impl NodeEventKind {
 
 impl NodeEvent {
     /// Returns the resource and its new state, if the event is a change of state.
-    pub(super) fn state(self) -> Option<(ResourceId, ResourceState)> {
+    pub(in crate::model) fn state(self) -> Option<(ResourceId, ResourceState)> {
         match self.kind.observed()? {
             ClusterObservation::Resource { resource, state } => Some((resource, state)),
             _ => None,
         }
     }
 
+    /// Returns `true` if the code of the resource `id` started or stopped to run.
+    pub(in crate::model) fn is_run_of(self, id: ResourceId) -> bool {
+        use ClusterProtocolEvent::ResourceRuns;
+        matches!(self.kind, NodeEventKind::Service(ResourceRuns { resource, .. }) if resource == id)
+    }
+
     /// Returns the resource whose failure this event reports.
-    pub(super) fn failed(self) -> Option<ResourceId> {
+    pub(in crate::model) fn failed(self) -> Option<ResourceId> {
         self.state().filter(|it| it.1 == ResourceState::Failed).map(|it| it.0)
     }
 
     /// Returns the decision not to act that this event reports.
-    pub(super) fn declined(self) -> Option<Inaction> {
+    pub(in crate::model) fn declined(self) -> Option<Inaction> {
         match self.kind.observed()? {
             ClusterObservation::Declined { why, .. } => Some(why),
             _ => None,
@@ -176,7 +143,7 @@ impl NodeEvent {
     }
 
     /// Returns what happened to `key`, if the event concerns that key.
-    pub(super) fn key_event(self, key: &KeyPath) -> Option<KeyEvent> {
+    pub(in crate::model) fn key_event(self, key: &KeyPath) -> Option<KeyEvent> {
         match self.kind {
             NodeEventKind::Service(ClusterProtocolEvent::Key { key: number, event, .. }) => {
                 (number == key.digest()).then_some(event)
@@ -186,42 +153,26 @@ impl NodeEvent {
     }
 
     /// Returns `true` if the node read `key` in order to save it.
-    pub(super) fn read(self, key: &KeyPath) -> bool {
+    pub(in crate::model) fn read(self, key: &KeyPath) -> bool {
         self.key_event(key) == Some(KeyEvent::Saved)
     }
 
-    pub(super) fn ends_service(self) -> bool {
+    pub(in crate::model) fn ends_service(self) -> bool {
         matches!(self.kind, NodeEventKind::Service(ClusterProtocolEvent::Down(_)))
     }
 
-    pub(super) fn is(self, observation: ClusterObservation) -> bool {
+    pub(in crate::model) fn is(self, observation: ClusterObservation) -> bool {
         self.kind.observed() == Some(observation)
     }
 
     /// Returns `true` if the node ceased to work for the cluster.
-    pub(super) fn is_departure(self) -> bool {
+    pub(in crate::model) fn is_departure(self) -> bool {
         self.ends_service()
             || matches!(self.kind, NodeEventKind::Stopped(_) | NodeEventKind::Paused)
     }
 
-    pub(super) fn is_failed_restore(self) -> bool {
+    pub(in crate::model) fn is_failed_restore(self) -> bool {
         let observed = self.kind.observed();
         matches!(observed, Some(ClusterObservation::CheckpointRestored { digest: None, .. }))
-    }
-}
-
-impl Outage {
-    pub(super) fn from(self) -> SimTime {
-        self.start.map_or(SimTime::ZERO, |start| start.at)
-    }
-
-    /// Returns the length of the outage. An outage that has not ended counts until `now`.
-    pub(super) fn length(self, now: SimTime) -> SimDuration {
-        self.end.map_or(now, |end| end.at).since(self.from())
-    }
-
-    /// Returns `true` if `event` happened during the outage.
-    pub(super) fn contains(self, event: NodeEvent) -> bool {
-        event.at >= self.from() && self.end.is_none_or(|end| event.index <= end.index)
     }
 }

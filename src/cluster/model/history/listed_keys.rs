@@ -12,7 +12,7 @@ pub(super) const FEW_KEYS: usize = 8;
 pub(super) type CheckpointId = (ResourceId, u32);
 
 /// An immutable list of checkpoints.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct ListedKeys {
     by_id: SortedMap<CheckpointId, KeyPath>,
     /// The digest of each checkpoint's path with the checkpoint, sorted.

@@ -1,4 +1,4 @@
-//! Checks the cluster invariants, which are listed in [`rule`], during a run. A violation fails the
+//! Checks the cluster invariants, which are listed in [`invariant`], during a run. A violation fails the
 //! run unless the scenario expects it by naming the documented fault that explains it.
 //!
 //! A node that is paused, or whose service is hung, does not count as up. After it resumes, it
@@ -10,24 +10,41 @@
 
 use super::checkpoint_invariants::CheckpointChecker;
 use super::describe::describe_overwrite;
-use super::inspector::{CheckContext, ClusterInspector, ClusterViolation, removal_detection_time};
+use super::inspector::{CheckContext, Checks, Quirk, removal_detection_time};
+use super::trace::QUORUM;
 use crate::model::events::ClusterProtocolEvent;
-use crate::model::metrics::rule;
+use crate::model::invariant;
 use crate::model::plan::ClusterPlan;
-use crate::{ClusterObservation, ClusterProfile, GroupId, HaltReason, NodeId, NodeSet, ResourceId};
+use crate::quorum::LOG;
+use crate::{
+    BadLogPolicy, ClusterObservation, ClusterProfile, GroupId, HaltReason, NodeId, NodeSet,
+    ResourceId,
+};
 use winstorm_base::{SimTime, SortedMap};
+use winstorm_scenario::metrics::{Excuse, Violation};
 use winstorm_sim::shared::BusViolation;
 use winstorm_sim::{DiskRestored, HostEventKind};
 
-/// The maximum number of violations kept. Further ones add no information.
-const VIOLATIONS_MAX: usize = 1000;
 /// The maximum number of global updates whose digests are kept, far more than are ever in flight at
 /// once.
 const UPDATES_MAX: usize = 4096;
+/// The events that report a damaged quorum log, or a missing or damaged checkpoint of the database.
+const DAMAGED_LOG: [u16; 3] = [1015, 1016, 1019];
+
+/// A confirmed change to the cluster database.
+#[derive(Copy, Clone, Debug)]
+struct Commit {
+    digest: u64,
+    at: SimTime,
+    /// The members at that time, which all stored the change.
+    members: NodeSet,
+}
 
 /// The time by which a node that was removed from the cluster must have stopped running a group.
 #[derive(Copy, Clone, Debug)]
 struct ReleaseDeadline {
+    /// The time since which both nodes have been running the group.
+    since: SimTime,
     until: SimTime,
     group: GroupId,
     /// The node that now owns the group.
@@ -37,27 +54,29 @@ struct ReleaseDeadline {
 }
 
 /// A node's reuse of the sequence number of a confirmed update for a new update.
-#[derive(Debug)]
+#[derive(Copy, Clone, Debug)]
 struct SequenceReuse {
-    /// The time at which the node knows whether it has been removed from the cluster.
+    /// The time at which the node applied the new update.
+    since: SimTime,
+    /// The time by which the node has learned of its mistake, from the other nodes or from the
+    /// quorum log, and must have halted.
     check_at: SimTime,
     node: NodeId,
     sequence: u64,
 }
 
 /// The invariant checker for one cluster.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Invariants {
-    pub violations: Vec<ClusterViolation>,
     /// The digest of each recent update, by sequence number.
     updates: SortedMap<u64, u64>,
     last_applied: SortedMap<NodeId, u64>,
-    /// The digests of the confirmed changes that must be in the quorum log, by sequence number.
+    /// The confirmed changes that must be in the quorum log, by sequence number.
     ///
     /// Only changes that were confirmed while a node was down are included, because nothing is
     /// logged while all nodes are up. In every version, unlogged changes can be lost if all nodes
     /// lose power at once (Q216064, Q217147).
-    committed: SortedMap<u64, u64>,
+    committed: SortedMap<u64, Commit>,
     /// The quorum log that each node replayed when it formed the cluster.
     ///
     /// Each value holds the sequence number at which the replay began, and the digests of the
@@ -99,6 +118,8 @@ pub(super) struct Invariants {
     /// The sequence number of the database of a restored node that stopped while it was forming the
     /// cluster without a log to replay. The node may have started a new log from that database.
     outdated_log: Option<u64>,
+    /// Whether a node has found the quorum log missing or damaged since the cluster was last formed.
+    was_log_unusable: bool,
     /// Whether any node has challenged for or defended the quorum since all nodes last agreed on
     /// the membership. A violation is attributed to unsafe arbitration only while this is `true`.
     disputed: bool,
@@ -108,20 +129,9 @@ pub(super) struct Invariants {
 
 impl Invariants {
     /// Processes one event from a node of this cluster.
-    pub(super) fn on_event(
-        &mut self,
-        at: SimTime,
-        event: HostEventKind,
-        node: NodeId,
-        plan: &ClusterPlan,
-        cluster: &dyn ClusterInspector,
-    ) {
-        let cx = &mut CheckContext { at, node, plan, cluster, found: Vec::new() };
+    pub(super) fn on_event(&mut self, event: HostEventKind, cx: &mut CheckContext) {
+        let CheckContext { at, node, plan, cluster, .. } = *cx;
         let profile = cx.profile();
-        if !self.release_deadlines.is_empty() {
-            self.check_release_deadlines(cx);
-        }
-        self.checkpoints.overdue(cx);
         match (event, event.protocol_event()) {
             (_, Some(&ClusterProtocolEvent::ResourceRuns { resource, runs: true })) => {
                 self.one_owner(cx, resource);
@@ -131,9 +141,16 @@ impl Invariants {
                 // Two nodes that have mounted the same disk keep writing even after they share a
                 // membership again.
                 let quirk = profile.arbitration_min.is_zero().then_some("Q289863");
-                let [last, writer] = nodes.map(|node| cluster.node(NodeId(node.0 + 1)));
-                let detail = format!("{writer} {}", describe_overwrite(disk, last));
-                cx.report(rule::ONE_WRITER, quirk, detail);
+                let [last, writer] = nodes.map(|node| NodeId(node.0 + 1));
+                let action = describe_overwrite(disk, cluster.node(last));
+                let detail = format!("{} {action}", cluster.node(writer));
+                let name = plan.config.disks.iter().find(|own| own.signature == disk.0);
+                let violation = Violation {
+                    hosts: vec![plan.host(writer), plan.host(last)],
+                    objects: Vec::from_iter(name.map(|disk| disk.name.clone())),
+                    ..cx.violation(invariant::ONE_WRITER, detail)
+                };
+                cx.report(violation, quirk);
             }
             (_, Some(&ClusterProtocolEvent::Down(why))) => self.down(cx, why),
             (HostEventKind::BusReset { is_fault, .. }, _) => {
@@ -142,7 +159,8 @@ impl Invariants {
                 self.resets.values_mut().for_each(|resets| *resets += 1);
             }
             (HostEventKind::Logged(entry), _) => {
-                self.checkpoints.logged(at, node, entry.id, profile)
+                self.was_log_unusable |= DAMAGED_LOG.contains(&entry.id);
+                self.checkpoints.logged(cx, entry.id);
             }
             (_, Some(&ClusterProtocolEvent::Key { key, event, digest })) => {
                 self.checkpoints.key(cx, key, event, digest);
@@ -161,12 +179,18 @@ impl Invariants {
             }
             _ => {}
         }
-        if !self.reused.is_empty() {
-            self.check_reused_sequences(cx);
+    }
+
+    /// Checks everything that was due by now.
+    pub(super) fn on_deadline(&mut self, checks: &mut Checks) {
+        let at = checks.at;
+        let due = self.release_deadlines.partition_point(|deadline| deadline.until <= at);
+        for deadline in Vec::from_iter(self.release_deadlines.drain(..due)) {
+            self.check_release(&mut checks.of(deadline.removed), deadline);
         }
-        if !cx.found.is_empty() {
-            self.violations.append(&mut cx.found);
-            self.violations.truncate(VIOLATIONS_MAX);
+        self.checkpoints.overdue(checks);
+        for reuse in Vec::from_iter(self.reused.extract_if(.., |reuse| reuse.check_at <= at)) {
+            self.check_reuse(&mut checks.of(reuse.node), reuse);
         }
     }
 
@@ -188,11 +212,12 @@ impl Invariants {
     fn down(&mut self, cx: &mut CheckContext, why: Option<HaltReason>) {
         let node = cx.node;
         if why == Some(HaltReason::UpdateFailed) {
-            cx.blame(
-                rule::UPDATE_ORDER,
-                None,
-                "cannot apply an update that other nodes have applied",
-            );
+            let action = "cannot apply an update that other nodes have applied";
+            let mut violation = cx.blame(invariant::UPDATE_ORDER, action);
+            if let Some(last) = self.last_applied.get(&node) {
+                violation = violation.with_object(update_name(last + 1));
+            }
+            cx.report(violation, None);
         }
         self.last_applied.remove(&node);
         let has_replayed = self.replayed.remove(&node).is_some();
@@ -214,6 +239,7 @@ impl Invariants {
             return;
         }
         for other in plan.config.node_ids().filter(|&other| other != node) {
+            cx.out.checked(invariant::ONE_OWNER);
             let Some(r) = cluster.running_resource_of(other, group) else { continue };
             // Determine which node was removed: the other one, or this one, which is restarting
             // what it still owns. A node that is paused or hung counts as removed.
@@ -221,23 +247,31 @@ impl Invariants {
             let other_is_removed = !cluster.is_up(other, at) || !knows(node, other);
             if other_is_removed || !knows(other, node) {
                 let (owner, removed) = if other_is_removed { (node, other) } else { (other, node) };
-                let until = at + removal_detection_time(&plan.config.profile);
-                self.release_deadlines.push(ReleaseDeadline { until, group, owner, removed });
+                let until = allow_time_to_halt(cx);
+                self.release_deadlines.push(ReleaseDeadline {
+                    since: at,
+                    until,
+                    group,
+                    owner,
+                    removed,
+                });
                 continue;
             }
             let its = cluster.running(other, r).map_or(String::new(), |(_, name)| name);
             let action = format!("starts {mine} while {} runs {its}", cluster.node(other));
-            return cx.blame(rule::ONE_OWNER, self.dispute(&plan.config.profile), &action);
+            let violation = cx.blame(invariant::ONE_OWNER, &action).with_hosts([plan.host(other)]);
+            return cx.report(violation.with_object(mine), self.dispute(cx.profile()));
         }
     }
 
     fn one_watcher(&mut self, cx: &mut CheckContext, of: (ResourceId, u32), watched: bool) {
-        let CheckContext { at, node, cluster, .. } = *cx;
+        let CheckContext { at, node, plan, cluster, .. } = *cx;
         let nodes = self.watchers.entry(of).or_default();
         nodes.remove(node);
         if !watched {
             return;
         }
+        cx.out.checked(invariant::ONE_WATCHER);
         let members = self.members.get(&node).copied().unwrap_or_default();
         let other = nodes.iter().find(|&other| members.contains(other) && cluster.is_up(other, at));
         nodes.insert(node);
@@ -245,49 +279,40 @@ impl Invariants {
             let (a, b, resource) =
                 (cluster.node(other), cluster.node(node), cluster.resource(node, of.0));
             let detail = format!("{a} and {b} both watch checkpoint {} of {resource}", of.1);
-            cx.report(rule::ONE_WATCHER, self.dispute(cx.profile()), detail);
+            let violation = cx.violation(invariant::ONE_WATCHER, detail).with_object(resource);
+            cx.report(violation.with_hosts([plan.host(other)]), self.dispute(cx.profile()));
         }
     }
 
-    /// Checks the nodes whose deadline for releasing a group has passed.
-    fn check_release_deadlines(&mut self, cx: &mut CheckContext) {
+    /// Checks a node whose deadline for releasing a group has passed.
+    fn check_release(&mut self, cx: &mut CheckContext, deadline: ReleaseDeadline) {
         let CheckContext { at, plan, cluster, .. } = *cx;
-        let due = self.release_deadlines.partition_point(|deadline| deadline.until < at);
-        for deadline in self.release_deadlines.drain(..due).collect::<Vec<_>>() {
-            let ReleaseDeadline { until, group, owner, removed } = deadline;
-            let runs = |node| cluster.running_resource_of(node, group);
-            let (Some(_), Some(r)) = (runs(owner), runs(removed)) else { continue };
-            if !cluster.is_up(owner, at) || !cluster.is_up(removed, at) {
-                // One of the nodes is paused, or has not run long enough to know its status.
-                let until = at + removal_detection_time(&plan.config.profile);
-                self.release_deadlines.push(ReleaseDeadline { until, ..deadline });
-                continue;
-            }
-            let name = cluster.running(removed, r).map_or(String::new(), |(_, name)| name);
-            let [removed, owner] = [removed, owner].map(|node| cluster.node(node));
-            let detail = format!("{removed} still runs {name}, which {owner} owns");
-            let quirk = self.dispute(&plan.config.profile);
-            cx.found.push(ClusterViolation { at: until, name: rule::ONE_OWNER, quirk, detail });
+        let ReleaseDeadline { since, group, owner, removed, .. } = deadline;
+        let runs = |node| cluster.running_resource_of(node, group);
+        let (Some(_), Some(resource)) = (runs(owner), runs(removed)) else { return };
+        if !cluster.is_up(owner, at) || !cluster.is_up(removed, at) {
+            // One of the nodes is paused, or has not run long enough to know its status.
+            let until = allow_time_to_halt(cx);
+            return self.release_deadlines.push(ReleaseDeadline { until, ..deadline });
         }
+        let name = cluster.running(removed, resource).map_or(String::new(), |(_, name)| name);
+        let action = format!("still runs {name}, which {} owns", cluster.node(owner));
+        let violation = cx.blame(invariant::ONE_OWNER, &action).with_hosts([plan.host(owner)]);
+        cx.report(violation.with_object(name).since(since), self.dispute(cx.profile()));
     }
 
-    /// Reports each node that reused the sequence number of a confirmed update. A node is reported
-    /// only if it is still up after it has had time to learn of its removal from the cluster.
-    fn check_reused_sequences(&mut self, cx: &mut CheckContext) {
-        let CheckContext { at, plan, cluster, .. } = *cx;
-        let due: Vec<_> = self.reused.extract_if(.., |reuse| reuse.check_at <= at).collect();
-        for SequenceReuse { node, sequence, .. } in due {
-            if !cluster.is_up(node, at) {
-                let check_at = at + removal_detection_time(&plan.config.profile);
-                self.reused.push(SequenceReuse { check_at, node, sequence });
-                continue;
-            }
-            let who = cluster.node(node);
-            let text = format!("{who} continues without committed update {sequence}");
-            let unlogged = plan.switches.no_quorum_logging.then_some("Q258078");
-            let quirk = unlogged.or(self.dispute(&plan.config.profile));
-            cx.report(rule::NOTHING_COMMITTED_LOST, quirk, text);
+    /// Checks a node that reused the sequence number of a confirmed update, and has not halted.
+    fn check_reuse(&mut self, cx: &mut CheckContext, reuse: SequenceReuse) {
+        if !cx.cluster.is_up(reuse.node, cx.at) {
+            let check_at = allow_time_to_halt(cx);
+            return self.reused.push(SequenceReuse { check_at, ..reuse });
         }
+        let update = update_name(reuse.sequence);
+        let action = format!("continues without committed {update}");
+        let violation = cx.blame(invariant::NOTHING_COMMITTED_LOST, &action);
+        let unlogged = cx.plan.switches.no_quorum_logging.then_some("Q258078");
+        let quirk = unlogged.or(self.dispute(cx.profile()));
+        cx.report(violation.with_object(update).since(reuse.since), quirk);
     }
 
     fn observed(&mut self, cx: &mut CheckContext, observation: ClusterObservation) {
@@ -306,7 +331,8 @@ impl Invariants {
             ClusterObservation::Committed { sequence, digest, .. }
                 if self.logged.get(&sequence).is_some_and(|logged| *logged) =>
             {
-                self.committed.insert(sequence, digest);
+                let members = self.members.get(&node).copied().unwrap_or_default();
+                self.committed.insert(sequence, Commit { digest, at: cx.at, members });
                 while self.committed.len() > UPDATES_MAX {
                     self.committed.pop_first();
                 }
@@ -323,6 +349,7 @@ impl Invariants {
                 self.in_cluster.insert(node);
                 self.formed(cx);
                 self.outdated_log = None;
+                self.was_log_unusable = false;
                 self.forming_restored.remove(&node);
                 self.restored.remove(node);
                 self.settle(plan);
@@ -341,17 +368,22 @@ impl Invariants {
             ClusterObservation::ArbitrationEnded { won: false } => {
                 self.resets.remove(&node);
             }
-            ClusterObservation::ArbitrationEnded { won: true } if self.restored.contains(node) => {
-                if let Some(sequence) = cx.cluster.local_sequence(node) {
+            ClusterObservation::ArbitrationEnded { won: true } => {
+                self.was_log_unusable |= cx.cluster.has_file(node, LOG) == Some(false);
+                if self.restored.contains(node)
+                    && let Some(sequence) = cx.cluster.local_sequence(node)
+                {
                     self.forming_restored.insert(node, sequence);
                 }
             }
-            ClusterObservation::DiskHeld { disk, held }
-                if plan.config.quorum_disk() == Some(disk) =>
-            {
-                self.holders.remove(node);
-                if held {
-                    self.one_holder(cx);
+            ClusterObservation::DiskHeld { disk, held } => {
+                // The bus examines every write to a disk that a node has taken.
+                cx.out.checked(invariant::ONE_WRITER);
+                if plan.config.quorum_disk() == Some(disk) {
+                    self.holders.remove(node);
+                    if held {
+                        self.one_holder(cx);
+                    }
                 }
             }
             _ => {}
@@ -360,7 +392,8 @@ impl Invariants {
 
     /// Checks that no other node holds the quorum disk, which the current node has just reserved.
     fn one_holder(&mut self, cx: &mut CheckContext) {
-        let CheckContext { at, node, cluster, .. } = *cx;
+        let CheckContext { at, node, plan, cluster, .. } = *cx;
+        cx.out.checked(invariant::ONE_HOLDER);
         let mut others = self.unaware_until.iter().filter(|(by, _)| **by != Some(node));
         let disturbed = match self.resets.remove(&node) {
             Some(resets) => resets > 1,
@@ -373,15 +406,18 @@ impl Invariants {
         // A starting NT 4.0 node does not wait for a defender.
         let boots = !self.in_cluster.contains(node) && cx.profile().booting_node_takes_quorum;
         let quirk = boots.then_some("Q248663").or(self.dispute(cx.profile()));
-        cx.blame(rule::ONE_HOLDER, quirk, &action);
+        let violation = cx.blame(invariant::ONE_HOLDER, &action).with_hosts([plan.host(other)]);
+        cx.report(violation.with_object(QUORUM), quirk);
     }
 
     fn applied(&mut self, cx: &mut CheckContext, sequence: u64, digest: u64) {
         let CheckContext { at, node, plan, cluster, .. } = *cx;
+        cx.out.checked(invariant::UPDATE_ORDER);
         let last = self.last_applied.insert(node, sequence);
         if let Some(last) = last.filter(|last| sequence != last + 1) {
             let action = format!("applied update {sequence} after update {last}");
-            cx.blame(rule::UPDATE_ORDER, None, &action);
+            let violation = cx.blame(invariant::UPDATE_ORDER, &action);
+            cx.report(violation.with_object(update_name(sequence)), None);
         }
         // A sequence number that no remaining member has applied is reused. Also, no other node
         // will apply what a removed node applies before it learns of its removal.
@@ -391,10 +427,12 @@ impl Invariants {
         };
         let is_new = !self.last_applied.iter().any(has);
         if is_new {
-            if self.committed.get(&sequence).is_some_and(|other| *other != digest) {
-                let known = cluster.is_up(node, at);
-                let wait = removal_detection_time(&plan.config.profile) * u64::from(!known);
-                self.reused.push(SequenceReuse { check_at: at + wait, node, sequence });
+            if !self.committed.is_empty() {
+                cx.out.checked(invariant::NOTHING_COMMITTED_LOST);
+            }
+            if self.committed.get(&sequence).is_some_and(|commit| commit.digest != digest) {
+                let check_at = allow_time_to_halt(cx);
+                self.reused.push(SequenceReuse { since: at, check_at, node, sequence });
             }
             self.updates.insert(sequence, digest);
             self.logged.insert(sequence, members.len() < plan.config.nodes.len());
@@ -403,7 +441,9 @@ impl Invariants {
         if first != digest && cluster.is_up(node, at) {
             let action =
                 format!("applied a different change as update {sequence} than the other nodes did");
-            cx.blame(rule::UPDATE_ORDER, self.dispute(&plan.config.profile), &action);
+            let violation = cx.blame(invariant::UPDATE_ORDER, &action);
+            let violation = violation.with_hosts(members.iter().map(|member| plan.host(member)));
+            cx.report(violation.with_object(update_name(sequence)), self.dispute(cx.profile()));
         }
         while self.updates.len() > UPDATES_MAX {
             self.updates.pop_first();
@@ -413,12 +453,12 @@ impl Invariants {
 
     /// Checks that a node that has formed a cluster starts with every confirmed change.
     fn formed(&mut self, cx: &mut CheckContext) {
-        let CheckContext { node, plan, cluster, .. } = *cx;
-        let profile = &plan.config.profile;
-        // With this switch, no log was written.
-        let unlogged = plan.switches.no_quorum_logging.then_some("Q258078");
+        let CheckContext { node, cluster, .. } = *cx;
         // A node that was paused in the meantime may stop at this same instant.
         let Some(has) = cluster.sequence(node) else { return };
+        if !self.committed.is_empty() {
+            cx.out.checked(invariant::NOTHING_COMMITTED_LOST);
+        }
         let newest = self.committed.last_key_value().map_or(0, |(newest, _)| *newest);
         // A restored node that finds no quorum log to replay cannot know what it has lost, and
         // neither can a node that replays the log that such a node started.
@@ -429,11 +469,11 @@ impl Invariants {
                 "forms the cluster with its database as of update {has}, but update {newest} was \
                  committed"
             );
-            let rebuilt = profile.bad_log == crate::BadLogPolicy::Rebuild;
-            let quirk = unlogged.or(rebuilt.then_some("Q217147"));
-            cx.blame(rule::NOTHING_COMMITTED_LOST, quirk, &action);
+            self.report_loss(cx, newest, &action, self.quirk_of_old_database(cx));
         } else if let Some((from, changes)) = self.replayed.remove(&node) {
-            let is_lost = |(sequence, digest): &(&u64, &u64)| changes.get(sequence) != Some(digest);
+            let is_lost = |(sequence, commit): &(&u64, &Commit)| {
+                changes.get(sequence) != Some(&commit.digest)
+            };
             let lost = self.committed.range(from + 1..).find(is_lost).filter(|_| !is_excused);
             if let Some((&sequence, _)) = lost {
                 let instead = match changes.contains_key(&sequence) {
@@ -442,9 +482,7 @@ impl Invariants {
                 };
                 let action =
                     format!("forms the cluster without committed update {sequence}{instead}");
-                // A change that does not fit into a full log is dropped (Q225081).
-                let dropped = profile.full_log_drops_change.then_some("Q225081");
-                cx.blame(rule::NOTHING_COMMITTED_LOST, unlogged.or(dropped), &action);
+                self.report_loss(cx, sequence, &action, full_log_quirk(cx.profile()));
             }
         }
         // The forming node continues numbering from its own database.
@@ -452,13 +490,62 @@ impl Invariants {
         self.committed.retain(|&sequence, _| sequence <= has);
     }
 
+    /// Returns the documented defect that made the node form the cluster from an old database.
+    fn quirk_of_old_database(&self, cx: &CheckContext) -> Quirk {
+        // The articles are about the files on a quorum disk.
+        cx.plan.config.quorum_disk()?;
+        let profile = cx.profile();
+        // A version without the checksum also trusts a damaged checkpoint without noticing.
+        let trusts_bad_files = self.was_log_unusable || !profile.checkpoint_checksum;
+        if profile.bad_log == BadLogPolicy::Rebuild && trusts_bad_files {
+            return Some("Q217147");
+        }
+        full_log_quirk(profile)
+    }
+
+    /// Reports that the node forms the cluster without the confirmed update `sequence`.
+    fn report_loss(&self, cx: &mut CheckContext, sequence: u64, action: &str, quirk: Quirk) {
+        let commit = self.committed[&sequence];
+        let violation = cx.blame(invariant::NOTHING_COMMITTED_LOST, action);
+        let mut violation = violation.with_object(update_name(sequence)).since(commit.at);
+        // Without a quorum disk, the only copies are on the nodes' own disks.
+        let is_wiped = |node| cx.cluster.lost_disks_at(node).is_some_and(|at| at >= commit.at);
+        if cx.plan.config.quorum_disk().is_none() && commit.members.iter().all(is_wiped) {
+            let names = Vec::from_iter(commit.members.iter().map(|node| cx.cluster.node(node)));
+            let event = format!("every node that had the update was wiped: {}", names.join(", "));
+            violation.excuse = Some(Excuse::NothingPromised(event));
+            violation = violation.with_hosts(commit.members.iter().map(|node| cx.plan.host(node)));
+        }
+        // With this switch, no log was written.
+        let unlogged = cx.plan.switches.no_quorum_logging.then_some("Q258078");
+        cx.report(violation, unlogged.or(quirk));
+    }
+
     /// Runs the final checks at the end of the run.
-    pub(super) fn end(&mut self, at: SimTime, plan: &ClusterPlan, cluster: &dyn ClusterInspector) {
+    pub(super) fn end(checks: &mut Checks) {
+        let Checks { at, plan, cluster, .. } = *checks;
         let holder = plan.config.node_ids().find(|&node| cluster.holds_quorum(node));
         if let Some(holder) = holder.filter(|&node| cluster.is_up(node, at)) {
-            CheckpointChecker::end(at, holder, cluster, &mut self.violations);
+            CheckpointChecker::end(&mut checks.of(holder));
         }
     }
+}
+
+/// Sets and returns the deadline by which a node that should not be running has found out.
+fn allow_time_to_halt(cx: &mut CheckContext) -> SimTime {
+    let deadline = cx.at + removal_detection_time(cx.profile());
+    cx.out.set_deadline(deadline);
+    deadline
+}
+
+/// Returns `"Q225081"` if this Windows version drops a change that does not fit into a full log.
+fn full_log_quirk(profile: &ClusterProfile) -> Quirk {
+    profile.full_log_drops_change.then_some("Q225081")
+}
+
+/// Returns the name of a global update in traces.
+fn update_name(sequence: u64) -> String {
+    format!("update {sequence}")
 }
 
 #[cfg(test)]

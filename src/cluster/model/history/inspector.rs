@@ -2,12 +2,15 @@
 //! receive. The interface is small, so that tests can implement it without a world.
 
 use crate::model::current::name_of;
-use crate::model::plan::{ClusterPlan, ClusterPlanExt};
-use crate::model::{ClusterSite, ClusteredHost};
-use crate::{ClusterNode, ClusterProfile, Database, GroupId, NodeId, ResourceId};
-use winstorm_base::{SimDuration, SimTime};
+use crate::model::plan::ClusterPlan;
+use crate::model::storage::own_path;
+use crate::model::{ClusterSite, ClusteredHost, invariant};
+use crate::{ClusterNode, ClusterProfile, Database, GroupId, NodeId, NodeSet, ResourceId};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_registry::{KeyPath, Registry};
-use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::{Excuse, Violation};
+use winstorm_scenario::{HostHistory, Invariant, Plan};
+use winstorm_sim::disk::Disk;
 use winstorm_sim::{Host, HostState, World};
 
 /// A registry checkpoint as listed in a node's cluster database.
@@ -52,10 +55,15 @@ pub(super) trait ClusterInspector {
     -> Option<SeenCheckpoint>;
     /// Returns `true` if a node's database lists several checkpoints of the key with this identifier.
     fn is_shared(&self, node: NodeId, key: u64) -> bool;
-    /// Returns whether the quorum disk has a file, or `None` if the quorum is not a disk.
-    fn has_file(&self, file: &str) -> Option<bool>;
-    /// Returns the checkpoint files on the quorum disk, or `None` if the quorum is not a disk.
-    fn files(&self) -> Option<Vec<String>>;
+    /// Returns whether `node` would find a file on the quorum resource, or `None` if that depends on
+    /// which replicas of a majority node set answer first.
+    fn has_file(&self, node: NodeId, file: &str) -> Option<bool>;
+    /// Returns the checkpoint files that `node` would certainly find on the quorum resource.
+    fn files(&self, node: NodeId) -> Vec<String>;
+    /// Returns the time at which a node's local disks were last wiped or restored from an image.
+    fn lost_disks_at(&self, node: NodeId) -> Option<SimTime>;
+    /// See [`invariant::has_corrupted_message`].
+    fn has_corrupted_message(&self) -> bool;
     /// Returns a node's display name.
     fn node(&self, node: NodeId) -> &str;
     /// Returns a resource's display name according to a node's database.
@@ -64,39 +72,39 @@ pub(super) trait ClusterInspector {
     fn key(&self, node: NodeId, key: u64) -> String;
 }
 
-/// A violation of a cluster invariant.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ClusterViolation {
-    /// The time of the violation.
-    pub at: SimTime,
-    /// The name of the invariant.
-    pub name: &'static str,
-    /// The Knowledge Base article that documents this violation as known behaviour of the cluster's
-    /// Windows version, if any.
-    pub quirk: Option<&'static str>,
-    /// A description of which node did what.
-    pub detail: String,
-}
-
-impl ClusterViolation {
-    /// Describes the violation, including its time and the node responsible.
-    pub fn text(&self) -> String {
-        format!("invariant {} violated at {}: {}", self.name, self.at, self.detail)
-    }
+/// Receives what the checks of one cluster find. See [`winstorm_scenario::Recording`].
+pub(super) trait Findings {
+    fn checked(&mut self, invariant: Invariant);
+    fn violated(&mut self, violation: Violation);
+    fn set_deadline(&mut self, at: SimTime);
 }
 
 /// The number of the Knowledge Base article that documents a violation as a known Windows bug, or
 /// `None` if no article explains the violation.
 pub(super) type Quirk = Option<&'static str>;
 
-/// The context in which an event is checked: its time and node, the cluster's state, and the
-/// violations found.
+/// The context of the checks at one instant: the cluster's state, and the receiver of the findings.
+pub(super) struct Checks<'a> {
+    pub at: SimTime,
+    pub plan: &'a ClusterPlan,
+    pub cluster: &'a dyn ClusterInspector,
+    pub out: &'a mut dyn Findings,
+}
+
+impl Checks<'_> {
+    /// Returns the context for checking what `node` does.
+    pub(super) fn of(&mut self, node: NodeId) -> CheckContext<'_> {
+        CheckContext { at: self.at, node, plan: self.plan, cluster: self.cluster, out: self.out }
+    }
+}
+
+/// The context in which one node is checked.
 pub(super) struct CheckContext<'a> {
     pub at: SimTime,
     pub node: NodeId,
     pub plan: &'a ClusterPlan,
     pub cluster: &'a dyn ClusterInspector,
-    pub found: Vec<ClusterViolation>,
+    pub out: &'a mut dyn Findings,
 }
 
 impl<'a> CheckContext<'a> {
@@ -104,26 +112,36 @@ impl<'a> CheckContext<'a> {
         &self.plan.config.profile
     }
 
-    /// Records a violation of the invariant `name` at the current time.
-    pub(super) fn report(&mut self, name: &'static str, quirk: Quirk, detail: String) {
-        self.found.push(ClusterViolation { at: self.at, name, quirk, detail });
+    /// Creates a violation of `invariant` by the node at the current time.
+    pub(super) fn violation(&self, invariant: Invariant, description: String) -> Violation {
+        let violation = Violation::of(invariant, self.at, description);
+        let scope = Some(self.plan.name.clone());
+        Violation { scope, ..violation }.with_hosts([self.plan.host(self.node)])
     }
 
-    /// Records that the node being checked violated the invariant `name`. The message is the node's
-    /// name followed by `action`.
-    pub(super) fn blame(&mut self, name: &'static str, quirk: Quirk, action: &str) {
-        self.report(name, quirk, format!("{} {action}", self.cluster.node(self.node)));
+    /// Like [`CheckContext::violation`]. The description is the node's name followed by `action`.
+    pub(super) fn blame(&self, invariant: Invariant, action: &str) -> Violation {
+        self.violation(invariant, format!("{} {action}", self.cluster.node(self.node)))
+    }
+
+    /// Reports a violation. Unless it has an excuse already, it gets `quirk` as one.
+    pub(super) fn report(&mut self, mut violation: Violation, quirk: Quirk) {
+        violation.excuse = violation.excuse.or(quirk.map(Excuse::Defect));
+        if violation.excuse.is_none() && self.cluster.has_corrupted_message() {
+            violation.excuse = Some(Excuse::NothingPromised(invariant::CORRUPTION.into()));
+        }
+        self.out.violated(violation);
     }
 }
 
 /// A view of a cluster's current state in the world.
 pub(super) struct ClusterStateView<'a> {
     pub at: SimTime,
+    pub scenario: &'a Plan,
     pub plan: &'a ClusterPlan,
-    /// The node names, indexed by node number minus one.
-    pub names: &'a [String],
     pub site: &'a ClusterSite,
     pub world: &'a World,
+    pub hosts: &'a HostHistory,
 }
 
 impl ClusterStateView<'_> {
@@ -153,6 +171,15 @@ impl ClusterStateView<'_> {
             file: self.database(node)?.checkpoint_file(resource, number),
             digest: self.registry(node).map_or(0, |registry| registry.digest(key)),
         })
+    }
+
+    /// Returns the local disks on which `node` finds the quorum's files if there is no quorum disk.
+    fn replicas(&self, node: NodeId) -> Vec<&Disk> {
+        let all: NodeSet = self.plan.config.node_ids().collect();
+        let members = self.service(node).map_or(all, ClusterNode::members);
+        // A minority is a cluster only if its quorum was forced, and then it uses its own replicas.
+        let stores = if members.len() > all.len() / 2 { all } else { members };
+        stores.iter().filter_map(|store| Some(self.host(store)?.system()?.disk())).collect()
     }
 
     pub(super) fn registry(&self, node: NodeId) -> Option<&Registry> {
@@ -220,20 +247,45 @@ impl ClusterInspector for ClusterStateView<'_> {
         self.database(node).is_some_and(|database| database.checkpoints_of_key(key).len() > 1)
     }
 
-    fn has_file(&self, file: &str) -> Option<bool> {
-        let disk = self.site.spec().quorum_signature()?;
-        let names = self.site.bus(self.world).file_names(disk, file);
-        Some(names.iter().any(|name| name == file))
+    fn has_file(&self, node: NodeId, file: &str) -> Option<bool> {
+        if let Some(disk) = self.site.spec().quorum_signature() {
+            let names = self.site.bus(self.world).file_names(disk, file);
+            return Some(names.iter().any(|name| name == file));
+        }
+        let (replicas, path) = (self.replicas(node), own_path(file));
+        match replicas.iter().filter(|disk| disk.exists(&path)).count() {
+            0 => Some(false),
+            copies if copies > replicas.len() / 2 => Some(true),
+            _ => None,
+        }
     }
 
-    fn files(&self) -> Option<Vec<String>> {
-        let disk = self.site.spec().quorum_signature()?;
-        let names = self.site.bus(self.world).file_names(disk, "MSCS\\");
-        Some(names.into_iter().filter(|name| name.to_uppercase().ends_with(".CPT")).collect())
+    fn files(&self, node: NodeId) -> Vec<String> {
+        const FOLDER: &str = "MSCS\\";
+        let mut names = match self.site.spec().quorum_signature() {
+            Some(disk) => self.site.bus(self.world).file_names(disk, FOLDER),
+            None => {
+                let (replicas, root) = (self.replicas(node), own_path(""));
+                let paths = replicas.iter().flat_map(|disk| disk.names(&own_path(FOLDER)));
+                let names: SortedSet<String> =
+                    paths.map(|path| path[root.len()..].into()).collect();
+                names.into_iter().filter(|name| self.has_file(node, name) == Some(true)).collect()
+            }
+        };
+        names.retain(|name| name.to_uppercase().ends_with(".CPT"));
+        names
+    }
+
+    fn lost_disks_at(&self, node: NodeId) -> Option<SimTime> {
+        Some(self.hosts.latest_disk_loss(self.site.host(node)?)?.at)
+    }
+
+    fn has_corrupted_message(&self) -> bool {
+        invariant::has_corrupted_message(&self.plan.hosts, self.world)
     }
 
     fn node(&self, node: NodeId) -> &str {
-        self.names.get(usize::from(node.0).wrapping_sub(1)).map_or("?", String::as_str)
+        self.site.host(node).map_or("?", |host| self.scenario.name_of(host))
     }
 
     fn resource(&self, node: NodeId, resource: ResourceId) -> String {
@@ -257,12 +309,4 @@ pub(super) fn removal_detection_time(profile: &ClusterProfile) -> SimDuration {
     profile.heartbeat * u64::from(profile.node_lost_after + 2)
         + profile.regroup_stage_timeout * 4
         + profile.arbitration_max
-}
-
-/// Returns the node names of each cluster.
-pub(super) fn names_of_nodes(plan: &Plan) -> Vec<Vec<String>> {
-    let names = |cluster: &ClusterPlan| {
-        cluster.hosts.iter().map(|&host| plan.name_of(host).into()).collect()
-    };
-    plan.clusters().iter().map(names).collect()
 }

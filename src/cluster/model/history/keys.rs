@@ -15,11 +15,11 @@
 
 use super::inspector::{ClusterInspector, ClusterStateView};
 use crate::model::events::{ClusterProtocolEvent, KeyEvent};
-use crate::model::metrics::ClusterFinding;
 use crate::{ClusterConfig, ClusterObservation, Database, NodeId, NodeSet, ResourceId, SaveCause};
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet, sorted_by_key};
 use winstorm_registry::{KeyPath, RegKey, Registry};
+use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_sim::HostEventKind;
 
 use super::key_parts::{KeyPart, PartContent, PartPath, content_at, differences, display_value};
@@ -55,7 +55,7 @@ struct PartChange {
 }
 
 /// A node's copy of a key.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct KeyCopy {
     content: Option<Arc<RegKey>>,
     /// The changes made since the key was last restored. To keep the list short, saved changes are
@@ -65,7 +65,7 @@ struct KeyCopy {
 
 /// Lost changes to one part of a key.
 #[derive(Clone, Debug)]
-pub struct KeyLoss {
+pub(in crate::model) struct KeyLoss {
     /// The time at which the changes were lost.
     pub at: SimTime,
     /// The resource that the checkpoint belongs to.
@@ -74,8 +74,10 @@ pub struct KeyLoss {
     pub count: u64,
     /// The times of the first and the last lost write.
     pub(crate) changed: (SimTime, SimTime),
-    /// The name of the node on which the changes were made.
-    pub(crate) node: String,
+    /// The node on which the changes were made.
+    pub(crate) node: NodeId,
+    /// The node that continued without the changes.
+    pub(crate) successor: NodeId,
     pub(crate) key: KeyPath,
     place: PartPath,
     lost_content: PartContent,
@@ -86,8 +88,8 @@ pub struct KeyLoss {
 }
 
 /// The tracker of one cluster's checkpointed keys.
-#[derive(Debug, Default)]
-pub(super) struct KeyTracker {
+#[derive(Clone, Debug, Default)]
+pub(in crate::model) struct KeyTracker {
     listed: ListedKeys,
     /// The sequence number that the cluster database had when `listed` was read from it.
     sequence: u64,
@@ -108,12 +110,12 @@ pub(super) struct KeyTracker {
     /// The nodes whose registry has changed at the current simulated time.
     changed_nodes: NodeSet,
     /// The resources that have had a checkpointed key at any time.
-    pub checkpointed: SortedSet<ResourceId>,
+    checkpointed: SortedSet<ResourceId>,
     pub losses: Vec<KeyLoss>,
-    /// Findings about losses that have not been emitted yet.
-    pub pending_findings: Vec<ClusterFinding>,
+    /// For each occasion on which changes were lost, the time from the first to the last of them.
+    pub recovery_points: Distribution,
     /// Timeline lines that have not been emitted yet.
-    pub notes: Vec<String>,
+    pub(super) notes: Vec<String>,
 }
 
 impl KeyTracker {
@@ -122,6 +124,34 @@ impl KeyTracker {
         let listed = ListedKeys::new(&Database::initial_checkpoints(config));
         let checkpointed = listed.resources().collect();
         KeyTracker { listed, checkpointed, ..KeyTracker::default() }
+    }
+
+    /// Returns the resources that had a checkpointed key at some time in the run. If `of` is given,
+    /// only that resource is considered.
+    pub(crate) fn checkpointed(&self, of: Option<ResourceId>) -> impl Iterator<Item = ResourceId> {
+        self.checkpointed.iter().copied().filter(move |&id| of.is_none_or(|of| id == of))
+    }
+
+    /// Returns the losses within an interval. If `of` is given, only the losses of that resource are
+    /// returned.
+    pub(crate) fn lost(
+        &self,
+        of: Option<ResourceId>,
+        (from, until): (SimTime, SimTime),
+    ) -> impl DoubleEndedIterator<Item = &KeyLoss> {
+        self.losses.iter().filter(move |loss| {
+            (from..=until).contains(&loss.at) && of.is_none_or(|of| loss.resource == of)
+        })
+    }
+
+    /// Returns the content of `key` on `node` before the changes of the current instant.
+    pub(super) fn previous_content(&self, node: NodeId, key: &KeyPath) -> Option<&RegKey> {
+        self.copies.get(&(node, key.clone()))?.content.as_deref()
+    }
+
+    /// Returns `true` if `node` is writing the file of a checkpoint.
+    pub(super) fn is_saving(&self, node: NodeId, checkpoint: CheckpointId) -> bool {
+        self.saving.contains_key(&(node, checkpoint))
     }
 
     /// Processes one event from a node.
@@ -176,10 +206,13 @@ impl KeyTracker {
             ClusterObservation::Reloaded(None) => self.reloaded(node, now),
             ClusterObservation::CheckpointWatched { resource, number, watched } => {
                 let of = (node, (resource, number));
-                match watched {
-                    true => self.watched.insert(of),
-                    false => self.watched.remove(&of),
-                };
+                if watched {
+                    self.watched.insert(of);
+                    // The resource starts from this copy, even if there was no file to restore.
+                    self.record_losses(node, (resource, number), false, now);
+                } else {
+                    self.watched.remove(&of);
+                }
             }
             ClusterObservation::CheckpointSaving { resource, number, cause, .. } => {
                 let id = (resource, number);
@@ -266,7 +299,7 @@ impl KeyTracker {
     }
 
     /// Records the registry changes made at the instant that has just ended.
-    pub(crate) fn record_changes(&mut self, now: &ClusterStateView) {
+    pub(super) fn record_changes(&mut self, now: &ClusterStateView) {
         for node in std::mem::take(&mut self.changed_nodes).iter() {
             let (keys, root) = (self.listed.keys(), now.registry(node).map(Registry::root));
             let kept = root.filter(|_| keys.len() > FEW_KEYS);
@@ -330,7 +363,7 @@ impl KeyTracker {
     }
 
     /// Records which changes to a checkpointed key are lost because the copy on `node` lacks them.
-    /// Called when `node` restores or saves the key.
+    /// Called when `node` restores, saves or begins to watch the key.
     ///
     /// Changes made by previous owners are always checked. Changes made by `node` itself are
     /// checked only if `restored` is `true`.
@@ -364,7 +397,8 @@ impl KeyTracker {
                     resource: id.0,
                     count: lost.iter().map(|change| change.count).sum(),
                     changed: (first.from, last.at),
-                    node: now.node(on).into(),
+                    node: on,
+                    successor: node,
                     key: key.clone(),
                     place,
                     lost_content: last.after.clone(),
@@ -374,11 +408,11 @@ impl KeyTracker {
             }
         }
         let new = &self.losses[known..];
-        self.notes.extend(new.iter().map(|loss| format!("loses {}", loss.text())));
+        self.notes
+            .extend(new.iter().map(|loss| format!("loses {}", loss.text(now.node(loss.node)))));
         let first = new.iter().map(|loss| loss.changed.0).min();
         if let Some((first, last)) = first.zip(new.iter().map(|loss| loss.changed.1).max()) {
-            let changes = new.iter().map(|loss| loss.count).sum();
-            self.pending_findings.push(ClusterFinding::Lost { changes, span: last.since(first) });
+            self.recovery_points.record_duration(last.since(first));
         }
     }
 
@@ -485,9 +519,10 @@ impl KeyLoss {
         self.place.full_name(&self.key)
     }
 
-    /// Describes the lost changes, when and where they were made, and the current content.
-    pub fn text(&self) -> String {
-        let KeyLoss { count, node, key, place, .. } = self;
+    /// Describes the lost changes, when and where they were made, and the current content. `node`
+    /// is the name of [`KeyLoss::node`].
+    pub(crate) fn text(&self, node: &str) -> String {
+        let KeyLoss { count, key, place, .. } = self;
         let (first, last) = self.changed;
         let name = place.full_name(key);
         let what = match (count, &self.lost_content) {

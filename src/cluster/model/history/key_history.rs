@@ -17,7 +17,7 @@ use std::cell::RefCell;
 use std::sync::Arc;
 use winstorm_base::SortedMap;
 use winstorm_registry::{Checks, KeyPath, RegKey, Registry, RestoreOptions};
-use winstorm_scenario::metrics::{NameEntries, PlaceUpdate};
+use winstorm_scenario::metrics::{NameChange, NameEntries, PlaceUpdate};
 use winstorm_scenario::{HostView, NameReader, Plan, data_of};
 use winstorm_sim::HostState;
 
@@ -209,5 +209,5 @@ fn values(key: &RegKey) -> SortedMap<String, String> {
 
 /// Returns a single entry that says why there are no values.
 fn note(state: &str) -> SortedMap<String, String> {
-    SortedMap::from_iter([("(note)".into(), state.into())])
+    SortedMap::from_iter([(NameChange::NOTE.into(), state.into())])
 }

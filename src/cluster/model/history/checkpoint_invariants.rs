@@ -1,15 +1,17 @@
 //! Checks the invariants of registry checkpoints from outside the service. They are listed in
-//! [`rule`].
+//! [`invariant`].
 //!
 //! Two things are tracked: registry keys, through the content digests that the world reports, and
 //! quorum files, through the digests that the cluster services report. A write that has started may
 //! or may not be on disk until its completion is reported. If its node dies first, it stays in
 //! doubt forever.
 
-use super::inspector::{CheckContext, ClusterInspector, ClusterViolation, Quirk, SeenCheckpoint};
+use super::inspector::{
+    CheckContext, Checks, ClusterInspector, Quirk, SeenCheckpoint, removal_detection_time,
+};
 use crate::checkpoint::RETRY;
 use crate::model::events::KeyEvent;
-use crate::model::metrics::rule;
+use crate::model::invariant;
 use crate::{ClusterObservation, ClusterProfile, NodeId, ResourceId, ResourceState};
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 
@@ -49,7 +51,7 @@ enum StartPrecondition {
 }
 
 /// The changed keys of a node that the node has not begun to save.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct UnsavedKeys {
     /// The time by which the node must have begun to save each key by reading it.
     due: SortedMap<u64, SimTime>,
@@ -60,7 +62,7 @@ struct UnsavedKeys {
 }
 
 /// The checker of one cluster's checkpoint invariants.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct CheckpointChecker {
     /// For each registry key, the digests of all contents that have been saved.
     saved: SortedMap<u64, SortedSet<u64>>,
@@ -96,18 +98,21 @@ impl CheckpointChecker {
     }
 
     /// Processes an entry in a node's event log.
-    pub(super) fn logged(&mut self, at: SimTime, node: NodeId, id: u16, profile: &ClusterProfile) {
+    pub(super) fn logged(&mut self, cx: &mut CheckContext, id: u16) {
         // Event 1080: a quorum file could not be written.
         if id == 1080 {
-            self.writing.retain(|(of, ..)| *of != node);
-            let until = at + RETRY + profile.checkpoint_save_delay + SAVE_TOLERANCE;
-            self.postpone_saves(node, until);
+            self.writing.retain(|(of, ..)| *of != cx.node);
+            let until = cx.at + RETRY + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
+            self.postpone_saves(cx, until);
         }
     }
 
-    fn postpone_saves(&mut self, node: NodeId, until: SimTime) {
-        let unsaved = self.unsaved.entry(node).or_default();
+    fn postpone_saves(&mut self, cx: &mut CheckContext, until: SimTime) {
+        let unsaved = self.unsaved.entry(cx.node).or_default();
         unsaved.postponed = unsaved.postponed.max(until);
+        if !unsaved.due.is_empty() {
+            cx.out.set_deadline(unsaved.postponed);
+        }
     }
 
     /// Stops expecting a node to save a key. Returns `true` if a save was expected.
@@ -116,21 +121,30 @@ impl CheckpointChecker {
     }
 
     /// Reports the changes whose save should have started by now.
-    pub(super) fn overdue(&mut self, cx: &mut CheckContext) {
-        let CheckContext { at, cluster, .. } = *cx;
+    pub(super) fn overdue(&mut self, checks: &mut Checks) {
+        let Checks { at, cluster, .. } = *checks;
         for (&node, unsaved) in &mut self.unsaved {
-            if unsaved.due.is_empty() || at <= unsaved.earliest.max(unsaved.postponed) {
+            if unsaved.due.is_empty() || at < unsaved.earliest.max(unsaved.postponed) {
                 continue;
             }
+            // The end of a write postpones the saves, and sets the next deadline.
             let write = self.writing.range((node, ResourceId(0), 0)..).next();
-            if write.is_some_and(|(of, ..)| *of == node) || !cluster.is_up(node, at) {
+            if write.is_some_and(|(of, ..)| *of == node) {
                 continue;
             }
-            for (key, due) in unsaved.due.extract_if(.., |_, due| *due < at) {
-                let (node, key) = (cluster.node(node), cluster.key(node, key));
-                let detail = format!("{node} has not saved a change to {key}");
-                let (at, name) = (due.max(unsaved.postponed), rule::CHANGES_ARE_SAVED);
-                cx.found.push(ClusterViolation { at, name, quirk: None, detail });
+            let cx = &mut checks.of(node);
+            if !cluster.is_up(node, at) {
+                unsaved.postponed = at + removal_detection_time(cx.profile());
+                cx.out.set_deadline(unsaved.postponed);
+                continue;
+            }
+            for (key, due) in unsaved.due.extract_if(.., |_, due| *due <= at) {
+                let allowed = cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
+                let changed = SimTime(due.0 - allowed.0);
+                let key = cluster.key(node, key);
+                let action = format!("has not saved a change to {key}");
+                let violation = cx.blame(invariant::CHANGES_ARE_SAVED, &action);
+                cx.report(violation.with_object(key).since(changed), None);
             }
             unsaved.earliest = unsaved.due.values().copied().min().unwrap_or(at);
         }
@@ -145,7 +159,11 @@ impl CheckpointChecker {
             KeyEvent::Changed if before.is_some_and(|before| before != digest) => {
                 let due = at + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
                 let unsaved = self.unsaved.entry(node).or_default();
-                unsaved.due.entry(key).or_insert(due);
+                if !unsaved.due.contains_key(&key) {
+                    unsaved.due.insert(key, due);
+                    cx.out.checked(invariant::CHANGES_ARE_SAVED);
+                    cx.out.set_deadline(due.max(unsaved.postponed));
+                }
                 unsaved.earliest = unsaved.earliest.min(due);
                 let is_void = |it: &StartPrecondition| match *it {
                     StartPrecondition::Kept { key: kept, .. } => kept == key,
@@ -179,20 +197,24 @@ impl CheckpointChecker {
                 let saved = self.saved.get(&key);
                 let known =
                     saved.is_none_or(|saved| saved.len() == SAVES_MAX || saved.contains(&digest));
+                if saved.is_some() {
+                    cx.out.checked(invariant::RESTORED_WAS_SAVED);
+                }
                 if !known {
-                    let action = format!(
-                        "restored {} to a state that was never saved",
-                        cluster.key(node, key)
-                    );
-                    cx.blame(rule::RESTORED_WAS_SAVED, torn_write_quirk(cx.profile()), &action);
+                    let key = cluster.key(node, key);
+                    let action = format!("restored {key} to a state that was never saved");
+                    let violation = cx.blame(invariant::RESTORED_WAS_SAVED, &action);
+                    cx.report(violation.with_object(key), torn_write_quirk(cx.profile()));
                 }
             }
             KeyEvent::Spoilt => {
-                let action =
-                    format!("failed to restore {} and corrupted the key", cluster.key(node, key));
-                cx.blame(rule::FAILED_RESTORE_CHANGES_NOTHING, None, &action);
+                let key = cluster.key(node, key);
+                let action = format!("failed to restore {key} and corrupted the key");
+                let violation = cx.blame(invariant::FAILED_RESTORE_CHANGES_NOTHING, &action);
+                cx.report(violation.with_object(key), None);
             }
-            KeyEvent::NotRestored | KeyEvent::Changed | KeyEvent::Watched => {}
+            KeyEvent::NotRestored => cx.out.checked(invariant::FAILED_RESTORE_CHANGES_NOTHING),
+            KeyEvent::Changed | KeyEvent::Watched => {}
         }
     }
 
@@ -211,7 +233,7 @@ impl CheckpointChecker {
             ClusterObservation::CheckpointSaved { resource, number, digest } => {
                 self.writing.remove(&(node, resource, number));
                 let until = at + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
-                self.postpone_saves(node, until);
+                self.postpone_saves(cx, until);
                 let file = self.files.entry((resource, number)).or_default();
                 file.completed = Some(digest);
                 file.final_save = file.closed.then_some((node, digest));
@@ -222,7 +244,9 @@ impl CheckpointChecker {
             }
             ClusterObservation::CheckpointRestored { resource, number, digest } => {
                 if let Some(all) = self.starting.get_mut(&(node, resource)) {
-                    all.remove(&number);
+                    if all.remove(&number) == Some(StartPrecondition::Restored) {
+                        cx.out.checked(invariant::RESTORED_BEFORE_START);
+                    }
                 }
                 if let Some(digest) = digest {
                     self.restored(cx, resource, number, digest);
@@ -263,7 +287,8 @@ impl CheckpointChecker {
             if self.owed.remove(&(node, it.key)) && !exempt && cluster.is_up(node, at) {
                 let key = cluster.key(node, it.key);
                 let action = format!("stopped watching {key} without saving its changes");
-                cx.blame(rule::SAVED_IS_RESTORED, None, &action);
+                let violation = cx.blame(invariant::SAVED_IS_RESTORED, &action);
+                cx.report(violation.with_object(key), None);
             }
         }
     }
@@ -271,7 +296,20 @@ impl CheckpointChecker {
     fn restored(&mut self, cx: &mut CheckContext, resource: ResourceId, number: u32, digest: u64) {
         let CheckContext { node, cluster, .. } = *cx;
         let what = || format!("checkpoint {number} of {}", cluster.resource(node, resource));
+        let checkpoint = cluster.checkpoint(node, resource, number);
+        let report = |cx: &mut CheckContext, invariant, action: String, quirk| {
+            let mut violation = cx.blame(invariant, &action);
+            violation.objects.extend(checkpoint.as_ref().map(|own| cluster.key(node, own.key)));
+            cx.report(violation.with_object(cluster.resource(node, resource)), quirk);
+        };
+        let torn_write = torn_write_quirk(cx.profile());
         let file = self.files.entry((resource, number)).or_default();
+        if file.final_save.is_some() {
+            cx.out.checked(invariant::SAVED_IS_RESTORED);
+        }
+        if file.completed.is_some() {
+            cx.out.checked(invariant::NEWEST_IS_RESTORED);
+        }
         let open = file.open.values().flatten().any(|of| *of == digest);
         let lacks_final_save = file.final_save.take().is_some_and(|(by, saved)| {
             let begun = file.open.get(&by).is_some_and(|open| open.contains(&digest));
@@ -280,17 +318,18 @@ impl CheckpointChecker {
         if lacks_final_save {
             let action =
                 format!("restored {} to a state that differs from the saved state", what());
-            cx.blame(rule::SAVED_IS_RESTORED, torn_write_quirk(cx.profile()), &action);
+            report(cx, invariant::SAVED_IS_RESTORED, action, torn_write);
         } else if file.completed.is_some_and(|saved| saved != digest) && !open {
             let action = format!("restored {} to a state older than the last save", what());
-            cx.blame(rule::NEWEST_IS_RESTORED, torn_write_quirk(cx.profile()), &action);
+            report(cx, invariant::NEWEST_IS_RESTORED, action, torn_write);
         }
         file.completed = Some(digest);
-        if let Some(it) = cluster.checkpoint(node, resource, number)
-            && cluster.has_file(&it.file) == Some(false)
-        {
-            let action = format!("restored {}, which does not exist", it.file);
-            cx.blame(rule::NOTHING_COMES_FROM_NOTHING, None, &action);
+        if let Some(SeenCheckpoint { file, .. }) = &checkpoint {
+            cx.out.checked(invariant::NOTHING_COMES_FROM_NOTHING);
+            if cluster.has_file(node, file) == Some(false) {
+                let action = format!("restored {file}, which does not exist");
+                report(cx, invariant::NOTHING_COMES_FROM_NOTHING, action, None);
+            }
         }
     }
 
@@ -307,10 +346,9 @@ impl CheckpointChecker {
         }
         let mut preconditions = SortedMap::new();
         for SeenCheckpoint { number, key, file, digest, .. } in listed {
-            match cluster.has_file(&file) {
-                // Without a quorum disk the files are on the majority node set's shares, which are
-                // not inspected.
-                None => return,
+            match cluster.has_file(node, &file) {
+                // An unfinished write reached only some replicas, so either outcome is right.
+                None => None,
                 Some(true) => preconditions.insert(number, StartPrecondition::Restored),
                 // A key shared by several resources may be restored from another resource's file.
                 Some(false) if cluster.is_shared(node, key) => None,
@@ -328,47 +366,51 @@ impl CheckpointChecker {
         let CheckContext { node, cluster, .. } = *cx;
         let Some(before) = self.starting.remove(&(node, resource)) else { return };
         for (number, before) in before {
-            let Some(it) = cluster.checkpoint(node, resource, number) else { continue };
-            let (n, r) = (cluster.node(node), cluster.resource(node, resource));
-            match before {
+            let Some(checkpoint) = cluster.checkpoint(node, resource, number) else { continue };
+            let (name, key) = (cluster.resource(node, resource), cluster.key(node, checkpoint.key));
+            let violation = match before {
                 StartPrecondition::Restored => {
-                    let key = cluster.key(node, it.key);
-                    let action = format!("starts {r} before its key {key} is restored");
-                    cx.blame(rule::RESTORED_BEFORE_START, None, &action);
+                    let action = format!("starts {name} before its key {key} is restored");
+                    cx.blame(invariant::RESTORED_BEFORE_START, &action)
                 }
-                StartPrecondition::Kept { digest, .. } if it.digest != digest => {
+                StartPrecondition::Kept { digest, .. } if checkpoint.digest != digest => {
+                    let node = cluster.node(node);
                     let detail = format!(
-                        "checkpoint {number} of {r} has no file, but its key changed on {n}"
+                        "checkpoint {number} of {name} has no file, but its key changed on {node}"
                     );
-                    cx.report(rule::NOTHING_COMES_FROM_NOTHING, None, detail);
+                    cx.violation(invariant::NOTHING_COMES_FROM_NOTHING, detail)
                 }
-                StartPrecondition::Kept { .. } => {}
-            }
+                StartPrecondition::Kept { .. } => {
+                    cx.out.checked(invariant::NOTHING_COMES_FROM_NOTHING);
+                    continue;
+                }
+            };
+            cx.report(violation.with_object(key).with_object(name), None);
         }
     }
 
     /// Checks at the end of the run that no deleted resource still has a checkpoint, and that every
-    /// checkpoint file belongs to a checkpoint. `holder` is the node that owns the quorum.
-    pub(super) fn end(
-        at: SimTime,
-        holder: NodeId,
-        cluster: &dyn ClusterInspector,
-        out: &mut Vec<ClusterViolation>,
-    ) {
-        let listed = cluster.listed(holder);
-        let known = if listed.is_empty() { Vec::new() } else { cluster.resources(holder) };
-        let known = SortedSet::from_iter(known);
-        if let Some(left) = listed.iter().find(|it| !known.contains(&it.resource)) {
-            let number = left.number;
-            let detail = format!("checkpoint {number} of a deleted resource is still listed");
-            out.push(ClusterViolation { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
+    /// checkpoint file belongs to a checkpoint. The node of `cx` owns the quorum.
+    pub(super) fn end(cx: &mut CheckContext) {
+        let CheckContext { node, cluster, .. } = *cx;
+        let (listed, files) = (cluster.listed(node), cluster.files(node));
+        if listed.is_empty() && files.is_empty() {
+            return;
         }
-        let files = SortedSet::from_iter(listed.iter().map(|it| it.file.to_ascii_uppercase()));
-        let is_listed = |file: &&String| files.contains(&file.to_ascii_uppercase());
-        if let Some(file) = cluster.files().unwrap_or_default().iter().find(|file| !is_listed(file))
+        cx.out.checked(invariant::NOTHING_LEFT_BEHIND);
+        let resources = SortedSet::from_iter(cluster.resources(node));
+        if let Some(left) = listed.iter().find(|one| !resources.contains(&one.resource)) {
+            let detail =
+                format!("checkpoint {} of a deleted resource is still listed", left.number);
+            let violation = cx.violation(invariant::NOTHING_LEFT_BEHIND, detail);
+            cx.report(violation.with_object(cluster.key(node, left.key)), None);
+        }
+        let expected = SortedSet::from_iter(listed.iter().map(|one| one.file.to_ascii_uppercase()));
+        if let Some(file) = files.iter().find(|file| !expected.contains(&file.to_ascii_uppercase()))
         {
             let detail = format!("{file} does not belong to any checkpoint");
-            out.push(ClusterViolation { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
+            let violation = cx.violation(invariant::NOTHING_LEFT_BEHIND, detail);
+            cx.report(violation.with_object(file), None);
         }
     }
 }

@@ -1,78 +1,54 @@
 //! Formats the actions and decisions of cluster services as trace text, beyond what the timeline
 //! shows.
 
+use super::ObservedCluster;
 use super::describe::{describe_inaction, describe_state};
 use super::inspector::{ClusterInspector, ClusterStateView};
 use super::key_parts::differences;
-use crate::model::ClusterWorld;
+use super::node_events::NodeEventKind;
 use crate::model::current::resource;
 use crate::model::events::{ClusterProtocolEvent, KeyEvent};
 use crate::model::explain::group_phrase;
-use crate::model::metrics::nodes_of;
-use crate::model::plan::ClusterPlanExt;
 use crate::{ClusterObservation, NodeId, NodeSet, ResourceId, ResourceState};
-use std::sync::Arc;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_registry::{KeyPath, RegKey};
+use winstorm_scenario::Annotation;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
-use winstorm_scenario::{Annotation, EventFormatter, Plan};
-use winstorm_sim::{HostEvent, HostId, World};
 
 /// The subject under which trace lines about arbitration and quorum reservations are filed. The
 /// subject does not depend on the name of the quorum disk.
-const QUORUM: &str = "quorum";
+pub(super) const QUORUM: &str = "quorum";
 
-struct ClusterFormatter {
-    plan: Arc<Plan>,
-    /// The cluster index and node ID of each host that is a node, indexed by host.
-    nodes: Vec<Option<(usize, NodeId)>>,
-    /// The node names of each cluster.
-    names: Vec<Vec<String>>,
-    known: SortedMap<HostId, NodeMemory>,
-}
-
-/// The formatter's record of what a node last reported.
-#[derive(Default)]
-struct NodeMemory {
-    keys: SortedMap<u64, RegKey>,
-    /// The resources whose checkpoint files are being written.
-    writing: Vec<ResourceId>,
-    /// The keys that were restored and whose resources have not started since.
-    restored: SortedSet<u64>,
-    challenge_start: Option<SimTime>,
-}
-
-pub(in crate::model) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
-    let (nodes, names) = (nodes_of(plan)?, super::inspector::names_of_nodes(plan));
-    Some(Box::new(ClusterFormatter { plan: plan.clone(), nodes, names, known: SortedMap::new() }))
-}
-
-impl EventFormatter for ClusterFormatter {
-    fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
-        let protocol_event = *host_event.kind.protocol_event()?;
-        let (n, node) = self.nodes[host_event.host.0 as usize]?;
-        let (plan, site) = (&self.plan.clusters()[n], &world.clusters()[n]);
-        let now = &ClusterStateView { at: host_event.at, plan, names: &self.names[n], site, world };
-        let known = self.known.entry(host_event.host).or_default();
-        match protocol_event {
+impl ObservedCluster {
+    /// Describes an event on `node` that has not been recorded yet.
+    pub(super) fn describe(
+        &self,
+        event: ClusterProtocolEvent,
+        node: NodeId,
+        now: &ClusterStateView<'_>,
+    ) -> Option<Annotation> {
+        match event {
             ClusterProtocolEvent::Up => {
-                *known = NodeMemory::default();
                 Some(Annotation::new(Lifecycle, "starts its cluster service".into(), Vec::new()))
             }
-            ClusterProtocolEvent::Observed(observation) => known.observed(observation, node, now),
-            ClusterProtocolEvent::Key { key, event, .. } => known.key(key, event, node, now),
+            ClusterProtocolEvent::Observed(observation) => {
+                self.describe_observation(observation, node, now)
+            }
+            ClusterProtocolEvent::Key { key, event, digest } => {
+                self.describe_key(key, event, digest, node, now)
+            }
             ClusterProtocolEvent::ResourceRuns { resource, runs } => {
                 // A resource also stops when its host goes down, which is not an orderly offline.
                 let (does, state) =
                     if runs { ("brings", " online") } else { ("no longer runs", "") };
                 let mut description =
                     format!("{does} resource {}{state}", now.resource(node, resource));
-                for (_, key) in now.database(node).map_or(Vec::new(), |it| it.checkpoints(resource))
-                {
-                    let was_restored = known.restored.remove(&key.digest());
-                    let is = if was_restored { "restored" } else { "not restored" };
-                    description.extend(runs.then(|| format!(", with {key} {is}")));
+                if runs && let Some(database) = now.database(node) {
+                    for (_, key) in database.checkpoints(resource) {
+                        let was_restored = self.was_restored(&key, resource, node);
+                        let is = if was_restored { "restored" } else { "not restored" };
+                        description += &format!(", with {key} {is}");
+                    }
                 }
                 Some(Annotation::new(Change, description, about(resource, node, now)))
             }
@@ -85,33 +61,35 @@ impl EventFormatter for ClusterFormatter {
             ClusterProtocolEvent::Down(_) | ClusterProtocolEvent::Answer { .. } => None,
         }
     }
-}
 
-/// Returns the trace subjects for a resource: its group and the resource itself.
-fn about(id: ResourceId, node: NodeId, now: &ClusterStateView<'_>) -> Vec<String> {
-    let group = resource(id, now.site, now.world)
-        .and_then(|it| now.plan.config.groups.get(usize::from(it.group.0)));
-    group.map(|group| group.name.clone()).into_iter().chain([now.resource(node, id)]).collect()
-}
+    /// Returns `true` if `node` has restored `key` since `resource` last ran there.
+    fn was_restored(&self, key: &KeyPath, resource: ResourceId, node: NodeId) -> bool {
+        let service_start = NodeEventKind::Service(ClusterProtocolEvent::Up);
+        let earlier = self.events.on(node).rev();
+        let mut since =
+            earlier.take_while(|event| !event.is_run_of(resource) && event.kind != service_start);
+        since.any(|event| event.key_event(key) == Some(KeyEvent::Restored))
+    }
 
-impl NodeMemory {
-    fn key(
-        &mut self,
+    fn describe_key(
+        &self,
         number: u64,
         event: KeyEvent,
+        digest: u64,
         node: NodeId,
         now: &ClusterStateView<'_>,
     ) -> Option<Annotation> {
-        let (of, _, key) = now.database(node)?.checkpoints_of_key(number).first()?.clone();
-        self.restored.extend((event == KeyEvent::Restored).then_some(number));
-        let content = now.registry(node)?.key(&key);
-        let before = self.keys.insert(number, content.cloned().unwrap_or_default());
-        let mut changes = Vec::new();
-        differences(before.as_ref(), content, &KeyPath::root(), &mut changes);
-        let values = abbreviate_list(changes.iter().map(|(place, is)| place.text(is)));
+        let (resource, checkpoint, key) = now.database(node)?.checkpoints_of_key(number).first()?;
+        let registry = now.registry(node)?;
         let (kind, description) = match event {
-            KeyEvent::Changed if !changes.is_empty() => {
-                let meanwhile = if self.writing.contains(&of) {
+            // Several changes at once are described together, by the last of their events.
+            KeyEvent::Changed if digest == registry.digest(key) => {
+                let (empty, mut changes) = (RegKey::default(), Vec::new());
+                let before = self.keys.previous_content(node, key).unwrap_or(&empty);
+                differences(Some(before), registry.key(key), &KeyPath::root(), &mut changes);
+                changes.first()?;
+                let values = abbreviate_list(changes.iter().map(|(place, is)| place.text(is)));
+                let meanwhile = if self.keys.is_saving(node, (*resource, *checkpoint)) {
                     ", while the previous save is still being written".into()
                 } else {
                     format!(
@@ -129,8 +107,8 @@ impl NodeMemory {
         Some(Annotation::new(kind, description, vec![key.to_string()]))
     }
 
-    fn observed(
-        &mut self,
+    fn describe_observation(
+        &self,
         observation: ClusterObservation,
         node: NodeId,
         now: &ClusterStateView<'_>,
@@ -191,12 +169,7 @@ impl NodeMemory {
                 let (name, is) = (now.resource(node, resource), describe_state(state));
                 (Routine, format!("reports that {name} {is}"), about(resource, node, now))
             }
-            ClusterObservation::CheckpointSaving { resource, .. } => {
-                self.writing.push(resource);
-                return None;
-            }
             ClusterObservation::CheckpointSaved { resource, number, .. } => {
-                self.writing.retain(|other| *other != resource);
                 let key = now.database(node)?.checkpoint_key(resource, number)?.to_string();
                 (Change, format!("has saved its checkpoint of {key} to the quorum"), vec![key])
             }
@@ -204,7 +177,7 @@ impl NodeMemory {
                 let name = now.plan.config.disks.get(usize::from(disk.0))?.name.clone();
                 let is_quorum = now.plan.config.quorum_disk() == Some(disk);
                 let subjects = is_quorum.then(|| QUORUM.into()).into_iter().chain([name.clone()]);
-                let challenged = self.challenge_start.filter(|_| is_quorum);
+                let challenged = self.membership.challenge_start(node).filter(|_| is_quorum);
                 let (kind, text) = match (held, challenged.map(|since| now.at.since(since))) {
                     (true, Some(time)) => (
                         Decision,
@@ -216,18 +189,15 @@ impl NodeMemory {
                 (kind, text, subjects.collect())
             }
             ClusterObservation::ArbitrationBegan { challenge } => {
-                self.challenge_start = challenge.then_some(now.at);
                 let role = if challenge { "challenger" } else { "defender" };
                 let text = format!("begins quorum arbitration as {role}");
                 (Decision, text, vec![QUORUM.into()])
             }
-            ClusterObservation::ArbitrationEnded { .. } => {
-                self.challenge_start = None;
-                return None;
-            }
             // The timeline already shows these.
             ClusterObservation::Formed
             | ClusterObservation::Joined
+            | ClusterObservation::ArbitrationEnded { .. }
+            | ClusterObservation::CheckpointSaving { .. }
             | ClusterObservation::GroupTaken(_)
             | ClusterObservation::Resource { .. }
             | ClusterObservation::Reloaded(_)
@@ -237,4 +207,11 @@ impl NodeMemory {
         };
         Some(Annotation::new(kind, description, subjects))
     }
+}
+
+/// Returns the trace subjects for a resource: its group and the resource itself.
+fn about(id: ResourceId, node: NodeId, now: &ClusterStateView<'_>) -> Vec<String> {
+    let group = resource(id, now.site, now.world)
+        .and_then(|it| now.plan.config.groups.get(usize::from(it.group.0)));
+    group.map(|group| group.name.clone()).into_iter().chain([now.resource(node, id)]).collect()
 }

@@ -3,20 +3,15 @@
 
 use super::key_history::{decode, file_bytes, file_holder};
 use super::key_parts::differences;
-use crate::model::current::{
-    at_owner, group_online, group_serves, is_service_exit, member_service, name_of,
-    owner_impediment, service,
-};
+use crate::model::current::{at_owner, group_online, member_service, name_of, service};
 use crate::model::events::ClusterProtocolEvent;
 use crate::model::plan::ClusterPlanExt;
-use crate::model::topology::lane_name;
-use crate::model::{ClusterHost, ClusterSite, ClusterWorld, ClusteredHost};
-use crate::{ClusterObservation, Database, GroupId, NodeId};
+use crate::model::{ClusterSite, ClusterWorld};
+use crate::{ClusterObservation, Database, NodeId};
 use winstorm_base::keyword_of;
 use winstorm_registry::{KeyPath, RegKey};
 use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
-use winstorm_scenario::serving::is_silent_change;
 use winstorm_sim::HostEventKind;
 
 const NODES: StateTableHeader =
@@ -86,50 +81,17 @@ fn describe_key(key: &RegKey) -> String {
     Vec::from_iter(parts.iter().map(|(place, is)| place.text(is))).join(", ")
 }
 
-pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &mut dyn LaneMarker) {
-    use ClusterObservation::{
-        Formed, GroupGiven, GroupTaken, Joined, Members, RegroupBegan, Reloaded, Resource,
-    };
+pub(in crate::model) fn lane(event: &HostEventKind, _: &HostView<'_>, out: &mut dyn LaneMarker) {
+    use ClusterObservation::{Formed, Joined, Members, RegroupBegan};
     use ClusterProtocolEvent::{Down, Observed, Up};
-    let mut set = |tone, label: &str| out.set_host_state("cluster", Some((tone, label.into())));
-    match event.protocol_event() {
-        Some(Up) => set(LaneTone::On, "joining"),
-        Some(Down(_)) => set(LaneTone::Troubled, "cluster service stopped"),
-        Some(Observed(RegroupBegan)) => set(LaneTone::Troubled, "regrouping"),
-        Some(Observed(Formed | Joined | Members(_))) => set(LaneTone::Serving, "cluster member"),
-        Some(Observed(Resource { .. } | GroupTaken(_) | GroupGiven(_) | Reloaded(_))) => {}
-        _ if is_silent_change(event) || is_service_exit(event) => {}
+    let (tone, label) = match event.protocol_event() {
+        Some(Up) => (LaneTone::On, "joining"),
+        Some(Down(_)) => (LaneTone::Troubled, "cluster service stopped"),
+        Some(Observed(RegroupBegan)) => (LaneTone::Troubled, "regrouping"),
+        Some(Observed(Formed | Joined | Members(_))) => (LaneTone::Serving, "cluster member"),
         _ => return,
-    }
-    let Some((site, plan)) = site_of(view).zip(view.plan.cluster_of(view.me)) else { return };
-    let groups: Vec<GroupId> = match event.protocol_event() {
-        Some(&Observed(GroupTaken(id) | GroupGiven(id) | Reloaded(Some(id)))) => vec![id],
-        Some(&Observed(Resource { resource: id, .. })) => {
-            let config = service(view.me, view.world).and_then(|node| node.resource(id));
-            Vec::from_iter(config.map(|config| config.group))
-        }
-        _ if is_service_exit(event) => {
-            let node = view.host().cluster().into_iter();
-            node.flat_map(ClusterHost::crashed).map(|(_, id)| id).collect()
-        }
-        _ => (0..plan.config.groups.len() as u16).map(GroupId).collect(),
     };
-    for id in groups {
-        // A group that was created during the run has no lane.
-        let Some(group) = plan.config.groups.get(usize::from(id.0)) else { continue };
-        let owner = site.owner_host(id).map(|host| view.plan.name_of(host));
-        let (tone, label) = match owner {
-            None => (LaneTone::Off, "no owner".into()),
-            Some(owner) if group_serves(id, site, view.world) => {
-                (LaneTone::Serving, format!("on {owner}"))
-            }
-            Some(owner) => {
-                let state = owner_impediment(id, site, view.world).unwrap_or("not online");
-                (LaneTone::Troubled, format!("{state}, on {owner}"))
-            }
-        };
-        out.set_resource_state(&lane_name(view.plan, plan, &group.name), tone, &label);
-    }
+    out.set_host_state("cluster", Some((tone, label.into())));
 }
 
 fn site_of<'a>(view: &HostView<'a>) -> Option<&'a ClusterSite> {

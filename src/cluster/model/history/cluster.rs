@@ -1,0 +1,187 @@
+//! The history of one cluster. It passes each event to its parts, and writes the timeline.
+
+use super::describe::{describe_give_up, describe_halt, describe_overwrite};
+use super::groups::{GaveUp, GroupHistory};
+use super::inspector::{ClusterInspector, ClusterStateView};
+use super::invariants::Invariants;
+use super::keys::KeyTracker;
+use super::membership::Membership;
+use super::node_events::NodeEvents;
+use crate::model::ClusterProtocolEvent::{Down, Observed};
+use crate::model::current::{is_service_exit, name_of, resource};
+use crate::model::metrics;
+use crate::model::plan::ClusterPlan;
+use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
+use winstorm_scenario::metrics::Counts;
+use winstorm_scenario::serving::{BootAborted, is_silent_change};
+use winstorm_scenario::{Detail, Recording};
+use winstorm_sim::shared::BusViolation;
+use winstorm_sim::{HostEvent, HostEventKind};
+
+/// What has happened to one cluster.
+#[derive(Clone, Debug)]
+pub(in crate::model) struct ObservedCluster {
+    /// The groups that the scenario declares, indexed by group.
+    pub groups: Vec<GroupHistory>,
+    pub membership: Membership,
+    pub keys: KeyTracker,
+    /// The number of events of each kind that a metric counts.
+    pub counts: Counts,
+    /// The events of the nodes. Empty unless the run has [`Detail::Full`].
+    pub events: NodeEvents,
+    pub(super) invariants: Invariants,
+    /// The number of changes to groups that had occurred when a service last exited.
+    changes_seen: u64,
+}
+
+impl ObservedCluster {
+    pub(super) fn new(plan: &ClusterPlan) -> ObservedCluster {
+        let groups = (0..plan.config.groups.len() as u16).map(GroupId);
+        ObservedCluster {
+            groups: groups.map(GroupHistory::new).collect(),
+            membership: Membership::default(),
+            keys: KeyTracker::new(&plan.config),
+            counts: metrics::counts(),
+            events: NodeEvents::default(),
+            invariants: Invariants::default(),
+            changes_seen: 0,
+        }
+    }
+
+    /// Returns the history of a group that the scenario declares.
+    pub(in crate::model) fn group(&self, group: GroupId) -> &GroupHistory {
+        &self.groups[usize::from(group.0)]
+    }
+
+    pub(super) fn record(
+        &mut self,
+        event: &HostEvent<'_>,
+        node: NodeId,
+        now: &ClusterStateView,
+        run: &mut Recording<'_>,
+    ) {
+        if run.detail == Detail::Full {
+            self.events.record(event, node, now.site, now.world);
+        }
+        metrics::count(event.kind, &mut self.counts);
+        self.membership.record(event.kind, node, now.at);
+        if let Some(text) = timeline_entry(event.kind, now) {
+            run.note(event.host, text);
+        }
+        self.record_groups(event, node, now, run);
+        self.keys.on_event(node, event.kind, now);
+        for text in self.keys.notes.drain(..) {
+            run.note(event.host, text);
+        }
+    }
+
+    /// Updates the groups that `event` may have changed.
+    fn record_groups(
+        &mut self,
+        event: &HostEvent<'_>,
+        node: NodeId,
+        now: &ClusterStateView,
+        run: &mut Recording<'_>,
+    ) {
+        use ClusterObservation::{GroupGiven, GroupTaken, Reloaded, Resource};
+        let (kind, site) = (event.kind, now.site);
+        let group_of = |id: ResourceId| resource(id, site, now.world).map(|config| config.group);
+        match kind.protocol_event() {
+            Some(&Observed(GroupTaken(group))) => {
+                if let Some(history) = self.groups.get_mut(usize::from(group.0)) {
+                    history.taken(now);
+                }
+                self.update_groups([group], event, node, now, run);
+            }
+            Some(&Observed(GroupGiven(group) | Reloaded(Some(group)))) => {
+                self.update_groups([group], event, node, now, run);
+            }
+            Some(&Observed(Resource { resource, .. })) => {
+                self.update_groups(group_of(resource), event, node, now, run);
+            }
+            Some(&Observed(ClusterObservation::GaveUp { resource, why })) => {
+                if let Some(group) = group_of(resource)
+                    && let Some(history) = self.groups.get_mut(usize::from(group.0))
+                {
+                    history.gave_up(GaveUp { at: now.at, node, resource, why });
+                }
+            }
+            _ if concerns_all_groups(kind) => {
+                let all = (0..self.groups.len() as u16).map(GroupId);
+                self.update_groups(all, event, node, now, run);
+            }
+            _ if is_service_exit(&kind) => {
+                let seen = std::mem::replace(&mut self.changes_seen, site.changes.count());
+                self.update_groups(site.changes.since(seen), event, node, now, run);
+            }
+            _ => {}
+        }
+    }
+
+    fn update_groups(
+        &mut self,
+        groups: impl IntoIterator<Item = GroupId>,
+        event: &HostEvent<'_>,
+        node: NodeId,
+        now: &ClusterStateView,
+        run: &mut Recording<'_>,
+    ) {
+        for group in groups {
+            // A group that was created during the run has no history.
+            let Some(history) = self.groups.get_mut(usize::from(group.0)) else { continue };
+            let has_served = history.state().server().is_some();
+            history.update(event.kind, node, self.membership.stopped, now);
+            if let HostEventKind::Down(how) = event.kind {
+                history.host_stopped(node, how, now.at);
+            }
+            let serves = history.state().server().is_some();
+            if serves != has_served {
+                let name = &now.plan.config.groups[usize::from(group.0)].name;
+                let state = if serves { "online" } else { "no longer online" };
+                run.note(event.host, format!("{name} is {state}"));
+            }
+        }
+    }
+}
+
+/// Returns `true` if `event` may change the state of any group.
+fn concerns_all_groups(event: HostEventKind) -> bool {
+    // After a reload, resources may have been deleted, created or moved between groups.
+    matches!(event.protocol_event(), Some(Down(_) | Observed(ClusterObservation::Reloaded(None))))
+        || matches!(event, HostEventKind::Down(_))
+        || is_silent_change(&event)
+        || event.protocol_event::<BootAborted>().is_some()
+}
+
+/// Returns the line that the timeline shows for `event`, if any.
+fn timeline_entry(event: HostEventKind, now: &ClusterStateView) -> Option<String> {
+    let name = |id| name_of(id, now.site, now.world);
+    Some(match (event, event.protocol_event()) {
+        (_, Some(&Down(why))) => format!("cluster service halts: {}", describe_halt(why?)),
+        (HostEventKind::VolumeChecked { status }, _) => {
+            format!("checks a volume: chkdsk exits with status {status}")
+        }
+        (HostEventKind::ReservationLost, _) => "loses a disk reservation".into(),
+        (HostEventKind::Violated(BusViolation::TwoWriters { disk, nodes: [last, _] }), _) => {
+            describe_overwrite(disk, now.node(NodeId(last.0 + 1)))
+        }
+        (_, Some(&Observed(observation))) => match observation {
+            ClusterObservation::Formed => "forms the cluster".into(),
+            ClusterObservation::Joined => "joins the cluster".into(),
+            ClusterObservation::ArbitrationEnded { won } => {
+                format!("{} the quorum arbitration", if won { "wins" } else { "loses" })
+            }
+            ClusterObservation::GroupTaken(group) => {
+                format!("owns {}", now.plan.config.groups.get(usize::from(group.0))?.name)
+            }
+            ClusterObservation::Resource { resource, state: ResourceState::Failed } => {
+                format!("{} has failed", name(resource))
+            }
+            ClusterObservation::GaveUp { resource, why } => {
+                format!("stops restarting {}: {}", name(resource), describe_give_up(why))
+            }
+            _ => return None,
+        },
+        _ => return None,
+    })
+}
