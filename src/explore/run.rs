@@ -429,6 +429,7 @@ fn evaluate(
         histograms,
         interruptions,
         lanes,
+        resource_lanes,
         mut warnings,
         impact,
         failovers: _,
@@ -451,7 +452,7 @@ fn evaluate(
             violation.hosts.iter().map(|&host| plan.name_of(host).into()).collect();
     }
     let (lanes, activity) =
-        observers.lanes.finish(plan, &observers.histories.lookups.counts, lanes);
+        observers.lanes.finish(plan, &observers.histories.lookups.counts, resource_lanes, lanes);
     RunResult {
         catalogue: plan.plugins.catalogue().clone(),
         title: plan.title.clone(),

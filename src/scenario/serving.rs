@@ -56,7 +56,7 @@ impl ProtocolEvent for BootAborted {}
 
 /// The actor that stands for an assumed client. No fault names it, so only the faults on whole
 /// subnets, links and routers affect it.
-const ASSUMED_CLIENT: ActorId = ActorId(u32::MAX);
+pub(crate) const ASSUMED_CLIENT: ActorId = ActorId(u32::MAX);
 
 /// Determines which servers their clients can reach.
 pub struct Reachability {
@@ -195,7 +195,9 @@ pub fn is_isolated(host: HostId, world: &World) -> bool {
 /// service reports such a change, because the host is unaware of it.
 #[inline]
 pub fn is_silent_change(event: &HostEventKind<'_>) -> bool {
-    matches!(event, HostEventKind::Paused(_)) || event.protocol_event::<Reachable>().is_some()
+    matches!(event, HostEventKind::Paused(_))
+        || event.protocol_event::<Reachable>().is_some()
+        || event.protocol_event::<crate::adapters::AdapterChanged>().is_some()
 }
 
 /// Returns the primary adapter of `host`, as an endpoint of the network.

@@ -7,8 +7,8 @@ use winstorm::language::{Keyword, Kind, Spec, key, keyword, spec, table_keyword,
 use winstorm::machine::SimDuration;
 use winstorm::metrics::{Heading, PacketDescription};
 use winstorm::plugin::{
-    Checking, Fault, InstalledService, Instrumentation, InvariantSet, Keywords, PacketFormat, Plan, Plugin, Port,
-    Reporting,
+    Checking, Fault, InstalledService, Instrumentation, InvariantSet, Keywords, PacketFormat, Plan,
+    Plugin, Port, Reporting,
 };
 use winstorm::sim::HostId;
 

@@ -10,12 +10,14 @@ mod events;
 mod explain;
 mod faults;
 mod grammar;
+mod history;
+mod interval_conditions;
+mod invariant;
 mod investigator;
 mod key_watches;
 pub mod keywords;
 mod lowering;
 pub mod metrics;
-pub mod oracle;
 mod packets;
 pub mod plan;
 mod publish;
@@ -37,10 +39,8 @@ pub(crate) use service::CLUSTER_KEY;
 pub use service::ClusterHost;
 pub use site::{ClusterSite, ClusterSpec};
 
-use plan::ClusterPlanExt;
-use winstorm_scenario::metrics::catalogue::InvariantGroup;
 use winstorm_scenario::metrics::{Caption, Heading, Rank};
-use winstorm_scenario::{BuiltinInvariants, Instrumentation, Keywords, Plugin, Port, Reporting};
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
 /// The plugin that registers clusters with the simulator.
 pub static CLUSTER: Plugin = Plugin {
@@ -66,18 +66,9 @@ pub static CLUSTER: Plugin = Plugin {
     },
     setup: Some(&scenario::ClusterSetup),
     instrumentation: Instrumentation {
-        oracle: oracle::oracle,
-        collector: metrics::collector,
+        history: history::history,
         metrics: &[(Heading::FAILOVER, metrics::METRICS)],
-        builtin_invariants: Some(BuiltinInvariants {
-            group: InvariantGroup {
-                title: "cluster invariants hold",
-                names: metrics::RULES,
-                invariants: &[],
-                violations: &metrics::VIOLATIONS,
-            },
-            apply_to: |plan| !plan.clusters().is_empty(),
-        }),
+        invariant_sets: &[invariant::SET],
         state_machines: &[
             &crate::membership::coverage::MEMBERSHIP,
             &crate::global_update::coverage::GLOBAL_UPDATE,
@@ -92,8 +83,6 @@ pub static CLUSTER: Plugin = Plugin {
             axis: "group: owner",
         }],
         events: events::events,
-        formatter: oracle::formatter,
-        investigator: investigator::investigator,
         packets: packets::FORMAT,
         write_kinds: &[
             winstorm_scenario::WriteKind {
@@ -113,12 +102,12 @@ pub static CLUSTER: Plugin = Plugin {
                 has_file: |path| path.contains("MSCS"),
             },
         ],
-        state: oracle::state,
-        name_reader: oracle::name_reader,
-        lane: oracle::lane,
+        state: history::state,
+        name_reader: history::name_reader,
+        lane: history::lane,
         topology: topology::topology,
         assumptions: plan::assumptions,
-        exports: oracle::exports,
+        exports: history::exports,
         ..Reporting::EMPTY
     },
     ..Plugin::named("cluster")

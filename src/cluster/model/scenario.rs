@@ -1,9 +1,8 @@
 //! The scenario setup hooks for clusters: their additions to the language and the plan, and their
 //! installation in a world.
 
-use super::metrics::RULES;
 use super::plan::{ClusterPlan, ClusterPlanExt};
-use super::{ClusterSpec, ClusterWorld, explain, grammar};
+use super::{ClusterSpec, ClusterWorld, explain, grammar, invariant};
 use crate::ClusterProfile;
 use crate::model::lowering::refs::{cluster_named, dynamic_node_target};
 use crate::model::lowering::servers::{check_ineffective_cluster_settings, clustered_servers};
@@ -89,7 +88,7 @@ impl Setup for ClusterSetup {
                 let meant = all.filter(|cluster| within.is_none_or(|name| name == cluster.name));
                 meant.flat_map(|c| &c.config.groups).map(|group| slug(&group.name)).collect()
             }
-            "INVARIANT" => RULES.iter().map(|rule| rule.to_string()).collect(),
+            "INVARIANT" => invariant::ALL.iter().map(|invariant| invariant.name.into()).collect(),
             _ => return None,
         })
     }
