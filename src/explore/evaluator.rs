@@ -76,8 +76,14 @@ const OBSERVATIONS_MAX: usize = 1000;
 
 impl Evaluator {
     pub(super) fn new(plan: Arc<Plan>, moments: &Moments<'_>) -> Evaluator {
-        let expectations =
-            plan.expects.iter().map(|it| track(it, intervals_of(it, moments))).collect();
+        let mut expectations = Vec::new();
+        for expect in &plan.expects {
+            let mut expectation = track(expect, intervals_of(expect, moments));
+            if let Tracking::Signal(signal) = &mut expectation.tracking {
+                signal.must_last = expect.condition.must_last;
+            }
+            expectations.push(expectation);
+        }
         Evaluator::of(plan, expectations)
     }
 
@@ -123,7 +129,16 @@ impl Evaluator {
                     Some(name) => on_events.add_for_name(index, name),
                     None => on_events.add(index, None),
                 },
-                Each(each) => on_events.add(index, Some(&each.hosts)),
+                Each(each) => match each.confirmation.as_ref().map(|by| &by.names) {
+                    None => on_events.add(index, Some(&each.hosts)),
+                    Some(None) => on_events.add(index, None),
+                    Some(Some((names, filter))) => {
+                        on_events.add(index, Some(&each.hosts));
+                        for &name in names {
+                            on_events.add_for_name(index, (name, *filter));
+                        }
+                    }
+                },
                 Event(hosts, _) => on_events.add(index, Some(hosts)),
                 Lookup(hosts, _) => on_lookups.add(index, Some(hosts)),
                 Tally(tally) => on_lookups.add(index, Some(&tally.hosts)),
@@ -349,7 +364,14 @@ impl Evaluator {
                 detail += "; another seed may reach it, so only `winstorm sweep` can decide";
             }
             let (name, kind) = (one.plan.name.clone(), one.plan.kind.keyword());
-            let violation = (verdict == Verdict::Fail).then(|| one.violation(end, view, &detail));
+            let mut violation =
+                (verdict == Verdict::Fail).then(|| one.violation(end, view, &detail));
+            if let (Some(violation), Some(excuse)) = (&mut violation, &condition.excuse) {
+                violation.excuse = excuse(view, violation.at);
+                if let Some(excuse) = &violation.excuse {
+                    detail += &format!(" ({excuse})");
+                }
+            }
             let mut result =
                 ExpectationResult { name, kind, verdict, detail, caveats: Vec::new(), violation };
             add_caveats(&mut result, &one.plan, &self.plan, metric_caveats, assumptions);
@@ -420,7 +442,7 @@ fn observed_state(expect: &ExpectPlan, changed_by: Option<HostId>, view: &View<'
         ConditionEvaluation::Level(level) => (level.found)(view),
         ConditionEvaluation::Each(each) => {
             let is_never = matches!(expect.kind, ExpectKind::Never(_));
-            let first = each.hosts.iter().find(|&&host| (each.holds)(host, view) == is_never);
+            let first = each.hosts.iter().find(|&&host| each.counts(host, view) == is_never);
             offenders.get_or_insert_with(|| Offenders::hosts(first.copied()));
             (each.found)(view)
         }
@@ -508,7 +530,7 @@ impl Expectation {
                     .note(at, || Observation { offenders: offenders(), ..Default::default() });
             }
             (ConditionEvaluation::Each(each), _) => {
-                if !self.members.update(host, each, view) {
+                if !self.members.on_event(host_event, each, view) {
                     return;
                 }
                 Some(self.members.are_enough(each))

@@ -324,6 +324,10 @@ impl OracleSink for ObserverSink<'_> {
         self.timeline.note(self.at, host, text);
     }
 
+    fn note_earlier(&mut self, at: SimTime, host: HostId, text: String) {
+        self.timeline.note_earlier(at, host, text);
+    }
+
     fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>) {
         if let Some(step) = self.driver.action_state.take_step_of(request)
             && let Some(outcome) = outcome()

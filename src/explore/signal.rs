@@ -114,6 +114,10 @@ pub(super) struct Signal {
     /// This is `true` for conditions on event log entries, where a missing entry is a definite
     /// result. It is `false` for conditions on lookups, where making no lookup proves nothing.
     pub silence_counts: bool,
+    /// See [`Condition::must_last`](winstorm_scenario::Condition::must_last).
+    pub must_last: SimDuration,
+    /// The start and end of the latest period of truth that was discarded as too short.
+    discarded: Option<(SimTime, SimTime)>,
 }
 
 /// The maximum number of causes kept per condition. Later changes are reported without a cause.
@@ -140,8 +144,20 @@ impl Signal {
     }
 
     fn new(mode: Mode, intervals: Vec<(SimTime, SimTime)>, truth: Truth) -> Signal {
-        let (active, no_subject, causes, found) = Default::default();
-        Signal { mode, intervals, truth, active, no_subject, causes, found, silence_counts: false }
+        let (active, no_subject, causes, found, discarded) = Default::default();
+        let (silence_counts, must_last) = (false, SimDuration::ZERO);
+        Signal {
+            mode,
+            intervals,
+            truth,
+            active,
+            no_subject,
+            causes,
+            found,
+            silence_counts,
+            must_last,
+            discarded,
+        }
     }
 
     /// Creates a signal that tracks a condition on discrete events, such as event log entries.
@@ -237,8 +253,13 @@ impl Signal {
             && changes.last().is_some_and(|&(_, last)| last) != value
         {
             // Merge changes at the same instant: only the final value counts.
-            match changes.last() {
-                Some(last) if last.0 == now => _ = changes.pop(),
+            match (changes.last(), self.discarded.take()) {
+                (_, Some((from, until))) if until == now => changes.push((from, true)),
+                (Some(&(at, _)), _) if at == now => _ = changes.pop(),
+                (Some(&(from, true)), _) if now.since(from) < self.must_last => {
+                    changes.pop();
+                    self.discarded = Some((from, now));
+                }
                 _ => changes.push((now, value)),
             }
         }

@@ -194,6 +194,19 @@ impl Timeline {
         self.add_host_line(at, host, what);
     }
 
+    /// Inserts an event of `host` into the timeline, after the other events up to the time `at`.
+    pub(super) fn note_earlier(&mut self, at: SimTime, host: HostId, what: String) {
+        let place = self.notable.partition_point(|earlier| earlier.at <= at);
+        let count = self.notable.len();
+        self.add_host_line(at, host, what);
+        if self.notable.len() > count {
+            self.notable[place..].rotate_right(1);
+            for index in self.step_indices.values_mut().filter(|index| **index >= place) {
+                *index += 1;
+            }
+        }
+    }
+
     /// Adds an event of `host` to the timeline only.
     fn add_host_line(&mut self, at: SimTime, host: HostId, what: String) {
         let who = self.plan.name_of(host).into();

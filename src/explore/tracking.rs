@@ -4,8 +4,10 @@ use super::active_intervals::ActiveIntervals;
 use super::signal::{Mode, Signal, Truth};
 use super::tallies::{CountedLookups, windows_of};
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::{ConditionEvaluation, PerHostCondition, Tally, View};
-use winstorm_sim::HostId;
+use winstorm_scenario::{
+    AffectedHosts, ConditionEvaluation, Confirmation, PerHostCondition, Tally, View,
+};
+use winstorm_sim::{HostEvent, HostId};
 
 /// The way in which a condition is tracked during a run.
 pub(super) enum Tracking {
@@ -95,9 +97,20 @@ pub(super) struct Members {
     /// The index of the first host to which the condition applies.
     first: usize,
     /// The value on each host from `first` on, or `None` if the condition does not apply to it.
-    values: Vec<Option<bool>>,
-    /// The number of `Some(true)` items in `values`.
+    values: Vec<Option<Member>>,
+    /// The number of hosts that are [`Member::Good`].
     good: usize,
+    /// The number of hosts that are [`Member::Unconfirmed`].
+    unconfirmed: usize,
+}
+
+/// The value of a condition on one host.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Member {
+    Bad,
+    /// The predicate holds, but its [`Confirmation`] is lacking.
+    Unconfirmed,
+    Good,
 }
 
 impl Members {
@@ -105,26 +118,60 @@ impl Members {
         let indices = || each.hosts.iter().map(|host| host.index());
         let first = indices().min().unwrap_or(0);
         let values = vec![None; indices().max().map_or(0, |last| last + 1 - first)];
-        let mut members = Members { first, values, good: 0 };
+        let mut members = Members { first, values, good: 0, unconfirmed: 0 };
         for &host in &each.hosts {
-            let holds = (each.holds)(host, view);
-            members.values[host.index() - first] = Some(holds);
-            members.good += usize::from(holds);
+            members.values[host.index() - first] = Some(Member::Bad);
+            members.update(host, each, view);
         }
         members
     }
 
-    /// Evaluates the condition again for `host`. Returns `false` if it does not apply to the host.
-    pub(super) fn update(
+    /// Evaluates the condition again for the hosts that `event` may affect. Returns `false` if the
+    /// condition applies to none of them.
+    pub(super) fn on_event(
         &mut self,
-        host: HostId,
+        event: &HostEvent<'_>,
         each: &PerHostCondition,
         view: &View<'_>,
     ) -> bool {
-        let place = host.index().checked_sub(self.first);
-        let Some(Some(value)) = place.and_then(|it| self.values.get_mut(it)) else { return false };
-        let holds = (each.holds)(host, view);
-        self.good = self.good + usize::from(holds) - usize::from(std::mem::replace(value, holds));
+        let mut is_affected = self.update(event.host, each, view);
+        let Some(Confirmation { servers, affected, .. }) = &each.confirmation else {
+            return is_affected;
+        };
+        if servers.binary_search(&event.host).is_ok() {
+            let hosts = match affected(&event.kind, self.unconfirmed > 0, view) {
+                AffectedHosts::Only(hosts) => hosts,
+                AffectedHosts::All => &each.hosts,
+            };
+            for &host in hosts {
+                if self.value_of(host).is_some_and(|value| value != Member::Bad) {
+                    is_affected |= self.update(host, each, view);
+                }
+            }
+        }
+        is_affected
+    }
+
+    fn value_of(&self, host: HostId) -> Option<Member> {
+        *self.values.get(host.index().checked_sub(self.first)?)?
+    }
+
+    /// Evaluates the condition again for `host`. Returns `false` if it does not apply to the host.
+    fn update(&mut self, host: HostId, each: &PerHostCondition, view: &View<'_>) -> bool {
+        let Some(old) = self.value_of(host) else { return false };
+        let new = if !(each.holds)(host, view) {
+            Member::Bad
+        } else if each.confirmation.as_ref().is_some_and(|by| !(by.is_confirmed)(host, view)) {
+            Member::Unconfirmed
+        } else {
+            Member::Good
+        };
+        self.values[host.index() - self.first] = Some(new);
+        for (count, counted) in
+            [(&mut self.good, Member::Good), (&mut self.unconfirmed, Member::Unconfirmed)]
+        {
+            *count = *count + usize::from(new == counted) - usize::from(old == counted);
+        }
         true
     }
 

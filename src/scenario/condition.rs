@@ -11,7 +11,7 @@ use super::plan::Plan;
 use super::step::Step;
 use crate::metrics::definition::MetricDefinition;
 use crate::metrics::lookups::LookupResult;
-use crate::metrics::{Collector, Violation};
+use crate::metrics::{Collector, Excuse, Violation};
 use std::any::Any;
 use winstorm_base::{Odds, SimDuration, SimTime};
 use winstorm_sim::{HostEventKind, HostId, World};
@@ -49,6 +49,12 @@ pub struct Condition {
     /// objects and period.
     pub first_violation:
         Option<Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> Option<Violation> + Send + Sync>>,
+    /// For a [`Level`], the time for which it must stay true, unless the run ends first.
+    /// Expectations ignore a shorter period in which it is true. Triggers cannot look ahead, and
+    /// do not.
+    pub must_last: SimDuration,
+    /// Returns the reason, if there is one, why a failure at the given time is no bug.
+    pub excuse: Option<Box<dyn Fn(&View<'_>, SimTime) -> Option<Excuse> + Send + Sync>>,
 }
 
 /// The hosts and objects because of which a condition has the value that it must not have.
@@ -141,6 +147,41 @@ pub struct PerHostCondition {
     /// Describes the current state of the hosts. Returns `None` if the condition's own description
     /// is enough.
     pub found: ViewFn<Option<String>>,
+    /// A further requirement for each host, which depends on the state of other hosts.
+    pub confirmation: Option<Confirmation>,
+}
+
+impl PerHostCondition {
+    /// Returns `true` if the predicate holds for `host` and has its confirmation, if it needs one.
+    pub fn counts(&self, host: HostId, view: &View<'_>) -> bool {
+        (self.holds)(host, view)
+            && self.confirmation.as_ref().is_none_or(|by| (by.is_confirmed)(host, view))
+    }
+}
+
+/// The part of a [`PerHostCondition`] that depends on servers, such as a stored record. A host
+/// counts only if the condition's own predicate holds for it and the servers confirm it.
+pub struct Confirmation {
+    /// The hosts of the servers, in order. [`PerHostCondition::concerns`] must accept their events.
+    pub servers: Vec<HostId>,
+    /// For a condition on few hosts, the names on which the confirmation depends and the filter of
+    /// the events that affect them, as in [`Condition::level_of_name`].
+    pub names: Option<(Vec<NetbiosName>, NameFilter)>,
+    /// Returns `true` if the servers confirm a host for which the predicate holds.
+    pub is_confirmed: fn(HostId, &View<'_>) -> bool,
+    /// Returns the hosts whose confirmation an event on one of the servers may change. The flag is
+    /// `false` if no host lacks its confirmation, so that an event which can only confirm hosts
+    /// need not be examined.
+    pub affected: for<'a> fn(&HostEventKind<'_>, bool, &View<'a>) -> AffectedHosts<'a>,
+}
+
+/// The hosts whose state an event on another host may change.
+#[derive(Copy, Clone, Debug)]
+pub enum AffectedHosts<'a> {
+    /// These hosts, of which there may be none.
+    Only(&'a [HostId]),
+    /// Any host.
+    All,
 }
 
 /// A limit on the number of lookups with certain outcomes.
@@ -250,6 +291,8 @@ impl Condition {
             has_subject: None,
             final_state: None,
             first_violation: None,
+            must_last: SimDuration::ZERO,
+            excuse: None,
         }
     }
 

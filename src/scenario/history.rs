@@ -137,6 +137,12 @@ impl<'a> Recording<'a> {
         self.outputs.sink.note(host, text);
     }
 
+    /// Like [`Recording::note`], for something that happened at the earlier time `at` and has only
+    /// now proved notable. The line does not appear in traces.
+    pub fn note_earlier(&mut self, at: SimTime, host: HostId, text: String) {
+        self.outputs.sink.note_earlier(at, host, text);
+    }
+
     /// Requests a call of [`History::on_deadline`] at `at`, or now if `at` has passed. A deadline
     /// cannot be withdrawn, and one after the end of the run is never reached.
     pub fn set_deadline(&mut self, at: SimTime) {

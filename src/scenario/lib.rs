@@ -100,8 +100,9 @@ mod workload;
 mod world_plan;
 
 pub use condition::{
-    AffectedNames, Condition, ConditionEvaluation, EventFilter, IntervalCondition, Level,
-    MetricCondition, NameFilter, Offenders, PerHostCondition, Tally, View, ViewFn, first_mismatch,
+    AffectedHosts, AffectedNames, Condition, ConditionEvaluation, Confirmation, EventFilter,
+    IntervalCondition, Level, MetricCondition, NameFilter, Offenders, PerHostCondition, Tally,
+    View, ViewFn, first_mismatch,
 };
 pub use diagnose::{Diagnostic, Diagnostics, closing_line, nearest};
 pub use document::Span;

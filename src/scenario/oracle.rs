@@ -109,6 +109,8 @@ pub trait OracleSink {
     fn emit(&mut self, host: HostId, what: HostEventKind<'_>);
     /// Adds a line to the timeline.
     fn note(&mut self, host: HostId, text: String);
+    /// Inserts a line into the timeline at the earlier time `at`.
+    fn note_earlier(&mut self, at: SimTime, host: HostId, text: String);
     /// Reports the outcome of the request with ID `request`. The call is ignored unless a scenario
     /// step issued the request.
     fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>);

@@ -140,6 +140,18 @@ impl<T> Cpu<T> {
         self.queues[queue].len()
     }
 
+    /// Estimates how long a new item would wait in `queue`, assuming that all waiting items cost as
+    /// much as the first and that the other queues stay empty.
+    ///
+    /// # Panics
+    ///
+    /// Panics unless `queue` is [`NAME_CHANGES`], [`QUERIES`] or [`REPLICATION`].
+    #[inline]
+    pub fn backlog(&self, queue: usize) -> SimDuration {
+        let Some(&(cost, _)) = self.queues[queue].front() else { return SimDuration::ZERO };
+        cost * (self.waiting(queue) as u64 * u64::from(self.slowdown))
+    }
+
     /// Removes and returns every running or queued item that matches the predicate, for example
     /// when a process exits.
     pub fn remove_matching(&mut self, matches: impl Fn(&T) -> bool) -> Vec<T> {

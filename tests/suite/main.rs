@@ -113,6 +113,7 @@ mod untrusted_files;
 mod verdicts;
 mod walkthroughs;
 mod windows;
+mod wins_figures;
 mod wire_golden;
 mod wire_properties;
 mod workloads_and_steps;

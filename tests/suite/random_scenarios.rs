@@ -73,7 +73,8 @@ fn an_outage_that_never_ends_is_no_better_than_one_that_ends_in_the_last_minute(
         let (endless, ending) = (run(&text(None)), run(&text(Some(DURATION_S - at - 60))));
         // Servers can converge during a network fault, and then it has no convergence time.
         let converges_anyway = (action.starts_with("partition") || action.contains("_down"))
-            && find(&endless, "databases.agree_since").is_some_and(|it| !it.is_lower_bound);
+            && find(&endless, "databases.total_divergence_time")
+                .is_some_and(|it| !it.is_lower_bound);
         // Lookups in the last minute can fail while the server starts, and differ in number.
         let few_lookups = 400.0 / harm(&ending, "lookup.count");
         for (name, slack) in

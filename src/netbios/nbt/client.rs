@@ -5,6 +5,7 @@ use super::identity::{Identity, StartupName};
 use super::name_table::{ALL_ADAPTERS, AfterRelease, LocalName, NamePhase};
 use super::pending::PendingWork;
 use super::query::{Query, QueryOwner};
+use super::retry::RetryPolicy;
 use super::servers::{ServerChoice, nonzero_wait};
 use super::types::{
     AnswerSource, NameState, NameUse, NbtConfig, NbtInput, NbtOut, NbtOutput, OwnedName, Resolution,
@@ -390,6 +391,26 @@ impl NbtClient {
         out.push(NbtOutput::ServerSwitched { from, to });
     }
 
+    /// Reports that `server` has answered no try of a request with this retry policy.
+    pub(super) fn report_silence(&mut self, server: u8, policy: RetryPolicy, out: &mut NbtOut) {
+        // A client that has failed over keeps trying its former server, but does not wait for it.
+        if server == self.choice.current && self.server_count() > 1 {
+            out.push(NbtOutput::ServerSilent {
+                server: self.server_address(server),
+                waited: policy.total_wait(&self.config.profile),
+                is_repeated: std::mem::replace(&mut self.choice.has_reported_silence, true),
+            });
+        }
+    }
+
+    /// Reports a response from the server at `from`, if it ends a reported silence.
+    #[inline]
+    pub(super) fn report_response(&mut self, from: Ipv4Addr, out: &mut NbtOut) {
+        if std::mem::take(&mut self.choice.has_reported_silence) {
+            out.push(NbtOutput::ServerResponded(from));
+        }
+    }
+
     fn boot(&mut self, now: SimTime, out: &mut NbtOut) {
         if self.lifecycle != NbtLifecycle::Off {
             return;
@@ -637,9 +658,11 @@ impl NbtClient {
             NamePhase::Overwrite => self.claimed_by_broadcast(index, now, out),
             _ if held.tries < tries => self.send_request(index, now, out),
             NamePhase::ClaimBroadcast => self.claim_unopposed(index, now, out),
-            NamePhase::Claim | NamePhase::Refresh | NamePhase::Probe | NamePhase::Release => {
+            NamePhase::Claim | NamePhase::Refresh => {
+                self.report_silence(held.server, held.retry_policy(), out);
                 self.server_failed(index, now, out)
             }
+            NamePhase::Probe | NamePhase::Release => self.server_failed(index, now, out),
         }
     }
 

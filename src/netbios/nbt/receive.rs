@@ -79,7 +79,7 @@ impl NbtClient {
                     || self.receive_status(packet, name, now, out)
             }
             _ if self.receive_tag_answer(packet, name, from, now, out) => true,
-            Opcode::Wack => self.receive_wack(packet, name, from, now),
+            Opcode::Wack => self.receive_wack(packet, name, from, now, out),
             Opcode::Registration
             | Opcode::MultihomedRegistration
             | Opcode::Refresh
@@ -102,6 +102,9 @@ impl NbtClient {
         let releases = self.names[index].phase == NamePhase::Release;
         if releases != (packet.flags.opcode() == Opcode::Release) {
             return false;
+        }
+        if self.names[index].awaits_server() {
+            self.report_response(from, out);
         }
         let ignores_refusal = self.names[index].phase == NamePhase::Claim
             && self.config.profile.injected_bugs.contains(&NbtInjectedBug::IgnoresRefusal);
@@ -153,6 +156,9 @@ impl NbtClient {
     ) -> bool {
         let Some(index) = self.outstanding_query(packet.id, name, from) else { return false };
         let by_server = self.queries[index].phase == QueryPhase::Ask;
+        if by_server {
+            self.report_response(from, out);
+        }
         match (packet.flags.rcode(), &packet.answer) {
             (Rcode::Ok, Some(record)) if record.rr_type == TYPE_NB => {
                 self.query_positive(index, record, from, now, out);
@@ -172,18 +178,21 @@ impl NbtClient {
         name: &NetbiosName,
         from: Ipv4Addr,
         now: SimTime,
+        out: &mut NbtOut,
     ) -> bool {
         let until = now + self.wack_wait(packet.answer.as_ref().map_or(0, |record| record.ttl));
         if let Some(index) = self.outstanding_name(packet.id, name, from)
             && self.names[index].awaits_server()
         {
             self.names[index].timer = until;
+            self.report_response(from, out);
             return true;
         }
         if let Some(index) = self.outstanding_query(packet.id, name, from)
             && self.queries[index].phase == QueryPhase::Ask
         {
             self.queries[index].timer = until;
+            self.report_response(from, out);
             return true;
         }
         false

@@ -156,6 +156,7 @@ impl NbtClient {
 
     /// Handles a server that answered none of a query's tries.
     fn query_unanswered(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
+        self.report_silence(self.queries[index].server, self.queries[index].retry_policy(), out);
         let count = self.server_count();
         let query = &mut self.queries[index];
         if query.server == self.choice.current {

@@ -56,6 +56,12 @@ impl RetryPolicy {
         }
     }
 
+    /// Returns how long the client waits for a response to all tries together.
+    pub(super) fn total_wait(self, profile: &NbtProfile) -> SimDuration {
+        let waits = (1..=self.tries(profile).max(1)).map(|sent| self.wait_after(sent, profile));
+        waits.fold(SimDuration::ZERO, |total, wait| total + wait)
+    }
+
     /// Returns how long to wait for a response after the request has been sent `sent` times.
     pub(crate) fn wait_after(self, sent: u8, profile: &NbtProfile) -> SimDuration {
         if self == RetryPolicy::Broadcast && profile.broadcasts_in_pairs && sent.is_multiple_of(2) {

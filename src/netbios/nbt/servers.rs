@@ -33,6 +33,8 @@ pub(super) struct ServerChoice {
     pub failback: FailbackState,
     /// Whether the client has permanently stopped using servers (Q155501).
     pub given_up: bool,
+    /// Whether the client has reported a silent server, and no response since. Affects only reports.
+    pub has_reported_silence: bool,
     /// The number of refresh attempts since a server last answered. Used by [`ReturnRule::Cycle`]
     /// to decide which server to try.
     pub attempts: u8,
@@ -78,6 +80,7 @@ impl ServerChoice {
             current: 0,
             failback: FailbackState::Primary,
             given_up: false,
+            has_reported_silence: false,
             attempts: 0,
             probe_at: SimTime::MAX,
             down_until: SimTime::ZERO,

@@ -5,7 +5,7 @@ use super::lmhosts::Lmhosts;
 use super::profile::NbtProfile;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::{ByteRange, Outbox, SimTime};
+use winstorm_base::{ByteRange, Outbox, SimDuration, SimTime};
 use winstorm_wire::name_calls::{LookupOutcome, NameCall, NameReply};
 use winstorm_wire::name_service::{NamePacket, NodeType};
 use winstorm_wire::{NetbiosName, ScopeId};
@@ -284,6 +284,17 @@ pub enum NbtOutput {
         /// The new server.
         to: Ipv4Addr,
     },
+    /// The server in use has answered none of the tries of a query, registration or refresh. Only
+    /// a client with several servers reports this.
+    ServerSilent {
+        server: Ipv4Addr,
+        /// The time since the first try.
+        waited: SimDuration,
+        /// Whether no server has responded since the previous such report.
+        is_repeated: bool,
+    },
+    /// This server is the first to respond since an [`NbtOutput::ServerSilent`].
+    ServerResponded(Ipv4Addr),
     /// An entry for the host's event log (Q120752).
     Event {
         /// The event ID: 4319 if a claim detected a duplicate name, or 4320 if another host

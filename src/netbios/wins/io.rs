@@ -364,6 +364,14 @@ pub enum Observation {
         /// Whether the holder still holds the name.
         held: bool,
     },
+    /// A release request is about to deactivate a record, or to remove an address from it.
+    Releasing {
+        name: NetbiosName,
+        /// The sender of the request.
+        from: Ipv4Addr,
+    },
+    /// A registration is refused because the record changed during the challenge of its holder.
+    ChangedDuringChallenge { name: NetbiosName },
     /// A record changed its state, for any reason.
     State {
         name: NetbiosName,

@@ -351,7 +351,10 @@ impl Ctx<'_> {
                 let stored = self.core.names.get(&request.name, &request.scope);
                 self.apply_registration(request, Decision::Insert, stored.map(Cow::into_owned));
             }
-            ChallengeOutcome::Changed => self.answer(request, Rcode::Active),
+            ChallengeOutcome::Changed => {
+                self.observe(Observation::ChangedDuringChallenge { name: request.name });
+                self.answer(request, Rcode::Active);
+            }
             ChallengeOutcome::Held { addresses } => {
                 let joins = self.core.profile.challenge_joins
                     && request.kind(&self.core.profile).has_single_holder()

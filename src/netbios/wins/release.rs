@@ -5,7 +5,7 @@
 
 use super::core::Ctx;
 use super::injected_bugs::WinsInjectedBug;
-use super::io::{EventSubject, WinsEvent};
+use super::io::{EventSubject, Observation, WinsEvent};
 use super::record::{NameKind, NameRecord, RecordState};
 use super::registration::remove_expired_members;
 use super::reply::NameRequest;
@@ -92,6 +92,7 @@ impl Ctx<'_> {
         if !whole {
             stored.members.remove(from);
         }
+        self.observe(Observation::Releasing { name: request.name, from });
         self.core.put(stored, self.out);
         self.answer(&request, Rcode::Ok);
     }

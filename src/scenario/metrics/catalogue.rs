@@ -153,26 +153,23 @@ pub(crate) fn sorted_events(entries: impl IntoIterator<Item = LogEntry>) -> Vec<
 }
 
 /// The protocol-independent metrics, by heading.
-static LISTS: [(Heading, &[&MetricDefinition]); 6] = [
+static LISTS: [(Heading, &[&MetricDefinition]); 5] = [
     (Heading::NAMES, super::impact::METRICS),
     (Heading::NAMES, super::lookups::METRICS),
     (Heading::NAMES, super::losses::METRICS),
-    (Heading::NAMES, super::convergence::METRICS),
     (Heading::FAULTS, super::faults::METRICS),
     (Heading::NETWORK, super::network::METRICS),
 ];
 
 /// The ranks that determine the order of the protocol-independent metrics. Each entry holds a
 /// metric name prefix and the rank of the metrics with that prefix.
-static RANKS: [(&str, Rank); 11] = [
+static RANKS: [(&str, Rank); 9] = [
     ("failover.", Rank::First(15)),
     ("impact.", Rank::First(5)),
     ("loss.", Rank::First(10)),
     ("fault.", Rank::First(20)),
     ("lookup.", Rank::First(40)),
     ("name.", Rank::First(50)),
-    ("replication.", Rank::First(60)),
-    ("databases.", Rank::First(70)),
     ("swarm.", Rank::Detail(15)),
     ("events.", Rank::Detail(20)),
     ("net.", Rank::Detail(40)),

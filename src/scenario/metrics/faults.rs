@@ -44,10 +44,10 @@ metrics! {
          attributed in the same way as `fault.LABEL.failed_lookups`.";
     CONVERGENCE_TIME = latest "fault.LABEL.convergence_time", "Convergence time",
         "s", Less, disturbs_replication, Cost,
-        "The time from the end of the fault until all WINS servers were running and their \
-         databases agreed, or until the run ended. For a fault that never ends, the time for which \
-         it has prevented that agreement. Absent if most of the time was spent waiting for another \
-         fault to end.";
+        "The time from the end of the fault until all WINS servers gave equal answers, and kept \
+         doing so for at least a minute or until the run ended. A name that is merely released does \
+         not count. For a fault that never ends, the time for which it has prevented that \
+         agreement. Absent if most of the time was spent waiting for another fault to end.";
     PACKETS_SENT = "fault.LABEL.packets_sent", "Packets sent", "packets", Neither, always,
         "The number of packets that subnets and links carried while the fault lasted.";
     UNFIRED = "trigger.unfired", "Faults and steps whose trigger never fired", "1", Less, has_triggers, Cost,

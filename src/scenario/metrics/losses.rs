@@ -7,18 +7,12 @@
 //! duration. Time is counted only once when a client's lookups overlap, and counting stops when the
 //! client goes down.
 //!
-//! *Lost registrations.* A running host believes that its server name (suffix `<20>`) is
-//! registered, but no running name server has an active record of it with the host's address.
-//! While no server is running, a name that a server had granted keeps its status, and the surviving
-//! database is evaluated when a server runs again; any other name is lost. A server whose disk was
-//! erased counts as running with an empty database. A name that reappears within
-//! `LOST_AFTER` is considered to have been in transit.
+//! *Lost registrations* are counted by the history of the NetBT clients.
 
 use super::definition::metrics;
 use super::lookups::{Lookup, LookupResult, NOTICEABLE};
 use super::values::Metric;
-use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_wire::NetbiosName;
+use winstorm_base::{SimDuration, SimTime};
 
 metrics! {
     UNRESOLVED_TIME = "loss.unresolved_time", "Total slow or failed lookup time",
@@ -36,13 +30,6 @@ metrics! {
          server for more than a minute. While no server is running and none has lost its disk, \
          only the names that no server had accepted are missing.";
 }
-
-/// The time for which a name may be missing from all name servers before its registration counts as
-/// lost.
-///
-/// A host that starts or moves needs a few seconds to register, and a name challenge takes a few
-/// more.
-const LOST_AFTER: SimDuration = SimDuration::from_secs(60);
 
 /// The unresolved-time state of one client.
 #[derive(Copy, Clone, Default, Debug)]
@@ -109,37 +96,9 @@ impl Losses {
     }
 }
 
-/// Counts lost registrations.
-#[derive(Clone, Debug, Default)]
-pub struct LostNames {
-    /// The names that no running server has a record of, each with the time at which it went
-    /// missing.
-    unknown: SortedMap<NetbiosName, SimTime>,
-    lost: u64,
-}
-
-impl LostNames {
-    /// Records whether any running name server has a record of `name`, as of the time `now`. The
-    /// name belongs to a running host.
-    pub fn set_known(&mut self, name: NetbiosName, known: bool, now: SimTime) {
-        if !known {
-            self.unknown.entry(name).or_insert(now);
-        } else if let Some(since) = self.unknown.remove(&name) {
-            self.lost += u64::from(now.since(since) > LOST_AFTER);
-        }
-    }
-
-    /// Returns the metric for lost registrations, including those still lost at `end`.
-    pub fn metric(&self, end: SimTime) -> Metric {
-        let open = self.unknown.values().filter(|since| end.since(**since) > LOST_AFTER).count();
-        LOST_REGISTRATIONS.count(&[], (self.lost + open as u64) as f64)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use winstorm_wire::Suffix;
 
     fn at(secs: u64) -> SimTime {
         SimTime::ZERO + SimDuration::from_secs(secs)
@@ -172,21 +131,6 @@ mod tests {
         record(&mut losses, (50, 50), LookupResult::Failed);
         losses.client_down(1, at(60));
         assert_eq!(unresolved(&losses, 100), 42.0);
-    }
-
-    #[test]
-    fn a_name_is_lost_when_no_server_knows_it_for_a_minute() {
-        let mut losses = LostNames::default();
-        let lost = |l: &LostNames, end| l.metric(at(end)).max;
-        let name = |text| NetbiosName::new(text, Suffix::SERVER).expect("short enough");
-        losses.set_known(name("A"), false, at(0));
-        losses.set_known(name("A"), false, at(30));
-        losses.set_known(name("B"), false, at(50));
-        losses.set_known(name("A"), true, at(61));
-        losses.set_known(name("B"), true, at(110));
-        assert_eq!(lost(&losses, 200), 1.0, "B was on its way");
-        losses.set_known(name("B"), false, at(120));
-        assert_eq!((lost(&losses, 180), lost(&losses, 181)), (1.0, 2.0));
     }
 
     /// Checks that the average unresolved time equals the length of the outage, however rare the

@@ -5,7 +5,6 @@ mod attribution;
 pub mod catalogue;
 mod cause;
 mod collector;
-pub mod convergence;
 pub mod cost;
 mod coverage;
 pub mod definition;

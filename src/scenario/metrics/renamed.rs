@@ -1,8 +1,8 @@
-//! The names that metrics had in version 0.2.
+//! The names that metrics had in earlier versions.
 
 /// The renamed metrics: the first component of the name, the old last component, and the new one.
 /// A fault's label or a cluster's name may appear between the two.
-const RENAMED: [(&str, &str, &str); 17] = [
+const RENAMED: [(&str, &str, &str); 19] = [
     ("fault", "detect_time", "detection_time"),
     ("fault", "recover_time", "recovery_time"),
     ("fault", "converge_time", "convergence_time"),
@@ -19,10 +19,12 @@ const RENAMED: [(&str, &str, &str); 17] = [
     ("lookup", "ghost", "host_down"),
     ("lookup", "prompt", "within_1s"),
     ("databases", "disagree_total", "total_divergence_time"),
-    ("databases", "disagree_time", "divergence_time"),
+    ("databases", "disagree_time", "total_divergence_time"),
+    ("databases", "divergence_time", "total_divergence_time"),
+    ("databases", "agree_since", "total_divergence_time"),
 ];
 
-/// Returns the current name of the metric that version 0.2 called `old`, or `None` if no such
+/// Returns the current name of the metric that an earlier version called `old`, or `None` if no such
 /// metric was renamed.
 ///
 /// Placeholders keep their values: `fault.outage.detect_time` gives `fault.outage.detection_time`.

@@ -35,7 +35,8 @@ pub(super) fn may_exceed_budget(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
     has_budget(plan, false)
 }
 
-pub(super) fn has_two_servers(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
+/// The requirement of a metric of replication between WINS servers.
+pub fn has_two_servers(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
     (plan.name_servers.len() < 2).then_some("this metric needs at least two WINS servers")
 }
 

@@ -149,10 +149,18 @@ impl std::fmt::Display for Violation {
         f.write_str(&self.description)?;
         match &self.excuse {
             None => Ok(()),
-            Some(Excuse::Defect(article)) => write!(f, " ({article})"),
-            Some(Excuse::Rule(rule)) => write!(f, " (this follows from the rule {rule})"),
-            Some(Excuse::NothingPromised(event)) => {
-                write!(f, " (nothing is promised here, because {event})")
+            Some(excuse) => write!(f, " ({excuse})"),
+        }
+    }
+}
+
+impl std::fmt::Display for Excuse {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Excuse::Defect(article) => f.write_str(article),
+            Excuse::Rule(rule) => write!(f, "this follows from the rule {rule}"),
+            Excuse::NothingPromised(event) => {
+                write!(f, "nothing is promised here, because {event}")
             }
         }
     }

@@ -186,6 +186,7 @@ fn received(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
         concerns: |what| what.protocol_event::<DatagramEvent>().is_some(),
         holds: Box::new(move |host, view| within.holds(count(host, view))),
         found: Box::new(found),
+        confirmation: None,
     };
     let check = DatagramCheck { hosts: hosts.clone(), counted, within };
     Some(Condition::new(description, hosts, ConditionEvaluation::Each(each)).with_fact(check))

@@ -110,6 +110,15 @@ impl Effects for SimulatedEffects<'_, '_> {
             NbtOutput::ServerSwitched { from, to } => {
                 self.cx.emit_event(NbtProtocolEvent::ServerSwitched { from, to });
             }
+            // The client of a cluster's address is not the host's own, and is not measured.
+            NbtOutput::ServerSilent { .. } | NbtOutput::ServerResponded(_)
+                if self.extra_address.is_some() => {}
+            NbtOutput::ServerSilent { server, waited, is_repeated } => {
+                self.cx.emit_event(NbtProtocolEvent::ServerSilent { server, waited, is_repeated });
+            }
+            NbtOutput::ServerResponded(server) => {
+                self.cx.emit_event(NbtProtocolEvent::ServerResponded(server));
+            }
             NbtOutput::Event { id, name, from } => {
                 let entry = EVENTS.into_iter().find(|entry| entry.id == id);
                 let entry = entry.expect("EVENTS lists every event that NetBT logs");

@@ -5,7 +5,7 @@ use super::{AddressSlot, NetbiosNameService, WinsPart};
 use crate::nameserver::{NbtInstall, WinsInstall, wins_keys};
 use crate::nbt::model::NbtProtocolEvent;
 use crate::nbt::{NameUse, NbtClient, NbtInput, Role};
-use crate::wins::model::DatabaseEdited;
+use crate::wins::model::{DatabaseEdited, DatabaseFingerprint};
 use crate::wins::{OperatorAction, WinsInput, WinsServer};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -63,6 +63,9 @@ pub trait NetbiosHostExt {
 
     /// Returns the host's WINS server if it is running.
     fn wins(&self) -> Option<&WinsServer>;
+
+    /// Returns the fingerprint of the database of the host's WINS server if it is running.
+    fn wins_fingerprint(&self) -> Option<DatabaseFingerprint>;
 }
 
 impl NetbiosHostExt for Host {
@@ -81,6 +84,11 @@ impl NetbiosHostExt for Host {
 
     fn wins(&self) -> Option<&WinsServer> {
         self.service::<NetbiosNameService>()?.wins()
+    }
+
+    fn wins_fingerprint(&self) -> Option<DatabaseFingerprint> {
+        let service = self.service::<NetbiosNameService>()?;
+        service.wins().and(service.wins.as_ref()).map(|part| part.fingerprint.current())
     }
 }
 

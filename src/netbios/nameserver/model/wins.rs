@@ -240,8 +240,8 @@ impl NetbiosNameService {
             }
         }
         let part = self.part();
-        if let Some(difference) = part.fingerprint.take_difference() {
-            cx.emit_event(WinsProtocolEvent::Changed(difference));
+        if let Some(fingerprint) = part.fingerprint.take_change() {
+            cx.emit_event(WinsProtocolEvent::Changed(fingerprint));
         }
         for &(name, is_new) in &part.touched {
             cx.emit_event(WinsProtocolEvent::Record { name, is_new });
@@ -363,6 +363,7 @@ impl NetbiosNameService {
         }
         wins.enable_undo();
         wins.load(loaded);
+        part.fingerprint = FingerprintTracker::new(&wins.core().names);
         let first = if is_new { part.install.first_start.clone() } else { Vec::new() };
         self.wins_name_host_mut().install(wins);
         cx.accept_streams(REPLICATION_PORT);

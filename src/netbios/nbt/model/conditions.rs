@@ -2,13 +2,15 @@
 
 use super::NbtProtocolEvent;
 use super::client_config::querying_hosts;
+use super::findable::{is_registered, unfindable_name};
 use super::ground_truth::{has_all_names, unregistered_name};
+use super::history::NbtHistory;
 use super::keywords::{QUERIED_NAME, QUERYING_HOSTS};
-use super::oracle::NbtOracle;
 use super::questions::{ExpectedAnswer, NameCondition};
 use super::targets::{held_name, lookup_target};
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::NameState;
+use crate::wins::model::WinsProtocolEvent;
 use crate::wins::model::descriptions::describe_server;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::server_config::wins_host;
@@ -17,17 +19,22 @@ use winstorm_scenario::document::Table;
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::serving::is_silent_change;
 use winstorm_scenario::{
-    Amount, CompletedLookup, Condition, ConditionEvaluation, Keyword, PerHostCondition,
-    PlanBuilder, Tally, View, amounts, first_mismatch, hosts_by_name, keyword, table_keyword,
-    values,
+    AffectedHosts, AffectedNames, Amount, CompletedLookup, Condition, ConditionEvaluation,
+    Confirmation, Keyword, NameFilter, PerHostCondition, PlanBuilder, Tally, View, amounts,
+    first_mismatch, hosts_by_name, keyword, table_keyword, values,
 };
 use winstorm_sim::{HostEventKind, HostId};
-use winstorm_wire::NetbiosName;
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// The shortest `window` allowed in a `lookup_success` condition. A minimum is needed because each
 /// window is counted separately.
 const WINDOW_MIN: SimDuration = SimDuration::from_secs(1);
+
+/// The largest number of hosts for which a `registered` condition watches only their own records.
+/// A scenario may have such a condition for each host.
+const FEW_HOSTS_MAX: usize = 16;
 
 /// The NetBT conditions, most frequently used first.
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
@@ -149,7 +156,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 _ => matches!(what, HostEventKind::Down(_) | HostEventKind::Moved),
             };
             let now = move |view: &View<'_>| {
-                let held = &view.seen::<NbtOracle>()?.held;
+                let held = &view.history::<NbtHistory>()?.held;
                 match name {
                     // The condition does not apply while the name has no owner.
                     Some(name) if held.of(&name).is_empty() => None,
@@ -160,7 +167,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let description = format!("no two running hosts own {what}");
             Some(
                 Condition::level(description, Vec::new(), concerns, now, move |view| {
-                    let held = &view.seen::<NbtOracle>()?.held;
+                    let held = &view.history::<NbtHistory>()?.held;
                     let mut names =
                         held.shared_names().filter(|own| name.is_none_or(|name| name == **own));
                     let name = names.find(|name| held.is_contested(name, view.world))?;
@@ -205,8 +212,9 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let verb = if hosts.len() == 1 { "uses" } else { "use" };
             let question = NameCondition::CurrentServer { hosts: hosts.clone(), server };
             let description = format!("{who} {verb} {which}");
+            let each = per_host_condition(hosts.clone(), concerns, holds, found);
             Some(
-                per_host_condition(description, hosts, ALL, concerns, holds, found)
+                Condition::new(description, hosts, ConditionEvaluation::Each(each))
                     .with_fact(question),
             )
         },
@@ -216,34 +224,11 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             "registered",
             Table(&REGISTERED),
             "At least a given percentage of hosts is running with all names registered. A host \
-             that uses WINS counts only once a server has accepted its computer names.",
+             that uses WINS counts only while one of its servers has its computer names stored and \
+             is serving. An acknowledgment in burst mode is not enough.",
         ),
         "The share of computers that have started correctly after being turned on.",
-        |builder, table| {
-            let hosts = querying_hosts(builder, table);
-            let at_least = table.parse("at_least", values::odds).unwrap_or(ALL);
-            let (share, who) = (amounts::odds(at_least), builder.describer().hosts(&hosts));
-            let description =
-                format!("at least {share} of {who} are running with all names registered");
-            let concerns = |what: &HostEventKind| {
-                matches!(
-                    what.protocol_event(),
-                    Some(NbtProtocolEvent::Name(..) | NbtProtocolEvent::HasServer(_))
-                ) || is_power_or_move(what)
-            };
-            let all = hosts.clone();
-            let holds = |host, view: &View<'_>| has_all_names(host, view.world);
-            let found = move |host, view: &View<'_>| {
-                let there = all.iter().filter(|host| has_all_names(**host, view.world)).count();
-                let first = describe_missing_names(host, view);
-                format!("{there} of {} have registered all their names; {first}", all.len())
-            };
-            let question = NameCondition::Registered(hosts.clone());
-            Some(
-                per_host_condition(description, hosts, at_least, concerns, holds, found)
-                    .with_fact(question),
-            )
-        },
+        registered,
     ),
     table_keyword(
         key(
@@ -384,23 +369,95 @@ fn lookup_condition(
     Condition::new(description, Vec::new(), evaluation).with_objects(name)
 }
 
-/// Builds a condition that is true when `holds` returns `true` for enough of `hosts`. `at_least` is
-/// the required fraction of the hosts.
+/// Builds a predicate that is true when `holds` returns `true` for all of `hosts`.
 fn per_host_condition(
-    description: String,
     hosts: Vec<HostId>,
-    at_least: Odds,
     concerns: fn(&HostEventKind) -> bool,
     holds: impl Fn(HostId, &View<'_>) -> bool + Copy + Send + Sync + 'static,
     found: impl Fn(HostId, &View<'_>) -> String + Send + Sync + 'static,
-) -> Condition {
+) -> PerHostCondition {
     let all = hosts.clone();
     let found = Box::new(move |view: &View<'_>| {
         Some(found(first_mismatch(&all, |host| holds(host, view))?, view))
     });
     let holds = Box::new(holds);
-    let each = PerHostCondition { hosts: hosts.clone(), at_least, concerns, holds, found };
-    Condition::new(description, hosts, ConditionEvaluation::Each(each))
+    PerHostCondition { hosts, at_least: ALL, concerns, holds, found, confirmation: None }
+}
+
+fn registered(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let hosts = querying_hosts(builder, table);
+    let at_least = table.parse("at_least", values::odds).unwrap_or(ALL);
+    let (share, who) = (amounts::odds(at_least), builder.describer().hosts(&hosts));
+    let description = format!("at least {share} of {who} are running with all names registered");
+    let all = hosts.clone();
+    let found = move |view: &View<'_>| {
+        let is_registered = |host| is_registered(host, view.plan, view.world);
+        let count = all.iter().filter(|&&host| is_registered(host)).count();
+        let first = describe_missing_names(first_mismatch(&all, is_registered)?, view);
+        Some(format!("{count} of {} have registered all their names; {first}", all.len()))
+    };
+    let mut servers = Vec::new();
+    for server in builder.plan.wins_servers() {
+        servers.extend_from_slice(builder.plan.server_hosts(&server));
+    }
+    servers.sort_unstable();
+    let names = (hosts.len() <= FEW_HOSTS_MAX).then(|| {
+        let identities = hosts.iter().filter_map(|&host| builder.plan.identity(host).ok());
+        (identities.map(|identity| identity.computer).collect(), affected_computer as NameFilter)
+    });
+    let each = PerHostCondition {
+        hosts: hosts.clone(),
+        at_least,
+        concerns: affects_registrations,
+        holds: Box::new(|host, view| has_all_names(host, view.world)),
+        found: Box::new(found),
+        confirmation: Some(Confirmation {
+            servers,
+            names,
+            is_confirmed: |host, view| unfindable_name(host, view.plan, view.world).is_none(),
+            affected: hosts_affected_by_server,
+        }),
+    };
+    let question = NameCondition::Registered(hosts.clone());
+    Some(Condition::new(description, hosts, ConditionEvaluation::Each(each)).with_fact(question))
+}
+
+fn affects_registrations(event: &HostEventKind) -> bool {
+    use NbtProtocolEvent::{HasServer, Name, ServerSwitched};
+    use WinsProtocolEvent::{Down, Record, Up};
+    matches!(event.protocol_event(), Some(Name(..) | HasServer(_) | ServerSwitched { .. }))
+        || matches!(event.protocol_event(), Some(Record { .. } | Up | Down))
+        || is_power_or_move(event)
+}
+
+/// Returns the computers whose records an event may change, each by its Workstation name.
+fn affected_computer(event: &HostEventKind) -> AffectedNames {
+    match event.protocol_event() {
+        Some(WinsProtocolEvent::Record { name, .. }) => {
+            AffectedNames::One(name.with_suffix(Suffix::WORKSTATION))
+        }
+        Some(WinsProtocolEvent::Up | WinsProtocolEvent::Down) => AffectedNames::All,
+        _ => AffectedNames::None,
+    }
+}
+
+/// Returns the hosts whose stored names an event on a server may change. See
+/// [`Confirmation::affected`].
+fn hosts_affected_by_server<'a>(
+    event: &HostEventKind<'_>,
+    any_unconfirmed: bool,
+    view: &View<'a>,
+) -> AffectedHosts<'a> {
+    match event.protocol_event() {
+        // A new record, as most replicas are, takes no name away.
+        Some(WinsProtocolEvent::Record { name, is_new }) if any_unconfirmed || !is_new => {
+            let history = view.history::<NbtHistory>().expect("every run has this history");
+            AffectedHosts::Only(history.held.of(name))
+        }
+        Some(WinsProtocolEvent::Up | WinsProtocolEvent::Down) => AffectedHosts::All,
+        _ if is_silent_change(event) || is_power_or_move(event) => AffectedHosts::All,
+        _ => AffectedHosts::Only(&[]),
+    }
 }
 
 /// Builds a condition that limits the number or share of answers of one kind. `are` ends the
@@ -484,6 +541,11 @@ fn describe_missing_names(host: HostId, view: &View<'_>) -> String {
             format!("{name} has registered {own} by broadcast only")
         }
         Some((own, _)) => format!("{name} has not registered {own}"),
-        None => format!("{name} is one of them"),
+        None => match unfindable_name(host, view.plan, view.world) {
+            Some(own) => {
+                format!("{name} has registered {own}, but none of its WINS servers would return it")
+            }
+            None => format!("{name} is one of them"),
+        },
     }
 }

@@ -3,7 +3,7 @@
 use super::possible_holders::LookupTarget;
 use crate::nbt::NameState;
 use std::net::Ipv4Addr;
-use winstorm_base::SimTime;
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_sim::{LogEntry, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome};
@@ -45,10 +45,21 @@ pub enum NbtProtocolEvent {
         /// The new server.
         to: Ipv4Addr,
     },
+    /// See [`NbtOutput::ServerSilent`](crate::nbt::NbtOutput::ServerSilent).
+    ServerSilent { server: Ipv4Addr, waited: SimDuration, is_repeated: bool },
+    /// This server is the first to respond since a [`NbtProtocolEvent::ServerSilent`].
+    ServerResponded(Ipv4Addr),
 }
 
 impl ProtocolEvent for NbtProtocolEvent {
     fn is_routine(&self) -> bool {
-        matches!(self, Self::LookupStarted(..) | Self::LookupMissed(..) | Self::Resolved { .. })
+        matches!(
+            self,
+            Self::LookupStarted(..)
+                | Self::LookupMissed(..)
+                | Self::Resolved { .. }
+                | Self::ServerSilent { .. }
+                | Self::ServerResponded(_)
+        )
     }
 }

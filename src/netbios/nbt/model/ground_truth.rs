@@ -16,6 +16,7 @@
 //!   scope is wrong. If the client's scope has a host for the name, other scopes are not
 //!   considered.
 
+use super::findable::uses_wins;
 use super::plan::NbtPlanExt;
 use super::possible_holders::{Assignee, Holders, LookupTarget, NameHoldersExt};
 use crate::nameserver::model::ScopesInUse;
@@ -29,11 +30,11 @@ use winstorm_scenario::host_at;
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{Boot, Plan};
 use winstorm_sim::{HostId, World};
-use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// A record of which hosts really hold each name, used to judge whether a lookup returned the
 /// correct answer.
+#[derive(Clone)]
 pub(super) struct NameGroundTruth {
     plan: Arc<Plan>,
     /// The possible holders of each looked-up name that does not belong to one specific host,
@@ -354,7 +355,8 @@ fn holds(host: HostId, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
     })
 }
 
-/// Returns whether `host` is running, has at least one name, and has registered all of its names.
+/// Returns whether `host` is running, has at least one name, and believes that all of its names are
+/// registered.
 pub fn has_all_names(host: HostId, world: &World) -> bool {
     let host = world.host(host);
     let is_complete =
@@ -367,7 +369,7 @@ pub fn has_all_names(host: HostId, world: &World) -> bool {
 /// For a client that is configured to use WINS, a computer name is registered only once a server
 /// has accepted it. A claim by broadcast does not let other subnets find the host.
 pub(super) fn unregistered_name(nbt: &NbtClient) -> Option<(NetbiosName, NameState)> {
-    let uses_wins = nbt.node_type() != NodeType::B && nbt.current_server().is_some();
+    let uses_wins = uses_wins(nbt);
     let found = nbt.owned_names().find(|own| match own.state {
         NameState::Registered { by: Registrar::Wins(_) } => false,
         NameState::Registered { by: Registrar::Broadcast } => {

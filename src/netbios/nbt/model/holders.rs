@@ -8,7 +8,7 @@ use winstorm_sim::{HostId, World};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// An index of the live hosts that hold each registered unique name.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct UniqueNameHolders {
     numbers: NameInterner,
     /// The longest-standing holder of each name, by name number. Nearly every name has only one
@@ -33,9 +33,15 @@ impl UniqueNameHolders {
     }
 
     /// Returns the names that `host` holds.
-    pub(super) fn names_of(&self, host: HostId) -> Vec<NetbiosName> {
+    pub(super) fn names_of(&self, host: HostId) -> impl Iterator<Item = NetbiosName> {
         let numbers = self.by_host.get(host.index()).into_iter().flatten();
-        numbers.map(|&number| self.name(number as usize)).collect()
+        numbers.map(|&number| self.name(number as usize))
+    }
+
+    /// Returns the name that `host` acquired last, if it holds any.
+    pub(super) fn last_name_of(&self, host: HostId) -> Option<NetbiosName> {
+        let number = self.by_host.get(host.index())?.last()?;
+        Some(self.name(*number as usize))
     }
 
     /// Returns every name that has a holder.

@@ -9,7 +9,7 @@ use super::plan::NbtPlanExt;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::{NameState, NameUse, NbtClient, Registrar};
 use crate::wins::model::WinsProtocolEvent;
-use crate::wins::model::current::{current_host, queue_length};
+use crate::wins::model::current::current_host;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{Observation, RequestKind};
 use std::net::Ipv4Addr;
@@ -75,9 +75,6 @@ struct OpenClaim {
 impl History for ClaimChecker {
     fn record(&mut self, host_event: &HostEvent<'_>, run: &mut Recording<'_>) {
         use HostEventKind::{Down, Moved, Paused, QueueFull, Up};
-        for rule in [UNIQUE_ON_SUBNET, SERVERS_FIRST, GRANTED_ONLY] {
-            run.checked(rule);
-        }
         let &HostEvent { at, host, kind: what } = host_event;
         match (what, what.protocol_event()) {
             (Up | Paused(_) | Moved | QueueFull, _) | (_, Some(WinsProtocolEvent::Up)) => {
@@ -102,9 +99,9 @@ impl History for ClaimChecker {
             }
             (NameState::Registered { by }, Some(claim)) => {
                 let won = WonClaim { at, host, name, nbt, claim };
-                if let Some((invariant, clause)) = self.violation(&won, by, run) {
-                    let what = format!("{} owns {name}{clause}", run.name_of(host));
-                    run.violated(Violation::of(invariant, at, what));
+                match by {
+                    Registrar::Wins(server) => self.check_granted(&won, server, run),
+                    Registrar::Broadcast => self.check_unopposed(&won, run),
                 }
                 self.holders.insert((name, host), at);
             }
@@ -134,14 +131,25 @@ struct WonClaim<'a> {
     claim: OpenClaim,
 }
 
+impl WonClaim<'_> {
+    /// Reports that the claim violates `invariant`, and involves the host `other`. `clause` is
+    /// appended to "HOST owns NAME".
+    fn report(&self, invariant: Invariant, other: HostId, clause: &str, run: &mut Recording<'_>) {
+        let what = format!("{} owns {}{clause}", run.name_of(self.host), self.name);
+        let violation = Violation::of(invariant, self.at, what).since(self.claim.began);
+        run.violated(violation.with_hosts([self.host, other]).with_object(self.name));
+    }
+}
+
 impl ClaimChecker {
     fn at_server(&mut self, server: HostId, observation: &Observation) {
         let (name, granted) = match *observation {
             Observation::Answered { request: RequestKind::Query, .. } => return,
             Observation::Answered { name, positive, .. } => (name, positive),
-            Observation::Dropped { name, .. } | Observation::ChallengeBegan { name } => {
-                (name, false)
-            }
+            Observation::BurstAnswered { name, .. } => (name, true),
+            Observation::Dropped { name, .. }
+            | Observation::ChallengeBegan { name }
+            | Observation::NoVersion { name } => (name, false),
             _ => return,
         };
         for (_, claim) in self.claims.range_mut(keys_of(name)) {
@@ -149,37 +157,42 @@ impl ClaimChecker {
         }
     }
 
-    /// Checks a successful claim against the invariants. If one is violated, returns that invariant
-    /// and a clause that explains the violation. The clause is appended to "HOST holds NAME" in the
-    /// report.
-    fn violation(
-        &self,
-        won: &WonClaim<'_>,
-        by: Registrar,
-        run: &Recording<'_>,
-    ) -> Option<(Invariant, String)> {
-        if let Registrar::Wins(server) = by {
-            let mut refusing = won.claim.received_by.iter().filter(|(_, granted)| !**granted);
-            let (&server, _) = refusing.find(|(one, _)| host_of(server, run) == Some(**one))?;
-            let server = run.name_of(server);
-            return Some((
-                GRANTED_ONLY,
-                format!(", although {server} did not accept the registration"),
-            ));
+    /// Checks a claim that the client believes the server at `address` to have granted.
+    fn check_granted(&self, won: &WonClaim<'_>, address: Ipv4Addr, run: &mut Recording<'_>) {
+        if self.must_ask_servers(won) {
+            run.checked(SERVERS_FIRST);
         }
+        let Some(server) = host_of(address, run) else { return };
+        let Some(&is_granted) = won.claim.received_by.get(&server) else { return };
+        run.checked(GRANTED_ONLY);
+        if !is_granted {
+            let clause =
+                format!(", although {} did not accept the registration", run.name_of(server));
+            won.report(GRANTED_ONLY, server, &clause, run);
+        }
+    }
+
+    /// Checks a claim by broadcast to which no host objected.
+    fn check_unopposed(&self, won: &WonClaim<'_>, run: &mut Recording<'_>) {
         if run.world.net.disturbance_count() != won.claim.disturbances
             || !self.was_available(won.host, won, run)
         {
-            return None;
+            return;
         }
-        if let Some(rival) = self.rival(won, run).map(|rival| run.name_of(rival)) {
-            return Some((UNIQUE_ON_SUBNET, format!(", and so does {rival} on the same subnet")));
+        run.checked(UNIQUE_ON_SUBNET);
+        if let Some(rival) = self.rival(won, run) {
+            let clause = format!(", and so does {} on the same subnet", run.name_of(rival));
+            return won.report(UNIQUE_ON_SUBNET, rival, &clause, run);
         }
-        let server = run.name_of(self.idle_server(won, run)?);
-        Some((
-            SERVERS_FIRST,
-            format!(" by broadcast only, although its WINS server {server} is running"),
-        ))
+        if !self.must_ask_servers(won) {
+            return;
+        }
+        run.checked(SERVERS_FIRST);
+        if let Some(server) = self.idle_server(won, run) {
+            let name = run.name_of(server);
+            let clause = format!(" by broadcast only, although its WINS server {name} is running");
+            won.report(SERVERS_FIRST, server, &clause, run);
+        }
     }
 
     /// Returns whether `host` was running throughout a claim and is reachable from the claimant.
@@ -207,23 +220,29 @@ impl ClaimChecker {
         })
     }
 
-    /// Returns one of the claimant's WINS servers that was able to answer but received no request
-    /// for the name.
+    /// Returns whether the claimant had to ask its WINS servers first.
     ///
     /// Only the first claims after a host boots are checked. A later claim may legitimately skip
     /// the servers, because a client stops contacting them for a while after all have failed to
     /// respond.
-    fn idle_server(&self, won: &WonClaim<'_>, run: &Recording<'_>) -> Option<HostId> {
-        let must_ask = won.nbt.node_type() == NodeType::H
+    fn must_ask_servers(&self, won: &WonClaim<'_>) -> bool {
+        won.nbt.node_type() == NodeType::H
             && !won.nbt.config().profile.claims_on_subnet_too
-            && self.first_claims.get(&won.host) == Some(&won.claim.began);
-        let servers = won.nbt.server_list().iter().filter(|_| must_ask);
+            && self.first_claims.get(&won.host) == Some(&won.claim.began)
+    }
+
+    /// Returns one of the claimant's WINS servers that was able to answer but received no request
+    /// for the name.
+    fn idle_server(&self, won: &WonClaim<'_>, run: &Recording<'_>) -> Option<HostId> {
+        let servers = won.nbt.server_list().iter();
         servers.filter_map(|&address| host_of(address, run)).find(|&server| {
             let host = run.world.host(server);
             // The server's host answers for its own names without involving the server.
             let is_its_own = host.nbt().is_some_and(|nbt| nbt.holds_on(&won.name, None));
+            // A busy server may not have read the request yet.
+            let is_busy = host.hardware().is_some_and(|hardware| hardware.cpu().is_busy());
             host.wins().is_some_and(|wins| !wins.core().profile.pause_until_replicated)
-                && queue_length(host) == 0.0
+                && !is_busy
                 && !is_its_own
                 && !won.claim.received_by.contains_key(&server)
                 && self.was_available(server, won, run)

@@ -2,7 +2,7 @@
 
 use super::NbtProtocolEvent;
 use super::explain::describe_targets;
-use super::ground_truth::has_all_names;
+use super::findable::is_registered;
 use super::keywords::QUERIED_NAME;
 use super::plan::NbtPlanExt;
 use super::possible_holders::{LookedUpNames, LookupTarget};
@@ -74,16 +74,16 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
         key(
             "registered",
             Hosts,
-            "Samples the percentage of these hosts that have registered all their names, with a \
-             WINS server if they use one.",
+            "Samples the percentage of these hosts that have registered all their names. A host \
+             that uses WINS counts only while one of its servers has its computer names stored.",
         ),
         "The share of computers that can be found under all their names, for example after a \
          morning boot storm.",
         |builder, entry| {
             let hosts = builder.host_set(&entry.node);
             let who = builder.describer().hosts(&hosts);
-            let look = ProbeSource::World(Box::new(move |_, world| {
-                let ready = hosts.iter().filter(|host| has_all_names(**host, world)).count();
+            let look = ProbeSource::World(Box::new(move |plan, world| {
+                let ready = hosts.iter().filter(|&&host| is_registered(host, plan, world)).count();
                 vec![ready as f64 * 100.0 / hosts.len() as f64]
             }));
             Some(Probe::new(format!("share of {who} with all names registered"), "%", look))

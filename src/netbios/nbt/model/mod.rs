@@ -6,15 +6,19 @@ mod conditions;
 mod controllers;
 mod events;
 pub mod explain;
+mod failovers;
+pub(crate) mod findable;
 mod formatter;
 pub(crate) mod ground_truth;
+mod history;
 mod holders;
 mod invariants;
 pub mod keywords;
 mod lmhosts;
 mod lookups;
+mod lost_names;
 pub mod metrics;
-mod oracle;
+mod outstanding;
 mod packets;
 pub mod plan;
 pub mod possible_holders;
@@ -23,6 +27,7 @@ pub mod resolver;
 mod state;
 mod steps;
 pub mod targets;
+mod waits;
 pub mod warnings;
 
 pub use ground_truth::has_all_names;
@@ -42,8 +47,7 @@ pub static NBT: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     instrumentation: Instrumentation {
-        oracle: oracle::oracle,
-        collector: metrics::collector,
+        history: history::history,
         metrics: &[(Heading::CLIENTS, metrics::METRICS)],
         invariant_sets: invariants::INVARIANT_SETS,
         state_machines: &[&super::coverage::NAME, &super::coverage::LOOKUP],
@@ -52,7 +56,6 @@ pub static NBT: Plugin = Plugin {
     reporting: Reporting {
         ranks: &[("client.", Rank::First(80))],
         events: || EVENTS.to_vec(),
-        formatter: formatter::formatter,
         packets: packets::FORMAT,
         state: state::state,
         name_reader: state::name_reader,

@@ -1,10 +1,11 @@
 //! Scenario conditions about WINS servers and their databases.
 
 use super::RecordChanged;
+use super::agreement::LASTING;
 use super::current::{record_count, running_wins_at};
 use super::descriptions::{describe_servers, name_of_address};
 use super::events::{RecordView, WinsProtocolEvent};
-use super::metrics::WinsCollector;
+use super::history::WinsHistory;
 use super::plan::WinsPlanExt;
 use super::server_config::{wins_host, wins_hosts};
 use crate::nbt::model::client_config::scope_of_name;
@@ -35,7 +36,9 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         key(
             "databases_agree",
             Either(SERVERS),
-            "The listed WINS servers (all servers, if `true`) have the same active records.",
+            "The listed WINS servers (all servers, if `true`) are running and give equal answers, \
+             apart from names that are merely released. An expectation ignores an agreement that \
+             ends within a minute.",
         ),
         "All servers give the same answers, because every change has replicated.",
         |builder, entry| {
@@ -56,7 +59,12 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let place = |server: &HostId| all.binary_search(server).ok();
             let places: Vec<usize> = servers.iter().filter_map(place).collect();
             let now = move |view: &View<'_>| {
-                Some(view.seen::<WinsCollector>()?.convergence.agree(&places))
+                Some(
+                    view.history::<WinsHistory>()?
+                        .convergence
+                        .databases
+                        .agree(places.iter().copied()),
+                )
             };
             let about = hosts_of(&servers, &builder.plan);
             let condition = Condition::level(description, about, affects_records, now, |_| None)
@@ -69,6 +77,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                     differs
                         .unwrap_or_else(|| "the databases agree at the end of the run".to_string())
                 })),
+                must_last: LASTING,
                 ..condition
             })
         },
@@ -389,9 +398,15 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
             && kind.is_none_or(|kind| record.kind == kind)
             && is_static.is_none_or(|is_static| record.is_static() == is_static)
     };
-    Some(record_condition(builder, description, servers, (name, scope), listed, move |record| {
-        record.is_some_and(&fits)
-    }))
+    let condition =
+        record_condition(builder, description, servers, (name, scope), listed, move |record| {
+            record.is_some_and(&fits)
+        });
+    let excuse = move |view: &View<'_>, at| {
+        let effects = &view.history::<WinsHistory>()?.rule_effects;
+        effects.excuse(&name, at).filter(|_| state == RecordState::Active)
+    };
+    Some(Condition { excuse: Some(Box::new(excuse)), ..condition })
 }
 
 fn record_at<'a>(
@@ -428,13 +443,14 @@ fn first_difference(
     servers: &[HostId],
     view: &View<'_>,
 ) -> Option<([HostId; 2], (NetbiosName, ScopeId))> {
-    // A released record is compared in its active form, which is what partners still see.
+    let databases = &view.history::<WinsHistory>()?.convergence.databases;
     let fingerprints = |server: HostId| -> SortedMap<(NetbiosName, ScopeId), u64> {
         let names =
             running_wins_at(server, view.plan, view.world).map(|wins| wins.core().names.iter());
         let entry = |record: Cow<'_, NameRecord>| {
-            let fingerprint = RecordView::of(&record).fingerprint()?;
-            Some(((record.name, record.scope.clone()), fingerprint))
+            let RecordView::Active(fingerprint) = RecordView::of(&record) else { return None };
+            let is_compared = !databases.is_released(&record.name);
+            is_compared.then(|| ((record.name, record.scope.clone()), fingerprint))
         };
         names.into_iter().flatten().filter_map(entry).collect()
     };

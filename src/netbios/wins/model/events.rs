@@ -1,4 +1,4 @@
-//! The events that a simulated WINS service emits to collectors, and fingerprints of its database.
+//! The events that a simulated WINS service emits to observers, and fingerprints of its database.
 
 use crate::wins::record_bytes::EncodedRecord;
 use crate::wins::{
@@ -6,7 +6,7 @@ use crate::wins::{
     WinsVersion,
 };
 use std::net::Ipv4Addr;
-use winstorm_base::{Digest, Outbox, SortedMap};
+use winstorm_base::{Digest, Outbox};
 use winstorm_sim::{LogEntry, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 
@@ -25,8 +25,7 @@ pub enum WinsProtocolEvent {
         /// Whether no such record existed before.
         is_new: bool,
     },
-    /// The database has changed in a way that clients can see. The value is the difference between
-    /// the old and the new fingerprint (hash) of the database.
+    /// The database has changed in a way that clients can see. The value is its new fingerprint.
     Changed(DatabaseFingerprint),
     /// A commit became durable.
     Committed,
@@ -66,12 +65,12 @@ pub(super) fn events() -> Vec<LogEntry> {
 /// A record as a client would see it, reduced to a fingerprint.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum RecordView {
-    /// The record is active, so the server answers queries for it. The value is a hash of the
-    /// record's name, kind and addresses.
+    /// The server answers queries for the record, which is active or a released normal group. The
+    /// value is a hash of the record's name, kind and addresses.
     Active(u64),
     /// The owner has released the record. The field is the fingerprint that the record had while
-    /// active. Partners still see that fingerprint, because releases do not replicate (MS-WINSRA
-    /// 3.2.5.1).
+    /// active. Partners may still see that fingerprint, because releases do not replicate
+    /// (MS-WINSRA 3.2.5.1).
     Released(u64),
     /// The record is absent or a tombstone.
     Gone,
@@ -86,10 +85,22 @@ impl RecordView {
         }
     }
 
+    /// Returns a hash of the server's answer to a query, which is 0 for a negative answer.
+    pub(super) fn answer(self) -> u64 {
+        match self {
+            RecordView::Active(print) => print,
+            RecordView::Released(_) | RecordView::Gone => 0,
+        }
+    }
+
     /// Returns `record` as a client would see it.
     pub(super) fn of(record: &NameRecord) -> RecordView {
         let (name, scope) = (&record.name, record.scope.as_bytes());
-        RecordView::new(record.state, fingerprint(name, scope, record.kind, record.addresses()))
+        RecordView::new(
+            record.state,
+            record.kind,
+            fingerprint(name, scope, record.kind, record.addresses()),
+        )
     }
 
     /// Returns the record with the stored form `bytes` as a client would see it.
@@ -98,12 +109,14 @@ impl RecordView {
         let addresses = record.members().map(|member| member.address);
         RecordView::new(
             record.state,
+            record.kind,
             fingerprint(&record.name, record.scope, record.kind, addresses),
         )
     }
 
-    fn new(state: RecordState, fingerprint: u64) -> RecordView {
+    fn new(state: RecordState, kind: NameKind, fingerprint: u64) -> RecordView {
         match state {
+            RecordState::Released if kind == NameKind::Group => RecordView::Active(fingerprint),
             RecordState::Released => RecordView::Released(fingerprint),
             RecordState::Tombstone => RecordView::Gone,
             RecordState::Active => RecordView::Active(fingerprint),
@@ -111,34 +124,34 @@ impl RecordView {
     }
 }
 
-/// The fingerprint of a whole database, or the difference between two such fingerprints.
+/// The fingerprint of a whole database.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct DatabaseFingerprint {
-    /// The XOR of the fingerprints of all records.
-    pub hash: u64,
-    /// The number of records that contribute to `hash`, which excludes tombstones. In a difference
-    /// between two fingerprints, this is the change in that number.
-    pub active: i64,
+    /// The XOR of the hashes of all positive answers that the server would give.
+    pub answers: u64,
+    /// The number of active and released records.
+    pub names: u64,
 }
 
 impl DatabaseFingerprint {
     /// Computes the fingerprint of `table`.
-    pub fn of(table: &NameTable) -> DatabaseFingerprint {
+    pub(super) fn of(table: &NameTable) -> DatabaseFingerprint {
         let mut all = DatabaseFingerprint::default();
         for record in table.unsorted() {
-            all.replace(None, RecordView::of(&record).fingerprint());
+            all.replace(RecordView::Gone, RecordView::of(&record));
         }
         all
     }
 
-    fn replace(&mut self, old: Option<u64>, new: Option<u64>) {
-        self.hash ^= old.unwrap_or(0) ^ new.unwrap_or(0);
-        self.active += i64::from(new.is_some()) - i64::from(old.is_some());
+    fn replace(&mut self, old: RecordView, new: RecordView) {
+        self.answers ^= old.answer() ^ new.answer();
+        self.names += u64::from(new != RecordView::Gone);
+        self.names -= u64::from(old != RecordView::Gone);
     }
 }
 
-/// Keeps a database's fingerprint (hash) up to date by following the write operations that its
-/// server emits.
+/// Keeps a database's fingerprint up to date by following the write operations that its server
+/// emits.
 ///
 /// The tracker reads records from the operations, because looking each one up in the database would
 /// cost as much as storing it.
@@ -146,14 +159,18 @@ impl DatabaseFingerprint {
 pub(crate) struct FingerprintTracker {
     /// The state of the record that is about to be written, as it was before the write.
     before: Option<RecordView>,
-    /// A map from the fingerprint of a locally released record to the fingerprint of the copy that
-    /// replication partners have. The value is `None` if the partners have no copy. Only records
-    /// that differ from the partners' copy are listed.
-    known_as: SortedMap<u64, Option<u64>>,
-    difference: DatabaseFingerprint,
+    current: DatabaseFingerprint,
+    /// The fingerprint that observers know.
+    reported: DatabaseFingerprint,
 }
 
 impl FingerprintTracker {
+    /// Creates the tracker of a server that starts with the records in `table`.
+    pub(crate) fn new(table: &NameTable) -> FingerprintTracker {
+        let current = DatabaseFingerprint::of(table);
+        FingerprintTracker { before: None, current, reported: current }
+    }
+
     /// Processes a store operation. For each change, call this with the [`WinsOutput::Undo`]
     /// operation and then with the [`WinsOutput::Store`] operation.
     pub(crate) fn follow(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
@@ -162,26 +179,21 @@ impl FingerprintTracker {
             StoreOp::Delete { .. } => RecordView::Gone,
             _ => return,
         };
-        let old = match self.before.take() {
-            None => return self.before = Some(view),
-            Some(RecordView::Released(print)) => {
-                self.known_as.remove(&print).unwrap_or(Some(print))
-            }
-            Some(before) => before.fingerprint(),
-        };
-        match view {
-            RecordView::Released(print) if old == Some(print) => {}
-            RecordView::Released(print) => _ = self.known_as.insert(print, old),
-            _ => self.difference.replace(old, view.fingerprint()),
+        match self.before.take() {
+            None => self.before = Some(view),
+            Some(before) => self.current.replace(before, view),
         }
     }
 
-    /// Returns the change in the database's fingerprint since the last call, or `None` if there was
-    /// no change.
+    pub(crate) fn current(&self) -> DatabaseFingerprint {
+        self.current
+    }
+
+    /// Returns the fingerprint if it has changed since the last call.
     #[inline]
-    pub(crate) fn take_difference(&mut self) -> Option<DatabaseFingerprint> {
-        let difference = std::mem::take(&mut self.difference);
-        (difference != DatabaseFingerprint::default()).then_some(difference)
+    pub(crate) fn take_change(&mut self) -> Option<DatabaseFingerprint> {
+        (std::mem::replace(&mut self.reported, self.current) != self.current)
+            .then_some(self.current)
     }
 }
 

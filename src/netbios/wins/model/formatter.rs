@@ -1,29 +1,22 @@
-//! Formats a WINS server's decisions as trace text, taking the previous state of its records into
-//! account.
+//! Describes a WINS server's decisions for traces and verdicts, taking the previous state of its
+//! records into account.
 
 use super::events::WinsProtocolEvent;
-use super::plan::WinsPlanExt;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::wins::{NameRecord, Observation, RecordState, RequestKind, VersionId, WinsServer};
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
-use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
-use winstorm_scenario::{Annotation, EventFormatter, Plan, host_name_at};
-use winstorm_sim::{HostEvent, HostId, World};
+use winstorm_scenario::{Annotation, View, host_name_at};
+use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
-struct WinsFormatter {
-    plan: Arc<Plan>,
-    servers: SortedMap<HostId, ServerHistory>,
-}
-
-/// The last reported state of a server.
-#[derive(Default)]
-struct ServerHistory {
+/// The state of a server before the event that is being described.
+#[derive(Clone, Default)]
+pub(super) struct TracedServer {
     records: SortedMap<NetbiosName, NameRecord>,
     /// The highest version that the server has assigned.
     version: VersionId,
@@ -31,31 +24,19 @@ struct ServerHistory {
     challenged: Option<NetbiosName>,
 }
 
-pub(super) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
-    plan.wins_servers().next()?;
-    Some(Box::new(WinsFormatter { plan: plan.clone(), servers: SortedMap::new() }))
-}
-
-impl EventFormatter for WinsFormatter {
-    fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
-        let event = *host_event.kind.protocol_event()?;
-        let known = self.servers.entry(host_event.host).or_default();
-        // The server may have stopped again by the time its events are formatted.
-        let wins = world.host(host_event.host).wins();
-        let who = |address| host_name_at(&self.plan, world, address);
-        match event {
-            WinsProtocolEvent::Up => Some(known.opened(wins?)),
-            WinsProtocolEvent::Down => {
-                Some(Annotation::new(Lifecycle, "stops WINS".into(), vec![]))
-            }
-            WinsProtocolEvent::Record { name, .. } => {
-                let (kind, description) = known.changed(name, wins?, &who)?;
-                Some(Annotation::new(kind, description, vec![name.to_string()]))
-            }
-            WinsProtocolEvent::Observed(observation) => known.observed(observation, &who),
-            WinsProtocolEvent::Changed(_) | WinsProtocolEvent::Committed => None,
+/// Describes `event`, which occurred on `host`, as the reason why a condition changed.
+pub(super) fn cause(event: &WinsProtocolEvent, host: &str) -> Option<String> {
+    Some(match event {
+        WinsProtocolEvent::Up => format!("WINS starts on {host}"),
+        WinsProtocolEvent::Down => format!("WINS stops on {host}"),
+        WinsProtocolEvent::Record { name, .. } => {
+            format!("the record of {name} changes on {host}")
         }
-    }
+        WinsProtocolEvent::Observed(_) | WinsProtocolEvent::Changed(_) => {
+            format!("the WINS database on {host} changes")
+        }
+        WinsProtocolEvent::Committed => return None,
+    })
 }
 
 /// A function that returns the name of the host at an address.
@@ -75,16 +56,63 @@ fn holders(record: &NameRecord, who: AddressNamer<'_>) -> String {
     }))
 }
 
-impl ServerHistory {
-    fn opened(&mut self, wins: &WinsServer) -> Annotation {
+impl TracedServer {
+    /// Records `event`. `wins` is the server after the event, unless it has stopped.
+    pub(super) fn record(&mut self, event: &WinsProtocolEvent, wins: Option<&WinsServer>) {
+        match (*event, wins) {
+            (WinsProtocolEvent::Up, Some(wins)) => {
+                let records = wins.core().names.iter();
+                self.records = records.map(|record| (record.name, record.into_owned())).collect();
+            }
+            (WinsProtocolEvent::Record { name, .. }, Some(wins)) => match record_of(wins, name) {
+                Some(record) => {
+                    self.records.insert(name, record.into_owned());
+                    self.challenged.take_if(|challenged| *challenged == name);
+                }
+                None => _ = self.records.remove(&name),
+            },
+            (WinsProtocolEvent::Observed(Observation::ChallengeEnded { name, .. }), _) => {
+                self.challenged = Some(name);
+            }
+            (WinsProtocolEvent::Observed(Observation::VersionAssigned { version, .. }), _) => {
+                self.version = self.version.max(version);
+            }
+            _ => {}
+        }
+    }
+
+    /// Describes `event` of the server on `host` for a trace.
+    pub(super) fn describe(
+        &self,
+        host: HostId,
+        event: &WinsProtocolEvent,
+        view: &View<'_>,
+    ) -> Option<Annotation> {
+        // The server may have stopped again by the time its events are described.
+        let wins = view.world.host(host).wins();
+        let who = |address| host_name_at(view.plan, view.world, address);
+        match *event {
+            WinsProtocolEvent::Up => Some(self.opened(wins?)),
+            WinsProtocolEvent::Down => {
+                Some(Annotation::new(Lifecycle, "stops WINS".into(), vec![]))
+            }
+            WinsProtocolEvent::Record { name, .. } => {
+                let (kind, description) = self.changed(name, wins?, &who)?;
+                Some(Annotation::new(kind, description, vec![name.to_string()]))
+            }
+            WinsProtocolEvent::Observed(observation) => self.observed(observation, &who),
+            WinsProtocolEvent::Changed(_) | WinsProtocolEvent::Committed => None,
+        }
+    }
+
+    fn opened(&self, wins: &WinsServer) -> Annotation {
         let is_lost = |old: &&NameRecord| {
             record_of(wins, old.name).is_none_or(|new| new.version != old.version)
         };
         let lost: Vec<String> =
             self.records.values().filter(is_lost).map(|old| old.name.to_string()).collect();
-        self.records =
-            wins.core().names.iter().map(|record| (record.name, record.into_owned())).collect();
-        let starts = format!("starts WINS with {}", pluralize(self.records.len() as u64, "record"));
+        let names = SortedSet::from_iter(wins.core().names.unsorted().map(|record| record.name));
+        let starts = format!("starts WINS with {}", pluralize(names.len() as u64, "record"));
         if lost.is_empty() {
             return Annotation::new(Lifecycle, starts, lost);
         }
@@ -94,18 +122,18 @@ impl ServerHistory {
     }
 
     fn changed(
-        &mut self,
+        &self,
         name: NetbiosName,
         wins: &WinsServer,
         who: AddressNamer<'_>,
     ) -> Option<(IncidentKind, String)> {
         let found = record_of(wins, name);
         let Some(new) = found.as_deref() else {
-            self.records.remove(&name)?;
+            self.records.get(&name)?;
             return Some((Change, format!("deletes the record of {name}")));
         };
-        let old = self.records.insert(name, new.clone());
-        let was_challenged = self.challenged.take_if(|challenged| *challenged == name).is_some();
+        let old = self.records.get(&name);
+        let was_challenged = self.challenged == Some(name);
         let (is_own, version) = (new.owner == wins.core().own, new.version);
         let holder = holders(new, who);
         let of = if is_own { String::new() } else { format!(", owner {}", who(new.owner.0)) };
@@ -127,12 +155,12 @@ impl ServerHistory {
                 format!("tombstones {name}, version {version}{of}")
             }
             (RecordState::Released | RecordState::Tombstone, Some(_)) => return None,
-            (_, Some(old)) if moved(&old) => {
+            (_, Some(old)) if moved(old) => {
                 let asked = if was_challenged { "after" } else { "without" };
-                format!("{enters}, replacing {} {asked} a challenge", holders(&old, who))
+                format!("{enters}, replacing {} {asked} a challenge", holders(old, who))
             }
             (_, Some(old)) if (old.owner, old.version) == (new.owner, version) => {
-                if addresses(&old) == addresses(new) {
+                if addresses(old) == addresses(new) {
                     return Some((Routine, format!("refreshes {name}")));
                 }
                 format!("changes {name} to {holder} but keeps version {version}{of}")
@@ -142,7 +170,7 @@ impl ServerHistory {
         Some((Decision, decision))
     }
 
-    fn observed(&mut self, observation: Observation, who: AddressNamer<'_>) -> Option<Annotation> {
+    fn observed(&self, observation: Observation, who: AddressNamer<'_>) -> Option<Annotation> {
         let unnamed = |kind, description| Some(Annotation::new(kind, description, Vec::new()));
         let (kind, description, name) = match observation {
             Observation::Answered { request: RequestKind::Query, name, positive: false } => (
@@ -172,7 +200,6 @@ impl ServerHistory {
                 (Change, format!("challenges the name owner of {name}"), name)
             }
             Observation::ChallengeEnded { name, held } => {
-                self.challenged = Some(name);
                 let outcome = if held {
                     "the name owner defended the name"
                 } else {
@@ -185,7 +212,6 @@ impl ServerHistory {
             }
             Observation::VersionAssigned { name, version, .. } => {
                 let highest = self.version;
-                self.version = highest.max(version);
                 let description = format!(
                     "assigns version {version} to {name}, although its counter had already \
                      reached {highest}"
@@ -234,6 +260,8 @@ impl ServerHistory {
             // The record, the response or the timeline already reports these observations.
             Observation::Answered { positive: true, .. }
             | Observation::State { .. }
+            | Observation::Releasing { .. }
+            | Observation::ChangedDuringChallenge { .. }
             | Observation::MembersChanged { .. }
             | Observation::ReplicaApplied { .. }
             | Observation::Conflict { .. }

@@ -12,7 +12,7 @@ use std::borrow::Cow;
 use std::net::Ipv4Addr;
 use winstorm_base::{NameInterner, SimTime, SortedMap};
 use winstorm_scenario::metrics::Violation;
-use winstorm_scenario::{Checking, History, Invariant, InvariantSet, Plan, Recording};
+use winstorm_scenario::{Checking, History, Invariant, InvariantSet, Plan, Recording, host_at};
 use winstorm_sim::{HostEvent, HostId};
 use winstorm_wire::{NetbiosName, ScopeId};
 
@@ -34,12 +34,13 @@ const HOLDER_KEEPS_NAME: Invariant = Invariant {
     name: "holder-keeps-name",
     description: "WINS does not reassign a name without challenging its running owner",
 };
-/// A release request must not deactivate the record of a name that a host still holds (RFC 1002
-/// section 5.1.4.1).
+/// A release request must not deactivate the record of a name that another host still holds (RFC
+/// 1002 section 5.1.4.1). A server must obey a release from the registered address, however late
+/// it arrives, because it cannot tell that the host has claimed the name again since.
 const HELD_NAME_ACTIVE: Invariant = Invariant {
     name: "held-name-active",
-    description: "a release request does not deactivate the record of a name that a host still \
-                  owns",
+    description: "a release request does not deactivate the record of a name that another host \
+                  still owns",
 };
 
 pub(super) static INVARIANT_SETS: &[InvariantSet] = &[
@@ -97,21 +98,24 @@ struct VersionChecker(SortedMap<Owner, (VersionId, SimTime)>);
 
 impl History for VersionChecker {
     fn record(&mut self, host_event: &HostEvent<'_>, run: &mut Recording<'_>) {
-        run.checked(VERSIONS_RISE);
         if let Some((owner, since)) = lost_writes(host_event, run.plan) {
             self.0.retain(|server, (_, assigned)| *server != owner || *assigned < since);
         }
         if let Some(WinsProtocolEvent::Observed(seen)) = host_event.kind.protocol_event()
             && let Observation::VersionAssigned { name, owner, version } = *seen
             && let Some((highest, then)) = self.0.insert(owner, (version, host_event.at))
-            && version <= highest
         {
-            let (server, version, highest) = (run.name_of(host_event.host), version.0, highest.0);
-            let what = format!(
-                "{server} assigns version {version} to {name}, but had already reached {highest} \
-                 at {then}"
-            );
-            run.violated(Violation::of(VERSIONS_RISE, host_event.at, what));
+            run.checked(VERSIONS_RISE);
+            if version <= highest {
+                let (server, version, highest) =
+                    (run.name_of(host_event.host), version.0, highest.0);
+                let what = format!(
+                    "{server} assigns version {version} to {name}, but had already reached \
+                     {highest} at {then}"
+                );
+                let violation = Violation::of(VERSIONS_RISE, host_event.at, what);
+                run.violated(violation.with_hosts([host_event.host]).with_object(name).since(then));
+            }
         }
     }
 }
@@ -136,7 +140,6 @@ struct Grant {
 impl History for GrantChecker {
     fn record(&mut self, host_event: &HostEvent<'_>, run: &mut Recording<'_>) {
         let &HostEvent { at, host, kind: what } = host_event;
-        run.checked(GRANT_KEPT);
         if let Some((owner, since)) = lost_writes(host_event, run.plan) {
             self.grants.entry(owner).or_default().retain(|_, grant| grant.at < since);
         }
@@ -170,12 +173,16 @@ impl History for GrantChecker {
                 grants.remove(&name);
             }
             WinsProtocolEvent::Up => {
+                if !grants.is_empty() {
+                    run.checked(GRANT_KEPT);
+                }
                 for (name, Grant { client, at: then, .. }) in grants.extract_if(.., is_gone) {
-                    let [server, client] = [host, client].map(|one| run.name_of(one));
+                    let (server, who) = (run.name_of(host), run.name_of(client));
                     let what = format!(
-                        "{server} has lost {name}, which it registered for {client} at {then}"
+                        "{server} has lost {name}, which it registered for {who} at {then}"
                     );
-                    run.violated(Violation::of(GRANT_KEPT, at, what));
+                    let violation = Violation::of(GRANT_KEPT, at, what).since(then);
+                    run.violated(violation.with_hosts([host, client]).with_object(name));
                 }
             }
             _ => {}
@@ -214,9 +221,8 @@ impl Registrations {
 impl History for HolderChecker {
     fn record(&mut self, host_event: &HostEvent<'_>, run: &mut Recording<'_>) {
         let Some(event) = host_event.kind.protocol_event() else { return };
-        run.checked(HOLDER_KEEPS_NAME);
-        run.checked(HELD_NAME_ACTIVE);
-        let core = || Some(run.world.host(host_event.host).wins()?.core());
+        let world = run.world;
+        let core = || Some(world.host(host_event.host).wins()?.core());
         let (name, rule) = match *event {
             WinsProtocolEvent::Up => {
                 let Some(core) = core() else { return };
@@ -235,8 +241,14 @@ impl History for HolderChecker {
                 // The holder was challenged and did not defend the name.
                 Observation::ChallengeEnded { name, held: false } => (name, None),
                 Observation::Answered { request: RequestKind::Query, .. } => return,
-                Observation::Answered { request: RequestKind::Release, name, .. } => {
-                    (name, Some(HELD_NAME_ACTIVE))
+                Observation::Answered { request: RequestKind::Release, .. } => {
+                    return run.checked(HELD_NAME_ACTIVE);
+                }
+                Observation::Releasing { name, from } => {
+                    let known = self.0.entry(host_event.host).or_default().of(&name);
+                    let is_by_holder =
+                        known.as_ref().is_some_and(|record| record.has_address(from));
+                    (name, (!is_by_holder).then_some(HELD_NAME_ACTIVE))
                 }
                 // NT 3.5x lets the replica win and sends the holder a release demand (Q136571).
                 Observation::ReplicaApplied { .. }
@@ -255,6 +267,9 @@ impl History for HolderChecker {
         };
         let Some(core) = core() else { return };
         let known = self.0.entry(host_event.host).or_default().of(&name);
+        if let Some(rule) = rule.filter(|_| known.is_some()) {
+            run.checked(rule);
+        }
         let before = match registered(core, &name) {
             // No holder can have lost the name if the record keeps all its addresses.
             Some(now) => (known.replace(now.as_ref().clone()))
@@ -262,26 +277,25 @@ impl History for HolderChecker {
             None => known.take(),
         };
         if let (Some(rule), Some(before)) = (rule, before)
-            && let Some(what) = describe_violation(rule, &before, core, host_event, run)
+            && let Some(violation) = find_violation(rule, &before, core, host_event, run)
         {
-            run.violated(Violation::of(rule, host_event.at, what));
+            run.violated(violation);
         }
     }
 }
 
 /// Checks whether the change to the record `before` has taken the name from a running host that
-/// still holds it. Returns a description of the violation of `rule`, or `None` if there is no
-/// violation.
-fn describe_violation(
+/// still holds it. Returns the violation of `rule`, if there is one.
+fn find_violation(
     rule: Invariant,
     before: &NameRecord,
     core: &Core,
     &HostEvent { at, host, .. }: &HostEvent<'_>,
     run: &Recording<'_>,
-) -> Option<String> {
+) -> Option<Violation> {
     let (name, world, server) = (before.name, run.world, run.name_of(host));
     let holder_at = |address| {
-        let holder = HostId(world.net.interface(world.net.interface_at(address)?).2.0);
+        let holder = host_at(address, world)?;
         let holds = world.host(holder).is_up() && world.host(holder).nbt()?.holds_on(&name, None);
         holds.then_some(holder)
     };
@@ -291,16 +305,19 @@ fn describe_violation(
         before.live_members(core.own, wall).filter(|_| !core.has_expired(before, wall));
     let holder = members.find_map(|member| holder_at(member.address))?;
     let who = run.name_of(holder);
+    let violation =
+        |what| Violation::of(rule, at, what).with_hosts([host, holder]).with_object(name);
     let Some(now) = registered(core, &name) else {
-        return (rule == HELD_NAME_ACTIVE)
-            .then(|| format!("{server} no longer has {name}, although {who} still owns the name"));
+        let what = format!("{server} no longer has {name}, although {who} still owns the name");
+        return (rule == HELD_NAME_ACTIVE).then(|| violation(what));
     };
     // A conflict between two replicas is for their owners to challenge.
     let is_concerned = before.owner == core.own || now.owner == core.own;
     let is_kept = now.addresses().any(|address| holder_at(address) == Some(holder));
     let address = now.addresses().next().filter(|_| is_concerned && !is_kept)?;
-    Some(format!(
+    let what = format!(
         "{server} maps {name} to {address}, although {who} registered the name there and still \
          owns it"
-    ))
+    );
+    Some(violation(what).with_hosts(host_at(address, world)))
 }

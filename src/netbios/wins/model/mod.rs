@@ -1,20 +1,26 @@
 //! The binding of WINS to the simulator and the scenario language. The server itself does not
 //! depend on this module.
 
+mod agreement;
 mod conditions;
+mod convergence;
 pub mod current;
+mod databases;
 pub mod descriptions;
 mod events;
 mod formatter;
+mod history;
 mod invariants;
 pub mod keywords;
+mod lag;
 pub(crate) mod memory;
 pub mod metrics;
-mod oracle;
 mod packets;
 pub mod plan;
 mod probes;
+mod queue;
 pub mod registry;
+mod rule_effects;
 pub mod samba;
 pub mod server_config;
 mod state;
@@ -26,8 +32,7 @@ use winstorm_scenario::metrics::{Caption, Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
 pub(crate) use events::FingerprintTracker;
-pub use events::{DatabaseEdited, WinsProtocolEvent};
-pub(crate) use metrics::NameKnown;
+pub use events::{DatabaseEdited, DatabaseFingerprint, WinsProtocolEvent};
 pub(crate) use steps::Operation;
 use steps::RecordChanged;
 
@@ -41,18 +46,25 @@ pub static WINS: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     instrumentation: Instrumentation {
-        oracle: oracle::oracle,
-        collector: metrics::collector,
-        metrics: &[(Heading::SERVERS, metrics::METRICS)],
+        history: history::history,
+        metrics: &[
+            (Heading::NAMES, lag::METRICS),
+            (Heading::NAMES, convergence::METRICS),
+            (Heading::SERVERS, metrics::METRICS),
+        ],
         invariant_sets: invariants::INVARIANT_SETS,
         state_machines: &[&super::coverage::SERVER, &super::replication::coverage::ASSOCIATION],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {
-        ranks: &[("wins.", Rank::Detail(10)), ("server.", Rank::Detail(30))],
+        ranks: &[
+            ("replication.", Rank::First(60)),
+            ("databases.", Rank::First(70)),
+            ("wins.", Rank::Detail(10)),
+            ("server.", Rank::Detail(30)),
+        ],
         charts: &[Caption { id: "queue", title: "Queue length", axis: "requests waiting" }],
         events: events::events,
-        formatter: formatter::formatter,
         packets: packets::FORMAT,
         write_kinds: &[winstorm_scenario::WriteKind {
             name: "WINS database",

@@ -2,12 +2,15 @@
 //! divergence.
 //!
 //! Databases differ briefly after every registration. A divergence is notable if a server stopped
-//! or a pull failed during it, or if it is the longest so far and lasted more than [`LONG`].
+//! or a pull failed during it, or if it is the longest so far and lasted more than [`LONG`]. Only
+//! a lasting agreement ends a divergence, so the entry is made in retrospect.
 
 use crate::wins::Observation;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_scenario::Recording;
 use winstorm_scenario::amounts::clock;
+use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
 /// The length above which a divergence is notable in itself: twice the default pull interval.
@@ -16,13 +19,13 @@ const LONG: SimDuration = SimDuration::from_hours(1);
 const SUSPENSIONS_SHOWN: u32 = 5;
 
 /// Decides which replication events appear in the timeline.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ReplicationTimeline {
-    /// Whether the databases have ever agreed.
-    has_agreed: bool,
-    /// The start of the current divergence.
+    /// The end of the latest agreement that is known to have lasted.
     since: Option<SimTime>,
-    /// Whether a server stopped or a pull failed during the current divergence.
+    /// The start of the latest agreement, until it is known to have lasted.
+    candidate: Option<AgreementStart>,
+    /// Whether a server has stopped or a pull has failed after `since`.
     is_disturbed: bool,
     /// The length of the longest undisturbed divergence.
     longest: SimDuration,
@@ -32,6 +35,18 @@ pub(super) struct ReplicationTimeline {
     suspensions: SortedMap<(usize, Ipv4Addr), u32>,
     /// The static record at which pulls last stopped, by server index and partner.
     blockers: SortedMap<(usize, Ipv4Addr), NetbiosName>,
+}
+
+/// The change with which an agreement began.
+#[derive(Copy, Clone)]
+struct AgreementStart {
+    at: SimTime,
+    /// The host of the server that changed.
+    host: HostId,
+    /// The partner from which that server pulled the change, if it did.
+    partner: Option<Ipv4Addr>,
+    /// Whether the divergence before it was disturbed.
+    was_disturbed: bool,
 }
 
 impl ReplicationTimeline {
@@ -55,7 +70,7 @@ impl ReplicationTimeline {
                 self.suspensions.remove(&(server, from));
             }
             Observation::PullFailed { partner, retries, suspended_until } => {
-                self.is_disturbed |= self.since.is_some();
+                self.is_disturbed = true;
                 let until = clock(suspended_until?);
                 let count = self.suspensions.entry((server, partner)).or_default();
                 *count += 1;
@@ -83,30 +98,38 @@ impl ReplicationTimeline {
         None
     }
 
-    /// Records whether all servers run and `agree` after a change on `server`. Returns a timeline
-    /// entry if that ends a notable divergence.
-    pub(super) fn on_change(
+    /// Records that a change on `server`, which runs on `host`, has made all servers agree.
+    pub(super) fn on_agreement(&mut self, server: usize, host: HostId, at: SimTime) {
+        let pull = self.pulled.filter(|&(time, puller, _)| (time, puller) == (at, server));
+        let partner = pull.map(|(.., partner)| partner);
+        self.candidate =
+            Some(AgreementStart { at, host, partner, was_disturbed: self.is_disturbed });
+    }
+
+    /// Records the end of an agreement that has lasted. Adds its start to the timeline if it ended
+    /// a notable divergence.
+    pub(super) fn on_lasting_agreement_end(
         &mut self,
-        server: usize,
-        agree: bool,
-        at: SimTime,
         name_of: impl Fn(Ipv4Addr) -> String,
-    ) -> Option<String> {
-        if !agree {
-            self.since = self.since.or(self.has_agreed.then_some(at));
-            return None;
+        run: &mut Recording<'_>,
+    ) {
+        self.is_disturbed = false;
+        let (Some(since), Some(start)) = (self.since.replace(run.now), self.candidate.take())
+        else {
+            return;
+        };
+        let length = start.at.since(since);
+        if !start.was_disturbed {
+            if length <= self.longest.max(LONG) {
+                return;
+            }
+            self.longest = length;
         }
-        self.has_agreed = true;
-        let is_disturbed = std::mem::take(&mut self.is_disturbed);
-        let length = at.since(self.since.take()?);
-        if !is_disturbed {
-            let previous = self.longest.max(LONG);
-            self.longest = self.longest.max(length);
-            (length > previous).then_some(())?;
-        }
-        let pull = self.pulled.filter(|pull| (pull.0, pull.1) == (at, server));
-        let does =
-            pull.map_or("has caught up".into(), |it| format!("pulls from {}", name_of(it.2)));
-        Some(format!("{does}; the databases agree again after {length}"))
+        let does = match start.partner {
+            Some(partner) => format!("pulls from {}", name_of(partner)),
+            None => "has caught up".to_string(),
+        };
+        let text = format!("{does}; the databases agree again after {length}");
+        run.note_earlier(start.at, start.host, text);
     }
 }

@@ -1,0 +1,196 @@
+//! Whether a host can be found by its name, and how long after its start it could be.
+//!
+//! What counts is the record that a WINS server has stored, not what the client believes. A server
+//! in burst mode acknowledges names that it does not store, and a slow server stores names after the
+//! client has given up.
+
+use super::ground_truth::has_all_names;
+use super::lost_names::LOST_AFTER;
+use super::waits::Waits;
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nbt::{NameState, NbtClient, Registrar};
+use crate::wins::model::plan::WinsPlanExt;
+use std::net::Ipv4Addr;
+use winstorm_base::{SimTime, SortedSet};
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::serving::is_serving;
+use winstorm_scenario::{Recording, WorldPlan, host_at};
+use winstorm_sim::{HostId, World};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// The waits of hosts from their start until they can be found.
+#[derive(Clone)]
+pub(super) struct TimeUntilFound {
+    waits: Waits,
+    /// The names of the waiting hosts. An entry of a host that has gone down is harmless.
+    awaited: SortedSet<(NetbiosName, HostId)>,
+}
+
+impl TimeUntilFound {
+    pub(super) fn new(host_count: usize) -> TimeUntilFound {
+        TimeUntilFound { waits: Waits::new(host_count), awaited: SortedSet::new() }
+    }
+
+    /// Returns the times of the hosts that are no longer waiting.
+    pub(super) fn lengths(&self) -> &Distribution {
+        self.waits.lengths()
+    }
+
+    /// Records that the services of `host` have started.
+    pub(super) fn begin(&mut self, host: HostId, now: SimTime) {
+        self.waits.begin(host, now);
+    }
+
+    /// Checks `host` after its address or its servers may have changed.
+    pub(super) fn check_host(&mut self, host: HostId, run: &Recording<'_>) {
+        if !self.waits.is_waiting(host) {
+            return;
+        }
+        let Some(nbt) = run.world.host(host).nbt() else { return };
+        let Some(name) = computer_name(nbt) else { return };
+        if can_be_found(name, host, nbt, run.plan, run.world) {
+            self.waits.finish(host, run.now);
+            self.awaited.remove(&(name, host));
+        } else {
+            self.awaited.insert((name, host));
+        }
+    }
+
+    /// Records that the state of one of the names of `host` has changed.
+    #[inline]
+    pub(super) fn on_name(&mut self, host: HostId, name: &NetbiosName, run: &Recording<'_>) {
+        if self.waits.is_waiting(host)
+            && may_be_computer_name(name)
+            && run.world.host(host).nbt().and_then(computer_name) == Some(*name)
+        {
+            self.check_host(host, run);
+        }
+    }
+
+    /// Records that a server's record of `name` may have changed.
+    #[inline]
+    pub(super) fn on_record(&mut self, name: &NetbiosName, run: &Recording<'_>) {
+        if !may_be_computer_name(name) {
+            return;
+        }
+        let mut first = HostId(0);
+        while let Some(&(_, host)) =
+            self.awaited.range((*name, first)..=(*name, HostId(u32::MAX))).next()
+        {
+            self.check_host(host, run);
+            first = HostId(host.0 + 1);
+        }
+    }
+
+    /// Records that the WINS server on `host`, if there is one, may have begun to serve.
+    pub(super) fn on_server_change(&mut self, host: HostId, run: &Recording<'_>) {
+        if !self.awaited.is_empty()
+            && let Some(wins) = run.world.host(host).wins()
+        {
+            for record in wins.core().names.unsorted() {
+                self.on_record(&record.name, run);
+            }
+        }
+    }
+
+    /// Records that `host` has gone down.
+    pub(super) fn on_host_down(&mut self, host: HostId, now: SimTime) {
+        if self.is_overdue(host, now) {
+            self.waits.fail(host, now);
+        } else {
+            self.waits.take(host);
+        }
+    }
+
+    /// Records the hosts that cannot be found at the end of the run.
+    pub(super) fn end(&mut self, run: &Recording<'_>) {
+        for host in self.waits.hosts() {
+            let state = run.world.host(host);
+            if state.nbt().is_none() && !state.address().is_unspecified() {
+                // NetBIOS has been switched off, so nobody expects to find the host.
+                continue;
+            }
+            if self.is_overdue(host, run.now) {
+                self.waits.fail(host, run.now);
+            } else {
+                self.waits.cut_short(host, run.now);
+            }
+        }
+    }
+
+    /// Returns `true` if `host` has waited for longer than an ordinary registration takes.
+    fn is_overdue(&self, host: HostId, now: SimTime) -> bool {
+        self.waits.so_far(host, now) > LOST_AFTER
+    }
+}
+
+/// Returns `true` if `host` believes that all its names are registered, and can be found under its
+/// computer names.
+pub(super) fn is_registered(host: HostId, plan: &WorldPlan, world: &World) -> bool {
+    has_all_names(host, world) && unfindable_name(host, plan, world).is_none()
+}
+
+/// Returns the first computer name of `host` under which it cannot be found, if it runs NetBT.
+pub(crate) fn unfindable_name(
+    host: HostId,
+    plan: &WorldPlan,
+    world: &World,
+) -> Option<NetbiosName> {
+    let nbt = world.host(host).nbt()?;
+    let workstation = nbt.owned_names().next()?.name;
+    let names = Suffix::OF_COMPUTER.map(|suffix| workstation.with_suffix(suffix));
+    let mut computer = nbt.owned_names().map(|own| own.name).filter(|name| names.contains(name));
+    computer.find(|&name| !can_be_found(name, host, nbt, plan, world))
+}
+
+/// Returns `true` if the client is configured to register its names with WINS.
+pub(super) fn uses_wins(nbt: &NbtClient) -> bool {
+    nbt.node_type() != NodeType::B && nbt.current_server().is_some()
+}
+
+/// Returns `true` if a query for `name` would find `host`, whose client is `nbt`: a query to one of
+/// the host's WINS servers or, if it has none, a broadcast.
+fn can_be_found(
+    name: NetbiosName,
+    host: HostId,
+    nbt: &NbtClient,
+    plan: &WorldPlan,
+    world: &World,
+) -> bool {
+    let state = || nbt.owned_names().find(|own| own.name == name).map(|own| own.state);
+    if !uses_wins(nbt) {
+        return matches!(state(), Some(NameState::Registered { .. }));
+    }
+    let is_own = |address| world.adapters(host).any(|(.., own)| own == address);
+    let would_answer = |address: Ipv4Addr| {
+        let Some(server) = host_at(address, world).filter(|&server| is_serving(server, world))
+        else {
+            return false;
+        };
+        match world.host(server).wins() {
+            Some(wins) => {
+                let record = wins.core().names.get(&name, &nbt.config().scope);
+                record.is_some_and(|record| record.is_active() && record.addresses().any(is_own))
+            }
+            // The database of an external program cannot be inspected, so its word is taken.
+            None => {
+                state() == Some(NameState::Registered { by: Registrar::Wins(address) })
+                    && plan.server_on(server).is_none()
+            }
+        }
+    };
+    nbt.server_list().iter().copied().any(would_answer)
+}
+
+/// Returns the name under which others look for a host: that of its Server service or, if it shares
+/// nothing, that of its Workstation service.
+fn computer_name(nbt: &NbtClient) -> Option<NetbiosName> {
+    let workstation = nbt.owned_names().next()?.name;
+    let server = workstation.with_suffix(Suffix::SERVER);
+    Some(if nbt.owned_names().any(|own| own.name == server) { server } else { workstation })
+}
+
+fn may_be_computer_name(name: &NetbiosName) -> bool {
+    matches!(name.suffix(), Suffix::SERVER | Suffix::WORKSTATION)
+}

@@ -1,0 +1,228 @@
+//! The history of the NetBT clients: who holds each name, how long hosts took to be found and to
+//! fail over, and the outcome of each lookup.
+
+use super::failovers::ClientFailovers;
+use super::findable::TimeUntilFound;
+use super::ground_truth::{NameGroundTruth, unregistered_name};
+use super::holders::UniqueNameHolders;
+use super::lost_names::LostNames;
+use super::metrics::{
+    self, NAMES_IN_CONFLICT, NAMES_REGISTERED, REGISTER_TIME, SERVER_SWITCHES, TIME_UNTIL_FOUND,
+};
+use super::outstanding::OutstandingLookups;
+use super::plan::NbtPlanExt;
+use super::waits::Waits;
+use super::{NbtProtocolEvent, formatter};
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nbt::{NameState, NameUse};
+use crate::wins::model::WinsProtocolEvent;
+use crate::wins::model::plan::WinsPlanExt;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::definition::MetricDefinition;
+use winstorm_scenario::metrics::{Counts, Heading, Readings};
+use winstorm_scenario::serving::is_silent_change;
+use winstorm_scenario::{Annotation, Detail, History, Plan, Recording, View};
+use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId};
+use winstorm_wire::NetbiosName;
+
+/// What happened to the NetBT clients of a run.
+#[derive(Clone)]
+pub(crate) struct NbtHistory {
+    /// The running hosts that hold each unique name.
+    pub(super) held: UniqueNameHolders,
+    truth: NameGroundTruth,
+    lookups: OutstandingLookups,
+    lost: LostNames,
+    /// The waits of hosts from their start until they consider all their names registered.
+    registering: Waits,
+    found: TimeUntilFound,
+    failovers: ClientFailovers,
+    counts: Counts,
+}
+
+/// Creates the history of a run of `plan`. Hosts without NetBT need it too, for their lookups.
+pub(super) fn history(plan: &Arc<Plan>, _: Detail) -> Option<Box<dyn History>> {
+    Some(Box::new(NbtHistory {
+        held: UniqueNameHolders::default(),
+        truth: NameGroundTruth::new(plan),
+        lookups: OutstandingLookups::default(),
+        lost: LostNames::new(plan),
+        registering: Waits::new(plan.hosts.len()),
+        found: TimeUntilFound::new(plan.hosts.len()),
+        failovers: ClientFailovers::default(),
+        counts: Counts::of(metrics::METRICS, MetricDefinition::is_counter),
+    }))
+}
+
+impl History for NbtHistory {
+    fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
+        let host = event.host;
+        if let Some(event) = event.kind.protocol_event() {
+            return self.on_client_event(host, event, run);
+        }
+        if let Some(event) = event.kind.protocol_event() {
+            return self.on_server_event(host, event, run);
+        }
+        match event.kind {
+            HostEventKind::Up => {
+                if run.plan.nbt_of(host).is_some() {
+                    self.registering.begin(host, run.now);
+                    self.found.begin(host, run.now);
+                }
+                self.on_address_change(host, run);
+            }
+            HostEventKind::Moved => self.on_address_change(host, run),
+            HostEventKind::Down(_) => self.on_host_down(host, run),
+            HostEventKind::Paused(_) if run.plan.server_on(host).is_some() => {
+                self.lost.on_server_change(host, &self.held, run);
+                self.found.on_server_change(host, run);
+            }
+            kind if is_silent_change(&kind) => self.found.on_server_change(host, run),
+            kind if kind.protocol_event::<DiskWiped>().is_some() => {
+                self.lost.on_disk_wiped(host, &self.held, run);
+            }
+            _ => {}
+        }
+    }
+
+    fn end(&mut self, run: &mut Recording<'_>) {
+        self.lookups.end(&self.truth, run);
+        self.found.end(run);
+        self.failovers.end(run);
+        for host in self.registering.hosts() {
+            // A host without a NetBT client, or without names, is waiting for nothing.
+            if run.world.host(host).nbt().and_then(unregistered_name).is_some() {
+                self.registering.cut_short(host, run.now);
+            }
+        }
+    }
+
+    fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
+        out.under(Heading::NAMES).extend(self.lost.metric(end));
+        self.failovers.report(view.plan, out);
+        if view.plan.host_refs().any(|host| view.plan.nbt_of(host).is_some()) {
+            let clients = out.under(Heading::CLIENTS);
+            clients.extend(TIME_UNTIL_FOUND.summarize(&[], self.found.lengths()));
+            clients.extend(REGISTER_TIME.summarize(&[], self.registering.lengths()));
+            clients.extend(self.counts.metrics(&[]));
+        }
+    }
+
+    fn describe(&self, event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
+        formatter::describe(event.kind.protocol_event()?, view)
+    }
+
+    fn cause(&self, event: &HostEvent<'_>, host: &str) -> Option<String> {
+        formatter::cause(event.kind.protocol_event()?, host)
+    }
+}
+
+impl NbtHistory {
+    fn on_client_event(&mut self, host: HostId, event: &NbtProtocolEvent, run: &mut Recording<'_>) {
+        match *event {
+            NbtProtocolEvent::LookupStarted(..)
+            | NbtProtocolEvent::LookupMissed(..)
+            | NbtProtocolEvent::Resolved { .. } => {
+                self.lookups.record(host, event, &self.truth, run)
+            }
+            NbtProtocolEvent::Name(name, state) => {
+                self.on_name_state(host, name, state, run);
+                self.found.on_name(host, &name, run);
+            }
+            NbtProtocolEvent::ServerSilent { server, waited, is_repeated } => {
+                self.failovers.on_silence(host, server, waited, is_repeated, run);
+            }
+            NbtProtocolEvent::ServerResponded(server) => {
+                self.failovers.on_response(host, server, run.now);
+            }
+            NbtProtocolEvent::HasServer(_) => {
+                self.failovers.abandon(host);
+                self.lost.check_names_of(host, &self.held, run);
+                self.found.check_host(host, run);
+            }
+            NbtProtocolEvent::ServerSwitched { from, .. } => {
+                self.counts.add(&SERVER_SWITCHES, 1);
+                // The client may have been given other servers.
+                self.found.check_host(host, run);
+                report_detection(from, run);
+            }
+        }
+    }
+
+    fn on_name_state(
+        &mut self,
+        host: HostId,
+        name: NetbiosName,
+        state: NameState,
+        run: &Recording<'_>,
+    ) {
+        let nbt = run.world.host(host).nbt();
+        match state {
+            NameState::Registering => self.lost.on_registering(name, &self.held),
+            NameState::Registered { .. } => {
+                self.counts.add(&NAMES_REGISTERED, 1);
+                let Some(nbt) = nbt else { return };
+                if nbt.owned_names().any(|own| own.name == name && own.kind == NameUse::Unique) {
+                    self.held.hold(host, name);
+                    self.lost.check(&name, &self.held, run);
+                }
+                if self.registering.is_waiting(host) && unregistered_name(nbt).is_none() {
+                    self.registering.finish(host, run.now);
+                }
+            }
+            NameState::Conflict | NameState::Released => {
+                if state == NameState::Conflict {
+                    self.counts.add(&NAMES_IN_CONFLICT, 1);
+                }
+                // Another adapter may still have the name.
+                if !nbt.is_some_and(|nbt| nbt.holds_on(&name, None)) {
+                    self.held.release(host, name);
+                    self.lost.check(&name, &self.held, run);
+                }
+            }
+        }
+    }
+
+    fn on_server_event(&mut self, host: HostId, event: &WinsProtocolEvent, run: &Recording<'_>) {
+        match event {
+            WinsProtocolEvent::Record { name, is_new } => {
+                self.lost.on_record(name, *is_new, &self.held, run);
+                self.found.on_record(name, run);
+            }
+            WinsProtocolEvent::Up => {
+                self.lost.on_server_start(host, &self.held, run);
+                self.found.on_server_change(host, run);
+            }
+            WinsProtocolEvent::Down => self.lost.on_server_change(host, &self.held, run),
+            _ => {}
+        }
+    }
+
+    fn on_address_change(&mut self, host: HostId, run: &Recording<'_>) {
+        self.truth.set_address(host, run.world.host(host).address());
+        self.lost.check_names_of(host, &self.held, run);
+        self.found.check_host(host, run);
+    }
+
+    fn on_host_down(&mut self, host: HostId, run: &mut Recording<'_>) {
+        self.registering.finish(host, run.now);
+        self.found.on_host_down(host, run.now);
+        self.failovers.abandon(host);
+        self.lookups.abandon(host, &self.truth, run);
+        while let Some(name) = self.held.last_name_of(host) {
+            self.held.release(host, name);
+            self.lost.check(&name, &self.held, run);
+        }
+    }
+}
+
+/// Reports that a client has given up on the server at `address`.
+fn report_detection(address: Ipv4Addr, run: &mut Recording<'_>) {
+    let (plan, world) = (run.plan, run.world);
+    run.detected(&|host| {
+        let server = plan.server_on(host).map(|server| plan.server_address(server));
+        world.host(host).address() == address || server == Some(address)
+    });
+}

@@ -1,0 +1,125 @@
+//! Convergence: when the WINS servers agreed, and how long they took to agree after a fault.
+
+use super::agreement::{AgreementChange, Agreements};
+use super::databases::Databases;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::Metric;
+use winstorm_scenario::metrics::definition::metrics;
+use winstorm_scenario::metrics::distribution::Period;
+use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
+
+metrics! {
+    DIVERGENCE_TIME = "databases.total_divergence_time", "Total database divergence time",
+        "s", Less, has_two_servers, Cost,
+        "The total time in which the WINS servers did not lastingly give equal answers (see \
+         `fault.LABEL.convergence_time`). A stopped or paused server gives no answers. The time \
+         before every server has started once does not count.";
+}
+
+/// The servers' databases, and the history of their agreement.
+#[derive(Clone)]
+pub(super) struct Convergence {
+    pub(super) databases: Databases,
+    agreements: Agreements,
+    /// The chart of each server's number of names, as time in seconds and number. NaN leaves a gap
+    /// while the server is not running.
+    charts: Vec<Vec<(f64, f64)>>,
+    /// The time resolution of the charts. Changes that are closer together are drawn as one point.
+    grain: SimDuration,
+    /// The time at which each server first ran.
+    first_starts: Vec<Option<SimTime>>,
+}
+
+impl Convergence {
+    /// Creates the history of `count` servers, none of which is running.
+    pub(super) fn new(count: usize, grain: SimDuration) -> Convergence {
+        Convergence {
+            databases: Databases::new(count),
+            agreements: Agreements::default(),
+            charts: vec![Vec::new(); count],
+            grain,
+            first_starts: vec![None; count],
+        }
+    }
+
+    /// Records a change that has been made to the entry of `server` in
+    /// [`databases`](Convergence::databases). Returns its effect on the agreement of all servers.
+    #[inline]
+    pub(super) fn on_change(&mut self, server: usize, now: SimTime) -> Option<AgreementChange> {
+        let names = self.databases.name_count(server);
+        if names.is_some() {
+            self.first_starts[server].get_or_insert(now);
+        }
+        self.draw(server, names, now);
+        if !self.has_partners() {
+            return None;
+        }
+        self.agreements.set(self.databases.agree(0..self.charts.len()), now)
+    }
+
+    /// Returns `true` if all servers agree now.
+    pub(super) fn all_agree(&self) -> bool {
+        self.agreements.is_current()
+    }
+
+    /// Returns the convergence time of the fault with this label, in a run that lasted until `end`.
+    ///
+    /// Returns `None` for a single server, and for a fault that never ended but leaves the servers
+    /// in agreement.
+    pub(super) fn after_fault(
+        &self,
+        label: &str,
+        (from, until): Period,
+        end: SimTime,
+    ) -> Option<Metric> {
+        if !self.has_partners() {
+            return None;
+        }
+        let (since, agreed) = match until {
+            Some(until) => (until, self.agreements.first_from(until)),
+            None if self.all_agree() => return None,
+            None => (self.agreements.last_end().map_or(from, |last| last.max(from)), None),
+        };
+        Some(CONVERGENCE_TIME.time(&[label], agreed.unwrap_or(end).since(since), agreed.is_none()))
+    }
+
+    /// Returns the total divergence time of a run that ended at `end`, or `None` if there is a
+    /// single server or one that has never run.
+    pub(super) fn divergence_time(&self, end: SimTime) -> Option<Metric> {
+        if !self.has_partners() {
+            return None;
+        }
+        let mut all_started = SimTime::ZERO;
+        for &first_start in &self.first_starts {
+            all_started = all_started.max(first_start?);
+        }
+        let total = end.since(all_started + self.agreements.total(end));
+        Some(DIVERGENCE_TIME.time(&[], total, !self.all_agree()))
+    }
+
+    /// Returns the chart of the number of names on `server` in a run that ended at `end`.
+    pub(super) fn chart(&self, server: usize, end: SimTime) -> Vec<(f64, f64)> {
+        let mut points = self.charts[server].clone();
+        if let Some(&(_, last)) = points.last() {
+            points.push((end.as_secs_f64(), last));
+        }
+        points
+    }
+
+    fn has_partners(&self) -> bool {
+        self.charts.len() > 1
+    }
+
+    fn draw(&mut self, server: usize, names: Option<u64>, now: SimTime) {
+        let (at, value) = (now.as_secs_f64(), names.map_or(f64::NAN, |names| names as f64));
+        let points = &mut self.charts[server];
+        match points.last_mut() {
+            Some((_, last)) if *last == value => {}
+            // A stop and an empty database always get a point of their own.
+            Some((before, last)) if at - *before < self.grain.as_secs_f64() && value > 0.0 => {
+                *last = value;
+            }
+            _ => points.push((at, value)),
+        }
+    }
+}

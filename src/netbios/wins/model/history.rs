@@ -1,0 +1,387 @@
+//! The history of the WINS servers: what each did, how long its queue was, and how their databases
+//! replicated.
+
+use super::agreement::AgreementChange;
+use super::convergence::Convergence;
+use super::current::{current_host, queue_length};
+use super::events::{DatabaseFingerprint, WinsProtocolEvent};
+use super::formatter::{self, TracedServer, record_of};
+use super::lag::{self, ReplicationLag};
+use super::metrics::*;
+use super::plan::WinsPlanExt;
+use super::queue::QueueHistory;
+use super::rule_effects::RuleEffects;
+use super::timeline::ReplicationTimeline;
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::wins::{NameKind, Observation, Owner, RequestKind, VersionId};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_scenario::metrics::definition::MetricDefinition;
+use winstorm_scenario::metrics::distribution::Period;
+use winstorm_scenario::metrics::{Counts, Heading, Metric, Readings};
+use winstorm_scenario::{Annotation, Detail, History, Plan, Recording, View};
+use winstorm_sim::cpu::{NAME_CHANGES, QUERIES};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, StopKind};
+use winstorm_wire::NetbiosName;
+
+/// The period after a server starts during which waits for version IDs are not counted in the
+/// metrics. Such waits are normal until the first commit has reserved some IDs.
+const STARTUP_GRACE: SimDuration = SimDuration::from_secs(1);
+
+/// The number of steps into which charts divide a run.
+const CHART_STEPS: u64 = 2000;
+
+/// What happened to the WINS servers of a run.
+#[derive(Clone)]
+pub(crate) struct WinsHistory {
+    /// The servers in host order. The parts of this history identify a server by its index here.
+    pub(super) servers: Vec<ServerHistory>,
+    /// Each host that can run a server, with the index of that server, in host order. A table
+    /// indexed by host would cause a cache miss for each event of a client.
+    indices: Vec<(HostId, usize)>,
+    /// The totals over all servers.
+    pub(super) counts: Counts,
+    pub(super) convergence: Convergence,
+    lag: ReplicationLag,
+    pub(super) rule_effects: RuleEffects,
+    timeline: ReplicationTimeline,
+    /// The host whose queue has been sampled during the current kernel event, if any.
+    sampled: Option<HostId>,
+    /// What traces need to know about the server on each host. Empty below [`Detail::Full`].
+    traced: SortedMap<HostId, TracedServer>,
+}
+
+/// What happened to one WINS server.
+#[derive(Clone)]
+pub(super) struct ServerHistory {
+    /// The host that identifies the server; see [`WinsPlanExt::wins_servers`].
+    pub(super) id: HostId,
+    pub(super) name: String,
+    pub(super) address: Ipv4Addr,
+    is_clustered: bool,
+    /// The time of the latest start.
+    started: SimTime,
+    pub(super) counts: Counts,
+    pub(super) queue: QueueHistory,
+    /// An estimate of the longest time that a request waited for the processor.
+    pub(super) longest_delay: SimDuration,
+    /// The highest version that the server has of each owner. It is recorded during the run,
+    /// because the database of a stopped server cannot be inspected.
+    pub(super) known: SortedMap<Owner, VersionId>,
+    pub(super) waited_for_versions: bool,
+    pub(super) had_burst: bool,
+}
+
+/// Creates the history of a run of `plan`, or returns `None` if the plan has no WINS server.
+pub(super) fn history(plan: &Arc<Plan>, _: Detail) -> Option<Box<dyn History>> {
+    let grain = SimDuration(plan.duration.0 / CHART_STEPS);
+    let (mut servers, mut indices) = (Vec::new(), Vec::new());
+    for id in plan.wins_servers() {
+        indices.extend(plan.server_hosts(&id).iter().map(|&host| (host, servers.len())));
+        servers.push(ServerHistory {
+            id,
+            name: plan.server_name(id),
+            address: plan.server_address(id),
+            is_clustered: plan.wins_cluster(id).is_some(),
+            started: SimTime::ZERO,
+            counts: Counts::of(METRICS, |metric| !metric.is_counter()),
+            queue: QueueHistory::new(grain),
+            longest_delay: SimDuration::ZERO,
+            known: SortedMap::new(),
+            waited_for_versions: false,
+            had_burst: false,
+        });
+    }
+    if servers.is_empty() {
+        return None;
+    }
+    indices.sort_unstable();
+    Some(Box::new(WinsHistory {
+        convergence: Convergence::new(servers.len(), grain),
+        lag: ReplicationLag::new(servers.len()),
+        rule_effects: RuleEffects::default(),
+        servers,
+        indices,
+        counts: Counts::of(METRICS, MetricDefinition::is_counter),
+        timeline: ReplicationTimeline::default(),
+        sampled: None,
+        traced: SortedMap::new(),
+    }))
+}
+
+impl History for WinsHistory {
+    fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
+        let host = event.host;
+        // Most events are irrelevant, so their kind is tested before their host.
+        if let Some(event) = event.kind.protocol_event() {
+            if run.detail == Detail::Full {
+                self.traced.entry(host).or_default().record(event, run.world.host(host).wins());
+            }
+            self.on_server_event(host, event, run);
+        } else if !matches!(event.kind, HostEventKind::Protocol(..))
+            && let Some(index) = self.index_of(host)
+        {
+            self.on_host_event(index, event, run);
+        }
+    }
+
+    fn settle(&mut self, worked: Option<HostId>, run: &mut Recording<'_>) {
+        self.sampled = None;
+        if let Some(index) = worked.and_then(|host| self.index_of(host))
+            && self.servers[index].queue.is_busy()
+        {
+            self.servers[index].sample_queue(run);
+        }
+    }
+
+    fn end(&mut self, run: &mut Recording<'_>) {
+        for server in &mut self.servers {
+            let hosts = run.plan.server_hosts(&server.id).iter();
+            let hardware = hosts.filter_map(|host| run.world.host(*host).hardware());
+            let longest = hardware.map(|one| one.cpu().peak_lengths[NAME_CHANGES]).max();
+            server.counts.add(&QUEUE_PEAK, longest.unwrap_or(0) as u64);
+        }
+        lag::record_missing_replicas(&mut self.lag, &self.servers, run);
+        if self.convergence.all_agree() {
+            self.timeline.on_lasting_agreement_end(|address| name_at(&self.servers, address), run);
+        }
+        for &(host, _) in &self.indices {
+            let host = run.world.host(host);
+            debug_assert_eq!(
+                host.wins_fingerprint(),
+                host.wins().map(|wins| DatabaseFingerprint::of(&wins.core().names))
+            );
+        }
+    }
+
+    fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
+        self.lag.metrics(&self.servers, out);
+        out.under(Heading::NAMES).extend(self.convergence.divergence_time(end));
+        for (index, server) in self.servers.iter().enumerate() {
+            out.steps("names-known", &server.name, "names", self.convergence.chart(index, end));
+        }
+        add_server_metrics(self, view.plan, out);
+    }
+
+    fn after_fault(&self, label: &str, fault: Period, end: SimTime) -> Option<Metric> {
+        self.convergence.after_fault(label, fault, end)
+    }
+
+    fn describe(&self, event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
+        let never_started = TracedServer::default();
+        let traced = self.traced.get(&event.host).unwrap_or(&never_started);
+        traced.describe(event.host, event.kind.protocol_event()?, view)
+    }
+
+    fn cause(&self, event: &HostEvent<'_>, host: &str) -> Option<String> {
+        formatter::cause(event.kind.protocol_event()?, host)
+    }
+}
+
+impl WinsHistory {
+    /// Returns the index of the server that `host` can run, or `None` if it cannot run one.
+    #[inline]
+    pub(super) fn index_of(&self, host: HostId) -> Option<usize> {
+        let found = self.indices.binary_search_by_key(&host, |&(host, _)| host).ok()?;
+        Some(self.indices[found].1)
+    }
+
+    /// Records an event of a host that can run the server `index`.
+    fn on_host_event(&mut self, index: usize, event: &HostEvent<'_>, run: &mut Recording<'_>) {
+        let server = &mut self.servers[index];
+        match event.kind {
+            HostEventKind::Logged(_) => server.counts.add(&SERVER_EVENTS, 1),
+            HostEventKind::QueueFull => server.counts.add(&QUEUE_DROPPED, 1),
+            HostEventKind::Down(how) => {
+                if how != StopKind::ShutDown {
+                    run.note(event.host, how.description().into());
+                }
+                self.settle(Some(event.host), run);
+            }
+            HostEventKind::Paused(_) if run.world.host(event.host).wins().is_some() => {
+                self.find_running_instance(index, event.host, run);
+            }
+            _ => {}
+        }
+    }
+
+    fn on_server_event(
+        &mut self,
+        host: HostId,
+        event: &WinsProtocolEvent,
+        run: &mut Recording<'_>,
+    ) {
+        let Some(index) = self.index_of(host) else { return };
+        let world = run.world;
+        match event {
+            WinsProtocolEvent::Up => {
+                self.servers[index].started = run.now;
+                // The server may already have stopped again.
+                if let Some(wins) = world.host(host).wins() {
+                    self.servers[index].known = wins.core().names.owners().collect();
+                }
+                self.find_running_instance(index, host, run);
+            }
+            WinsProtocolEvent::Down => {
+                self.find_running_instance(index, host, run);
+                self.timeline.on_stop();
+            }
+            WinsProtocolEvent::Changed(fingerprint) => {
+                self.convergence.databases.set_fingerprint(index, host, *fingerprint);
+                self.on_database_change(index, host, run);
+            }
+            WinsProtocolEvent::Record { name, .. } => {
+                let core = || Some(world.host(host).wins()?.core());
+                self.rule_effects.on_record(index, name, core, run.now);
+                if self.convergence.databases.on_record(index, name, world) {
+                    self.on_database_change(index, host, run);
+                }
+            }
+            WinsProtocolEvent::Observed(seen) => {
+                self.on_observation(index, host, seen, run);
+                // Sample once, because the world already reflects the whole kernel event.
+                if self.sampled.replace(host) != Some(host) {
+                    self.servers[index].sample_queue(run);
+                }
+            }
+            WinsProtocolEvent::Committed => self.servers[index].counts.add(&COMMITS, 1),
+        }
+    }
+
+    fn on_observation(
+        &mut self,
+        index: usize,
+        host: HostId,
+        seen: &Observation,
+        run: &mut Recording<'_>,
+    ) {
+        let core = || Some(run.world.host(host).wins()?.core());
+        self.rule_effects.record(index, seen, core, run.now);
+        if self.servers.len() > 1
+            && self.convergence.databases.on_observation(index, seen, run.world)
+        {
+            self.on_database_change(index, host, run);
+        }
+        let (server, totals) = (&mut self.servers[index], &mut self.counts);
+        match *seen {
+            Observation::Answered { positive, request, .. } => {
+                totals.add(if positive { &ANSWERED_YES } else { &ANSWERED_NO }, 1);
+                if request == RequestKind::Refresh {
+                    server.counts.add(&REFRESHES, 1);
+                }
+            }
+            Observation::Dropped { .. } => totals.add(&DROPPED, 1),
+            Observation::NoVersion { .. } if run.now > server.started + STARTUP_GRACE => {
+                totals.add(&NO_VERSION, 1);
+                server.waited_for_versions = true;
+            }
+            Observation::BurstAnswered { .. } => {
+                totals.add(&BURST_ANSWERED, 1);
+                server.had_burst = true;
+            }
+            Observation::ChallengeBegan { .. } => totals.add(&CHALLENGES, 1),
+            Observation::Conflict { name, incoming, kept } => {
+                totals.add(&REPLICA_CONFLICTS, 1);
+                note_conflict(host, name, incoming, kept, run);
+            }
+            Observation::Notified { .. } => server.counts.add(&NOTIFICATIONS, 1),
+            Observation::Pulled { records, .. } => {
+                server.counts.add(&PULLS, 1);
+                server.counts.add(&RECORDS_PULLED, records.into());
+                self.on_pull(index, host, seen, run);
+            }
+            Observation::PullFailed { .. } | Observation::PullBlocked { .. } => {
+                self.on_pull(index, host, seen, run);
+            }
+            Observation::CaughtUp { owner, version } => _ = server.known.insert(owner, version),
+            Observation::VersionAssigned { owner, version, .. } => {
+                server.counts.add(&VERSIONS, 1);
+                self.lag.version_assigned(index, owner.0, version.0, run.now);
+            }
+            Observation::ReplicaApplied { owner, version, .. } => {
+                self.lag.replica_applied(index, owner.0, version.0, run.now);
+            }
+            _ => {}
+        }
+    }
+
+    /// Determines which host runs the server `index` after an event on `host`. A paused node keeps
+    /// its instance after another node has taken over the server.
+    fn find_running_instance(&mut self, index: usize, host: HostId, run: &mut Recording<'_>) {
+        let runs = |node: &HostId| {
+            let node = run.world.host(*node);
+            node.is_running() && node.wins().is_some()
+        };
+        let running = run.plan.server_hosts(&self.servers[index].id).iter().copied().find(runs);
+        self.convergence.databases.set_host(index, running, run.world);
+        self.on_database_change(index, host, run);
+    }
+
+    #[inline]
+    fn on_database_change(&mut self, index: usize, host: HostId, run: &mut Recording<'_>) {
+        match self.convergence.on_change(index, run.now) {
+            Some(AgreementChange::Began) => self.timeline.on_agreement(index, host, run.now),
+            Some(AgreementChange::Ended { has_lasted: true }) => {
+                let name_of = |address| name_at(&self.servers, address);
+                self.timeline.on_lasting_agreement_end(name_of, run);
+            }
+            Some(AgreementChange::Ended { has_lasted: false }) | None => {}
+        }
+    }
+
+    fn on_pull(
+        &mut self,
+        index: usize,
+        host: HostId,
+        outcome: &Observation,
+        run: &mut Recording<'_>,
+    ) {
+        let name_of = |address| name_at(&self.servers, address);
+        if self.servers.len() > 1
+            && let Some(text) = self.timeline.on_pull(index, outcome, run.now, name_of)
+        {
+            run.note(host, text);
+        }
+    }
+}
+
+impl ServerHistory {
+    fn sample_queue(&mut self, run: &Recording<'_>) {
+        let host =
+            if self.is_clustered { current_host(self.id, run.plan, run.world) } else { self.id };
+        let host = run.world.host(host);
+        self.queue.sample(queue_length(host), run.now);
+        if let Some(hardware) = host.hardware() {
+            let cpu = hardware.cpu();
+            let delay = cpu.backlog(NAME_CHANGES).max(cpu.backlog(QUERIES));
+            self.longest_delay = self.longest_delay.max(delay);
+        }
+    }
+}
+
+/// Returns the name of the server at `address`, or the address if there is none.
+fn name_at(servers: &[ServerHistory], address: Ipv4Addr) -> String {
+    let server = servers.iter().find(|server| server.address == address);
+    server.map_or_else(|| address.to_string(), |server| server.name.clone())
+}
+
+/// Adds a conflict between a replica owned by `incoming` and a stored record to the timeline.
+fn note_conflict(
+    host: HostId,
+    name: NetbiosName,
+    incoming: Owner,
+    kept: bool,
+    run: &mut Recording<'_>,
+) {
+    let record = run.world.host(host).wins().and_then(|wins| record_of(wins, name));
+    // A normal group is owned by whichever server was pulled last (MS-WINSRA figure 5), so such
+    // conflicts are routine.
+    if record.is_none_or(|record| record.kind != NameKind::Group) {
+        let outcome = if kept { "is kept" } else { "is replaced" };
+        let text = format!(
+            "{name}: a replica owned by {incoming} conflicts with the stored record, which {outcome}"
+        );
+        run.note(host, text);
+    }
+}

@@ -1,0 +1,57 @@
+//! The length of a WINS server's queue over time.
+
+use winstorm_base::{SimDuration, SimTime};
+
+/// The number of requests to change a name record that waited for a server's processor.
+#[derive(Clone)]
+pub(super) struct QueueHistory {
+    /// The time resolution of the chart. Samples that are closer together share a point.
+    grain: SimDuration,
+    /// The latest sample, which is NaN while the host is off.
+    waiting: f64,
+    /// The points of the chart, as time in seconds and number of waiting requests. Each value holds
+    /// until the next one.
+    points: Vec<(f64, f64)>,
+}
+
+impl QueueHistory {
+    pub(super) fn new(grain: SimDuration) -> QueueHistory {
+        QueueHistory { grain, waiting: f64::NAN, points: Vec::new() }
+    }
+
+    /// Returns `true` if requests were waiting at the latest sample.
+    pub(super) fn is_busy(&self) -> bool {
+        self.waiting > 0.0
+    }
+
+    /// Records that `waiting` requests are in the queue, or NaN if the host is off.
+    #[inline]
+    pub(super) fn sample(&mut self, waiting: f64, now: SimTime) {
+        if std::mem::replace(&mut self.waiting, waiting) != waiting || waiting > 0.0 {
+            self.draw(waiting, now.as_secs_f64());
+        }
+    }
+
+    /// Returns the points of the chart, or `None` if there never was a queue to speak of.
+    pub(super) fn chart(&self) -> Option<Vec<(f64, f64)>> {
+        self.points.iter().any(|&(_, waiting)| waiting > 1.0).then(|| self.points.clone())
+    }
+
+    fn draw(&mut self, waiting: f64, at: f64) {
+        let (grain, queue) = (self.grain.as_secs_f64(), &mut self.points);
+        match queue[..] {
+            [.., (_, last)] if last == waiting || last.is_nan() && waiting.is_nan() => {}
+            // Merge peaks that are less than a pixel apart, dropping the zero between them.
+            [.., (before, peak), (_, none)] if none == 0.0 && at - before < grain => {
+                queue.pop();
+                let last = queue.len() - 1;
+                queue[last].1 = waiting.max(peak);
+            }
+            [.., (before, peak)] if waiting > 0.0 && at - before < grain && peak > 0.0 => {
+                let last = queue.len() - 1;
+                queue[last].1 = waiting.max(peak);
+            }
+            _ => queue.push((at, waiting)),
+        }
+    }
+}
