@@ -88,3 +88,65 @@ fn a_node_type_from_a_lease_is_corrected_on_the_server() {
     assert!(found.causes[0].settings.iter().any(|it| it.origin[0] == lease), "{found:?}");
     assert_eq!(found.fix.concat().replace('"', ""), "host.dhcp.dhcp_server.node_type=H");
 }
+
+/// Two neighbors whose DNS server takes no dynamic updates, so that only the link resolves names.
+const DISCOVERY: &str = r#"
+title = "network discovery"
+duration = "40min"
+subnet.lan = "192.168.1.0/24"
+host.gateway = { on = "lan", profile = "samba", nbt = false, dns_server.zones = [{ name = "lan", dynamic_update = false }] }
+host.desk = { on = "lan", profile = "w10", dns = { servers = ["gateway"], domain = "lan" } }
+host.target = { on = "lan", profile = "w10", dns = { servers = ["gateway"], domain = "lan" } }
+workload.use.lookups = { hosts = "desk", names = ["target"], every = "2min", from = "5min", by = "sockets" }
+expect = [{ always = "the name resolves", lookup_success.at_least = "100%" }]
+"#;
+
+fn codes(findings: &Findings) -> Vec<&'static str> {
+    let confirmed = findings.causes.iter().filter(|cause| !cause.code.starts_with("trial."));
+    confirmed.map(|cause| cause.code).collect()
+}
+
+#[test]
+fn the_method_that_has_stopped_comes_before_one_that_never_worked() {
+    let filter =
+        r#"fault=[{ at = "10min", block = { to = "target", ports = [137, 5353, 5355] } }]"#;
+    let found = findings(DISCOVERY, &[filter]);
+    assert_eq!(codes(&found), ["network.filter", "dns.updates-disabled"], "{found:?}");
+
+    let without_other_methods = [
+        "host.desk.nbt=false",
+        "host.desk.profile=w7",
+        r#"step=[{ at = "10min", llmnr_off = "target" }]"#,
+    ];
+    let found = findings(DISCOVERY, &without_other_methods);
+    assert_eq!(codes(&found), ["dns.llmnr-off", "dns.updates-disabled"], "{found:?}");
+}
+
+/// A laptop leaves, its lease expires, and another laptop gets its address.
+const REUSED_ADDRESS: &str = r#"
+title = "a reused address"
+duration = "3d"
+subnet.lan = "10.1.0.0/24"
+host.admin = { on = "lan", profile = "w2008", dns = { servers = ["dc"], domain = "corp.example" } }
+host.laptop-a = { on = "lan", profile = "w7", boot = "5min", dhcp = true, dns.domain = "corp.example" }
+host.laptop-b = { on = "lan", profile = "w7", boot = "2d", dhcp = true, dns.domain = "corp.example" }
+step = [{ at = "20min", shut_down = "laptop-a" }, { at = "2d 1h", lookup = { host = "admin", name = "laptop-a" } }]
+expect = [{ always = "no name leads to another computer", wrong_answers.at_most = 0 }]
+
+[host.dc]
+on = "lan"
+profile = "w2008"
+dns_server.zones = [{ name = "corp.example" }]
+dhcp_server.scopes = [{ subnet = "lan", range = "10.1.0.100..10.1.0.100", lease = "1h", dns = ["dc"], domain = "corp.example" }]
+"#;
+
+#[test]
+fn an_address_that_another_computer_has_now_is_a_wrong_answer() {
+    let found = findings(REUSED_ADDRESS, &[]);
+    assert_eq!(codes(&found), ["dns.record-outlives-host", "host.address-reused"], "{found:?}");
+    assert!(found.causes[1].summary.starts_with("laptop-b has 10.1.0.100 now"), "{found:?}");
+
+    let longer_lease = ["host.dc.dhcp_server.scopes.1.lease=8d"];
+    let plan = try_load(REUSED_ADDRESS, &longer_lease).unwrap_or_else(|errors| panic!("{errors}"));
+    assert_eq!(run_default(&plan).verdict(), Verdict::Pass);
+}

@@ -1,14 +1,9 @@
 //! Metrics for DNS servers.
 
 use super::plan::DnsPlanExt;
-use super::server::DnsProtocolEvent;
 use crate::{DnsServerEvent, DnsStatus};
-use std::sync::Arc;
-use winstorm_base::SimTime;
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
-use winstorm_scenario::metrics::{Collector, Counts, Heading, Readings};
 use winstorm_scenario::{FaultPlan, Plan};
-use winstorm_sim::HostEvent;
 
 metrics! {
     YES = "dns.positive_responses", "Positive DNS responses", "1", Neither, has_zones,
@@ -32,28 +27,15 @@ fn has_zones(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
     plan.dns_servers().next().is_none().then_some("no host has a `dns_server`")
 }
 
-struct DnsCollector(Counts);
-
-pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
-    plan.dns_servers().next()?;
-    Some(Box::new(DnsCollector(Counts::of(METRICS, MetricDefinition::is_counter))))
-}
-
-impl Collector for DnsCollector {
-    fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String> {
-        let counted = match host_event.kind.protocol_event::<DnsProtocolEvent>()?.1 {
-            DnsServerEvent::Answered(DnsStatus::Done) => &YES,
-            DnsServerEvent::Answered(_) => &NO,
-            DnsServerEvent::WinsAnswered(address) => address.map(|_| &FROM_WINS)?,
-            DnsServerEvent::WinsSilent => &WINS_SILENT,
-            DnsServerEvent::Updated => &UPDATES,
-            DnsServerEvent::UpdateRefused(_) => &REFUSED,
-        };
-        self.0.add(counted, 1);
-        None
-    }
-
-    fn end(&mut self, _: SimTime, out: &mut Readings) {
-        out.under(Heading::SERVERS).extend(self.0.metrics(&[]));
+/// Returns the metric that counts `event`, if one does.
+pub(super) fn counter_of(event: DnsServerEvent) -> Option<&'static MetricDefinition> {
+    match event {
+        DnsServerEvent::Answered(DnsStatus::Done) => Some(&YES),
+        DnsServerEvent::Answered(_) => Some(&NO),
+        DnsServerEvent::WinsAnswered(Some(_)) => Some(&FROM_WINS),
+        DnsServerEvent::WinsAnswered(None) => None,
+        DnsServerEvent::WinsSilent => Some(&WINS_SILENT),
+        DnsServerEvent::Updated => Some(&UPDATES),
+        DnsServerEvent::UpdateRefused(_) => Some(&REFUSED),
     }
 }

@@ -1,7 +1,7 @@
 //! The DNS plugin: host resolvers, and servers with their zones, in scenarios.
 
 mod client;
-mod formatter;
+mod history;
 mod investigator;
 mod keywords;
 mod metrics;
@@ -33,15 +33,13 @@ pub static DNS: Plugin = Plugin {
     },
     setup: Some(&setup::DnsSetup),
     instrumentation: Instrumentation {
-        collector: metrics::collector,
+        history: history::history,
         metrics: &[(Heading::SERVERS, metrics::METRICS)],
         state_machines: &[&crate::client::coverage::RESOLVER, &crate::server::coverage::SERVER],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {
         ranks: &[("dns.", Rank::Middle)],
-        formatter: formatter::formatter,
-        investigator: investigator::investigator,
         packets: packets::FORMAT,
         state: state::state,
         name_reader: state::name_reader,

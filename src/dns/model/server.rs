@@ -1,9 +1,13 @@
 //! The DNS server of a simulated host. Its zones survive everything except the loss of the disk.
 
-use crate::{DnsName, DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, PORT};
+use crate::{
+    DnsName, DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, DnsStatus, PORT,
+};
 use std::any::Any;
 use std::net::SocketAddrV4;
 use winstorm_base::{Machine, Outbox, SimTime, SpareOutbox};
+use winstorm_scenario::Annotation;
+use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{HostContext, ProtocolEvent, Received, Service, ServiceProcess, StopKind};
@@ -11,11 +15,36 @@ use winstorm_sim::{HostContext, ProtocolEvent, Received, Service, ServiceProcess
 /// The name of the DNS server in the service control manager.
 pub(super) const SERVICE: &str = "DNS";
 
-/// A DNS server event for the collectors and the trace, with the name it concerns.
+/// A DNS server event for the history, with the name it concerns.
 #[derive(Clone, Debug)]
 pub(super) struct DnsProtocolEvent(pub DnsName, pub DnsServerEvent);
 
 impl ProtocolEvent for DnsProtocolEvent {}
+
+impl DnsProtocolEvent {
+    /// Describes the event for traces. A positive response is left out, because its packet shows it.
+    pub(super) fn describe(&self) -> Option<Annotation> {
+        let DnsProtocolEvent(name, event) = self;
+        let (kind, description) = match event {
+            DnsServerEvent::Answered(DnsStatus::Done) => return None,
+            DnsServerEvent::Answered(_) => (Decision, format!("has no address for {name}")),
+            DnsServerEvent::WinsAnswered(Some(at)) => {
+                (Change, format!("learns from WINS that {name} is at {at}"))
+            }
+            DnsServerEvent::WinsAnswered(None) => {
+                (Routine, format!("gets a negative response from WINS for {name}"))
+            }
+            DnsServerEvent::WinsSilent => {
+                (Decision, format!("gets no response from WINS for {name}"))
+            }
+            DnsServerEvent::Updated => (Change, format!("accepts a dynamic update of {name}")),
+            DnsServerEvent::UpdateRefused(why) => {
+                (Decision, format!("refuses a dynamic update of {name}: {why}"))
+            }
+        };
+        Some(Annotation::new(kind, description, super::packets::about(name)))
+    }
+}
 
 #[derive(Debug)]
 pub(super) struct DnsService {

@@ -1,13 +1,14 @@
 //! Explains lookups that returned a wrong or outdated answer, or the right one too slowly.
 
 use super::case::{Blame, Case, zone_key};
-use super::history::Query;
 use super::lookup::Lookup;
 use super::path::{End, Trail};
+use crate::model::history::Query;
 use crate::{DnsName, QueryStep};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
+use winstorm_netbios::nbt::model::questions::ReusedAddress;
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::CauseKind;
@@ -40,8 +41,8 @@ impl Case<'_, '_> {
         };
         let summary = format!(
             "{} has cached {what} for {name}{until}, so it did not ask {} for the current record.",
-            self.name(client),
-            self.name(trail.server)
+            self.inquiry.name(client),
+            self.inquiry.name(trail.server)
         );
         let ttl = self
             .zone_of(trail.server, &trail.name)
@@ -53,11 +54,18 @@ impl Case<'_, '_> {
 
     /// Explains a lookup that returned a wrong address.
     pub(super) fn wrong(&mut self, lookup: &Lookup<'_>) {
-        let (client, who, failed) = (lookup.client, self.name(lookup.client), lookup.failed);
+        self.wrong_source(lookup);
+        self.inquiry.ask(&ReusedAddress(lookup.failed.clone()));
+    }
+
+    /// Explains why the source that answered has a wrong address.
+    fn wrong_source(&mut self, lookup: &Lookup<'_>) {
+        let (client, who, failed) =
+            (lookup.client, self.inquiry.name(lookup.client), lookup.failed);
         let (name, found) = (failed.name.text(), abbreviate_list(&failed.found));
         let is_cached = |it: &&Query| {
             let entry = lookup.resolver.cache.entry(&it.name, lookup.attempt.started);
-            it.step.0 == QueryStep::Cached
+            it.step == QueryStep::Cached
                 && entry.is_none_or(|(_, answer)| answer.addresses == failed.found)
         };
         match (failed.method, lookup.attempt.queries.last()) {
@@ -129,16 +137,16 @@ impl Case<'_, '_> {
         let shadowed = self.own_name(&query.name).filter(|own| {
             *own != query.name && trail.alias.is_none() && self.find_record(own).is_some()
         });
-        if is_outdated && query.step.0 == QueryStep::Cached {
+        if is_outdated && query.step == QueryStep::Cached {
             self.cached_answer(lookup, &query.name, &trail);
         } else if let Some((server, until)) = trail.cached.filter(|_| is_outdated) {
             let (from, key) = match trail.end {
                 End::Wins => ("WINS", "wins_cache"),
-                _ => (self.name(trail.server), "ttl"),
+                _ => (self.inquiry.name(trail.server), "ttl"),
             };
             let summary = format!(
                 "{} has cached {} for {} from {from} until {}.",
-                self.name(server),
+                self.inquiry.name(server),
                 abbreviate_list(found),
                 trail.name,
                 clock(until)
@@ -153,7 +161,7 @@ impl Case<'_, '_> {
             if let Some(own) = shadowed {
                 let summary = format!(
                     "{} finds {} before it tries {own}, the name of the intended host.",
-                    self.name(client),
+                    self.inquiry.name(client),
                     query.name
                 );
                 let search = quoted_list(

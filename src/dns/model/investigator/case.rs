@@ -1,9 +1,9 @@
 //! An investigation in progress: access to resolvers, servers and name owners, and the reporting of
 //! settings that are to blame.
 
-use super::history::History;
 use crate::client::ResolverState;
 use crate::model::client::ResolverService;
+use crate::model::history::DnsHistory;
 use crate::model::plan::DnsPlanExt;
 use crate::model::server::DnsService;
 use crate::model::zones::ZoneChange;
@@ -25,7 +25,7 @@ pub(super) struct Case<'i, 'a> {
     pub inquiry: &'i mut Inquiry<'a>,
     pub plan: &'a Plan,
     pub world: &'a World,
-    pub history: &'i History,
+    pub history: &'i DnsHistory,
 }
 
 /// The host that has a name, which is a node if the name belongs to a cluster.
@@ -73,10 +73,6 @@ pub(super) fn zone_key(index: usize, key: &str) -> String {
 }
 
 impl<'a> Case<'_, 'a> {
-    pub(super) fn name(&self, host: HostId) -> &'a str {
-        self.plan.name_of(host)
-    }
-
     pub(super) fn names_at(&self, addresses: &[Ipv4Addr]) -> String {
         abbreviate_list(addresses.iter().map(|&it| host_name_at(self.plan, self.world, it)))
     }
@@ -144,7 +140,7 @@ impl<'a> Case<'_, 'a> {
     pub(super) fn server_for(&self, name: &DnsName) -> Option<String> {
         let has_zone = || self.servers().into_iter().find(|&it| self.zone_of(it, name).is_some());
         let server = self.find_record(name).map(|(server, _)| server).or_else(has_zone)?;
-        Some(quoted_list([self.name(server)]))
+        Some(quoted_list([self.inquiry.name(server)]))
     }
 
     pub(super) fn netbios_name(&self, name: &DnsName) -> Option<NetbiosName> {

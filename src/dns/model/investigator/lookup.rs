@@ -1,22 +1,30 @@
 //! Follows a lookup through the client's resolver, and decides which of its methods should have
 //! found the name.
 
-use super::case::{Blame, Case, DOMAIN, SERVERS};
-use super::history::{Attempt, Query};
+use super::case::{Blame, Case, DOMAIN, Owner, SERVERS};
 use super::path::{End, Trail};
 use crate::client::ResolverState;
-use crate::{CallerKind, DnsName, DnsServerEvent, DnsStatus, NameSource, QueryStep};
-use winstorm_base::SimTime;
+use crate::model::history::{Attempt, Query};
+use crate::model::plan::DnsPlanExt;
+use crate::{
+    CallerKind, DnsName, DnsServerEvent, DnsStatus, LLMNR_PORT, MDNS_PORT, NameSource, QueryStep,
+    ResolverConfig,
+};
 use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
-use winstorm_netbios::nbt::model::questions::UnresolvedName;
+use winstorm_netbios::nbt::model::questions::{Success, UnresolvedName, latest_success};
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
+use winstorm_scenario::amounts::clock;
 use winstorm_scenario::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::{FailedLookup, HostUnavailable, MissingAddress, MissingName};
+use winstorm_scenario::{
+    FailedLookup, HostUnavailable, MissingAddress, MissingName, Port, Unreachable,
+};
 use winstorm_sim::HostId;
+use winstorm_wire::name_calls::LookupOutcome;
 
 /// A lookup under investigation.
 pub(super) struct Lookup<'l> {
@@ -30,7 +38,35 @@ pub(super) struct Lookup<'l> {
     sources: Vec<NameSource>,
 }
 
+/// A way to find a name that has an explanation of its own.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Method {
+    Dns,
+    /// WINS, broadcasts and LMHOSTS.
+    Netbios,
+    /// LLMNR and mDNS.
+    LinkLocal,
+}
+
 impl Lookup<'_> {
+    /// Returns the method that gives answers from `source`, unless the calling program's resolution
+    /// order omits it.
+    fn method_of(&self, source: LookupOutcome) -> Option<Method> {
+        match source {
+            LookupOutcome::Dns if self.sources.contains(&NameSource::Dns) => Some(Method::Dns),
+            LookupOutcome::Wins | LookupOutcome::Broadcast if self.uses_netbios() => {
+                Some(Method::Netbios)
+            }
+            // `sources` lacks LLMNR once it has been switched off, so it cannot decide here.
+            LookupOutcome::Llmnr | LookupOutcome::Mdns
+                if matches!(self.attempt.caller, CallerKind::Sockets | CallerKind::Smb) =>
+            {
+                Some(Method::LinkLocal)
+            }
+            _ => None,
+        }
+    }
+
     pub(super) fn uses_netbios(&self) -> bool {
         let is_netbios =
             |it: &_| matches!(it, NameSource::Netbios | NameSource::Wins | NameSource::Broadcast);
@@ -45,7 +81,7 @@ impl Lookup<'_> {
     pub(super) fn period(&self, query: &Query) -> (SimTime, SimTime) {
         (
             query.started,
-            if query.step.0 == QueryStep::Sent { self.attempt.ended } else { query.step.1 },
+            if query.step == QueryStep::Sent { self.attempt.ended } else { query.step_at },
         )
     }
 }
@@ -97,7 +133,7 @@ impl Case<'_, '_> {
 
     fn no_resolver(&mut self, client: HostId, label: &DnsName) {
         let Some((server, name)) = self.find_label(label) else { return };
-        let (who, holder) = (self.name(client), self.name(server));
+        let (who, holder) = (self.inquiry.name(client), self.inquiry.name(server));
         let summary = format!(
             "{who} has no `dns` settings and uses only NetBIOS; {holder} has the record of {name}."
         );
@@ -118,7 +154,8 @@ impl Case<'_, '_> {
     }
 
     /// Explains a lookup that every method failed to answer. Each method that the scenario relies
-    /// on contributes a cause, beginning with the method on whose path a server has the name.
+    /// on contributes a cause, beginning with the method that used to work, or else with the
+    /// one on whose path a server has the name.
     fn not_found(&mut self, lookup: &Lookup<'_>) {
         let (client, name) = (lookup.client, lookup.failed.name);
         let is_computer = !name.suffix().is_domain_suffix();
@@ -155,35 +192,105 @@ impl Case<'_, '_> {
             !could_use_netbios || uses_dns && (is_in_dns || asks_wins || registers && has_servers);
         let on_link =
             owner.filter(|_| !has_servers && !is_in_dns && (neighbor.is_some() || !has_wins));
-        if is_dns_first {
-            on_link.iter().for_each(|it| self.link_failure(lookup, it.host, neighbor.is_some()));
-            self.dns_failure(lookup);
-        }
-        // After a DNS cause, NetBIOS is a second cause only for a client that relies on WINS.
         let relies_on_wins =
             self.world.host(client).nbt().is_some_and(|it| it.current_server().is_some());
-        if lookup.uses_netbios() && (!is_dns_first || relies_on_wins) {
-            self.ask_netbios(lookup);
-        } else if !is_dns_first {
+
+        let mut methods = Vec::new();
+        if is_dns_first {
+            if on_link.is_some() {
+                methods.push(Method::LinkLocal);
+            }
+            methods.push(Method::Dns);
+            // After a DNS cause, NetBIOS is a second cause only for a client that relies on WINS.
+            if lookup.uses_netbios() && relies_on_wins {
+                methods.push(Method::Netbios);
+            }
+        } else {
+            methods.push(Method::Netbios);
+            if is_in_dns || has_servers && uses_dns {
+                methods.push(Method::Dns);
+            }
+            if on_link.is_some() {
+                methods.push(Method::LinkLocal);
+            }
+        }
+        // The other methods failed before, too. What has changed is that this one has stopped.
+        let success = latest_success(client, name, &self.inquiry.view);
+        let former = success.and_then(|success| lookup.method_of(success.method));
+        if let Some(former) = former {
+            methods.retain(|&method| method != former);
+            methods.insert(0, former);
+        }
+
+        for method in methods {
+            match (method, owner) {
+                (Method::Dns, _) => self.dns_failure(lookup),
+                (Method::Netbios, _) => self.netbios_failure(lookup),
+                (Method::LinkLocal, Some(owner)) => match success {
+                    Some(success) if former == Some(method) => {
+                        self.link_stopped(lookup, owner, success);
+                    }
+                    _ => self.link_failure(lookup, owner.host, neighbor.is_some()),
+                },
+                (Method::LinkLocal, None) => {}
+            }
+        }
+    }
+
+    /// Explains why NetBIOS did not find the name.
+    fn netbios_failure(&mut self, lookup: &Lookup<'_>) {
+        if lookup.uses_netbios() {
+            return self.ask_netbios(lookup);
+        }
+        let summary = format!(
+            "{} does not use NetBIOS for this lookup, because its resolution order omits it.",
+            self.inquiry.name(lookup.client)
+        );
+        let blame = Blame::key(lookup.order_key()).wanted(quoted_list(["hosts", "dns", "netbios"]));
+        self.blame(lookup.client, "dns.netbios-not-queried", summary, blame);
+    }
+
+    /// Explains why LLMNR or mDNS no longer finds `owner`, as it did in `success`.
+    fn link_stopped(&mut self, lookup: &Lookup<'_>, owner: Owner, success: Success) {
+        let client = lookup.client;
+        let context = format!(
+            "{} found {} by {} until {}.",
+            self.inquiry.name(success.client),
+            lookup.failed.name.text(),
+            success.method.description(),
+            clock(SimTime::ZERO + SimDuration::from_secs(success.at.since(SimTime::ZERO).secs()))
+        );
+        let is_llmnr = success.method == LookupOutcome::Llmnr;
+        let port = Port::Udp(if is_llmnr { LLMNR_PORT } else { MDNS_PORT });
+        let (since, until) = (lookup.attempt.started, lookup.attempt.ended);
+        let question = Unreachable { from: client, to: owner.address, port, since, until };
+        for host in [client, owner.host] {
+            let is_on = |config: &ResolverConfig| config.profile.llmnr;
+            // Only a step changes this setting during a run.
+            let is_switched_off = self.plan.resolver_of(host).is_some_and(|config| is_on(config))
+                && self.resolver(host).is_some_and(|resolver| !is_on(&resolver.config));
+            if is_llmnr && is_switched_off {
+                let who = self.inquiry.name(host);
+                let summary = format!("{context} A step has switched LLMNR off on {who}.");
+                return self.event(host, "dns.llmnr-off", summary);
+            }
+        }
+        let subnet = |host: HostId| self.world.host(host).subnet();
+        if subnet(client) == subnet(owner.host) {
+            self.ask_after(&context, &question);
+        } else {
+            let whom = self.inquiry.name(owner.host);
             let summary = format!(
-                "{} does not use NetBIOS for this lookup, because its resolution order omits it.",
-                self.name(client)
+                "{context} Such queries end at the router, and {whom} is now on another subnet."
             );
-            let blame =
-                Blame::key(lookup.order_key()).wanted(quoted_list(["hosts", "dns", "netbios"]));
-            self.blame(client, "dns.netbios-not-queried", summary, blame);
-        }
-        if !is_dns_first && (is_in_dns || has_servers && uses_dns) {
-            self.dns_failure(lookup);
-        }
-        if let Some(owner) = on_link.filter(|_| !is_dns_first) {
-            self.link_failure(lookup, owner.host, neighbor.is_some());
+            self.event(client, "dns.link-local-only", summary);
         }
     }
 
     /// Explains why neither LLMNR nor mDNS found `owner`, if the client can use them.
     fn link_failure(&mut self, lookup: &Lookup<'_>, owner: HostId, is_neighbor: bool) {
-        let (client, who, whom) = (lookup.client, self.name(lookup.client), self.name(owner));
+        let (client, who, whom) =
+            (lookup.client, self.inquiry.name(lookup.client), self.inquiry.name(owner));
         let asks =
             lookup.sources.iter().any(|it| matches!(it, NameSource::Llmnr | NameSource::Mdns));
         let answers = self.resolver(owner).is_some_and(|it| it.config.profile.llmnr);
@@ -210,7 +317,7 @@ impl Case<'_, '_> {
         lookup: &Lookup<'_>,
         query: &Query,
     ) -> Option<(HostId, SimTime)> {
-        let (address, since) = match query.step.0 {
+        let (address, since) = match query.step {
             QueryStep::Sent => return None,
             QueryStep::Cached => (self.history.responders[lookup.client.index()]?, SimTime::ZERO),
             QueryStep::Answered(address, _) => (address, query.started),
@@ -225,8 +332,12 @@ impl Case<'_, '_> {
     /// Follows `query` and reports the hops that worked.
     pub(super) fn walk(&mut self, lookup: &Lookup<'_>, query: &Query) -> Option<Trail> {
         let (server, _) = self.responder(lookup, query)?;
-        let hop =
-            format!("{} asked {} for {}", self.name(lookup.client), self.name(server), query.name);
+        let hop = format!(
+            "{} asked {} for {}",
+            self.inquiry.name(lookup.client),
+            self.inquiry.name(server),
+            query.name
+        );
         self.inquiry.passed(lookup.client, "dns.server-asked", hop);
         let trail = self.trail(lookup, query)?;
         trail
@@ -242,7 +353,7 @@ impl Case<'_, '_> {
         let label = lookup.label.as_ref().filter(|_| lookup.attempt.caller != CallerKind::Locator);
         let own = label.and_then(|label| self.own_name(label));
         let is_failed = |it: &&Query| {
-            matches!(it.step.0, QueryStep::Sent | QueryStep::Answered(_, DnsStatus::Failed))
+            matches!(it.step, QueryStep::Sent | QueryStep::Answered(_, DnsStatus::Failed))
         };
         let ends = |end: End| {
             queries.iter().find(|it| self.trail(lookup, it).is_some_and(|it| it.end == end))
@@ -269,9 +380,10 @@ impl Case<'_, '_> {
 
     /// Explains why the client did not ask DNS for the name that a server has, or for any name.
     fn not_queried(&mut self, lookup: &Lookup<'_>, record: Option<(HostId, &DnsName)>) {
-        let (client, who, resolver) = (lookup.client, self.name(lookup.client), lookup.resolver);
-        let has =
-            record.map_or(String::new(), |(at, name)| format!("; {} has {name}", self.name(at)));
+        let (client, who, resolver) =
+            (lookup.client, self.inquiry.name(lookup.client), lookup.resolver);
+        let has = record
+            .map_or(String::new(), |(at, name)| format!("; {} has {name}", self.inquiry.name(at)));
         let any_zone = || {
             self.servers()
                 .into_iter()
@@ -308,7 +420,8 @@ impl Case<'_, '_> {
             };
             ("dns.not-queried", format!("({version}) does not use DNS {what}"), blame)
         } else if resolver.servers().is_empty() {
-            let blame = Blame::key(SERVERS).wanted(server.map(|it| quoted_list([self.name(it)])));
+            let blame =
+                Blame::key(SERVERS).wanted(server.map(|it| quoted_list([self.inquiry.name(it)])));
             ("dns.no-server", "has no DNS server".into(), blame)
         } else if lookup.attempt.queries.is_empty() || suffixes.is_empty() {
             let blame = Blame::key(DOMAIN).wanted(domain.map(|it| quoted(it.as_str())));
@@ -357,15 +470,15 @@ impl Case<'_, '_> {
         else {
             return self.silent_servers(lookup, query);
         };
-        let was_cached = query.step.0 == QueryStep::Cached;
+        let was_cached = query.step == QueryStep::Cached;
         match trail.end {
             End::Record(_) if was_cached => self.cached_answer(lookup, name, &trail),
             End::Record(_) | End::Silent(_) | End::Loop => {
                 if !self.delayed_upstream(&trail, period) {
                     let summary = format!(
                         "{} got the record of {name} only after {} had asked.",
-                        self.name(trail.server),
-                        self.name(client)
+                        self.inquiry.name(trail.server),
+                        self.inquiry.name(client)
                     );
                     self.event(trail.server, "dns.record-too-late", summary);
                 }
@@ -390,7 +503,7 @@ impl Case<'_, '_> {
         if let Some(down) = self.server_at(first).filter(|&it| others.is_empty() && !is_up(it))
             && let Some(spare) = self.servers().into_iter().find(can_answer)
         {
-            let [who, down, spare] = [lookup.client, down, spare].map(|it| self.name(it));
+            let [who, down, spare] = [lookup.client, down, spare].map(|it| self.inquiry.name(it));
             let summary = format!(
                 "{who} has no second DNS server, although {spare} also has the zone of {}.",
                 query.name

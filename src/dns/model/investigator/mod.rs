@@ -5,51 +5,48 @@
 
 mod answers;
 mod case;
-mod history;
 mod lookup;
 mod path;
 mod records;
 
+use super::history::DnsHistory;
 use super::metrics::{FROM_WINS, REFUSED, WINS_SILENT};
-use super::setup::DnsSetup;
 use crate::DnsServerEvent;
 use case::Case;
-use history::History;
 use std::any::Any;
-use std::sync::Arc;
-use winstorm_scenario::{FailedMetric, Inquiry, Investigator, Plan, Setup, View};
-use winstorm_sim::HostEvent;
+use winstorm_scenario::{FailedMetric, Inquiry};
 
-pub(super) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
-    DnsSetup.is_used_by(plan).then(|| Box::new(History::new(plan.hosts.len())) as _)
+/// Answers `question` if it is about a lookup or a metric of DNS.
+pub(super) fn answer(history: &DnsHistory, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let (plan, world) = (inquiry.view.plan, inquiry.view.world);
+    let mut case = Case { inquiry, plan, world, history };
+    if let Some(lookup) = question.downcast_ref() {
+        case.explain_lookup(lookup);
+    } else if let Some(FailedMetric(metric)) = question.downcast_ref() {
+        case.explain_metric(metric);
+    }
 }
 
-impl Investigator for History {
-    fn on_event(&mut self, host_event: &HostEvent<'_>, _: &View<'_>) {
-        self.record(host_event);
-    }
-
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        let (plan, world) = (inquiry.view.plan, inquiry.view.world);
-        let mut case = Case { inquiry, plan, world, history: self };
-        if let Some(lookup) = question.downcast_ref() {
-            return case.explain_lookup(lookup);
-        }
-        let Some(FailedMetric(metric)) = question.downcast_ref() else { return };
-        if metric == REFUSED.name
-            && let Some((name, &(_, server, Err(why)))) =
-                self.updates.iter().find(|(_, (.., result))| result.is_err())
-        {
-            case.refused_update(server, name, why);
-        } else if metric == WINS_SILENT.name
-            && let Some(((server, name), _)) =
-                self.wins.iter().find(|(_, (_, event))| *event == DnsServerEvent::WinsSilent)
-        {
-            case.failed_wins_lookup(*server, name);
+impl Case<'_, '_> {
+    /// Explains one of the events that `metric` counts.
+    fn explain_metric(&mut self, metric: &str) {
+        let history = self.history;
+        if metric == REFUSED.name {
+            for (name, update) in &history.updates {
+                if let Some(why) = update.refusal {
+                    return self.refused_update(update.server, name, why);
+                }
+            }
+        } else if metric == WINS_SILENT.name {
+            for ((server, name), (_, event)) in &history.wins {
+                if *event == DnsServerEvent::WinsSilent {
+                    return self.failed_wins_lookup(*server, name);
+                }
+            }
         } else if metric == FROM_WINS.name
-            && let Some((server, name)) = self.found_in_wins.first()
+            && let Some((server, name)) = history.found_in_wins.first()
         {
-            case.used_wins_lookup(*server, name);
+            self.used_wins_lookup(*server, name);
         }
     }
 }

@@ -61,7 +61,7 @@ impl Case<'_, '_> {
         let (mut previous, mut is_target) = (None, false);
         while trail.hops.len() < HOPS_MAX {
             let (server, name) = (trail.server, trail.name.clone());
-            let (machine, who) = (self.server(server), self.name(server));
+            let (machine, who) = (self.server(server), self.inquiry.name(server));
             if let Some((until, answer)) = machine.cache.entry(&name, self.inquiry.at)
                 && until.since(since).secs() < answer.ttl.into()
             {
@@ -93,7 +93,8 @@ impl Case<'_, '_> {
                             if self.host_at(first) != Some(next) {
                                 trail.skipped.get_or_insert((server, first));
                             }
-                            let hop = format!("{who} forwards {name} to {}", self.name(next));
+                            let hop =
+                                format!("{who} forwards {name} to {}", self.inquiry.name(next));
                             trail.hops.push((server, "dns.forwarded", hop));
                             (trail.server, previous, is_target) = (next, Some(server), false);
                             continue;
@@ -131,7 +132,7 @@ impl Case<'_, '_> {
         name: &DnsName,
         (since, until): (SimTime, SimTime),
     ) -> bool {
-        let (who, server) = (self.name(from), self.names_at(&[to]));
+        let (who, server) = (self.inquiry.name(from), self.names_at(&[to]));
         let Some(host) = self.server_at(to) else {
             let why = match self.host_at(to) {
                 Some(_) => "which is not a DNS server",
@@ -175,7 +176,7 @@ impl Case<'_, '_> {
         let server = self.server_at(to).expect("an address without a server is a cause");
         let trail = self.follow(server, name, period.0);
         if !self.delayed_upstream(&trail, period) {
-            let (who, whom) = (self.name(client), self.name(server));
+            let (who, whom) = (self.inquiry.name(client), self.inquiry.name(server));
             let summary = format!("{who} got no response in time from its DNS server {whom}.");
             self.event(server, "dns.no-response", summary);
         }
@@ -196,7 +197,7 @@ impl Case<'_, '_> {
             (End::Loop, _) => {
                 let summary = format!(
                     "The aliases or forwarders for {name} form a loop that passes through {}.",
-                    self.name(server)
+                    self.inquiry.name(server)
                 );
                 let key = trail.alias.as_ref().and_then(|_| self.record_key(server, name));
                 let blame = Blame::key(key.unwrap_or_else(|| self.forwarders_key(server, name)));
@@ -220,7 +221,7 @@ impl Case<'_, '_> {
     ) {
         if !self.unreachable_server((server, &self.forwarders_key(server, name)), to, name, period)
         {
-            let (who, whom) = (self.name(server), self.names_at(&[to]));
+            let (who, whom) = (self.inquiry.name(server), self.names_at(&[to]));
             let summary =
                 format!("{who} forwards {name} to {whom}, which did not respond in time.");
             self.event(server, "dns.forwarder-silent", summary);
@@ -239,15 +240,15 @@ impl Case<'_, '_> {
     /// Explains a trail from `first`, a server of `client`, that ends with [`End::NoZone`].
     pub(super) fn no_zone(&mut self, client: HostId, first: HostId, trail: &Trail) {
         let &Trail { server, ref name, .. } = trail;
-        let (who, domain) = (self.name(server), name.parent().unwrap_or(name.clone()));
-        let holder = self.find_record(name).map(|(holder, _)| self.name(holder));
+        let (who, domain) = (self.inquiry.name(server), name.parent().unwrap_or(name.clone()));
+        let holder = self.find_record(name).map(|(holder, _)| self.inquiry.name(holder));
         let holder = holder.map_or(String::new(), |it| format!("; {it} has the record of {name}"));
         let wanted = self.server_for(name);
         if server != first {
             let summary = format!(
                 "{} forwards {name} to {who}, which has no zone {domain} and no further \
                  forwarder{holder}.",
-                self.name(first)
+                self.inquiry.name(first)
             );
             let other = wanted.as_ref().map(|it| self.set(server, "dns_server.forwarders", it));
             let blame = Blame::key(self.forwarders_key(first, name)).wanted(wanted).or(other);
@@ -256,7 +257,7 @@ impl Case<'_, '_> {
         if wanted.is_none() {
             let summary = format!(
                 "{} queries {name}, but no DNS server has the zone {domain}.",
-                self.name(client)
+                self.inquiry.name(client)
             );
             let zones = self.server(server).config.zones.iter();
             let suffixes = zones.map(|zone| &zone.name);
@@ -276,7 +277,7 @@ impl Case<'_, '_> {
         };
         let summary = format!(
             "{who}, which {} asks, has no zone {domain} and no forwarder{holder}.{more}",
-            self.name(client)
+            self.inquiry.name(client)
         );
         let other = wanted.as_ref().map(|it| self.set(client, SERVERS, it));
         let blame = Blame::key("dns_server.forwarders").wanted(wanted).or(other);
@@ -286,7 +287,8 @@ impl Case<'_, '_> {
     /// Returns the index of the zone of `name`, and a sentence that says that it asks WINS.
     fn describe_wins_lookup(&self, server: HostId, name: &DnsName) -> (usize, String) {
         let index = self.zone_of(server, name).expect("only a zone asks WINS");
-        let (zone, who) = (&self.server(server).config.zones[index].name, self.name(server));
+        let (zone, who) =
+            (&self.server(server).config.zones[index].name, self.inquiry.name(server));
         let was_found = self.history.found_in_wins.contains(&(server, name.clone()));
         let asks = if was_found { "got it from WINS earlier" } else { "asks WINS for it" };
         let label = name.first_label().as_str().to_uppercase();
@@ -317,7 +319,7 @@ impl Case<'_, '_> {
         let (whom, record) = (self.names_at(&lookup.servers), self.add_record(server, name));
         let Some(&wins) = running.or(hosts.first()) else {
             let summary = format!("{context} It asks {whom}, which is not a WINS server.");
-            let wanted = quoted_list(self.plan.wins_servers().map(|it| self.name(it)));
+            let wanted = quoted_list(self.plan.wins_servers().map(|it| self.inquiry.name(it)));
             let blame = Blame::key(zone_key(index, "wins")).wanted(wanted).or(record);
             return self.blame(server, "dns.not-a-wins-server", summary, blame);
         };

@@ -3,6 +3,7 @@
 
 use super::case::{Blame, Case, DOMAIN, Owner, SERVERS, zone_key};
 use super::path::Trail;
+use crate::model::history::Update;
 use crate::model::resolver_config::profile_of;
 use crate::server::Authority;
 use crate::{CONTROLLERS, DnsName, PORT, UpdateRefusal, ZoneData};
@@ -39,8 +40,10 @@ impl Case<'_, '_> {
             return;
         }
         let &Trail { server, ref name, .. } = trail;
-        let (index, who) =
-            (self.zone_of(server, name).expect("the trail ends in a zone"), self.name(server));
+        let (index, who) = (
+            self.zone_of(server, name).expect("the trail ends in a zone"),
+            self.inquiry.name(server),
+        );
         let zone = &self.server(server).config.zones[index];
         let is_service = name.as_str().starts_with(CONTROLLERS);
         let label = if is_service {
@@ -79,7 +82,7 @@ impl Case<'_, '_> {
         {
             let summary = format!(
                 "{lacks}. {} has a static record, which is not copied to other servers.",
-                self.name(other)
+                self.inquiry.name(other)
             );
             self.blame(
                 server,
@@ -94,7 +97,7 @@ impl Case<'_, '_> {
         {
             let summary = format!(
                 "{lacks}, and the name is in GlobalNames on {} but not on {who}.",
-                self.name(other)
+                self.inquiry.name(other)
             );
             self.blame(
                 server,
@@ -134,7 +137,7 @@ impl Case<'_, '_> {
         let summary = format!(
             "{} has not loaded the zone {zone}, because {name} has an A record but is not a valid \
              host name.",
-            self.name(server)
+            self.inquiry.name(server)
         );
         let blame = Blame::key(CHECK_NAMES).wanted("false".to_string());
         self.blame(server, "dns.invalid-host-name", summary, blame);
@@ -163,7 +166,7 @@ impl Case<'_, '_> {
             let summary = format!(
                 "{} has {alias} as an alias of {target}, which is not the name of the intended \
                  host.",
-                self.name(*server)
+                self.inquiry.name(*server)
             );
             self.blame(*server, "dns.wrong-alias", summary, Blame::key(key).wanted(wanted));
         }
@@ -178,7 +181,7 @@ impl Case<'_, '_> {
         }
         let index = self.zone_of(server, name).expect("the trail ends in a zone");
         let record = self.server(server).config.zones[index].records.get(name);
-        let (who, owner) = (self.name(server), self.owner(name));
+        let (who, owner) = (self.inquiry.name(server), self.owner(name));
         let has = format!("{who} has {name} at {}", abbreviate_list(addresses));
         let is_registered =
             matches!(record, Some(ZoneData::Registered(all, _)) if all == addresses);
@@ -203,13 +206,13 @@ impl Case<'_, '_> {
             ZoneData::Registered(all, _) => all.contains(&owner.address),
             ZoneData::Addresses(_) | ZoneData::Alias(_) => false,
         };
-        let has_update = update.is_some_and(|(_, at, result)| {
-            let zones = self.server(at).config.zones.iter();
+        let has_update = update.is_some_and(|update| {
+            let zones = self.server(update.server).config.zones.iter();
             let mut records = zones.filter_map(|zone| zone.records.get(name));
-            result.is_ok() && at != server && records.any(is_current)
+            update.refusal.is_none() && update.server != server && records.any(is_current)
         });
-        if let Some((_, other, _)) = update.filter(|_| has_update && (is_registered || is_static)) {
-            return self.not_replicated(other, server, name, &has);
+        if let Some(update) = update.filter(|_| has_update && (is_registered || is_static)) {
+            return self.not_replicated(update.server, server, name, &has);
         } else if is_registered {
             return self.not_registered(owner, server, name, &has);
         } else if let Some(at) = self.changed_at(server, |it| {
@@ -227,8 +230,8 @@ impl Case<'_, '_> {
         };
         let blame = Blame::key(key).wanted(self.right_address(name));
         self.blame(server, "dns.static-record", format!("{has}. The record is {kind}."), blame);
-        if let Some((_, at, Err(why))) = update.filter(|_| is_static) {
-            self.refused_update(at, name, why);
+        if let Some(Update { server, refusal: Some(why), .. }) = update.filter(|_| is_static) {
+            self.refused_update(server, name, why);
         }
     }
 
@@ -236,8 +239,8 @@ impl Case<'_, '_> {
     /// clause that says what `to` has instead.
     fn not_replicated(&mut self, from: HostId, to: HostId, name: &DnsName, state: &str) {
         let index = self.zone_of(to, name).expect("the server has the zone");
-        let (source, zone) = (self.name(from), &self.server(to).config.zones[index]);
-        let since = self.history.updates.get(name).map_or(SimTime::ZERO, |update| update.0);
+        let (source, zone) = (self.inquiry.name(from), &self.server(to).config.zones[index]);
+        let since = self.history.updates.get(name).map_or(SimTime::ZERO, |update| update.at);
         let (address, until) = (self.plan.hosts[to.index()].address, self.inquiry.at);
         let context =
             format!("{state}; {source} has not passed on the update of {}.", clock(since));
@@ -248,7 +251,7 @@ impl Case<'_, '_> {
             let summary = format!(
                 "{state}. The record is in a subdomain on {source}, for which {} has no \
                  conditional forwarder.",
-                self.name(to)
+                self.inquiry.name(to)
             );
             let blame = Blame::key("dns_server.zones").wanted(self.with_forwarder(to, name));
             self.blame(to, "dns.no-delegation", summary, blame);
@@ -281,18 +284,18 @@ impl Case<'_, '_> {
 
     /// Reports that `server` lost the registered record of `name` with its disk, if it did.
     fn lost_in_wipe(&mut self, server: HostId, name: &DnsName, state: &str) -> bool {
-        let updated = self.history.updates.get(name).filter(|update| update.2.is_ok());
-        let wiped =
-            self.history.wiped.get(&server).filter(|&&at| updated.is_some_and(|it| it.0 < at));
-        if let Some(at) = wiped {
-            let summary = format!(
-                "{state}. The server's disk was wiped at {}, and hosts register again only once \
-                 a day.",
-                clock(*at)
-            );
-            self.event(server, "dns.zone-wiped", summary);
+        let Some(update) = self.history.updates.get(name) else { return false };
+        let Some(loss) = self.inquiry.view.hosts.latest_disk_loss(server) else { return false };
+        let is_wipe = loss.writes_since == SimTime::ZERO;
+        if !is_wipe || update.refusal.is_some() || loss.at <= update.at {
+            return false;
         }
-        wiped.is_some()
+        let summary = format!(
+            "{state}. The server's disk was wiped at {}, and hosts register again only once a day.",
+            clock(loss.at)
+        );
+        self.event(server, "dns.zone-wiped", summary);
+        true
     }
 
     /// Explains why `owner` has not registered its address as `name`, which `server` should have.
@@ -304,9 +307,10 @@ impl Case<'_, '_> {
         name: &DnsName,
         state: &str,
     ) {
-        let (host, who) = (owner.host, self.name(owner.host));
+        let (host, who) = (owner.host, self.inquiry.name(owner.host));
         let version = self.plan.group_of(host).profile;
-        let (record, servers) = (self.add_record(server, name), quoted_list([self.name(server)]));
+        let (record, servers) =
+            (self.add_record(server, name), quoted_list([self.inquiry.name(server)]));
         let domain = name.parent().map(|it| quoted(it.as_str()));
         let resolver = self.resolver(host);
         let is_capable = profile_of(version, None).register;
@@ -365,15 +369,15 @@ impl Case<'_, '_> {
         name: &DnsName,
         state: &str,
     ) {
-        if let Some(&(_, at, Err(why))) = self.history.updates.get(name) {
-            self.refused_update(at, name, why);
+        if let Some(&Update { server, refusal: Some(why), .. }) = self.history.updates.get(name) {
+            self.refused_update(server, name, why);
         } else if !self.lost_in_wipe(server, name, state) {
             let until = self.inquiry.at;
             let period = (SimTime(until.0.saturating_sub(RETRY_PERIOD.0)), until);
             self.inquiry.passed(
                 host,
                 "dns.update-attempted",
-                format!("{} tries to register {name}", self.name(host)),
+                format!("{} tries to register {name}", self.inquiry.name(host)),
             );
             if self.unreachable_server((host, SERVERS), to, name, period) {
                 return;
@@ -392,8 +396,8 @@ impl Case<'_, '_> {
             let summary = format!(
                 "{state}. {} has not answered a dynamic update of {name} yet, and {} retries \
                  only every 5 min.",
-                self.name(first),
-                self.name(host)
+                self.inquiry.name(first),
+                self.inquiry.name(host)
             );
             self.inquiry.stopped(host, CauseKind::Timer, "dns.update-not-due", summary);
         }
@@ -401,8 +405,10 @@ impl Case<'_, '_> {
 
     /// Reports that `server` refused the dynamic update of `name`.
     pub(super) fn refused_update(&mut self, server: HostId, name: &DnsName, why: UpdateRefusal) {
-        let summary =
-            format!("{} refused the dynamic update of {name}, because {why}.", self.name(server));
+        let summary = format!(
+            "{} refused the dynamic update of {name}, because {why}.",
+            self.inquiry.name(server)
+        );
         let (code, blame) = match why {
             UpdateRefusal::Disabled => return self.updates_disabled(server, name, summary),
             UpdateRefusal::Full => return self.event(server, "dns.zone-full", summary),

@@ -6,7 +6,7 @@
 
 mod effects;
 pub(crate) mod inspection;
-mod investigator;
+pub(crate) mod investigator;
 pub mod operations;
 mod ports;
 pub mod scenario;

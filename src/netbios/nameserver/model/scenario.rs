@@ -3,7 +3,6 @@
 //! NetBT and WINS form one service of a host, so they are read, explained and installed together.
 //! The scenario keys of each are defined with that protocol.
 
-use super::investigator::investigator;
 use super::{install_names, open_ports};
 use crate::nameserver::NbtInstall;
 use crate::nbt::Identity;
@@ -30,7 +29,7 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, key};
 use winstorm_scenario::{
     Describer, EntityKind, EntryDescription, ExplainSections, IdleService, KeywordMatch, Keywords,
-    MemoryUse, NameServer, Plan, PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Reporting,
+    MemoryUse, NameServer, Plan, PlanBuilder, Plugin, Port, ReadPass, RegistryValues,
     ServiceDescription, ServiceRole, Setup, WorldBuilder, WorldPlan, host_row,
 };
 use winstorm_sim::HostId;
@@ -112,7 +111,6 @@ pub static NAMES: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     setup: Some(&NameSetup),
-    reporting: Reporting { investigator, ..Reporting::EMPTY },
     ..Plugin::named("name-service")
 };
 

@@ -128,7 +128,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         key(
             "wrong_answers",
             Table(&ANSWERS),
-            "Limits the lookups that return an address that never belonged to the name.",
+            "Limits the lookups that return an address that never belonged to the name, or that \
+             another running computer has now.",
         ),
         "A user is directed to a computer that never had this name.",
         |builder, table| {

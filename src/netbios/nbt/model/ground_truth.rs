@@ -3,6 +3,8 @@
 //! - A computer's name (suffixes `<00>`, `<03>` and `<20>`) or a cluster's network name belongs to
 //!   one host. While that host is down or paused no address can be correct; a negative answer is
 //!   then true and counts as neither success nor failure.
+//! - A former address of the name's owner is stale, unless another running computer has it now.
+//!   The client then reaches the wrong computer, so the answer is wrong.
 //! - If an answer has several addresses, only the one that the client uses counts.
 //! - Every other name belongs to its actual holders: the hosts that have it in their name tables,
 //!   and the addresses that a static mapping or other software assigned to it. A group name or a
@@ -19,8 +21,8 @@
 use super::findable::uses_wins;
 use super::plan::NbtPlanExt;
 use super::possible_holders::{Assignee, Holders, LookupTarget, NameHoldersExt};
-use crate::nameserver::model::ScopesInUse;
 use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nameserver::model::{NetbiosNameService, ScopesInUse};
 use crate::nbt::{NameState, NameUse, NbtClient, OwnSubnet, Registrar, choose_address};
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
@@ -35,7 +37,7 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// A record of which hosts really hold each name, used to judge whether a lookup returned the
 /// correct answer.
 #[derive(Clone)]
-pub(super) struct NameGroundTruth {
+pub(crate) struct NameGroundTruth {
     plan: Arc<Plan>,
     /// The possible holders of each looked-up name that does not belong to one specific host,
     /// sorted by name. This covers names that are not computer names, and the names of computers
@@ -99,6 +101,43 @@ impl NameGroundTruth {
         self.address[host.index()] == address
             || world.adapters(host).any(|(.., own)| own == address)
             || self.past.get(&host.0).is_some_and(|past| past.contains(&address))
+    }
+
+    /// Returns the running computer that has taken `address` over from another host, unless it has
+    /// taken over `name` too.
+    pub(crate) fn successor_at(
+        &self,
+        address: Ipv4Addr,
+        name: &NetbiosName,
+        world: &World,
+    ) -> Option<HostId> {
+        let current = self.stranger_at(address, name, world)?;
+        let mut others = self.plan.host_refs().filter(|&host| host != current);
+        others.any(|host| self.has_had(host, address, world)).then_some(current)
+    }
+
+    /// Returns the running host at `address`, if `name` is not one of its names.
+    fn stranger_at(&self, address: Ipv4Addr, name: &NetbiosName, world: &World) -> Option<HostId> {
+        let host = host_at(address, world)?;
+        let machine = world.host(host);
+        let service = machine.service::<NetbiosNameService>();
+        let mut clients = service.into_iter().flat_map(NetbiosNameService::netbt_clients);
+        let has_name = clients.any(|nbt| nbt.owned_names().any(|own| own.name == *name))
+            || self.plan.hosts[host.index()].computer == name.text_in(self.plan.code_page);
+        (machine.is_running() && !has_name).then_some(host)
+    }
+
+    /// Returns whether `address` has passed from one of `owners` to a computer without `name`.
+    fn is_reused(
+        &self,
+        address: Ipv4Addr,
+        name: &NetbiosName,
+        owners: &[HostId],
+        world: &World,
+    ) -> bool {
+        host_at(address, world).is_some_and(|host| !owners.contains(&host))
+            && owners.iter().any(|&owner| self.has_had(owner, address, world))
+            && self.stranger_at(address, name, world).is_some()
     }
 
     /// Returns whether the scenario ever assigns `address` to `name` manually.
@@ -179,6 +218,11 @@ impl NameGroundTruth {
         match (is_up, used) {
             (true, None) => LookupResult::Failed,
             (true, Some(used)) if leads(used) => LookupResult::Right,
+            (_, Some(used))
+                if self.is_reused(used, &target.name, target.host.as_slice(), world) =>
+            {
+                LookupResult::Wrong
+            }
             (true, Some(used)) => {
                 let past = target.host.and_then(|host| self.past.get(&host.0));
                 let had = past.is_some_and(|past| past.contains(&used));
@@ -237,7 +281,9 @@ impl NameGroundTruth {
             host_at(address, asked.world)
                 .is_some_and(|host| is_in_other_scope(asked.client, host, asked.world))
         };
+        let is_reused = |address| self.is_reused(address, asked.name, &holders.hosts, asked.world);
         match (expected, &asked.used) {
+            (_, Some(used)) if !needs_live_holder && is_reused(*used) => LookupResult::Wrong,
             (true, None) => LookupResult::Failed,
             (true, Some(used)) if had(used) && !is_foreign(*used) => LookupResult::Stale,
             (true, Some(_)) => LookupResult::Wrong,

@@ -13,17 +13,19 @@ use super::outstanding::OutstandingLookups;
 use super::plan::NbtPlanExt;
 use super::waits::Waits;
 use super::{NbtProtocolEvent, formatter};
+use crate::nameserver::model::investigator::{self, ClientDetails};
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::{NameState, NameUse};
 use crate::wins::model::WinsProtocolEvent;
 use crate::wins::model::plan::WinsPlanExt;
+use std::any::Any;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::{Counts, Heading, Readings};
 use winstorm_scenario::serving::is_silent_change;
-use winstorm_scenario::{Annotation, Detail, History, Plan, Recording, View};
+use winstorm_scenario::{Annotation, Detail, History, Inquiry, Plan, Recording, View};
 use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId};
 use winstorm_wire::NetbiosName;
 
@@ -32,7 +34,9 @@ use winstorm_wire::NetbiosName;
 pub(crate) struct NbtHistory {
     /// The running hosts that hold each unique name.
     pub(super) held: UniqueNameHolders,
-    truth: NameGroundTruth,
+    pub(crate) truth: NameGroundTruth,
+    /// `None` below [`Detail::Full`].
+    pub(crate) details: Option<Box<ClientDetails>>,
     lookups: OutstandingLookups,
     lost: LostNames,
     /// The waits of hosts from their start until they consider all their names registered.
@@ -43,10 +47,11 @@ pub(crate) struct NbtHistory {
 }
 
 /// Creates the history of a run of `plan`. Hosts without NetBT need it too, for their lookups.
-pub(super) fn history(plan: &Arc<Plan>, _: Detail) -> Option<Box<dyn History>> {
+pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn History>> {
     Some(Box::new(NbtHistory {
         held: UniqueNameHolders::default(),
         truth: NameGroundTruth::new(plan),
+        details: (detail == Detail::Full).then(Box::default),
         lookups: OutstandingLookups::default(),
         lost: LostNames::new(plan),
         registering: Waits::new(plan.hosts.len()),
@@ -59,6 +64,9 @@ pub(super) fn history(plan: &Arc<Plan>, _: Detail) -> Option<Box<dyn History>> {
 impl History for NbtHistory {
     fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
         let host = event.host;
+        if let Some(details) = &mut self.details {
+            details.record(event, run);
+        }
         if let Some(event) = event.kind.protocol_event() {
             return self.on_client_event(host, event, run);
         }
@@ -117,6 +125,11 @@ impl History for NbtHistory {
     fn cause(&self, event: &HostEvent<'_>, host: &str) -> Option<String> {
         formatter::cause(event.kind.protocol_event()?, host)
     }
+
+    /// Answers for WINS too, because the path of a name leads through both.
+    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+        investigator::answer(self, question, inquiry);
+    }
 }
 
 impl NbtHistory {
@@ -125,7 +138,7 @@ impl NbtHistory {
             NbtProtocolEvent::LookupStarted(..)
             | NbtProtocolEvent::LookupMissed(..)
             | NbtProtocolEvent::Resolved { .. } => {
-                self.lookups.record(host, event, &self.truth, run)
+                self.lookups.record(host, event, &self.truth, self.details.as_deref_mut(), run)
             }
             NbtProtocolEvent::Name(name, state) => {
                 self.on_name_state(host, name, state, run);

@@ -10,7 +10,7 @@ mod failovers;
 pub(crate) mod findable;
 mod formatter;
 pub(crate) mod ground_truth;
-mod history;
+pub(crate) mod history;
 mod holders;
 mod invariants;
 pub mod keywords;

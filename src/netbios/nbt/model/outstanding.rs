@@ -3,6 +3,7 @@
 use super::NbtProtocolEvent;
 use super::ground_truth::NameGroundTruth;
 use super::possible_holders::LookupTarget;
+use crate::nameserver::model::investigator::ClientDetails;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
@@ -36,6 +37,7 @@ impl OutstandingLookups {
         host: HostId,
         event: &NbtProtocolEvent,
         truth: &NameGroundTruth,
+        details: Option<&mut ClientDetails>,
         run: &mut Recording<'_>,
     ) {
         let (now, world) = (run.now, run.world);
@@ -62,13 +64,11 @@ impl OutstandingLookups {
                     answer: truth.classify(host, &asked.target, found, now, world),
                 };
                 let (name, program) = (asked.target.name, asked.program);
-                run.lookup_completed(&CompletedLookup {
-                    lookup,
-                    name,
-                    found,
-                    method: way,
-                    program,
-                });
+                let ended = CompletedLookup { lookup, name, found, method: way, program };
+                if let Some(details) = details {
+                    details.record_lookup(&ended, run.plan);
+                }
+                run.lookup_completed(&ended);
                 let plan = run.plan;
                 run.request_completed(request, &|| Some(describe_found(plan.name_of(host), found)));
             }

@@ -1,10 +1,13 @@
 //! The questions about NetBIOS names that conditions and the investigators of other protocols ask.
 
+use super::history::NbtHistory;
 use crate::wins::{NameRecord, RecordState};
 use std::net::Ipv4Addr;
-use winstorm_scenario::CountRange;
+use winstorm_scenario::{CountRange, FailedLookup, View};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, ScopeId};
+
+pub use crate::nameserver::model::investigator::Success;
 
 /// The question why a host cannot resolve a NetBIOS name. The answer is based on the current
 /// state.
@@ -21,6 +24,18 @@ pub struct MissingRecord {
     pub server: HostId,
     /// The name of the record.
     pub name: NetbiosName,
+}
+
+/// The question whether an address that a lookup returned has passed to another computer.
+pub struct ReusedAddress(pub FailedLookup);
+
+/// Returns the latest lookup in which `client`, or another host of its scenario entry, found `name`
+/// without its cache. When a lookup fails, the method of that lookup is the one to explain first.
+///
+/// Returns `None` if there was no such lookup, if the run is not being explained, or if the scenario
+/// analyzes the impact of a planned change.
+pub fn latest_success(client: HostId, name: NetbiosName, view: &View<'_>) -> Option<Success> {
+    view.history::<NbtHistory>()?.details.as_ref()?.latest_success(client, name, view.plan)
 }
 
 /// Tests a server's record of a name, which is `None` if there is no record.

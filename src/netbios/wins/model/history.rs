@@ -12,6 +12,7 @@ use super::plan::WinsPlanExt;
 use super::queue::QueueHistory;
 use super::rule_effects::RuleEffects;
 use super::timeline::ReplicationTimeline;
+use crate::nameserver::model::investigator::WinsDetails;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::wins::{NameKind, Observation, Owner, RequestKind, VersionId};
 use std::net::Ipv4Addr;
@@ -50,6 +51,8 @@ pub(crate) struct WinsHistory {
     sampled: Option<HostId>,
     /// What traces need to know about the server on each host. Empty below [`Detail::Full`].
     traced: SortedMap<HostId, TracedServer>,
+    /// `None` below [`Detail::Full`].
+    pub(crate) details: Option<Box<WinsDetails>>,
 }
 
 /// What happened to one WINS server.
@@ -74,7 +77,7 @@ pub(super) struct ServerHistory {
 }
 
 /// Creates the history of a run of `plan`, or returns `None` if the plan has no WINS server.
-pub(super) fn history(plan: &Arc<Plan>, _: Detail) -> Option<Box<dyn History>> {
+pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn History>> {
     let grain = SimDuration(plan.duration.0 / CHART_STEPS);
     let (mut servers, mut indices) = (Vec::new(), Vec::new());
     for id in plan.wins_servers() {
@@ -107,12 +110,16 @@ pub(super) fn history(plan: &Arc<Plan>, _: Detail) -> Option<Box<dyn History>> {
         timeline: ReplicationTimeline::default(),
         sampled: None,
         traced: SortedMap::new(),
+        details: (detail == Detail::Full).then(Box::default),
     }))
 }
 
 impl History for WinsHistory {
     fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
         let host = event.host;
+        if let Some(details) = &mut self.details {
+            details.record(event, run);
+        }
         // Most events are irrelevant, so their kind is tested before their host.
         if let Some(event) = event.kind.protocol_event() {
             if run.detail == Detail::Full {
@@ -185,6 +192,12 @@ impl WinsHistory {
     pub(super) fn index_of(&self, host: HostId) -> Option<usize> {
         let found = self.indices.binary_search_by_key(&host, |&(host, _)| host).ok()?;
         Some(self.indices[found].1)
+    }
+
+    /// Returns the time of the latest start of `server`, or zero if it has never started.
+    pub(crate) fn started(&self, server: HostId) -> SimTime {
+        let found = self.servers.binary_search_by_key(&server, |own| own.id);
+        found.map_or(SimTime::ZERO, |index| self.servers[index].started)
     }
 
     /// Records an event of a host that can run the server `index`.

@@ -9,7 +9,7 @@ mod databases;
 pub mod descriptions;
 mod events;
 mod formatter;
-mod history;
+pub(crate) mod history;
 mod invariants;
 pub mod keywords;
 mod lag;

@@ -8,8 +8,9 @@ use crate::nbt::model::questions::ExpectedAnswer;
 use crate::wins::NameKind;
 use crate::wins::model::plan::WinsPlanExt;
 use std::net::Ipv4Addr;
-use winstorm_scenario::MissingName;
-use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::{FailedLookup, MissingName};
 use winstorm_wire::Suffix;
 use winstorm_wire::name_calls::LookupOutcome;
 use winstorm_wire::name_service::NodeType;
@@ -23,7 +24,7 @@ impl<'a> Case<'a, '_> {
         address: Ipv4Addr,
     ) -> bool {
         let Attempt { client, nbt, name, .. } = attempt;
-        let (who, profile) = (self.name(client), &nbt.config().profile);
+        let (who, profile) = (self.inquiry.name(client), &nbt.config().profile);
         let holders = self.holders(name);
         let scope = &nbt.config().scope;
         let foreign = holders
@@ -50,7 +51,7 @@ impl<'a> Case<'a, '_> {
             return self.controller_omitted(attempt, owner.nbt.address());
         }
         let is = owner.map_or(String::new(), |it| {
-            format!(", but {} has {}", self.name(it.host), it.nbt.address())
+            format!(", but {} has {}", self.inquiry.name(it.host), it.nbt.address())
         });
         if matches!(method, LookupOutcome::Lmhosts | LookupOutcome::Cache)
             && self.in_lmhosts(attempt, Some(address))
@@ -73,7 +74,7 @@ impl<'a> Case<'a, '_> {
             && self.world.adapters(owner.host).count() > 1
             && !connects(client, address, self.at, self.world)
         {
-            let other = self.name(owner.host);
+            let other = self.inquiry.name(owner.host);
             let summary = format!(
                 "{other} is multihomed, and {who} uses its address {address} for {name}, which \
                  it cannot reach."
@@ -104,10 +105,29 @@ impl<'a> Case<'a, '_> {
         self.report(reason(client, Timer, "nbt.cached-address", summary).fix(setting, ["0s"]))
     }
 
+    /// Reports that an address that `lookup` returned has passed to another computer, if it has.
+    pub(super) fn reused_address(&mut self, lookup: &FailedLookup) -> bool {
+        if lookup.result != LookupResult::Wrong {
+            return false;
+        }
+        for &address in &lookup.found {
+            if let Some(host) = self.history.truth.successor_at(address, &lookup.name, self.world) {
+                let summary = format!(
+                    "{} has {address} now, so {} reaches that computer instead of {}.",
+                    self.inquiry.name(host),
+                    self.inquiry.name(lookup.client),
+                    lookup.name
+                );
+                return self.report(reason(host, Event, "host.address-reused", summary));
+            }
+        }
+        false
+    }
+
     /// Reports why the domain controllers from the client's LMHOSTS file do not include `address`.
     fn controller_omitted(&mut self, attempt: Attempt<'_>, address: Ipv4Addr) -> bool {
         let Attempt { client, nbt, name, .. } = attempt;
-        let (who, missing) = (self.name(client), self.describe([address]));
+        let (who, missing) = (self.inquiry.name(client), self.describe([address]));
         let cause = |code, why| {
             reason(
                 client,
@@ -150,8 +170,10 @@ impl<'a> Case<'a, '_> {
         let is_short = expected.count.is_some_and(|count| found.len() < count);
         let members = holders.iter().map(|it| it.nbt.address()).filter(|_| is_short);
         let missing = listed.chain(members).find(|address| !found.contains(address));
-        let (who, from_wins) =
-            (self.name(client), matches!(method, LookupOutcome::Wins | LookupOutcome::Cache));
+        let (who, from_wins) = (
+            self.inquiry.name(client),
+            matches!(method, LookupOutcome::Wins | LookupOutcome::Cache),
+        );
         let Some((server, record)) = self.answering_record(attempt).filter(|_| from_wins) else {
             return match (missing, method) {
                 (None, _) => false,
@@ -226,19 +248,19 @@ impl<'a> Case<'a, '_> {
             query.is_some_and(|&(at, _)| at >= since)
         };
         let Some(&address) = nbt.server_list().first() else { return false };
-        let (who, own) = (self.name(client), self.server_label(address));
+        let (who, own) = (self.inquiry.name(client), self.server_label(address));
         let consequence =
             format!("{who} waits {patience} for {own} before it tries another source.");
         self.at.since(since) >= patience
             && !self.servers_of(attempt).is_empty()
             && !has_answered(address)
-            && self.server_silent(client, address, since, &consequence)
+            && self.query_unanswered(attempt, address, &consequence)
     }
 
     /// Reports any other reason why a lookup that ended now was slow.
     pub(super) fn slow(&mut self, attempt: Attempt<'a>, method: LookupOutcome) -> bool {
         let Attempt { client, nbt, name, started } = attempt;
-        let (who, profile) = (self.name(client), &nbt.config().profile);
+        let (who, profile) = (self.inquiry.name(client), &nbt.config().profile);
         let since = started.unwrap_or(self.at);
         if self.at.since(since) < profile.server_timeout.min(profile.broadcast_timeout) {
             return false;
@@ -273,7 +295,7 @@ impl<'a> Case<'a, '_> {
         let Some(&address) = self.servers_of(attempt).first() else { return false };
         let consequence = format!("{who} had to wait for the answer to its query for {name}.");
         match method {
-            LookupOutcome::Wins => self.server_silent(client, address, since, &consequence),
+            LookupOutcome::Wins => self.query_unanswered(attempt, address, &consequence),
             _ => self.servers_failed(attempt),
         }
     }

@@ -1,18 +1,20 @@
 //! The context of one question: access to the world, and the reporting of causes.
 
-use super::history::{History, ServerHistory};
+use super::client_details::ClientDetails;
+use super::server_details::{ServerDetails, WinsDetails};
 use crate::nameserver::model::NetbiosNameService;
 use crate::nbt::model::ground_truth::connects;
+use crate::nbt::model::history::NbtHistory;
 use crate::nbt::{NameState, NameUse, NbtClient};
 use crate::wins::model::current::{current_host, wins_at};
+use crate::wins::model::history::WinsHistory;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{NameRecord, WinsServer};
 use std::any::Any;
-use std::cell::RefCell;
 use std::fmt::Display;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_registry::services::wins::SERVICE;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind};
@@ -27,15 +29,16 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 /// The investigation of one question.
 pub(super) struct Case<'a, 'i> {
     pub inquiry: &'a mut Inquiry<'i>,
-    pub history: &'a History,
+    pub history: &'a NbtHistory,
+    pub clients: &'a ClientDetails,
+    /// `None` if the scenario has no WINS server.
+    wins_history: Option<&'a WinsHistory>,
     pub plan: &'a Plan,
     pub world: &'a World,
     /// The time of the failure.
     pub at: SimTime,
     /// The servers whose outage has been reported.
     outages: Vec<HostId>,
-    /// The results of [`Case::holders`], each of which takes a visit to every host.
-    known_holders: RefCell<SortedMap<NetbiosName, Vec<Holder<'a>>>>,
 }
 
 /// A cause that has not been reported yet.
@@ -94,16 +97,18 @@ impl Reason {
 }
 
 impl<'a, 'i> Case<'a, 'i> {
-    pub(super) fn new(history: &'a History, inquiry: &'a mut Inquiry<'i>) -> Case<'a, 'i> {
+    pub(super) fn new(history: &'a NbtHistory, inquiry: &'a mut Inquiry<'i>) -> Case<'a, 'i> {
         let (plan, world, at) = (inquiry.view.plan, inquiry.view.world, inquiry.at);
+        let wins_history = inquiry.view.history();
         Case {
             inquiry,
             history,
+            clients: history.details.as_deref().expect("an explained run keeps all details"),
+            wins_history,
             plan,
             world,
             at,
             outages: Vec::new(),
-            known_holders: RefCell::default(),
         }
     }
 
@@ -144,10 +149,6 @@ impl<'a, 'i> Case<'a, 'i> {
         false
     }
 
-    pub(super) fn name(&self, host: HostId) -> &'a str {
-        self.plan.name_of(host)
-    }
-
     /// Returns the host that currently runs `server`.
     pub(super) fn node(&self, server: HostId) -> HostId {
         HostId(current_host(server, self.plan, self.world).0)
@@ -163,8 +164,23 @@ impl<'a, 'i> Case<'a, 'i> {
     }
 
     /// Returns the history of `server`, or `None` if its host has never started.
-    pub(super) fn past(&self, server: HostId) -> Option<&'a ServerHistory> {
-        self.history.servers.get(&server)
+    pub(super) fn past(&self, server: HostId) -> Option<&'a ServerDetails> {
+        self.wins_details()?.servers.get(&server)
+    }
+
+    /// Returns the history of each server whose host has started.
+    pub(super) fn pasts(&self) -> impl Iterator<Item = (&'a HostId, &'a ServerDetails)> + use<'a> {
+        self.wins_details().into_iter().flat_map(|details| &details.servers)
+    }
+
+    /// Returns the history of all servers, or `None` if the scenario has none.
+    pub(super) fn wins_details(&self) -> Option<&'a WinsDetails> {
+        self.wins_history?.details.as_deref()
+    }
+
+    /// Returns the time of the latest start of `server`, or zero if it has never started.
+    pub(super) fn started(&self, server: HostId) -> SimTime {
+        self.wins_history.map_or(SimTime::ZERO, |history| history.started(server))
     }
 
     /// Returns the WINS server that has `address` on any of its adapters.
@@ -181,7 +197,7 @@ impl<'a, 'i> Case<'a, 'i> {
     /// Lists addresses, each with the host that has it.
     pub(super) fn describe(&self, addresses: impl IntoIterator<Item = Ipv4Addr>) -> String {
         abbreviate_list(addresses.into_iter().map(|address| match host_at(address, self.world) {
-            Some(host) => format!("{address} ({})", self.name(host)),
+            Some(host) => format!("{address} ({})", self.inquiry.name(host)),
             None => address.to_string(),
         }))
     }
@@ -230,15 +246,18 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Returns the clients that hold or claim `name` in any scope. Those in conflict come last.
     pub(super) fn holders(&self, name: NetbiosName) -> Vec<Holder<'a>> {
-        let search = || {
-            let hosts = self.plan.host_refs();
-            let all = hosts.flat_map(|host| self.names_where(host, |it| it == name));
-            let (mut holders, refused): (Vec<_>, Vec<_>) =
-                all.partition(|it| it.state != NameState::Conflict);
-            holders.extend(refused);
-            holders
-        };
-        self.known_holders.borrow_mut().entry(name).or_insert_with(search).clone()
+        let (mut holders, mut refused) = (Vec::new(), Vec::new());
+        for host in self.clients.claimants(name) {
+            for holder in self.names_where(host, |own| own == name) {
+                if holder.state == NameState::Conflict {
+                    refused.push(holder);
+                } else {
+                    holders.push(holder);
+                }
+            }
+        }
+        holders.extend(refused);
+        holders
     }
 
     /// Returns the step that `host` performed at `at`.
@@ -264,7 +283,7 @@ impl<'a, 'i> Case<'a, 'i> {
             HostState::Paused => "is paused",
             _ => "is not running",
         };
-        let summary = format!("{} {is}. {consequence}", self.name(host)).trim_end().into();
+        let summary = format!("{} {is}. {consequence}", self.inquiry.name(host)).trim_end().into();
         self.ask(&HostUnavailable(host), consequence)
             || self.report(reason(host, Event, "nbt.host-down", summary))
     }
@@ -335,7 +354,7 @@ impl<'a, 'i> Case<'a, 'i> {
         since: SimTime,
         consequence: &str,
     ) -> bool {
-        let (who, own) = (self.name(host), self.server_label(address));
+        let (who, own) = (self.inquiry.name(host), self.server_label(address));
         if host_at(address, self.world).is_some_and(|it| self.plan.runs_program(it)) {
             return self.ask(&self.unreachable(host, address, since), consequence);
         }
@@ -366,8 +385,8 @@ impl<'a, 'i> Case<'a, 'i> {
         }
         match self.past(server) {
             Some(past) if past.queue_full.is_some_and(|at| at >= since) => self.overloaded(server),
-            Some(past) if past.started > since => {
-                let at = clock(past.started);
+            _ if self.started(server) > since => {
+                let at = clock(self.started(server));
                 let summary = format!("WINS started on {own} only at {at}. {consequence}");
                 self.report(reason(server, Event, "wins.started-late", summary.trim_end().into()))
             }

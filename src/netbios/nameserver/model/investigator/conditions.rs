@@ -1,7 +1,7 @@
 //! Reduces a failed condition or metric to one name whose path can be followed.
 
 use super::case::{Case, Holder, clock, reason};
-use super::history::Wait;
+use super::server_details::Wait;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::model::has_all_names;
 use crate::nbt::model::questions::{NameCondition, RecordFilter};
@@ -12,6 +12,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of};
 use winstorm_scenario::CountRange;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::metrics::faults::DETECTION_TIME;
 use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -66,7 +67,9 @@ impl<'a> Case<'a, '_> {
     pub(super) fn failed_metric(&mut self, metric: &str) -> bool {
         let mut servers = self.plan.wins_servers();
         let has = |parts: &[&str]| parts.iter().any(|part| metric.contains(part));
-        if has(&["replication.lag", "databases.", ".convergence_time"]) {
+        if let Some(parts) = DETECTION_TIME.parts(metric) {
+            self.late_detection(parts[0])
+        } else if has(&["replication.lag", "databases.", ".convergence_time"]) {
             self.longest_wait(metric)
         } else if has(&["loss.lost_registrations"]) {
             self.lost_registration()
@@ -76,8 +79,8 @@ impl<'a> Case<'a, '_> {
                         || self.restored(it, (SimTime::ZERO, self.at), consequence)
                 })
         } else if has(&["client.names_in_conflict"]) {
-            let history = self.history;
-            history.conflicts.keys().any(|&(host, name)| self.refused(host, name))
+            let clients = self.clients;
+            clients.conflicts.keys().any(|&(host, name)| self.refused(host, name))
         } else {
             has(&[".queue_dropped"]) && servers.any(|server| self.overloaded(server))
         }
@@ -168,7 +171,7 @@ impl<'a> Case<'a, '_> {
         else {
             return false;
         };
-        let who = self.name(host);
+        let who = self.inquiry.name(host);
         let cause = |why| {
             reason(
                 host,
@@ -233,14 +236,14 @@ impl<'a> Case<'a, '_> {
     fn longest_wait(&mut self, metric: &str) -> bool {
         let servers = Vec::from_iter(self.plan.wins_servers());
         let length = |wait: &&Wait| wait.until.unwrap_or(self.at).since(wait.since);
-        let (all, is_recovery) =
-            (self.history.deliveries.iter(), metric.contains(".convergence_time"));
+        let all = self.wins_details().into_iter().flat_map(|details| &details.deliveries);
+        let is_recovery = metric.contains(".convergence_time");
         // The recovery from a fault concerns the waits that a failed pull or a restart prolonged.
         let is_disturbed = |wait: &&Wait| {
             wait.failure.is_some()
                 || self
                     .past(wait.to)
-                    .is_some_and(|it| it.stopped.is_some() && it.started > wait.since)
+                    .is_some_and(|it| it.stopped.is_some() && self.started(wait.to) > wait.since)
         };
         let longest = all.max_by_key(|wait| (is_recovery && is_disturbed(wait), length(wait)));
         let open = self.differences(&servers).into_iter().next().filter(|(record, _)| {
@@ -352,7 +355,7 @@ impl<'a> Case<'a, '_> {
     /// Reports why `host` does not use `server`, if that is so.
     fn other_server(&mut self, host: HostId, server: HostId) -> bool {
         let Some(nbt) = self.world.host(host).nbt() else { return self.netbt_down(host, "") };
-        let (who, own) = (self.name(host), self.plan.server_name(server));
+        let (who, own) = (self.inquiry.name(host), self.plan.server_name(server));
         let (address, list) = (self.plan.server_address(server), nbt.server_list());
         let Some(current) = nbt.current_server() else {
             return self.not_using_wins(host, nbt, &format!("it cannot use {own}"), Some(server));
@@ -368,7 +371,7 @@ impl<'a> Case<'a, '_> {
         {
             true
         } else if place(address) < place(current) {
-            let at = self.history.switches.get(&host).map_or(clock(self.at), |&at| clock(at));
+            let at = self.clients.server_changes.get(&host).map_or(clock(self.at), |&at| clock(at));
             let summary = format!(
                 "{who} switched to {used} at {at}, when {own} did not answer, and has not tried \
                  {own} again since it came back."

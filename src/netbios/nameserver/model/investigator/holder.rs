@@ -1,6 +1,7 @@
 //! The first part of a name's path: the host that should hold the name, and its registration.
 
 use super::case::{Case, Holder, clock, reason};
+use super::queues::Queue;
 use super::settings::OPTION_VENDOR;
 use crate::nameserver::model::NetbiosNameService;
 use crate::nameserver::model::operations::NetbiosHostExt;
@@ -29,20 +30,26 @@ impl Case<'_, '_> {
     pub(super) fn netbt_down(&mut self, host: HostId, consequence: &str) -> bool {
         let state = self.world.host(host);
         let switch = state.service::<NetbiosNameService>().map(|it| it.switch).unwrap_or_default();
-        let disabled = format!("NetBIOS over TCP/IP is disabled on {}", self.name(host));
+        let disabled = format!("NetBIOS over TCP/IP is disabled on {}", self.inquiry.name(host));
         let summary = |by| format!("{disabled}{by}. {consequence}").trim_end().to_string();
-        let setting = self.setting(self.host_path(host, "nbt"), Some(&false), None);
+        // Finding a setting is slow, and NetBT is running in most cases.
+        let setting = |case: &Self| case.setting(case.host_path(host, "nbt"), Some(&false), None);
         if self.plan.nbt_of(host).is_none() {
             let cause = reason(host, Setting, "nbt.disabled", summary(""));
             let servers = self.server_list(None).map(|list| format!("{{ servers = {list} }}"));
-            self.report(cause.fix(setting, ["true".to_string()].into_iter().chain(servers)))
+            self.report(cause.fix(setting(self), ["true".to_string()].into_iter().chain(servers)))
         } else if self.host_down(host, consequence) {
             true
         } else if state.nbt().is_some() {
             false
         } else if switch.by_lease {
             let question = LeaseOption { host, option: OPTION_VENDOR, wanted: Vec::new() };
-            self.blame_lease(question, "nbt.disabled-by-lease", summary(" by its lease"), setting)
+            self.blame_lease(
+                question,
+                "nbt.disabled-by-lease",
+                summary(" by its lease"),
+                setting(self),
+            )
         } else {
             let cause = reason(host, Event, "nbt.disabled-by-step", summary(" by a step"));
             switch.manually && self.report(cause)
@@ -72,10 +79,10 @@ impl Case<'_, '_> {
             }
         }
         for &(host, from) in &claimants {
-            let who = self.name(host);
+            let who = self.inquiry.name(host);
             if self.netbt_down(host, &format!("No other host holds {name}.")) {
                 return true;
-            } else if let Some(&at) = self.history.releases.get(&(host, name)) {
+            } else if let Some(&at) = self.clients.releases.get(&(host, name)) {
                 let summary = format!("{who} released {name} at {}.", clock(at));
                 return self.report(reason(host, Event, "nbt.name-released", summary));
             } else if from > self.at {
@@ -108,7 +115,7 @@ impl Case<'_, '_> {
     /// Reports why `host` does not register its computer name with the suffix of `name`.
     fn missing_suffix(&mut self, host: HostId, name: NetbiosName) -> bool {
         let Some(nbt) = self.plan.nbt_of(host) else { return self.netbt_down(host, "") };
-        let who = self.name(host);
+        let who = self.inquiry.name(host);
         let cause = |why| {
             let summary = format!("{who} does not register {name}, because {why}.");
             reason(host, Setting, "nbt.suffix-not-registered", summary)
@@ -136,7 +143,7 @@ impl Case<'_, '_> {
         if holders.values().any(|it| !it.hosts.is_empty())
             || self.plan.virtual_server_named(&name).is_some()
             || self.plan.facts::<NameAssignment>().any(|(at, it)| it.name == name && at <= self.at)
-            || self.history.servers.values().any(|past| past.removals.contains_key(&name))
+            || self.pasts().any(|(_, past)| past.removals.contains_key(&name))
         {
             return self.passed(asker, "nbt.name-free", format!("no host currently holds {name}"));
         }
@@ -146,7 +153,7 @@ impl Case<'_, '_> {
         let near = near.map_or(String::new(), |near| format!(" The closest name is {near}."));
         let summary = format!(
             "No host registers {name}, and {} has no static mapping or LMHOSTS entry for it.{near}",
-            self.name(asker)
+            self.inquiry.name(asker)
         );
         self.report(reason(asker, Setting, "nbt.unknown-name", summary))
     }
@@ -177,15 +184,15 @@ impl Case<'_, '_> {
     }
 
     fn still_registering(&mut self, Holder { host, name, .. }: Holder<'_>) -> bool {
-        let who = self.name(host);
+        let who = self.inquiry.name(host);
         let summary = format!("{who} has only just started and is still registering {name}.");
         self.report(reason(host, Timer, "nbt.still-registering", summary))
     }
 
     /// Reports who refused `name` to `host`, and what was in the way.
     pub(super) fn refused(&mut self, host: HostId, name: NetbiosName) -> bool {
-        let Some(conflict) = self.history.conflicts.get(&(host, name)) else { return false };
-        let (who, at) = (self.name(host), clock(conflict.at));
+        let Some(conflict) = self.clients.conflicts.get(&(host, name)) else { return false };
+        let (who, at) = (self.inquiry.name(host), clock(conflict.at));
         let rivals = self
             .holders(name)
             .into_iter()
@@ -200,6 +207,19 @@ impl Case<'_, '_> {
         let refusal = format!("{} refused {name} to {who} at {at}", self.plan.server_name(server));
         if self.static_mapping(server, record, &refusal) {
             return true;
+        }
+        if let Some(overtaken) = self.past(server).and_then(|past| past.overtaken.get(&name))
+            && overtaken.refused_at <= conflict.at
+            && conflict.at.since(overtaken.refused_at) < REGISTRATION_TIME
+        {
+            let summary = format!(
+                "{refusal}, because the record changed while the server was challenging the \
+                 previous address (rule challenge/frozen-record): at {}, it became {}, owned by {}.",
+                clock(overtaken.change.at),
+                self.describe(record.addresses()),
+                self.server_label(overtaken.change.owner.0)
+            );
+            return self.report(reason(server, Event, "wins.changed-during-challenge", summary));
         }
         let (kind, addresses) = (keyword_of(record.kind), self.describe(record.addresses()));
         let summary = match record.kind.is_group() {
@@ -220,19 +240,33 @@ impl Case<'_, '_> {
         } else if self.host_down(host, "") || self.not_using_wins(host, nbt, &consequence, wanted) {
             return true;
         }
-        let (who, servers) = (self.name(host), nbt.server_list());
+        let (who, servers) = (self.inquiry.name(host), nbt.server_list());
         let consequence = format!("{who} could not register {name} with WINS.");
         if servers.iter().any(|&it| self.server_silent(host, it, self.at, &consequence)) {
             return true;
         }
-        let fallback = self.history.fallbacks.get(&host).copied();
+        let fallback = self.clients.fallbacks.get(&host).copied();
         let until = fallback.unwrap_or(self.at);
         let since = SimTime(until.0.saturating_sub(REGISTRATION_TIME.0));
         let mut question = Unreachable { until, ..self.unreachable(host, servers[0], since) };
         let next = self.sim_time(host, nbt.timers_of(&name).1);
         let is_waiting = next > self.at + REGISTRATION_TIME && next != SimTime::MAX;
+        let profile = &nbt.config().profile;
+        let patience = profile.server_timeout * u64::from(profile.server_tries);
+        let delayed = |case: &Self, consequence: &str| {
+            case.long_queue(
+                host,
+                servers[0],
+                Queue::NameChanges,
+                since..=until,
+                patience,
+                consequence,
+            )
+        };
         if fallback.is_none() && !is_waiting {
-            return self.ask(&question, &consequence) || self.still_registering(holder);
+            return self.ask(&question, &consequence)
+                || delayed(self, &consequence).is_some_and(|cause| self.report(cause))
+                || self.still_registering(holder);
         }
         let past = self.server_at(servers[0]).and_then(|it| self.past(it));
         // The attempt may be older than `since`, because the time of each attempt is not recorded.
@@ -241,7 +275,7 @@ impl Case<'_, '_> {
         {
             question.since = since.min(at);
         }
-        let started = past.map(|it| it.started);
+        let started = self.server_at(servers[0]).map(|server| self.started(server));
         let late = started.filter(|&at| at > since).map_or(String::new(), |at| {
             format!(" (WINS started on {} at {})", self.server_label(servers[0]), clock(at))
         });
@@ -251,10 +285,13 @@ impl Case<'_, '_> {
             clock(next)
         );
         let retry = format!("{}=1min", self.host_path(host, "nbt.initial_refresh"));
-        self.ask_or_report(
-            &question,
-            reason(host, Timer, "nbt.retry-not-due", summary).suggest([retry]),
-        )
+        let gave_up = format!(
+            "{who} gave up registering {name}, and does not try again until {}.",
+            clock(next)
+        );
+        let cause = delayed(self, &gave_up)
+            .unwrap_or_else(|| reason(host, Timer, "nbt.retry-not-due", summary));
+        self.ask_or_report(&question, cause.suggest([retry]))
     }
 
     /// Reports why two running hosts hold the unique `name`, if they do.
@@ -266,8 +303,11 @@ impl Case<'_, '_> {
             it.host != first.host && it.nbt.config().scope == first.nbt.config().scope
         };
         let Some(&second) = others.iter().find(is_rival) else { return false };
-        let both =
-            format!("{} and {} both hold {name}", self.name(first.host), self.name(second.host));
+        let both = format!(
+            "{} and {} both hold {name}",
+            self.inquiry.name(first.host),
+            self.inquiry.name(second.host)
+        );
         let registrar = |holder: Holder<'_>| match holder.state {
             NameState::Registered { by: Registrar::Wins(address) } => self.server_at(address),
             // The server may have granted the name while its response is still on the way.
@@ -291,7 +331,7 @@ impl Case<'_, '_> {
                 return self.ask(&question, &format!("{both}."));
             }
             [by, _] => {
-                let who = self.name(if by.is_none() { first.host } else { second.host });
+                let who = self.inquiry.name(if by.is_none() { first.host } else { second.host });
                 let why = format!(
                     "{who} registered it by broadcast instead of with WINS, and the other host did \
                      not take part in that broadcast"
@@ -317,7 +357,7 @@ impl Case<'_, '_> {
         let (Some(&until), Some(loser), Some(wins)) = (challenged, loser, self.wins(server)) else {
             return false;
         };
-        let (who, own) = (self.name(loser.host), self.plan.server_name(server));
+        let (who, own) = (self.inquiry.name(loser.host), self.plan.server_name(server));
         let since = SimTime(until.0.saturating_sub(REGISTRATION_TIME.0));
         let question = Unreachable {
             until,

@@ -1,6 +1,7 @@
 //! The last part of a name's path: the sources that a client consults, and why none has the name.
 
 use super::case::{Case, Holder, clock, reason};
+use super::queues::Queue;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::model::ground_truth::connects;
 use crate::nbt::model::plan::NbtPlanExt;
@@ -72,8 +73,10 @@ impl<'a> Case<'a, '_> {
             return false;
         }
         let Some(attempt) = self.attempt(client, name, Some(started)) else {
-            return self
-                .netbt_down(client, &format!("{} cannot look up {name}.", self.name(client)));
+            return self.netbt_down(
+                client,
+                &format!("{} cannot look up {name}.", self.inquiry.name(client)),
+            );
         };
         let Some(&first) = found.first() else {
             return self.inquiry.is_wanted && self.not_found(attempt);
@@ -82,17 +85,22 @@ impl<'a> Case<'a, '_> {
         // Of a multihomed host's addresses, the client may have chosen one that it cannot reach.
         let is_unreachable = |it: &Ipv4Addr| !connects(client, *it, self.at, self.world);
         let used = found.iter().copied().find(is_unreachable).unwrap_or(first);
-        is_unwanted && self.wrong_address(attempt, method, used)
+        let is_explained = is_unwanted && self.wrong_address(attempt, method, used)
             || self.unexpected_answer(attempt, method, found)
             || self.waited_for_server(attempt)
-            || is_direct && self.slow(attempt, method)
+            || is_direct && self.slow(attempt, method);
+        // The resolver's own explanation must still be asked for if there is none yet.
+        if is_explained || is_direct {
+            return self.reused_address(lookup) || is_explained;
+        }
+        false
     }
 
     /// Reports why `client` would not get the right address for `name` now.
     pub(super) fn unresolved_name(&mut self, client: HostId, name: NetbiosName) -> bool {
         if self.netbt_down(
             client,
-            &format!("{} cannot look up {name} through NetBIOS.", self.name(client)),
+            &format!("{} cannot look up {name} through NetBIOS.", self.inquiry.name(client)),
         ) {
             return true;
         }
@@ -157,30 +165,50 @@ impl<'a> Case<'a, '_> {
     fn asks(&mut self, Attempt { client, nbt, name, started }: Attempt<'_>, server: Ipv4Addr) {
         let since = started.unwrap_or(self.at);
         if nbt.servers_suspended_until() != SimTime::MAX && suspension(nbt, since).is_none() {
-            let hop =
-                format!("{} asks {} for {name}", self.name(client), self.server_label(server));
+            let hop = format!(
+                "{} asks {} for {name}",
+                self.inquiry.name(client),
+                self.server_label(server)
+            );
             self.passed(client, "nbt.server-asked", hop);
         }
     }
 
-    /// Reports why the attempt yields no address.
+    /// Returns the source from which the client, or a host like it, last got the right address.
+    fn method_that_worked(&self, attempt: Attempt<'_>) -> Option<LookupOutcome> {
+        Some(self.clients.latest_success(attempt.client, attempt.name, self.plan)?.method)
+    }
+
+    /// Reports why the attempt yields no address. The method that used to work comes first.
     fn not_found(&mut self, attempt: Attempt<'a>) -> bool {
-        let Attempt { client, nbt, name, started } = attempt;
-        let (who, config) = (self.name(client), nbt.config());
-        if self.host_down(client, &format!("{} cannot look up {name}.", self.name(client))) {
+        let Attempt { client, nbt, name, .. } = attempt;
+        let who = self.inquiry.name(client);
+        if self.host_down(client, &format!("{who} cannot look up {name}.")) {
             return true;
-        } else if self.in_lmhosts(attempt, None) {
-            let has = format!("The LMHOSTS file of {who} has {name}");
-            return self.report(if config.profile.uses_lmhosts {
-                let summary = format!("{has} only in an #INCLUDE file that {who} could not read.");
-                reason(client, Event, "nbt.lmhosts-include", summary)
-                    .blame(self.nbt_setting(client, "lmhosts", None))
-            } else {
-                let summary = format!("{has}, but LMHOSTS lookup is disabled on {who}.");
-                reason(client, Setting, "nbt.lmhosts-disabled", summary)
-                    .fix(self.nbt_setting(client, "uses_lmhosts", Some(&false)), [true])
-            });
+        } else if !self.in_lmhosts(attempt, None) {
+            return self.not_on_network(attempt);
         }
+        if let Some(LookupOutcome::Wins | LookupOutcome::Broadcast) =
+            self.method_that_worked(attempt)
+        {
+            self.not_on_network(attempt);
+        }
+        let has = format!("The LMHOSTS file of {who} has {name}");
+        self.report(if nbt.config().profile.uses_lmhosts {
+            let summary = format!("{has} only in an #INCLUDE file that {who} could not read.");
+            reason(client, Event, "nbt.lmhosts-include", summary)
+                .blame(self.nbt_setting(client, "lmhosts", None))
+        } else {
+            let summary = format!("{has}, but LMHOSTS lookup is disabled on {who}.");
+            reason(client, Setting, "nbt.lmhosts-disabled", summary)
+                .fix(self.nbt_setting(client, "uses_lmhosts", Some(&false)), [true])
+        })
+    }
+
+    /// Reports why neither WINS nor a broadcast yields an address.
+    fn not_on_network(&mut self, attempt: Attempt<'a>) -> bool {
+        let Attempt { client, nbt, name, started } = attempt;
+        let (who, config) = (self.inquiry.name(client), nbt.config());
         let all = self.holders(name);
         let holders =
             Vec::from_iter(all.iter().copied().filter(|it| it.nbt.config().scope == config.scope));
@@ -220,7 +248,12 @@ impl<'a> Case<'a, '_> {
         let neighbor = holders.iter().copied().find(|it| self.shares_subnet(client, it.host));
         let neighbor = neighbor.filter(|_| nbt.node_type() != NodeType::P);
         if let Some(holder) = neighbor {
-            if !has_servers && self.broadcast_unanswered(attempt, holder) {
+            let relies_on_broadcast =
+                !has_servers || self.method_that_worked(attempt) == Some(LookupOutcome::Broadcast);
+            if relies_on_broadcast && self.broadcast_unanswered(attempt, holder) {
+                if has_servers {
+                    self.servers_failed(attempt);
+                }
                 return true;
             } else if started.is_none() || !has_servers {
                 return self.passed(
@@ -236,10 +269,28 @@ impl<'a> Case<'a, '_> {
         self.beyond_router(attempt, holders.first().copied(), knows)
     }
 
+    /// Reports why the server at `address` has not answered the query of `attempt` in time, if
+    /// anything prevented it. `consequence` is a sentence.
+    pub(super) fn query_unanswered(
+        &mut self,
+        attempt: Attempt<'_>,
+        address: Ipv4Addr,
+        consequence: &str,
+    ) -> bool {
+        let Attempt { client, nbt, started, .. } = attempt;
+        let (profile, since) = (&nbt.config().profile, started.unwrap_or(self.at));
+        if self.server_silent(client, address, since, consequence) {
+            return true;
+        }
+        let (period, timeout) = (since..=self.at, profile.server_timeout);
+        let cause = self.long_queue(client, address, Queue::Queries, period, timeout, consequence);
+        cause.is_some_and(|cause| self.report(cause))
+    }
+
     /// Reports why `holder` does not answer a broadcast on its own subnet, if that is so.
     fn broadcast_unanswered(&mut self, attempt: Attempt<'_>, holder: Holder<'_>) -> bool {
         let Attempt { client, name, started, .. } = attempt;
-        let (who, other) = (self.name(client), self.name(holder.host));
+        let (who, other) = (self.inquiry.name(client), self.inquiry.name(holder.host));
         if holder.nbt.node_type() == NodeType::P {
             let summary = format!(
                 "{other} is a P-node and ignores broadcasts, but {who} looks up {name} only by \
@@ -260,10 +311,14 @@ impl<'a> Case<'a, '_> {
     /// Returns the WINS proxy that hears the client's broadcasts, unless the client is one itself.
     pub(super) fn proxy_of(&self, Attempt { client, nbt, .. }: Attempt<'_>) -> Option<HostId> {
         let is_proxy = |host| self.plan.nbt_of(host).is_some_and(|it| it.profile.proxy);
-        let needs_one = nbt.node_type() != NodeType::P && !is_proxy(client);
-        self.plan
-            .host_refs()
-            .find(|&it| needs_one && is_proxy(it) && self.shares_subnet(client, it))
+        if nbt.node_type() == NodeType::P || is_proxy(client) {
+            return None;
+        }
+        // The hosts of a group have the same settings, and few groups are proxies.
+        let groups = self.plan.by_group().filter(|&(first, _)| is_proxy(first));
+        let mut proxies =
+            groups.flat_map(|(first, hosts)| (first.0..).map(HostId).take(hosts.len()));
+        proxies.find(|&proxy| self.shares_subnet(client, proxy))
     }
 
     /// Reports why a client that asks no server cannot resolve a name on another subnet. `knows` is
@@ -275,10 +330,10 @@ impl<'a> Case<'a, '_> {
         knows: Option<HostId>,
     ) -> bool {
         let Attempt { client, nbt, name, .. } = attempt;
-        let who = self.name(client);
+        let who = self.inquiry.name(client);
         let broadcasts = nbt.node_type() != NodeType::P;
         if let Some(proxy) = self.proxy_of(attempt) {
-            let agent = self.name(proxy);
+            let agent = self.inquiry.name(proxy);
             self.passed(
                 client,
                 "nbt.proxy-used",
@@ -288,7 +343,7 @@ impl<'a> Case<'a, '_> {
                 || self.attempt(proxy, name, None).is_some_and(|attempt| self.not_found(attempt));
         }
         let place = holder.map_or(String::new(), |it| {
-            format!(", which does not reach {} on another subnet", self.name(it.host))
+            format!(", which does not reach {} on another subnet", self.inquiry.name(it.host))
         });
         let consequence = match (broadcasts, knows.map(|it| self.plan.server_name(it))) {
             (false, _) => format!("as a P-node it has no way to look up {name}"),
@@ -311,7 +366,7 @@ impl<'a> Case<'a, '_> {
             let summary = format!(
                 "{who} looks up {name} only by broadcast, and its subnet has no WINS proxy: {} \
                  {is}.",
-                self.name(host)
+                self.inquiry.name(host)
             );
             return self
                 .report(reason(client, Setting, "nbt.no-proxy", summary).fix(setting, [true]));
@@ -342,7 +397,8 @@ impl<'a> Case<'a, '_> {
     /// Reports why none of the client's servers supplied the name.
     pub(super) fn servers_failed(&mut self, attempt: Attempt<'a>) -> bool {
         let Attempt { client, nbt, name, started } = attempt;
-        let (who, config, since) = (self.name(client), nbt.config(), started.unwrap_or(self.at));
+        let (who, config, since) =
+            (self.inquiry.name(client), nbt.config(), started.unwrap_or(self.at));
         let (servers, profile) = (self.servers_of(attempt), &config.profile);
         let response = |address| {
             let server = self.server_at(address)?;
@@ -396,7 +452,7 @@ impl<'a> Case<'a, '_> {
                 self.server_label(address)
             );
             self.asks(attempt, address);
-            found |= self.server_silent(client, address, since, &consequence);
+            found |= self.query_unanswered(attempt, address, &consequence);
         }
         if found {
             let is_alone =

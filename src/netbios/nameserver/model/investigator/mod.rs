@@ -6,61 +6,60 @@
 //! | `records` | a server's record: missing, wrong, or not yet removed |
 //! | `replication` | the hops from one server to another |
 //! | `pulls` | the timing of one hop |
+//! | `lost_replicas` | a record that was pulled, but is not there |
+//! | `queues` | the wait for a server's processor |
+//! | `switches` | the client's change to another server |
 //! | `lookup` | the client's choice of source |
 //! | `answer` | an answer that is wrong or slow |
 //! | `conditions` | the conditions and metrics, each reduced to one name on that path |
 //!
-//! `history` keeps the facts that the final state does not show. `case` and `settings` have the
-//! helpers that all parts share. Unless stated otherwise, a method that returns `bool` returns
-//! whether it has reported a cause.
+//! `client_details` and `server_details` are the parts of the NetBT and WINS histories that exist
+//! only for explanations. `case` and `settings` have the helpers that all parts share. Unless stated
+//! otherwise, a method that returns `bool` returns whether it has reported a cause.
 
 mod answer;
 mod case;
+mod client_details;
 mod conditions;
-mod history;
 mod holder;
 mod lookup;
+mod lost_replicas;
 mod pulls;
+mod queues;
 mod records;
 mod replication;
+mod server_details;
 mod settings;
+mod switches;
 
-use crate::nbt::model::questions::{MissingRecord, UnresolvedName};
+pub(crate) use client_details::ClientDetails;
+pub use client_details::Success;
+pub(crate) use server_details::WinsDetails;
+
+use crate::nbt::model::history::NbtHistory;
+use crate::nbt::model::questions::{MissingRecord, ReusedAddress, UnresolvedName};
 use case::Case;
-use history::History;
 use std::any::Any;
-use std::sync::Arc;
-use winstorm_scenario::{
-    FailedLookup, FailedMetric, Inquiry, Investigator, MissingName, Plan, UnexpectedEvent, View,
-};
-use winstorm_sim::HostEvent;
+use winstorm_scenario::{FailedLookup, FailedMetric, Inquiry, MissingName, UnexpectedEvent};
 
-/// Creates the investigator for NetBT and WINS.
-pub(super) fn investigator(_: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
-    Some(Box::new(History::default()))
-}
-
-impl Investigator for History {
-    fn on_event(&mut self, host_event: &HostEvent<'_>, view: &View<'_>) {
-        self.record(host_event, view);
-    }
-
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        let mut case = Case::new(self, inquiry);
-        if let Some(lookup) = question.downcast_ref::<FailedLookup>() {
-            case.failed_lookup(lookup);
-        } else if let Some(&UnresolvedName { client, name }) = question.downcast_ref() {
-            case.unresolved_name(client, name);
-        } else if let Some(&MissingRecord { server, name }) = question.downcast_ref() {
-            case.missing_record(server, name, &Default::default());
-        } else if let Some(&MissingName(name)) = question.downcast_ref() {
-            case.missing_name(name);
-        } else if let Some(FailedMetric(metric)) = question.downcast_ref() {
-            case.failed_metric(metric);
-        } else if let Some(UnexpectedEvent(_, hosts)) = question.downcast_ref() {
-            case.refused_pull(hosts);
-        } else if let Some(condition) = question.downcast_ref() {
-            case.failed_condition(condition);
-        }
+/// Answers `question` if it is about NetBT or WINS.
+pub(crate) fn answer(history: &NbtHistory, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let mut case = Case::new(history, inquiry);
+    if let Some(lookup) = question.downcast_ref::<FailedLookup>() {
+        case.failed_lookup(lookup);
+    } else if let Some(&UnresolvedName { client, name }) = question.downcast_ref() {
+        case.unresolved_name(client, name);
+    } else if let Some(&MissingRecord { server, name }) = question.downcast_ref() {
+        case.missing_record(server, name, &Default::default());
+    } else if let Some(ReusedAddress(lookup)) = question.downcast_ref() {
+        case.reused_address(lookup);
+    } else if let Some(&MissingName(name)) = question.downcast_ref() {
+        case.missing_name(name);
+    } else if let Some(FailedMetric(metric)) = question.downcast_ref() {
+        case.failed_metric(metric);
+    } else if let Some(UnexpectedEvent(_, hosts)) = question.downcast_ref() {
+        case.refused_pull(hosts);
+    } else if let Some(condition) = question.downcast_ref() {
+        case.failed_condition(condition);
     }
 }

@@ -1,7 +1,7 @@
 //! Explains why a server has not pulled from a partner: the schedule, failures and suspensions.
 
 use super::case::{Case, Reason, clock, reason};
-use super::history::{PullFailure, Wait};
+use super::server_details::{PullFailure, Wait};
 use crate::wins::UPDATE_COUNT;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::replication::REQUEST_TIMEOUT;
@@ -126,7 +126,7 @@ impl Case<'_, '_> {
                 ]),
             });
         };
-        let started = self.past(to).map_or(SimTime::ZERO, |past| past.started);
+        let started = self.started(to);
         let is_busy = status.is_some_and(|it| it.is_pulling);
         let due = next.map_or(String::new(), |next| format!(" until {}", clock(next)));
         if is_busy {

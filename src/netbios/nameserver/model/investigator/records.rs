@@ -115,7 +115,7 @@ impl Case<'_, '_> {
             return self.not_at_server(holder, Some(server));
         };
         let Some(registrar) = self.server_at(address) else { return false };
-        let (who, own) = (self.name(host), self.plan.server_name(registrar));
+        let (who, own) = (self.inquiry.name(host), self.plan.server_name(registrar));
         self.passed(host, "nbt.registered", format!("{who} has registered {name} with {own}"));
         if self.wins(registrar).is_none() {
             return self.stranded(name, registrar, server);
@@ -177,9 +177,13 @@ impl Case<'_, '_> {
     /// Reports that `server` has lost its database since `since`, if it has. `consequence` is a
     /// sentence.
     pub(super) fn wiped(&mut self, server: HostId, since: SimTime, consequence: &str) -> bool {
-        let wiped = self.past(server).and_then(|past| past.wiped).filter(|&at| at >= since);
-        let Some(at) = wiped.map(clock) else { return false };
-        let own = self.plan.server_name(server);
+        let Some(loss) = self.inquiry.view.hosts.latest_disk_loss(server) else { return false };
+        // The database of a clustered server is on a shared disk, which a wipe spares.
+        let is_local = self.plan.wins_cluster(server).is_none();
+        if !is_local || loss.writes_since != SimTime::ZERO || loss.at < since {
+            return false;
+        }
+        let (own, at) = (self.plan.server_name(server), clock(loss.at));
         let summary =
             format!("{own} lost its database when its disk was wiped at {at}. {consequence}");
         self.report(reason(server, Event, "wins.database-lost", summary))
@@ -207,7 +211,7 @@ impl Case<'_, '_> {
     /// Reports why `server` has no active record of a name that it granted to `holder`.
     fn lost_record(&mut self, Holder { host, nbt, name, .. }: Holder<'_>, server: HostId) -> bool {
         let (Some(past), Some(wins)) = (self.past(server), self.wins(server)) else { return false };
-        let (who, own) = (self.name(host), self.plan.server_name(server));
+        let (who, own) = (self.inquiry.name(host), self.plan.server_name(server));
         let [granted, next] =
             <[_; 2]>::from(nbt.timers_of(&name)).map(|it| self.sim_time(host, it));
         let refresh = match next {
@@ -215,7 +219,7 @@ impl Case<'_, '_> {
             _ => format!("{who} does not refresh the name until {}.", clock(next)),
         };
         // `granted` is when the response arrived. The server may have stopped while it was in transit.
-        let stopped = past.stopped.filter(|&at| at >= granted || past.started > granted);
+        let stopped = past.stopped.filter(|&at| at >= granted || self.started(server) > granted);
         let since = stopped.map_or(granted, |at| at.min(granted));
         if self.removed_by_step(server, name)
             || self.wiped(server, since, &refresh)
@@ -379,7 +383,7 @@ impl Case<'_, '_> {
                 self.undelivered(holder, server)
             }
             (Some(holder), None) => {
-                let who = self.name(holder.host);
+                let who = self.inquiry.name(holder.host);
                 let summary = format!(
                     "{who} is running and keeps {name} registered with the address {address}."
                 );

@@ -1,7 +1,7 @@
 //! Follows a record from server to server, and explains the first hop that it has not made.
 
 use super::case::{Case, clock, reason};
-use super::history::Wait;
+use super::server_details::Wait;
 use crate::wins::model::plan::{WinsPlanExt, partners_of};
 use crate::wins::replication::apply::in_scope;
 use crate::wins::{
@@ -9,7 +9,7 @@ use crate::wins::{
 };
 use std::collections::VecDeque;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SimTime, SortedSet, keyword_of};
+use winstorm_base::{SimTime, SortedSet};
 use winstorm_scenario::document::{Item, quoted_list};
 use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting};
@@ -140,7 +140,7 @@ impl<'a> Case<'a, '_> {
 
     /// Reports the partner lists if one of `hosts` has just taken part in a refused pull.
     pub(super) fn refused_pull(&mut self, hosts: &[HostId]) -> bool {
-        let mut refusals = self.history.servers.iter().flat_map(|(&from, past)| {
+        let mut refusals = self.pasts().flat_map(|(&from, past)| {
             past.refused.iter().map(move |(&peer, &at)| (from, peer, at))
         });
         let pair = refusals.find_map(|(from, peer, at)| {
@@ -351,7 +351,6 @@ impl<'a> Case<'a, '_> {
             return false;
         }
         let (own, owner) = (self.plan.server_name(to), self.server_label(record.owner.0));
-        let source = self.plan.server_name(from);
         let assigned = self.server_at(record.owner.0).and_then(|it| self.had_since(it, record));
         let reuse =
             self.had_since(to, record).zip(assigned).filter(|(seen, assigned)| seen < assigned);
@@ -380,14 +379,15 @@ impl<'a> Case<'a, '_> {
             }
             Some(stored) if self.list_full(to, &stored) || self.duplicate(name) => return true,
             Some(stored) => {
-                let (state, addresses) =
-                    (keyword_of(stored.state), self.describe(stored.addresses()));
+                if let Some(cause) = self.fate_of_replica(from, to, record, &stored) {
+                    return self.report(cause);
+                }
                 let summary = format!(
-                    "{own} has pulled {name} from {source}, but keeps its conflicting record \
-                     ({state}, {addresses}, owned by {}).",
-                    self.server_label(stored.owner.0)
+                    "{own} has another record of {name} ({}) than version {version} of {owner}, but \
+                     already knows versions up to {known} and pulls only higher ones.",
+                    self.describe_record(&stored)
                 );
-                (Event, "wins.replica-conflict", summary)
+                (Event, "wins.version-skipped", summary)
             }
             None => {
                 let removal = past.and_then(|it| it.removals.get(&name));

@@ -33,7 +33,7 @@ impl Case<'_, '_> {
     /// Returns the path of a host's key. Unless the host has a value of its own, the path names the
     /// whole entry that defines the host, so that a fix applies to all hosts with the same fault.
     pub(super) fn host_path(&self, host: HostId, key: &str) -> String {
-        match self.plan.source.entry_of_host(self.name(host)) {
+        match self.plan.source.entry_of_host(self.inquiry.name(host)) {
             Some(entry) => format!("host.{}.{key}", quoted_key(&entry)),
             None => self.inquiry.key_of(host, key),
         }
@@ -162,7 +162,7 @@ impl Case<'_, '_> {
         let others = self.plan.wins_servers().filter(|server| !first.contains(server));
         let label = |server| match self.plan.wins_cluster(server) {
             Some(_) => self.plan.server_address(server).to_string(),
-            None => self.name(server).to_string(),
+            None => self.inquiry.name(server).to_string(),
         };
         let names = Vec::from_iter(first.iter().copied().chain(others).take(2).map(label));
         (!names.is_empty()).then(|| quoted_list(names))
@@ -177,7 +177,7 @@ impl Case<'_, '_> {
         summary: String,
         wanted: impl IntoIterator<Item = HostId>,
     ) -> bool {
-        let switched = self.history.switches.get(&host);
+        let switched = self.clients.server_changes.get(&host);
         if let Some(step) = switched.and_then(|&at| self.step_by(host, at)) {
             let summary = format!("{summary} A step changed its servers at {}.", clock(step.at));
             return self.report(reason(host, Event, code, summary));
@@ -218,7 +218,7 @@ impl Case<'_, '_> {
         consequence: &str,
         wanted: Option<HostId>,
     ) -> bool {
-        let (who, config) = (self.name(host), nbt.config());
+        let (who, config) = (self.inquiry.name(host), nbt.config());
         let has_servers = nbt.current_server().is_some();
         let is_b_node = nbt.node_type() == NodeType::B;
         let is_explicit = config.keeps_node_type && self.plan.wins_servers().next().is_some();
@@ -259,9 +259,9 @@ impl Case<'_, '_> {
             true => " without a scope".to_string(),
             false => in_scope(scope).replacen("scope", "the NetBIOS scope", 1),
         };
-        let asker =
-            client.map_or("the name is needed".into(), |it| format!("{} asks", self.name(it)));
-        let (who, held, asked) = (self.name(holder), phrase(has), phrase(wanted));
+        let asker = client
+            .map_or("the name is needed".into(), |it| format!("{} asks", self.inquiry.name(it)));
+        let (who, held, asked) = (self.inquiry.name(holder), phrase(has), phrase(wanted));
         let server =
             self.plan.wins_servers().find(|&it| self.active_record(it, name, has).is_some());
         let summary = match server.map(|it| self.plan.server_name(it)) {

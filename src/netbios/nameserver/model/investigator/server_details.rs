@@ -1,0 +1,272 @@
+//! The part of the WINS history that only explanations need.
+
+use super::queues::{Backlogs, Queue};
+use crate::wins::model::WinsProtocolEvent;
+use crate::wins::model::plan::WinsPlanExt;
+use crate::wins::{Observation, Owner, RecordState, RequestKind, VersionId, WinsEvent};
+use std::net::Ipv4Addr;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_scenario::Recording;
+use winstorm_sim::{HostEvent, HostEventKind, HostId};
+use winstorm_wire::NetbiosName;
+
+/// The facts about the past of the WINS servers that the state of the world does not show.
+#[derive(Clone, Default)]
+pub(crate) struct WinsDetails {
+    pub(super) servers: SortedMap<HostId, ServerDetails>,
+    /// The pulls that brought new records, in order.
+    pub(super) deliveries: Vec<Wait>,
+}
+
+/// The past of one WINS server. Each time is that of the latest such event.
+#[derive(Clone, Default)]
+pub(super) struct ServerDetails {
+    pub stopped: Option<SimTime>,
+    pub scavenged: Option<SimTime>,
+    pub queue_full: Option<SimTime>,
+    pub backlogs: Backlogs,
+    /// The latest event log entry of the host.
+    pub logged: Option<(SimTime, &'static str)>,
+    /// The times at which the highest known version ID of each owner changed.
+    versions: SortedMap<Owner, Vec<(VersionId, SimTime)>>,
+    /// The records that have ceased to be active.
+    pub removals: SortedMap<NetbiosName, Removal>,
+    /// The latest removal of each record that has since become active again.
+    pub former_removals: SortedMap<NetbiosName, Removal>,
+    /// The changes to the addresses of groups and multihomed records.
+    pub member_changes: SortedMap<NetbiosName, SimTime>,
+    /// The active records that a replica of another owner replaced.
+    pub replacements: SortedMap<NetbiosName, Replacement>,
+    /// The replicas that lost a conflict with the stored record, by name and owner.
+    pub rejections: SortedMap<(NetbiosName, Owner), SimTime>,
+    challenges: SortedMap<NetbiosName, Challenge>,
+    pub overtaken: SortedMap<NetbiosName, Overtaken>,
+    /// The latest query for each name, and whether the response was positive.
+    pub queries: SortedMap<NetbiosName, (SimTime, bool)>,
+    /// The names that burst handling acknowledged and that have not been stored since.
+    pub burst: SortedSet<NetbiosName>,
+    /// The names whose owner did not answer a challenge.
+    pub undefended: SortedMap<NetbiosName, SimTime>,
+    /// The names whose latest replica could not be stored.
+    pub unstored: SortedMap<NetbiosName, SimTime>,
+    /// The addresses whose pull requests were refused.
+    pub refused: SortedMap<Ipv4Addr, SimTime>,
+    /// The partners from which the latest pull failed.
+    pub failures: SortedMap<Ipv4Addr, PullFailure>,
+    /// The partners whose latest records ended at a static record, with its name and owner.
+    pub blockers: SortedMap<Ipv4Addr, (NetbiosName, Owner)>,
+}
+
+/// A conflict that a stored record lost to a replica.
+#[derive(Copy, Clone)]
+pub(super) struct Replacement {
+    pub at: SimTime,
+    /// The owner of the replica.
+    pub incoming: Owner,
+}
+
+/// The challenges of one name since the latest one began.
+#[derive(Copy, Clone, Default)]
+struct Challenge {
+    /// The latest change of the record's owner or version.
+    change: Option<RecordChange>,
+    ended: Option<SimTime>,
+}
+
+/// The arrival of a new version of a record.
+#[derive(Copy, Clone)]
+pub(super) struct RecordChange {
+    pub at: SimTime,
+    /// The owner of the new version.
+    pub owner: Owner,
+}
+
+/// A registration that was refused because the record had changed during its challenge.
+#[derive(Copy, Clone)]
+pub(super) struct Overtaken {
+    pub refused_at: SimTime,
+    pub change: RecordChange,
+}
+
+/// The end of a record's active state.
+#[derive(Copy, Clone)]
+pub(super) struct Removal {
+    pub at: SimTime,
+    /// The next state, or `None` if the record was deleted.
+    pub state: Option<RecordState>,
+    /// Whether a release request caused the change.
+    pub is_requested: bool,
+}
+
+/// A failed pull. See [`Observation::PullFailed`].
+#[derive(Copy, Clone)]
+pub(super) struct PullFailure {
+    pub at: SimTime,
+    pub retries: u32,
+    pub suspended_until: Option<SimTime>,
+}
+
+/// A period in which the server `from` had a record that its partner `to` lacked.
+#[derive(Copy, Clone)]
+pub(super) struct Wait {
+    pub from: HostId,
+    pub to: HostId,
+    pub since: SimTime,
+    /// The time of the pull that ended the wait, or `None` if the wait continues.
+    pub until: Option<SimTime>,
+    /// The latest pull from `from`, if it failed.
+    pub failure: Option<PullFailure>,
+}
+
+impl ServerDetails {
+    /// Returns since when the server has known `version` of `owner`.
+    pub(super) fn known_since(&self, owner: Owner, version: VersionId) -> Option<SimTime> {
+        let newer = self.versions.get(&owner)?.iter().rev().take_while(|it| it.0 >= version);
+        newer.last().map(|it| it.1)
+    }
+
+    /// Records an observation about a single record or request.
+    fn on_name_observation(&mut self, seen: Observation, at: SimTime) {
+        match seen {
+            Observation::State { name, after: Some(RecordState::Active), .. } => {
+                if let Some(removal) = self.removals.remove(&name) {
+                    self.former_removals.insert(name, removal);
+                }
+                self.burst.remove(&name);
+                self.unstored.remove(&name);
+            }
+            Observation::State { name, before: Some(RecordState::Active), after, .. } => {
+                self.removals.insert(name, Removal { at, state: after, is_requested: false });
+            }
+            Observation::Answered { request, name, positive } => {
+                self.on_answer(request, name, positive, at);
+            }
+            Observation::BurstAnswered { name, .. } => {
+                self.burst.insert(name);
+            }
+            Observation::MembersChanged { name } => {
+                self.member_changes.insert(name, at);
+            }
+            Observation::Conflict { name, incoming, kept: true } => {
+                self.rejections.insert((name, incoming), at);
+            }
+            Observation::Conflict { name, incoming, kept: false } => {
+                self.replacements.insert(name, Replacement { at, incoming });
+            }
+            Observation::ChallengeBegan { name } => {
+                self.challenges.insert(name, Challenge::default());
+            }
+            Observation::VersionAssigned { name, owner, .. }
+            | Observation::ReplicaApplied { name, owner, .. } => {
+                if let Some(challenge) = self.challenges.get_mut(&name) {
+                    challenge.change = Some(RecordChange { at, owner });
+                }
+            }
+            Observation::ChallengeEnded { name, held } => {
+                self.challenges.entry(name).or_default().ended = Some(at);
+                if !held {
+                    self.undefended.insert(name, at);
+                }
+            }
+            Observation::Logged(WinsEvent::GroupReplicaFailed | WinsEvent::BadReplica, about) => {
+                self.unstored.extend(about.name.map(|name| (name, at)));
+            }
+            _ => {}
+        }
+    }
+
+    fn on_answer(&mut self, request: RequestKind, name: NetbiosName, positive: bool, at: SimTime) {
+        match request {
+            RequestKind::Query => {
+                self.queries.insert(name, (at, positive));
+            }
+            RequestKind::Release => {
+                if let Some(removal) = self.removals.get_mut(&name) {
+                    removal.is_requested |= removal.at == at;
+                }
+            }
+            RequestKind::Registration | RequestKind::Refresh => {
+                // The change came after the start of the latest challenge, and so after that of
+                // whichever challenge has just ended.
+                if !positive
+                    && let Some(challenge) = self.challenges.get(&name)
+                    && challenge.ended == Some(at)
+                    && let Some(change) = challenge.change
+                {
+                    self.overtaken.insert(name, Overtaken { refused_at: at, change });
+                }
+            }
+        }
+    }
+}
+
+impl WinsDetails {
+    /// Keeps what later questions need to know about `event`.
+    pub(crate) fn record(&mut self, event: &HostEvent<'_>, run: &Recording<'_>) {
+        let HostEvent { at, host, kind } = *event;
+        let own_event = kind.protocol_event::<WinsProtocolEvent>();
+        if own_event.is_none() && matches!(kind, HostEventKind::Protocol(..)) {
+            return;
+        }
+        let Some(server) = run.plan.server_on(host) else { return };
+        let past = self.servers.entry(server).or_default();
+        match (kind, own_event) {
+            (HostEventKind::QueueFull, _) => past.queue_full = Some(at),
+            (HostEventKind::Logged(entry), _) => past.logged = Some((at, entry.message)),
+            (_, Some(WinsProtocolEvent::Up)) => past.failures.clear(),
+            (_, Some(WinsProtocolEvent::Down)) => past.stopped = Some(at),
+            (_, Some(&WinsProtocolEvent::Observed(seen))) => {
+                past.on_name_observation(seen, at);
+                self.on_server_observation(server, host, seen, run);
+            }
+            _ => {}
+        }
+    }
+
+    /// Records an observation about the queues, the versions or the pulls of `server`, which runs
+    /// on `host`.
+    fn on_server_observation(
+        &mut self,
+        server: HostId,
+        host: HostId,
+        seen: Observation,
+        run: &Recording<'_>,
+    ) {
+        let (past, at) = (self.servers.entry(server).or_default(), run.now);
+        match seen {
+            Observation::Answered { request: RequestKind::Query, .. } => {
+                past.backlogs.sample(Queue::Queries, host, run);
+            }
+            Observation::Answered { .. } => past.backlogs.sample(Queue::NameChanges, host, run),
+            Observation::VersionAssigned { owner, version, .. }
+            | Observation::CaughtUp { owner, version } => {
+                past.versions.entry(owner).or_default().push((version, at));
+            }
+            Observation::Scavenged { .. } => past.scavenged = Some(at),
+            Observation::Logged(WinsEvent::PullRefused, about) => {
+                past.refused.extend(about.peer.map(|peer| (peer, at)));
+            }
+            Observation::PullFailed { partner, retries, suspended_until } => {
+                past.failures.insert(partner, PullFailure { at, retries, suspended_until });
+            }
+            Observation::PullBlocked { partner, name, owner } => {
+                past.blockers.insert(partner, (name, owner));
+            }
+            Observation::Pulled { from, owner, records } => {
+                past.blockers.remove(&from);
+                let failure = past.failures.remove(&from);
+                let known = past.versions.get(&owner).and_then(|all| all.last());
+                let oldest = known.map_or(VersionId::FIRST, |(version, _)| version.next());
+                if records > 0
+                    && let Some(from) = run.plan.server_at(from)
+                    && let Some(source) = self.servers.get(&from)
+                    && let Some(since) = source.known_since(owner, oldest)
+                {
+                    let until = Some(at);
+                    self.deliveries.push(Wait { from, to: server, since, until, failure });
+                }
+            }
+            _ => {}
+        }
+    }
+}
