@@ -90,18 +90,17 @@ pub mod language {
 
 /// The declaration of a plugin, and the services, actions and invariants that it adds to a plan.
 pub mod plugin {
-    pub use winstorm_scenario::metrics::catalogue::InvariantGroup;
     pub use winstorm_scenario::serving::is_serving;
     pub use winstorm_scenario::{
-        ActionContext, BuiltinInvariants, Checking, CompletedLookup, Condition,
-        ConditionEvaluation, Describer, Detail, DynamicTarget, EffectCheck, EntityKind,
-        EventFilter, ExplainSections, Facts, Fault, FaultPlan, History, HostHistory, HostOutage,
-        HostPlan, HostTarget, HostView, IdleService, InstalledPlan, InstalledService,
-        Instrumentation, IntervalCondition, Invariant, InvariantLog, InvariantSet, KeywordMatch,
-        Keywords, Level, LostDisks, MemoryUse, MetricCondition, NextWork, Occurrence, Oracle,
-        OracleSink, PerHostCondition, Plan, PlanBuilder, PlanPart, Plugin, Port, Probe,
-        ProbeSource, ReadPass, Recording, RegistryValues, Reporting, Selection, Setup, Step, Tally,
-        Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan, host_at,
+        ActionContext, Checking, CompletedLookup, Condition, ConditionEvaluation, Describer,
+        Detail, DynamicTarget, EffectCheck, EntityKind, EventFilter, ExplainSections, Facts, Fault,
+        FaultPlan, History, HostHistory, HostOutage, HostPlan, HostTarget, HostView, IdleService,
+        InstalledPlan, InstalledService, Instrumentation, IntervalCondition, Invariant,
+        InvariantLog, InvariantSet, KeywordMatch, Keywords, Level, LostDisks, MemoryUse,
+        MetricCondition, NextWork, Occurrence, PerHostCondition, Plan, PlanBuilder, PlanPart,
+        Plugin, Port, Probe, ProbeSource, ReadPass, Recording, RegistryValues, Reporting,
+        Selection, Setup, Step, Tally, Undo, View, ViewFn, WorkPace, Workload, WorldBuilder,
+        WorldPlan, host_at,
     };
     pub use winstorm_scenario::{
         EntryDescription, ExportedFile, NameServer, PacketFormat, ServiceDescription, ServiceRole,
@@ -109,7 +108,7 @@ pub mod plugin {
     pub use winstorm_wire::NameError;
 }
 
-/// The explanation of failures: the investigator of a plugin, its questions and its findings.
+/// The explanation of failures: the questions that a history answers, and its findings.
 pub mod diagnosis {
     pub use winstorm_scenario::actions::{
         FailedService, UnreplicatedValue, UnstartedService, VacantRole,
@@ -117,8 +116,7 @@ pub mod diagnosis {
     pub use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind, Findings, Hop, Origin};
     pub use winstorm_scenario::{
         CrashedService, FailedInvariant, FailedLookup, FailedMetric, HostUnavailable, Inquiry,
-        Investigator, LeaseOption, MissingAddress, MissingName, Suspect, UnexpectedEvent,
-        Unreachable,
+        LeaseOption, MissingAddress, MissingName, Suspect, UnexpectedEvent, Unreachable,
     };
 }
 
@@ -130,11 +128,11 @@ pub mod metrics {
     pub use winstorm_scenario::metrics::distribution::Distribution;
     pub use winstorm_scenario::metrics::lookups::LookupResult;
     pub use winstorm_scenario::metrics::{
-        Caption, Collector, Counts, Excuse, Failover, Heading, Histogram, IncidentKind, LaneMarker,
-        LaneTone, Metric, NameEntries, NameEntry, PacketDescription, PacketFields, PlaceUpdate,
+        Caption, Counts, Excuse, Failover, Heading, Histogram, IncidentKind, LaneMarker, LaneTone,
+        Metric, NameEntries, NameEntry, PacketDescription, PacketFields, PlaceUpdate,
         ProgramIdentity, Rank, Readings, Series, StateTableHeader, StateTables, Violation,
     };
-    pub use winstorm_scenario::{Annotation, EventFormatter, NameReader};
+    pub use winstorm_scenario::{Annotation, NameReader};
 }
 
 /// Returns the plugins that the `winstorm` program is built with.

@@ -390,10 +390,7 @@ fn value_of(level: &Level, expect: &ExpectPlan, view: &View<'_>) -> Option<bool>
 }
 
 /// Describes the event that made a condition true or false.
-fn cause(
-    host_event: &HostEvent<'_>,
-    View { plan, oracles, histories, world, .. }: &View<'_>,
-) -> String {
+fn cause(host_event: &HostEvent<'_>, View { plan, histories, world, .. }: &View<'_>) -> String {
     let me = host_event.host;
     let host = plan.name_of(me);
     if let Some(&Reachable(is_reachable)) = host_event.kind.protocol_event() {
@@ -425,9 +422,7 @@ fn cause(
         }
         HostEventKind::Registry => format!("the registry of {host} changes"),
         _ => {
-            let reported = oracles.iter().find_map(|oracle| oracle.cause(host_event, host));
-            let reported = reported
-                .or_else(|| histories.iter().find_map(|history| history.cause(host_event, host)));
+            let reported = histories.iter().find_map(|history| history.cause(host_event, host));
             reported.unwrap_or_else(|| format!("an event on {host}"))
         }
     }

@@ -130,8 +130,6 @@ impl EndedRun<'_> {
         let mut metrics = Vec::from_iter(
             histories.filter_map(|history| history.after_fault(label, period, self.end)),
         );
-        let collectors = self.view.collectors.iter();
-        metrics.extend(collectors.filter_map(|old| old.after_fault(label, period, self.end)));
         let ends_at = |fault| end_of(fault, self.view.plan).min(self.end).as_secs_f64();
         let (from, until) = (fault.from.as_secs_f64(), ends_at(fault));
         metrics.retain(|metric| {

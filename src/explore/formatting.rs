@@ -1,21 +1,13 @@
-//! Describes the events common to all hosts, and dispatches other events and packets to the
-//! protocols' formatters.
+//! Describes lookups and the events common to all hosts, and lets the protocols describe packets.
 
-use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::hash_bytes;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields, Topic};
-use winstorm_scenario::{Annotation, CompletedLookup, EventFormatter, Plan, Plugin, Port};
+use winstorm_scenario::{Annotation, CompletedLookup, Plan, Plugin, Port};
 use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
-use winstorm_sim::{HostEvent, HostEventKind, World};
-
-/// Returns the event formatters for a run of `plan`.
-pub(super) fn formatters(plan: &Arc<Plan>) -> Vec<Box<dyn EventFormatter>> {
-    let own = plan.plugins.iter().filter_map(|plugin| (plugin.reporting.formatter)(plan));
-    own.chain([Box::new(HostFormatter(plan.clone())) as _]).collect()
-}
+use winstorm_sim::{HostEvent, HostEventKind};
 
 /// Describes a packet in the terms of its protocol.
 pub fn describe_packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> PacketDescription {
@@ -109,50 +101,47 @@ fn tcp_port_owner(plan: &Plan, header: &PacketHeader) -> Option<&'static str> {
     owner.map(|plugin| plugin.name)
 }
 
-struct HostFormatter(Arc<Plan>);
-
-impl EventFormatter for HostFormatter {
-    fn describe(&mut self, host_event: &HostEvent<'_>, _: &World) -> Option<Annotation> {
-        if let Some(&winstorm_sim::ServiceControlEvent { name, runs }) =
-            host_event.kind.protocol_event()
-        {
-            let description = match runs {
-                true => format!("restarts the {name} service"),
-                false => format!("no longer runs the {name} service, which has crashed"),
-            };
-            return Some(Annotation::new(Lifecycle, description, vec![name.into()]));
-        }
-        let (kind, description) = match host_event.kind {
-            HostEventKind::Up => (Lifecycle, "is up"),
-            HostEventKind::Down(how) => (Lifecycle, how.description()),
-            HostEventKind::Paused(true) => (Lifecycle, "is paused"),
-            HostEventKind::Paused(false) => (Lifecycle, "resumes"),
-            HostEventKind::QueueFull => (Decision, "drops a request because its queue is full"),
-            HostEventKind::BusReset { is_fault: false, dropped: 0 } => {
-                (Change, "resets the shared bus")
-            }
-            HostEventKind::BusReset { is_fault: false, .. } => {
-                (Decision, "resets the shared bus, which clears the disk reservations")
-            }
-            HostEventKind::Program { program, runs } => {
-                let programs = &self.0.group_of(host_event.host).programs;
-                let name = programs.get(usize::from(program))?.name.to_string();
-                let description =
-                    if runs { format!("starts {name}") } else { format!("no longer runs {name}") };
-                return Some(Annotation::new(Lifecycle, description, vec![name]));
-            }
-            // The timeline or the affected protocol describes these events.
-            HostEventKind::Moved
-            | HostEventKind::Logged(_)
-            | HostEventKind::Registry
-            | HostEventKind::BusReset { is_fault: true, .. }
-            | HostEventKind::ReservationLost
-            | HostEventKind::VolumeChecked { .. }
-            | HostEventKind::Violated(_)
-            | HostEventKind::Protocol(..) => return None,
+/// Describes an event that belongs to no protocol, unless the timeline already shows it.
+pub(super) fn describe_host_event(host_event: &HostEvent<'_>, plan: &Plan) -> Option<Annotation> {
+    if let Some(&winstorm_sim::ServiceControlEvent { name, runs }) =
+        host_event.kind.protocol_event()
+    {
+        let description = match runs {
+            true => format!("restarts the {name} service"),
+            false => format!("no longer runs the {name} service, which has crashed"),
         };
-        Some(Annotation::new(kind, description.into(), Vec::new()))
+        return Some(Annotation::new(Lifecycle, description, vec![name.into()]));
     }
+    let (kind, description) = match host_event.kind {
+        HostEventKind::Up => (Lifecycle, "is up"),
+        HostEventKind::Down(how) => (Lifecycle, how.description()),
+        HostEventKind::Paused(true) => (Lifecycle, "is paused"),
+        HostEventKind::Paused(false) => (Lifecycle, "resumes"),
+        HostEventKind::QueueFull => (Decision, "drops a request because its queue is full"),
+        HostEventKind::BusReset { is_fault: false, dropped: 0 } => {
+            (Change, "resets the shared bus")
+        }
+        HostEventKind::BusReset { is_fault: false, .. } => {
+            (Decision, "resets the shared bus, which clears the disk reservations")
+        }
+        HostEventKind::Program { program, runs } => {
+            let programs = &plan.group_of(host_event.host).programs;
+            let name = programs.get(usize::from(program))?.name.to_string();
+            let description =
+                if runs { format!("starts {name}") } else { format!("no longer runs {name}") };
+            return Some(Annotation::new(Lifecycle, description, vec![name]));
+        }
+        // The timeline or the affected protocol describes these events.
+        HostEventKind::Moved
+        | HostEventKind::Logged(_)
+        | HostEventKind::Registry
+        | HostEventKind::BusReset { is_fault: true, .. }
+        | HostEventKind::ReservationLost
+        | HostEventKind::VolumeChecked { .. }
+        | HostEventKind::Violated(_)
+        | HostEventKind::Protocol(..) => return None,
+    };
+    Some(Annotation::new(kind, description.into(), Vec::new()))
 }
 
 /// Describes a completed lookup.

@@ -40,7 +40,7 @@ impl Histories {
     /// Returns a view of the histories and of `world`.
     pub(super) fn view<'a>(&'a self, plan: &'a Plan, world: &'a World) -> View<'a> {
         let Histories { hosts, protocols, invariants, .. } = self;
-        View { plan, world, hosts, invariants, histories: protocols, oracles: &[], collectors: &[] }
+        View { plan, world, hosts, invariants, histories: protocols }
     }
 
     /// Returns the earliest deadline that a history has set.

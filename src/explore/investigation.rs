@@ -1,13 +1,10 @@
-//! The investigators of a run, and the questions that are put to them during and after it.
+//! The questions that are put to the histories during and after a run, and the answers.
 
 use super::affected_lookups::AffectedLookups;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::Findings;
-use winstorm_scenario::{
-    CompletedLookup, FailedLookup, Inquiry, Investigator, Occurrence, Plan, View,
-};
-use winstorm_sim::HostEvent;
+use winstorm_scenario::{CompletedLookup, FailedLookup, Inquiry, Occurrence, Plan, View};
 
 /// Selects the lookups to investigate as they complete. It returns the number under which the
 /// findings are kept; later findings replace earlier ones with the same number.
@@ -16,7 +13,6 @@ pub(super) type LookupSelector = Box<dyn FnMut(&CompletedLookup<'_>) -> Option<u
 /// The investigation of one run. The default value investigates nothing.
 #[derive(Default)]
 pub struct Investigation {
-    investigators: Vec<Box<dyn Investigator>>,
     select: Option<LookupSelector>,
     /// Selects the lookups in place of `select`, if the subject is an impact table.
     pub(super) affected: Option<AffectedLookups>,
@@ -37,24 +33,12 @@ impl Investigation {
     /// `plan`. Returns `None` if the plan has no impact analysis.
     pub fn of_impact(plan: &Arc<Plan>) -> Option<Investigation> {
         let affected = Some(AffectedLookups::new(plan)?);
-        Some(Investigation { affected, asks_all: true, ..Investigation::new(plan, None) })
+        Some(Investigation { affected, asks_all: true, ..Investigation::default() })
     }
 
-    pub(super) fn new(plan: &Arc<Plan>, select: Option<LookupSelector>) -> Investigation {
-        let mut investigators: Vec<Box<dyn Investigator>> = Vec::new();
-        let mut histories = 0;
-        for plugin in plan.plugins.in_order_of_answers() {
-            investigators.extend((plugin.reporting.investigator)(plan));
-            if (plugin.instrumentation.history)(plan, winstorm_scenario::Detail::Full).is_some() {
-                investigators.push(Box::new(HistoryAt(histories)));
-                histories += 1;
-            }
-        }
-        Investigation { investigators, select, ..Investigation::default() }
-    }
-
-    pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, view: &View<'_>) {
-        self.investigators.iter_mut().for_each(|it| it.on_event(host_event, view));
+    /// Creates an investigation of the lookups that `select` chooses, if any.
+    pub(super) fn new(select: Option<LookupSelector>) -> Investigation {
+        Investigation { select, ..Investigation::default() }
     }
 
     pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
@@ -70,7 +54,7 @@ impl Investigation {
     /// Investigates the lookups that have just completed.
     pub(super) fn settle(&mut self, now: SimTime, view: &View<'_>, faults: &[Occurrence]) {
         for (number, lookup) in std::mem::take(&mut self.pending) {
-            let findings = self.inquire(now, view, faults, |inquiry| match self.asks_all {
+            let findings = inquire(now, view, faults, |inquiry| match self.asks_all {
                 true => inquiry.ask_all(&lookup),
                 false => _ = inquiry.ask(&lookup),
             });
@@ -78,32 +62,21 @@ impl Investigation {
         }
     }
 
-    /// Asks the last questions, and frees what the investigators have recorded.
+    /// Asks the last questions.
     pub(super) fn end(&mut self, now: SimTime, view: &View<'_>, faults: &[Occurrence]) {
         if let Some(ask) = self.last_questions.take() {
-            self.at_end = self.inquire(now, view, faults, ask);
+            self.at_end = inquire(now, view, faults, ask);
         }
-        self.investigators.clear();
-    }
-
-    fn inquire(
-        &self,
-        at: SimTime,
-        view: &View<'_>,
-        faults: &[Occurrence],
-        ask: impl FnOnce(&mut Inquiry<'_>),
-    ) -> Findings {
-        let mut inquiry = Inquiry::new(*view, at, true, &self.investigators).with_faults(faults);
-        ask(&mut inquiry);
-        inquiry.finish()
     }
 }
 
-/// Passes questions to the history with this index, until every investigator is a history.
-struct HistoryAt(usize);
-
-impl Investigator for HistoryAt {
-    fn answer(&self, question: &dyn std::any::Any, inquiry: &mut Inquiry<'_>) {
-        inquiry.view.histories[self.0].answer(question, inquiry);
-    }
+fn inquire(
+    at: SimTime,
+    view: &View<'_>,
+    faults: &[Occurrence],
+    ask: impl FnOnce(&mut Inquiry<'_>),
+) -> Findings {
+    let mut inquiry = Inquiry::new(*view, at, true).with_faults(faults);
+    ask(&mut inquiry);
+    inquiry.finish()
 }

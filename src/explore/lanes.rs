@@ -20,7 +20,7 @@ const ALL_UP_TO: usize = 32;
 const OF_EACH_ENTRY: usize = 4;
 const HOSTS_MAX: usize = 64;
 /// The maximum number of lanes for subnets with failed lookups, and also for the roles that
-/// collectors report.
+/// histories report.
 const SUBNETS_MAX: usize = 16;
 /// The maximum number of hosts with lanes, and of logged lookups, in a run that records details.
 const DETAILED_HOSTS_MAX: usize = 20_000;

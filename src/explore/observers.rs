@@ -1,10 +1,10 @@
-//! Dispatches the events of a run, and the findings of the oracles, to the observers. Observers
+//! Passes the events of a run to the histories, and then to the observers that read them. Observers
 //! never affect the run.
 
 use super::driver::Driver;
 use super::evaluator::Evaluator;
 use super::fault_metrics::EndedRun;
-use super::formatting::describe_lookup;
+use super::formatting::{describe_host_event, describe_lookup};
 use super::histories::Histories;
 use super::investigation::Investigation;
 use super::lanes::LaneRecorder;
@@ -16,10 +16,10 @@ use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::metrics::{Collector, EventOrigin, ExpectationResult, FaultSpan, Readings};
+use winstorm_scenario::metrics::{EventOrigin, ExpectationResult, FaultSpan, Readings};
 use winstorm_scenario::{
-    CompletedLookup, Detail, EventFormatter, History, HostHistory, Occurrence, Oracle, OracleSink,
-    Plan, Recording, RecordingOutputs, View,
+    CompletedLookup, Detail, History, HistorySink, HostHistory, Occurrence, Plan, Recording,
+    RecordingOutputs, View,
 };
 use winstorm_sim::trace::Dispatched;
 use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
@@ -28,12 +28,8 @@ use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 pub(super) struct RunObservers {
     plan: Arc<Plan>,
     pub(super) histories: Histories,
-    oracles: Vec<Box<dyn Oracle>>,
-    /// The event formatters; empty unless tracing is on.
-    pub(super) formatters: Vec<Box<dyn EventFormatter>>,
     /// The investigation; `None` unless a failure is being diagnosed.
     pub(super) investigation: Option<Box<Investigation>>,
-    collectors: Vec<Box<dyn Collector>>,
     pub(super) timeline: Timeline,
     pub(super) probes: Probes,
     /// The lane recorder; empty unless lanes were requested.
@@ -58,11 +54,6 @@ pub(super) trait EventMonitor {
     fn end(&mut self, _now: SimTime, _observers: &RunObservers) {}
 }
 
-/// Creates the oracles that `plan` needs.
-fn oracles(plan: &Arc<Plan>) -> Vec<Box<dyn Oracle>> {
-    plan.plugins.iter().filter_map(|plugin| (plugin.instrumentation.oracle)(plan)).collect()
-}
-
 impl RunObservers {
     pub(super) fn new(
         plan: Arc<Plan>,
@@ -72,15 +63,8 @@ impl RunObservers {
     ) -> RunObservers {
         RunObservers {
             histories: Histories::new(&plan, occurrences, detail),
-            oracles: oracles(&plan),
-            formatters: Vec::new(),
             investigation: None,
             lanes: LaneRecorder::default(),
-            collectors: plan
-                .plugins
-                .iter()
-                .filter_map(|it| (it.instrumentation.collector)(&plan))
-                .collect(),
             timeline: Timeline::new(plan.clone()),
             probes: Probes::new(plan.clone()),
             evaluator,
@@ -94,9 +78,7 @@ impl RunObservers {
         world: &World,
         act: impl FnOnce(&mut Evaluator, &View<'_>) -> T,
     ) -> T {
-        let (oracles, collectors) = (&self.oracles, &self.collectors);
-        let view = View { oracles, collectors, ..self.histories.view(&self.plan, world) };
-        act(&mut self.evaluator, &view)
+        act(&mut self.evaluator, &self.histories.view(&self.plan, world))
     }
 
     /// Returns the metrics and chart data of a run that has [ended](RunObservers::end) at `end`, and
@@ -110,8 +92,6 @@ impl RunObservers {
         let impact = self.histories.lookups.impact.take().map(|impact| impact.end(&self.plan, end));
         let (view, lookups) = (self.histories.view(&self.plan, world), &self.histories.lookups);
         let mut readings = common_readings(end, &view, lookups, impact);
-        self.collectors.iter_mut().for_each(|collector| collector.end(end, &mut readings));
-        let view = View { collectors: &self.collectors, ..view };
         for history in view.histories {
             history.metrics(end, &view, &mut readings);
         }
@@ -148,56 +128,41 @@ impl RunObservers {
         driver: &mut Driver,
         world: &World,
     ) {
-        for host_event in world.events.iter() {
-            if matches!(host_event.kind, HostEventKind::Protocol(_, it) if it.is_for_investigators())
-            {
-                if self.histories.detail == Detail::Full {
-                    self.for_each_history(now, driver, world, |history, run| {
-                        history.record(&host_event, run)
-                    });
+        for event in world.events.iter() {
+            let is_protocol_event = match event.kind {
+                HostEventKind::Protocol(_, own) if own.is_only_for_explanations() => {
+                    if self.histories.detail == Detail::Full {
+                        self.for_each_history(now, driver, world, |history, run| {
+                            history.record(&event, run)
+                        });
+                    }
+                    continue;
                 }
-                self.investigate(world, |it, view| it.on_event(&host_event, view));
-                continue;
-            }
-            let (at, host) = (host_event.at, host_event.host);
-            if matches!(host_event.kind, HostEventKind::Up) {
-                driver.action_state.host_came_up(host);
-            }
+                HostEventKind::Protocol(..) => true,
+                _ => false,
+            };
             if self.timeline.incidents.is_some() {
-                let view = self.histories.view(&self.plan, world);
-                for annotation in
-                    view.histories.iter().filter_map(|history| history.describe(&host_event, &view))
-                {
-                    self.timeline.trace(at, ActorId(host.0), || annotation);
+                self.trace(&event, world);
+            }
+            self.histories.hosts.record(&event);
+            self.lanes.on_event(&event, &self.plan, world);
+            if !is_protocol_event {
+                match event.kind {
+                    HostEventKind::Up => driver.action_state.host_came_up(event.host),
+                    HostEventKind::Down(_) => {
+                        self.histories.lookups.losses.client_down(event.host.0, event.at)
+                    }
+                    _ => {}
                 }
+                self.timeline.on_event(&event, world);
             }
-            self.histories.hosts.record(&host_event);
-            let formatters = self.formatters.iter_mut();
-            for annotation in formatters.filter_map(|it| it.describe(&host_event, world)) {
-                self.timeline.trace(at, ActorId(host.0), || annotation);
-            }
-            if let HostEventKind::Down(_) = host_event.kind {
-                self.histories.lookups.losses.client_down(host.0, at);
-            }
-            collect(&mut self.collectors, &host_event, &mut self.timeline);
-            self.lanes.on_event(&host_event, &self.plan, world);
-            if !matches!(host_event.kind, HostEventKind::Protocol(..)) {
-                self.timeline.on_event(&host_event, world);
-            }
-            self.for_each_oracle(at, driver, world, |oracle, out| {
-                oracle.on_event(&host_event, world, out)
+            self.for_each_history(event.at, driver, world, |history, run| {
+                history.record(&event, run)
             });
-            self.for_each_history(at, driver, world, |history, run| {
-                history.record(&host_event, run)
-            });
-            if self.evaluator.may_be_concerned_by(&host_event.kind) {
-                self.with_evaluator(world, |evaluator, view| evaluator.on_event(&host_event, view));
+            if self.evaluator.may_be_concerned_by(&event.kind) {
+                self.with_evaluator(world, |evaluator, view| evaluator.on_event(&event, view));
             }
-            self.investigate(world, |it, view| it.on_event(&host_event, view));
         }
-        self.for_each_oracle(now, driver, world, |oracle, out| {
-            oracle.settled(now, worked, world, out)
-        });
         self.for_each_history(now, driver, world, |history, run| history.settle(worked, run));
         self.lanes.settle(now, world);
         self.investigate(world, |it, view| it.settle(now, view, &driver.occurrences));
@@ -210,29 +175,31 @@ impl RunObservers {
         world: &World,
         act: impl FnOnce(&mut Investigation, &View<'_>),
     ) {
-        if self.investigation.is_some()
-            && let Some(mut investigation) = self.investigation.take()
-        {
-            self.with_evaluator(world, |_, view| act(&mut investigation, view));
-            self.investigation = Some(investigation);
+        if let Some(investigation) = &mut self.investigation {
+            act(investigation, &self.histories.view(&self.plan, world));
         }
     }
 
-    /// Ends the run and returns the invariant violations that the oracles found.
+    /// Adds the descriptions of `event`, which the histories have not yet recorded, to the trace.
+    fn trace(&mut self, event: &HostEvent<'_>, world: &World) {
+        let view = self.histories.view(&self.plan, world);
+        let of_protocols =
+            view.histories.iter().filter_map(|history| history.describe(event, &view));
+        for annotation in of_protocols.chain(describe_host_event(event, &self.plan)) {
+            self.timeline.trace(event.at, ActorId(event.host.0), || annotation);
+        }
+    }
+
+    /// Ends the run and returns a failure for each invariant that is always checked and was violated.
     pub(super) fn end(
         &mut self,
         end: SimTime,
         driver: &mut Driver,
         world: &World,
     ) -> Vec<ExpectationResult> {
-        let mut violations = Vec::new();
-        self.for_each_oracle(end, driver, world, |oracle, out| {
-            violations.extend(oracle.end(end, world, out))
-        });
         self.for_each_history(end, driver, world, |history, run| history.end(run));
-        violations.extend(self.histories.invariants.failures());
         self.histories.lookups.episodes.end(end, &self.histories.hosts);
-        violations
+        self.histories.invariants.failures()
     }
 
     #[inline]
@@ -243,9 +210,7 @@ impl RunObservers {
         world: &World,
         mut call: impl FnMut(&mut dyn History, &mut Recording<'_>),
     ) {
-        let RunObservers {
-            plan, histories, collectors, timeline, probes, lanes, evaluator, ..
-        } = self;
+        let RunObservers { plan, histories, timeline, probes, lanes, evaluator, .. } = self;
         let Histories { hosts, lookups, protocols, invariants, deadlines, detail } = histories;
         let investigation = self.investigation.as_deref_mut();
         let sink = &mut ObserverSink {
@@ -255,7 +220,6 @@ impl RunObservers {
             hosts,
             driver,
             world,
-            collectors,
             timeline,
             probes,
             lanes,
@@ -269,36 +233,9 @@ impl RunObservers {
             call(&mut **history, &mut run);
         }
     }
-
-    #[inline]
-    fn for_each_oracle(
-        &mut self,
-        at: SimTime,
-        driver: &mut Driver,
-        world: &World,
-        mut call: impl FnMut(&mut dyn Oracle, &mut dyn OracleSink),
-    ) {
-        let RunObservers { oracles, collectors, timeline, probes, lanes, evaluator, .. } = self;
-        let investigation = self.investigation.as_deref_mut();
-        let mut sink = ObserverSink {
-            at,
-            plan: &self.plan,
-            hosts: &self.histories.hosts,
-            lookups: &mut self.histories.lookups,
-            driver,
-            world,
-            collectors,
-            timeline,
-            probes,
-            lanes,
-            evaluator,
-            investigation,
-        };
-        oracles.iter_mut().for_each(|oracle| call(&mut **oracle, &mut sink));
-    }
 }
 
-/// Forwards the findings of the oracles to the other observers.
+/// Forwards the reports of the histories to the other observers.
 struct ObserverSink<'a> {
     at: SimTime,
     hosts: &'a HostHistory,
@@ -306,7 +243,6 @@ struct ObserverSink<'a> {
     world: &'a World,
     plan: &'a Plan,
     lookups: &'a mut LookupHistory,
-    collectors: &'a mut [Box<dyn Collector>],
     timeline: &'a mut Timeline,
     probes: &'a mut Probes,
     lanes: &'a mut LaneRecorder,
@@ -314,12 +250,7 @@ struct ObserverSink<'a> {
     investigation: Option<&'a mut Investigation>,
 }
 
-impl OracleSink for ObserverSink<'_> {
-    fn emit(&mut self, host: HostId, what: HostEventKind<'_>) {
-        let host_event = HostEvent { at: self.at, host: host, kind: what };
-        collect(self.collectors, &host_event, self.timeline);
-    }
-
+impl HistorySink for ObserverSink<'_> {
     fn note(&mut self, host: HostId, text: String) {
         self.timeline.note(self.at, host, text);
     }
@@ -365,13 +296,5 @@ impl OracleSink for ObserverSink<'_> {
 
     fn detected(&mut self, is_gone: &dyn Fn(HostId) -> bool) {
         self.lookups.record_detection(self.at, is_gone, &self.driver.occurrences);
-    }
-}
-
-fn collect(collectors: &mut [Box<dyn Collector>], event: &HostEvent<'_>, timeline: &mut Timeline) {
-    for collector in collectors {
-        if let Some(text) = collector.on_event(event) {
-            timeline.note(event.at, event.host, text);
-        }
     }
 }

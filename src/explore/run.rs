@@ -5,7 +5,6 @@ use super::driver::Driver;
 use super::evaluator::Evaluator;
 use super::faults::{Moments, occurrences};
 use super::firing::{self, Firings};
-use super::formatting::formatters;
 use super::investigation::Investigation;
 use super::lanes::LaneRecorder;
 use super::name_history::NameHistory;
@@ -514,11 +513,10 @@ impl MonitoredRun<'_, '_> {
     /// Starts or stops describing events, as the tracers want for the time `now`.
     fn switch_tracing(&mut self, now: SimTime) {
         let wanted = self.tracers.iter_mut().any(|tracer| tracer.wants(now));
-        let RunState { world, observers, driver, .. } = &mut *self.state;
+        let RunState { world, observers, .. } = &mut *self.state;
         if !self.tracers.is_empty() && wanted != observers.timeline.incidents.is_some() {
             world.net.set_packet_tracking(wanted);
             observers.timeline.incidents = wanted.then(Vec::new);
-            observers.formatters = if wanted { formatters(&driver.plan) } else { Vec::new() };
         }
     }
 

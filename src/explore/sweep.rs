@@ -196,9 +196,6 @@ pub fn begin(
         let titles: Vec<String> = combined.expects.iter().map(|expect| expect.title()).collect();
         expectations.extend(distinct(titles.iter().map(String::as_str)));
         expected_metrics.extend(combined.expects.iter().filter_map(|it| it.metric_name()));
-        let plugins = combined.plugins.iter();
-        let all = plugins.filter_map(|plugin| plugin.instrumentation.builtin_invariants);
-        rules.extend(all.filter(|one| (one.apply_to)(&combined)).map(|one| one.group.title));
         for set in combined.plugins.invariant_sets().filter(|set| (set.apply_to)(&combined)) {
             if let winstorm_scenario::Checking::Always { title, .. } = set.checking {
                 rules.insert(title);

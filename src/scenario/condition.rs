@@ -6,12 +6,12 @@ use super::history::History;
 use super::host_history::HostHistory;
 use super::invariant::InvariantLog;
 use super::limits::{Figure, Limit};
-use super::oracle::{CompletedLookup, Oracle};
+use super::observations::CompletedLookup;
 use super::plan::Plan;
 use super::step::Step;
 use crate::metrics::definition::MetricDefinition;
 use crate::metrics::lookups::LookupResult;
-use crate::metrics::{Collector, Excuse, Violation};
+use crate::metrics::{Excuse, Violation};
 use std::any::Any;
 use winstorm_base::{Odds, SimDuration, SimTime};
 use winstorm_sim::{HostEventKind, HostId, World};
@@ -251,10 +251,6 @@ pub struct View<'a> {
     pub invariants: &'a InvariantLog,
     /// The histories of the protocols. See [`View::history`].
     pub histories: &'a [Box<dyn History>],
-    /// The oracles, which track the ground truth.
-    pub oracles: &'a [Box<dyn Oracle>],
-    /// The metric collectors.
-    pub collectors: &'a [Box<dyn Collector>],
 }
 
 impl<'a> View<'a> {
@@ -266,13 +262,6 @@ impl<'a> View<'a> {
     /// Returns the history of type `T`, or `None` if the plan does not use its protocol.
     pub fn history<T: History>(&self) -> Option<&'a T> {
         self.histories.iter().find_map(|history| (&**history as &dyn Any).downcast_ref())
-    }
-
-    /// Returns the oracle or collector of type `T`, if there is one.
-    pub fn seen<T: Any>(&self) -> Option<&'a T> {
-        let oracle = self.oracles.iter().find_map(|one| (&**one as &dyn Any).downcast_ref());
-        oracle
-            .or_else(|| self.collectors.iter().find_map(|one| (&**one as &dyn Any).downcast_ref()))
     }
 }
 

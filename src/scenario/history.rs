@@ -6,9 +6,9 @@
 
 use super::condition::View;
 use super::host_history::HostHistory;
+use super::inquiry::Inquiry;
 use super::invariant::{Invariant, InvariantLog};
-use super::investigator::Inquiry;
-use super::oracle::{Annotation, CompletedLookup, OracleSink};
+use super::observations::{Annotation, CompletedLookup};
 use super::plan::Plan;
 use crate::metrics::distribution::Period;
 use crate::metrics::{Metric, Readings, Violation};
@@ -123,7 +123,19 @@ pub struct RecordingOutputs<'a> {
     /// The checks and violations of all invariants.
     pub invariants: &'a mut InvariantLog,
     /// The receiver of lookups and timeline entries.
-    pub sink: &'a mut dyn OracleSink,
+    pub sink: &'a mut dyn HistorySink,
+}
+
+/// Receives what histories report through a [`Recording`], which documents the methods. Only the code
+/// that runs a plan implements this trait.
+#[expect(missing_docs, reason = "the methods of `Recording` have the same names")]
+pub trait HistorySink {
+    fn note(&mut self, host: HostId, text: String);
+    fn note_earlier(&mut self, at: SimTime, host: HostId, text: String);
+    fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>);
+    fn lookup_completed(&mut self, lookup: &CompletedLookup<'_>);
+    fn lookup_unfinished(&mut self, so_far: &CompletedLookup<'_>);
+    fn detected(&mut self, is_server: &dyn Fn(HostId) -> bool);
 }
 
 impl<'a> Recording<'a> {

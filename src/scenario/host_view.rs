@@ -1,6 +1,6 @@
 //! A read-only view of one host at one instant, used to fill state tables.
 
-use super::oracle::host_name_at;
+use super::observations::host_name_at;
 use super::plan::Plan;
 use crate::metrics::NameEntries;
 use std::net::Ipv4Addr;

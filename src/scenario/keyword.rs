@@ -12,20 +12,17 @@ use super::history::{Detail, History};
 use super::host_view::{HostView, NameReader};
 use super::installed::InstalledService;
 use super::invariant::InvariantSet;
-use super::investigator::Investigator;
 use super::lower::PlanBuilder;
-use super::oracle::{EventFormatter, Oracle};
 use super::plan::Plan;
 use super::setup::Setup;
 use super::step::Step;
 use super::trigger::WriteKind;
 use super::types::Port;
 use super::workload::{Probe, Workload};
-use crate::metrics::catalogue::InvariantGroup;
 use crate::metrics::definition::MetricDefinition;
 use crate::metrics::{
-    Caption, Collector, Heading, LaneMarker, PacketDescription, PacketFields, ProgramIdentity,
-    Rank, StateTables, Topology,
+    Caption, Heading, LaneMarker, PacketDescription, PacketFields, ProgramIdentity, Rank,
+    StateTables, Topology,
 };
 use std::sync::Arc;
 use winstorm_base::StateMachine;
@@ -56,7 +53,7 @@ pub struct Plugin {
     pub keywords: Keywords,
     /// Hooks for any setup that keywords cannot express.
     pub setup: Option<&'static dyn Setup>,
-    /// The oracles, collectors and invariants that observe a run.
+    /// The history, metrics and invariants of a run.
     pub instrumentation: Instrumentation,
     /// The descriptions that traces and reports use.
     pub reporting: Reporting,
@@ -121,14 +118,8 @@ pub struct Instrumentation {
     /// Whether questions go to this plugin's history before the others, which are asked in the
     /// order of the plugins. A plugin that replaces the services of other plugins needs this.
     pub answers_first: bool,
-    /// Creates the oracle, or returns `None` if the plan needs none.
-    pub oracle: fn(&Arc<Plan>) -> Option<Box<dyn Oracle>>,
-    /// Creates the metric collector, or returns `None` if the plan has nothing to measure.
-    pub collector: fn(&Arc<Plan>) -> Option<Box<dyn Collector>>,
     /// The definitions of the plugin's metrics, grouped by heading.
     pub metrics: &'static [(Heading, &'static [&'static MetricDefinition])],
-    /// The invariants that the oracle checks in every run.
-    pub builtin_invariants: Option<BuiltinInvariants>,
     /// The plugin's invariants.
     pub invariant_sets: &'static [InvariantSet],
     /// The state machines whose coverage the plugin records.
@@ -140,10 +131,7 @@ impl Instrumentation {
     pub const EMPTY: Instrumentation = Instrumentation {
         history: |_, _| None,
         answers_first: false,
-        oracle: |_| None,
-        collector: |_| None,
         metrics: &[],
-        builtin_invariants: None,
         invariant_sets: &[],
         state_machines: &[],
     };
@@ -158,10 +146,6 @@ pub struct Reporting {
     pub charts: &'static [Caption],
     /// Returns the entries that the plugin's state machines can write to event logs.
     pub events: fn() -> Vec<LogEntry>,
-    /// Creates the formatter for the plugin's events, which is used while tracing.
-    pub formatter: fn(&Arc<Plan>) -> Option<Box<dyn EventFormatter>>,
-    /// Creates the investigator, which explains failures while they are diagnosed.
-    pub investigator: fn(&Arc<Plan>) -> Option<Box<dyn Investigator>>,
     /// How the plugin's packets are recognized and shown.
     pub packets: PacketFormat,
     /// The kinds of disk write that the plugin's services make. The first kind that matches applies.
@@ -190,8 +174,6 @@ impl Reporting {
         ranks: &[],
         charts: &[],
         events: Vec::new,
-        formatter: |_| None,
-        investigator: |_| None,
         packets: PacketFormat::NONE,
         write_kinds: &[],
         state: |_, _| (),
@@ -231,15 +213,6 @@ pub struct ExportedFile {
     pub path: Vec<String>,
     /// The bytes of the file.
     pub contents: Vec<u8>,
-}
-
-/// Invariants that are checked in addition to a file's expectations. A violation fails the run.
-#[derive(Copy, Clone)]
-pub struct BuiltinInvariants {
-    /// The names of the invariants and the metric that counts their violations.
-    pub group: InvariantGroup,
-    /// Returns whether a plan contains anything that these invariants apply to.
-    pub apply_to: fn(&Plan) -> bool,
 }
 
 /// The function that converts a scenario entry for a keyword into its value in the plan.

@@ -53,9 +53,9 @@ mod host_history;
 mod host_templates;
 mod host_view;
 mod include;
+mod inquiry;
 mod installed;
 mod invariant;
-mod investigator;
 mod keyword;
 pub mod language;
 mod later_windows;
@@ -66,8 +66,8 @@ mod memory;
 mod memory_use;
 pub mod metrics;
 mod normalize;
+mod observations;
 mod occurrence;
-mod oracle;
 mod origins;
 mod overrides;
 mod pace;
@@ -120,15 +120,17 @@ pub use facts::{
 pub use failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerState};
 pub use failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};
 pub use fault::{Fault, FaultPlan, FaultSchedule, off_already};
-pub use history::{CloneHistory, Deadlines, Detail, History, Recording, RecordingOutputs};
+pub use history::{
+    CloneHistory, Deadlines, Detail, History, HistorySink, Recording, RecordingOutputs,
+};
 pub use host_history::{EntryAboutPeer, HostHistory, HostOutage, LoggedEvents, LostDisks};
 pub use host_view::{HostView, NameReader};
+pub use inquiry::{
+    CrashedService, FailedInvariant, FailedMetric, HostUnavailable, Inquiry, LeaseOption,
+    MissingAddress, MissingName, UnexpectedEvent, Unreachable,
+};
 pub use installed::{InstalledPlan, InstalledService};
 pub use invariant::{Checking, Invariant, InvariantLog, InvariantSet};
-pub use investigator::{
-    CrashedService, FailedInvariant, FailedMetric, HostUnavailable, Inquiry, Investigator,
-    LeaseOption, MissingAddress, MissingName, UnexpectedEvent, Unreachable,
-};
 pub use later_windows::LaterWindows;
 pub use limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
 pub use load::{Loader, SweepPlan, load, load_file, load_sweep, load_text, read_text};
@@ -165,12 +167,10 @@ pub use action_context::{
 };
 pub use assumption::Assumption;
 pub use keyword::{
-    BuiltinInvariants, ExportedFile, Instrumentation, Keyword, KeywordReader, KeywordSelector,
-    Keywords, PacketFormat, Plugin, Reporting, keyword, table_keyword,
+    ExportedFile, Instrumentation, Keyword, KeywordReader, KeywordSelector, Keywords, PacketFormat,
+    Plugin, Reporting, keyword, table_keyword,
 };
-pub use oracle::{
-    Annotation, CompletedLookup, EventFormatter, Oracle, OracleSink, host_at, host_name_at,
-};
+pub use observations::{Annotation, CompletedLookup, host_at, host_name_at};
 pub use suspect::Suspect;
 pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
 pub(crate) use target::CONDITION_NODES_HELP;

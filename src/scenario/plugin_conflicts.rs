@@ -56,12 +56,9 @@ impl Plugins {
             list.iter().flat_map(|it| it.reporting.ranks),
             list.iter().flat_map(|it| it.reporting.charts),
             list.iter().flat_map(|it| (it.reporting.events)()),
-            list.iter().flat_map(|plugin| {
-                let sets = plugin.instrumentation.invariant_sets.iter();
-                let builtin =
-                    plugin.instrumentation.builtin_invariants.map(|builtin| builtin.group);
-                sets.filter_map(InvariantGroup::of).chain(builtin)
-            }),
+            list.iter()
+                .flat_map(|plugin| plugin.instrumentation.invariant_sets)
+                .filter_map(InvariantGroup::of),
         );
         catalogue.state_machines =
             list.iter().flat_map(|it| it.instrumentation.state_machines).copied().collect();
@@ -138,10 +135,8 @@ fn check_plugins(list: &[&'static Plugin], vocabulary: &Vocabulary) -> Result<()
     })?;
 
     let invariants = |i: usize| {
-        let own = &list[i].instrumentation;
-        let optional = own.invariant_sets.iter().flat_map(|set| set.invariants).map(|it| it.name);
-        let builtin = own.builtin_invariants.iter().flat_map(|it| it.group.names).copied();
-        optional.chain(builtin).collect()
+        let sets = list[i].instrumentation.invariant_sets.iter();
+        sets.flat_map(|set| set.invariants).map(|invariant| invariant.name).collect()
     };
     check(&names, vec![], invariants, |a, b, _| (a == b).then(|| format!("the invariant `{a}`")))?;
 

@@ -176,12 +176,12 @@ impl HostContext<'_> {
         self.sched.fold(digest);
     }
 
-    /// Emits a host event to the metric collectors and the trace.
+    /// Emits a host event to the histories and the trace.
     pub fn emit(&mut self, what: HostEventKind<'static>) {
         self.world.emit(self.h, what, self.sched);
     }
 
-    /// Emits a protocol-specific event to the metric collectors and the trace.
+    /// Emits a protocol-specific event to the histories and the trace.
     pub fn emit_event(&mut self, event: impl ProtocolEvent) {
         self.world.events.emit(self.sched.now(), HostId(self.h as u32), event);
     }

@@ -82,9 +82,9 @@ pub trait ProtocolEvent: Any + Debug + Send {
         false
     }
 
-    /// Returns `true` if the event serves only to explain failures. Such events are offered to the
-    /// investigators and to no other observer.
-    fn is_for_investigators(&self) -> bool {
+    /// Returns `true` if the event serves only to explain failures. Such events are recorded only
+    /// while a run is traced or explained.
+    fn is_only_for_explanations(&self) -> bool {
         false
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! The world handles events from the event loop ([`World::on_event`]) and commands from the driver
 //! of the run (boot, power cut, lookup). It records observable events in [`World::events`] for
-//! the metric collectors, and never reads them back. Protocols are left to the hosts' services.
+//! the observers, and never reads them back. Protocols are left to the hosts' services.
 
 use super::attached_bus::AttachedBus;
 use super::cpu::CpuWork;

@@ -1,7 +1,7 @@
 //! A simulated WINS server under a storm of registrations, used by `benches/wins.rs` and the memory
 //! tests.
 //!
-//! One host, two routers away, sends the requests of many clients. No collectors are attached.
+//! One host, two routers away, sends the requests of many clients. No histories are attached.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Event, Prefix, RngFactory, Scheduler, SimDuration, SimTime};

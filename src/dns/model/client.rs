@@ -30,7 +30,7 @@ pub(super) enum ResolverEvent {
 }
 
 impl ProtocolEvent for ResolverEvent {
-    fn is_for_investigators(&self) -> bool {
+    fn is_only_for_explanations(&self) -> bool {
         true
     }
 }

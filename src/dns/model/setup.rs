@@ -123,7 +123,7 @@ fn with_replicas(
 }
 
 /// Adds to the plan the short names that DNS provides and NetBIOS does not. These come from zone
-/// records, hosts files, and hosts without NetBIOS. The oracles use these names to judge whether a
+/// records, hosts files, and hosts without NetBIOS. The history of lookups uses these names to judge whether a
 /// lookup returned the right address.
 fn declare_dns_names(plan: &mut WorldPlan) {
     let (mut names, targets) = (Vec::new(), AliasTargets::new(plan));

@@ -43,7 +43,7 @@ pub fn explain_impact(
     if let Some(last_missed) = rows.keep_missed(&affected) {
         let select =
             move |ended: &CompletedLookup<'_>| rows.explained_by(&ended.lookup, ended.name);
-        let mut replay = Investigation::new(plan, Some(Box::new(select)));
+        let mut replay = Investigation::new(Some(Box::new(select)));
         replay.asks_all = true;
         let options = RunOptions {
             seed: Some(result.seed),

@@ -46,7 +46,7 @@ impl Diagnosis<'_> {
         let is_wanted = self.failure.kind != ExpectationKind::Never;
         let needs_lookup = violation.lookup.is_none() && violation.invariant.is_none();
         let select = expect.clone().filter(|_| needs_lookup).map(representative_lookup);
-        let mut investigation = Investigation::new(&self.timed_plan(), select);
+        let mut investigation = Investigation::new(select);
         investigation.last_questions = Some(Box::new(move |inquiry| {
             inquiry.is_wanted = is_wanted;
             inquiry.violation = Some(violation.clone());

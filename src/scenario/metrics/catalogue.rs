@@ -1,4 +1,4 @@
-//! The catalogue of all metrics, combined from the built-in collectors and the plugins.
+//! The catalogue of all metrics, combined from the simulator itself and the plugins.
 
 use super::definition::{MetricDefinition, Prominence};
 use super::{Caption, Heading, Rank};
@@ -25,8 +25,6 @@ pub struct Catalogue {
 pub struct InvariantGroup {
     /// The name of the group in sweep reports.
     pub title: &'static str,
-    /// The short names of the invariants.
-    pub names: &'static [&'static str],
     /// The invariants.
     pub invariants: &'static [Invariant],
     /// The metric that counts their violations.
@@ -37,12 +35,12 @@ impl InvariantGroup {
     /// Returns the group of `set`, or `None` if its invariants are checked only on request.
     pub(crate) fn of(set: &InvariantSet) -> Option<InvariantGroup> {
         let Checking::Always { title, violations } = set.checking else { return None };
-        Some(InvariantGroup { title, names: &[], invariants: set.invariants, violations })
+        Some(InvariantGroup { title, invariants: set.invariants, violations })
     }
 
     /// Returns `true` if the group has the invariant called `name`.
     pub fn contains(&self, name: &str) -> bool {
-        self.names.contains(&name) || self.invariants.iter().any(|known| known.name == name)
+        self.invariants.iter().any(|known| known.name == name)
     }
 }
 

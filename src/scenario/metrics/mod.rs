@@ -4,7 +4,6 @@
 mod attribution;
 pub mod catalogue;
 mod cause;
-mod collector;
 pub mod cost;
 mod coverage;
 pub mod definition;
@@ -21,6 +20,7 @@ pub mod network;
 mod outcomes;
 mod packet_fields;
 mod picture;
+mod readings;
 pub mod renamed;
 pub mod requirements;
 mod result;
@@ -36,7 +36,6 @@ mod violation;
 
 pub use catalogue::Catalogue;
 pub use cause::{BlamedSetting, Cause, CauseKind, FailureCause, Findings, Hop, Origin};
-pub use collector::{Caption, Collector, Failover, Heading, Rank, Readings};
 pub use coverage::{Coverage, CoverageCell, CoverageMatrix};
 pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
@@ -50,6 +49,7 @@ pub use picture::{
     Activity, CompositePart, EntryKind, Excerpt, HostComposite, LaneMarker, LaneTone,
     MessageDelivery, OfferedAction, Tally, TimeLane, Topology,
 };
+pub use readings::{Caption, Failover, Heading, Rank, Readings};
 pub use result::RunResult;
 pub use setting_labels::axis_label;
 pub use some_run::SomeRunResult;

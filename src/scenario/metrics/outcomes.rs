@@ -304,18 +304,6 @@ impl FaultSpan {
 }
 
 impl ExpectationResult {
-    /// Creates the result for a violated invariant. `name` is shown in summaries, and `rule` is the
-    /// invariant's short name.
-    pub fn violated(
-        name: impl Into<String>,
-        rule: &'static str,
-        at: SimTime,
-        what: String,
-    ) -> ExpectationResult {
-        let violation = Violation { invariant: Some(rule), ..Violation::at(at, what) };
-        ExpectationResult::of_invariant(name.into(), violation)
-    }
-
     /// Creates the result for a violated invariant, which summaries show under `name`.
     pub fn of_invariant(name: String, violation: Violation) -> ExpectationResult {
         ExpectationResult {

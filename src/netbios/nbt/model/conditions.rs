@@ -6,6 +6,7 @@ use super::findable::{is_registered, unfindable_name};
 use super::ground_truth::{has_all_names, unregistered_name};
 use super::history::NbtHistory;
 use super::keywords::{QUERIED_NAME, QUERYING_HOSTS};
+use super::plan::NbtPlanExt;
 use super::questions::{ExpectedAnswer, NameCondition};
 use super::targets::{held_name, lookup_target};
 use crate::nameserver::model::operations::NetbiosHostExt;

@@ -1,29 +1,10 @@
-//! The interface of metric collectors. A collector receives self-contained host events and has no
-//! access to the world.
+//! The metrics and chart data that the histories of a run produce, and their place in reports.
 
 use super::attribution::Interruptions;
 use super::distribution::Period;
 use super::{Histogram, Metric, Series};
-use std::any::Any;
-use winstorm_base::{SimTime, SortedMap};
-use winstorm_sim::{HostEvent, HostId};
-
-/// Collects the metrics of one protocol from host events.
-pub trait Collector: Any {
-    /// Handles a host event, and returns the text of its timeline entry, if it should have one.
-    fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String>;
-
-    /// Adds the metrics and chart data to `out` at the end of the run. An interval that is still
-    /// open is measured up to the time `end`, and makes its metric a lower bound.
-    fn end(&mut self, end: SimTime, out: &mut Readings);
-
-    /// Returns a metric that measures recovery from a fault on the protocol's servers or on the
-    /// network, if the collector has one. The arguments are the fault's label, the period for which
-    /// the fault lasted, and the end of the run.
-    fn after_fault(&self, _label: &str, _fault: Period, _end: SimTime) -> Option<Metric> {
-        None
-    }
-}
+use winstorm_base::SortedMap;
+use winstorm_sim::HostId;
 
 /// The position of a group of metrics in a run's output. Lower numbers come first.
 ///
@@ -105,7 +86,7 @@ pub struct Readings {
     pub interruptions: Vec<Interruptions>,
     /// The failovers, from which the failover time of the run and of each fault is computed.
     pub failovers: Vec<Failover>,
-    /// The lanes of roles that move between hosts and that only the collector can follow.
+    /// The lanes of roles that move between hosts.
     pub lanes: Vec<super::TimeLane>,
     /// The lanes of resources that the scenario declares, such as cluster groups. Unlike
     /// [`Readings::lanes`], all of them are shown.

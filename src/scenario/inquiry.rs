@@ -8,23 +8,11 @@ use crate::metrics::{Cause, CauseKind, Findings, Hop, Violation};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
-use winstorm_sim::{HostEvent, HostId};
+use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
 /// The maximum depth of nested questions. Protocols may refer to each other in a circle.
 const DEPTH_MAX: u32 = 8;
-
-/// Explains the failures that concern one protocol. An investigator exists only while a failure is
-/// diagnosed, so it costs a passing run nothing.
-pub trait Investigator {
-    /// Handles a host event of the replay. Keep only what the state of the world will not show
-    /// later, and keep it as data rather than text.
-    fn on_event(&mut self, _host_event: &HostEvent<'_>, _view: &View<'_>) {}
-
-    /// Answers `question` by reporting to `inquiry`, or does nothing if the question has a type or
-    /// subject that this protocol does not know.
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>);
-}
 
 /// An investigation in progress: the world at the time of the failure, and the findings so far.
 ///
@@ -48,7 +36,6 @@ pub struct Inquiry<'a> {
     pub violation: Option<Violation>,
     /// `true` if the condition should have held, and `false` if it should not have (`never`).
     pub is_wanted: bool,
-    investigators: &'a [Box<dyn Investigator>],
     occurrences: &'a [Occurrence],
     depth: u32,
     findings: Findings,
@@ -56,23 +43,9 @@ pub struct Inquiry<'a> {
 
 impl<'a> Inquiry<'a> {
     /// Starts an inquiry into the failure at `at`.
-    pub fn new(
-        view: View<'a>,
-        at: SimTime,
-        is_wanted: bool,
-        investigators: &'a [Box<dyn Investigator>],
-    ) -> Inquiry<'a> {
+    pub fn new(view: View<'a>, at: SimTime, is_wanted: bool) -> Inquiry<'a> {
         let (occurrences, depth, findings) = Default::default();
-        Inquiry {
-            view,
-            at,
-            violation: None,
-            is_wanted,
-            investigators,
-            occurrences,
-            depth,
-            findings,
-        }
+        Inquiry { view, at, violation: None, is_wanted, occurrences, depth, findings }
     }
 
     /// Supplies the fault occurrences of the run, in order of their start.
@@ -110,7 +83,7 @@ impl<'a> Inquiry<'a> {
         })
     }
 
-    /// Puts `question` to the investigators until one finds a cause. Returns the first cause found,
+    /// Puts `question` to the histories until one finds a cause. Returns the first cause found,
     /// so that the caller can add its own context to the summary, or `None` if there is none.
     pub fn ask(&mut self, question: &dyn Any) -> Option<&mut Cause> {
         let known = self.findings.causes.len();
@@ -118,20 +91,20 @@ impl<'a> Inquiry<'a> {
         if self.depth <= DEPTH_MAX {
             crate::causes::answer(question, self);
         }
-        for investigator in self.investigators {
+        for history in self.view.histories {
             if self.depth <= DEPTH_MAX && self.findings.causes.len() == known {
-                investigator.answer(question, self);
+                history.answer(question, self);
             }
         }
         self.depth -= 1;
         self.findings.causes.get_mut(known)
     }
 
-    /// Puts `question` to every investigator, even after one has found a cause.
+    /// Puts `question` to every history, even after one has found a cause.
     pub fn ask_all(&mut self, question: &dyn Any) {
         crate::causes::answer(question, self);
-        for investigator in self.investigators {
-            investigator.answer(question, self);
+        for history in self.view.histories {
+            history.answer(question, self);
         }
     }
 
