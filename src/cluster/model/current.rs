@@ -194,26 +194,40 @@ fn state_on(group: GroupId, node: NodeId, site: &ClusterSite, world: &World) -> 
     if host.state() == HostState::Paused {
         return GroupState::Paused(node);
     }
-    if host.is_running() && is_unreachable(id, world) {
-        return GroupState::Unreachable(node);
-    }
+    let is_node_unreachable = host.is_running() && is_unreachable(id, world);
     if !host.is_running() || !is_online_on(group, id, world) {
-        return GroupState::NotOnline(node);
+        return if is_node_unreachable {
+            GroupState::Unreachable(node)
+        } else {
+            GroupState::NotOnline(node)
+        };
     }
-    let own = host.cluster().expect("the group is online on this node");
-    if own.crashed_in(group).is_some() {
-        return GroupState::Crashed(node);
-    }
+    let is_cut_off = |interface| {
+        let (subnet, ..) = world.net.interface(interface);
+        !world.net.is_interface_up(interface) || is_severed_on(id, subnet, world)
+    };
+    let (own, mut has_address) = (host.cluster().expect("the group is online on this node"), false);
     for (address, interface) in own.addresses_of(group) {
         if world.net.interface_at(address) != Some(interface) {
             return GroupState::AddressTaken(node);
         }
-        let (subnet, ..) = world.net.interface(interface);
-        if !world.net.is_interface_up(interface) || is_severed_on(id, subnet, world) {
+        if is_cut_off(interface) {
+            return GroupState::Unreachable(node);
+        }
+        has_address = true;
+    }
+    if is_node_unreachable {
+        // Clients that use addresses on other adapters do not miss the node's primary adapter.
+        let (primary, ..) = world.adapters(id).next().expect("a host has a primary adapter");
+        if !(has_address && is_cut_off(primary)) {
             return GroupState::Unreachable(node);
         }
     }
-    GroupState::Serving(node)
+    if own.crashed_in(group).is_some() {
+        GroupState::Crashed(node)
+    } else {
+        GroupState::Serving(node)
+    }
 }
 
 /// Returns a resource of `group` whose service has crashed without the cluster having noticed yet.
