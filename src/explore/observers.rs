@@ -320,8 +320,8 @@ impl OracleSink for ObserverSink<'_> {
         collect(self.collectors, &host_event, self.timeline);
     }
 
-    fn note(&mut self, host: HostId, text: String) {
-        self.timeline.note(self.at, host, text);
+    fn note(&mut self, host: HostId, text: String, objects: &[&dyn std::fmt::Display]) {
+        self.timeline.note_about(self.at, host, text, objects);
     }
 
     fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>) {

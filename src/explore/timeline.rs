@@ -1,5 +1,6 @@
 //! The timeline of a run: its notable events, and its faults as they occurred.
 
+use std::fmt::Display;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
@@ -190,7 +191,21 @@ impl Timeline {
     }
 
     pub(super) fn note(&mut self, at: SimTime, host: HostId, what: String) {
-        self.trace_text(at, ActorId(host.0), IncidentKind::Notable, &what);
+        self.note_about(at, host, what, &[]);
+    }
+
+    /// Adds an event of `host` that concerns `objects` to the timeline and the trace.
+    pub(super) fn note_about(
+        &mut self,
+        at: SimTime,
+        host: HostId,
+        what: String,
+        objects: &[&dyn Display],
+    ) {
+        self.trace(at, ActorId(host.0), || {
+            let about = objects.iter().map(ToString::to_string).collect();
+            Annotation::new(IncidentKind::Notable, what.clone(), about)
+        });
         self.add_host_line(at, host, what);
     }
 

@@ -134,7 +134,13 @@ impl<'a> Recording<'a> {
 
     /// Adds a line to the timeline. `text` is a sentence whose subject, `host`, is left out.
     pub fn note(&mut self, host: HostId, text: String) {
-        self.outputs.sink.note(host, text);
+        self.outputs.sink.note(host, text, &[]);
+    }
+
+    /// Like [`Recording::note`], for a line about `objects`, such as a name or a group. `why` prefers
+    /// the lines that are about an object of the failure.
+    pub fn note_about(&mut self, host: HostId, text: String, objects: &[&dyn std::fmt::Display]) {
+        self.outputs.sink.note(host, text, objects);
     }
 
     /// Requests a call of [`History::on_deadline`] at `at`, or now if `at` has passed. A deadline

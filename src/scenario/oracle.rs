@@ -107,8 +107,8 @@ impl From<&CompletedLookup<'_>> for FailedLookup {
 pub trait OracleSink {
     /// Emits an event, which collectors receive like an event of the world.
     fn emit(&mut self, host: HostId, what: HostEventKind<'_>);
-    /// Adds a line to the timeline.
-    fn note(&mut self, host: HostId, text: String);
+    /// Adds a line about `objects` to the timeline.
+    fn note(&mut self, host: HostId, text: String, objects: &[&dyn std::fmt::Display]);
     /// Reports the outcome of the request with ID `request`. The call is ignored unless a scenario
     /// step issued the request.
     fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>);

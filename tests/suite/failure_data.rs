@@ -25,12 +25,12 @@ fault = [
 /// A cluster that starts a service before it has restored the service's registry key.
 const CLUSTER: &str = r#"
 title = "a cluster with an injected bug"
-duration = "40min"
+duration = "3min"
 subnet.office = "10.1.0.0/24"
-fault = [{ at = "00:10", lasts = "5min", power_cut = "owner-of app" }]
+fault = [{ at = "2min", power_cut = "owner-of app" }]
 expect = [{ always = "no invariant is violated", no_violation = true }]
 
-[host."node-{1..3}"]
+[host."node-{1..2}"]
 on = "office"
 profile = "w2k3"
 boot = "00:00"
@@ -112,10 +112,11 @@ fn every_kind_of_condition_names_its_hosts_objects_and_period() {
 
 #[test]
 fn a_forbidden_event_names_the_host_that_logged_it() {
-    let twin =
-        "host.twin = { on = 'office', boot = '5min', computer = 'CLIENT', nbt.servers = ['wins'] }";
-    let scenario = office_with("never = 'x', event_logged.id = 4321") + twin;
-    assert_eq!(violation_of(&scenario), json!(["event_logged", ["twin"], [], [300, 300]]));
+    let twin = "host.twin = { on = 'office', nbt.servers = ['wins'] }";
+    let claim = "step = [{ at = '6min', register = { host = 'twin', name = 'CLIENT#20' } }, ";
+    let scenario =
+        office_with("never = 'x', event_logged.id = 4319").replace("step = [", claim) + twin;
+    assert_eq!(violation_of(&scenario), json!(["event_logged", ["twin"], [], [360, 360]]));
 }
 
 #[test]
@@ -168,6 +169,42 @@ fn a_result_of_a_trial_is_not_presented_as_a_mechanism() {
     }
     let explained = office_with("always = 'x', lookup_success.at_least = '100%'");
     assert_eq!(json_of(0, &["why"], &explained)["mechanism_found"], true);
+}
+
+#[test]
+fn an_excuse_is_shown_as_text_and_as_data() {
+    let scenario = r#"
+title = "updates are corrupted on the wire"
+duration = "5min"
+seed = 4
+subnet.lan = "10.1.0.0/24"
+fault = [{ at = "2min", lasts = "1min", corrupt_message.kind = "update" }]
+[host."node-{1..2}"]
+on = "lan"
+profile = "w2k3"
+boot = "30s"
+service.App = {}
+service.Ledger = { automatic = true, cluster_aware = true, writes = { key = "Ledger", every = "5s" } }
+[host.node-1]
+boot = "0s"
+[cluster.mars]
+nodes = "node-*"
+networks.lan = "all"
+quorum = "quorum"
+disk.quorum.letter = "Q"
+group.work.resource.app = { type = "generic-service", service = "App" }
+"#;
+    let (run, why) = (json_of(1, &["run"], scenario), json_of(0, &["why"], scenario));
+    for failure in [&run["expectations"][0], &why["failure"]] {
+        assert_eq!(failure["violation"]["excuse"]["kind"], "nothing-promised", "{failure}");
+        assert_eq!(failure["violation"]["scope"], "mars");
+    }
+    let (_folder, file) = temp_file("case.toml", scenario);
+    for (command, code) in [("run", 1), ("why", 0)] {
+        let text = output_of(code, &[command, arg(&file)]);
+        let text = Vec::from_iter(text.split_whitespace()).join(" ");
+        assert_eq!(text.matches("nothing is promised").count(), 1, "{text}");
+    }
 }
 
 #[test]

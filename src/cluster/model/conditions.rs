@@ -28,8 +28,8 @@ use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
 use winstorm_scenario::serving::{Hung, is_unreachable};
 use winstorm_scenario::{
-    Condition, CountRange, DependsOnHistory, Keyword, PlanBuilder, View, amounts, hosts_by_name,
-    keyword, table_keyword, values,
+    Condition, CountRange, DependsOnHistory, Keyword, Offenders, PlanBuilder, View, amounts,
+    hosts_by_name, keyword, table_keyword, values,
 };
 use winstorm_sim::{Host, HostEventKind, HostId, HostState, World};
 
@@ -580,6 +580,14 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
     };
     let description = format!("cluster {} has {who} up", plan.name);
     let (subject, wanted) = (Subject::Members(nodes.clone(), range), nodes.clone());
+    let candidates =
+        if nodes.is_empty() { plan.config.node_ids().collect() } else { nodes.clone() };
+    let missing = move |view: &View<'_>| {
+        let site = &view.world.clusters()[cluster.index()];
+        let up = Vec::from_iter(nodes_that_are_up(site, view.world));
+        let down = candidates.iter().filter(|node| !up.contains(node));
+        Offenders::hosts(down.filter_map(|&node| site.host(node)))
+    };
     let now = move |site: &ClusterSite, world: &World| {
         let there: Vec<NodeId> = nodes_that_are_up(site, world).collect();
         nodes.iter().all(|node| there.contains(node)) && range.holds(there.len() as u64)
@@ -595,7 +603,7 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
             _ => format!("{} are {state}", hosts_by_name(view.plan, &hosts)),
         })
     });
-    Some(Condition { about: Vec::new(), ..condition })
+    Some(Condition { about: Vec::new(), ..condition.with_offenders(missing) })
 }
 
 /// Returns whether a resource's checkpoint files match the registry keys on the node that owns the

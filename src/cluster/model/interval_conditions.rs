@@ -144,16 +144,16 @@ impl IntervalCheck for Downtime {
         let (longest, limit) =
             (self.longest_time(view, within), self.range.describe(amounts::time));
         let mut text =
-            during("longest downtime", within) + &format!(": {longest} (limit: {limit})");
+            format!("longest downtime{}: {longest} (limit: {limit})", during(within, view));
         if let Some(outage) = self.longest(view, within) {
             let site = &view.world.clusters()[self.cluster.index()];
             let resource = |id| name_of(id, site, view.world);
             let node = node_name(self.cluster, outage.node, view);
             let cause = describe_outage_cause(outage, node, &resource);
-            text += &format!("; it began at {} ({cause})", outage.from);
+            text += &format!("; it began at {:#} ({cause})", outage.from);
             if let Some(decision) = outage.gave_up {
                 text += &format!(
-                    "; at {}, {} stopped restarting {}: {}",
+                    "; at {:#}, {} stopped restarting {}: {}",
                     decision.at,
                     node_name(self.cluster, decision.node, view),
                     resource(decision.resource),
@@ -214,7 +214,7 @@ impl IntervalCheck for LostChanges {
     fn evaluate(&self, view: &View<'_>, within: Interval) -> (bool, String) {
         let losses = self.losses(view, within);
         let lost: u64 = losses.iter().map(|loss| loss.count).sum();
-        let mut text = during(&format!("{} lost", pluralize(lost, "change")), within);
+        let mut text = format!("{} lost{}", pluralize(lost, "change"), during(within, view));
         let (named, others) = losses.split_at(losses.len().min(LOSSES_MAX));
         for (index, loss) in named.iter().enumerate() {
             text += if index == 0 { ": " } else { "; " };
@@ -291,10 +291,10 @@ impl IntervalCheck for Violations {
     fn evaluate(&self, view: &View<'_>, within: Interval) -> (bool, String) {
         let Some(violation) = self.decisive(view, within) else {
             let none = if self.is_wanted { "no such violation" } else { "no violation" };
-            return (!self.is_wanted, during(none, within));
+            return (!self.is_wanted, format!("{none}{}", during(within, view)));
         };
         let name = violation.invariant.expect("this is the violation of an invariant");
-        (self.is_wanted, format!("invariant {name} violated at {}: {violation}", violation.at))
+        (self.is_wanted, format!("invariant {name} violated at {:#}: {violation}", violation.at))
     }
 
     fn inconclusive_reason(&self, view: &View<'_>, within: Interval) -> Option<&'static str> {
@@ -322,7 +322,7 @@ fn node_name<'a>(cluster: ClusterRef, node: NodeId, view: &View<'a>) -> &'a str 
     view.plan.name_of(view.plan.cluster(cluster).host(node))
 }
 
-/// Appends the time interval to the description of a finding.
-fn during(what: &str, (from, until): Interval) -> String {
-    format!("{what} from {from} to {until}")
+/// Returns the words for the interval of a verdict, which are none for the whole run.
+fn during(within: Interval, view: &View<'_>) -> String {
+    amounts::during(within, view.planned_end())
 }

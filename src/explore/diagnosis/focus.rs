@@ -179,14 +179,16 @@ impl Focus {
     pub(crate) fn relevance(&self, action: &TracedAction) -> Option<Relevance> {
         let incident = &action.incident;
         let is_named = parties(action).any(|party| self.hosts.contains(&party));
-        let is_whole = incident.about.is_empty() || self.objects.is_empty();
+        // An event that the timeline shows matters to its host as a whole, whatever it is about.
+        let is_of_host = incident.about.is_empty() || incident.kind == IncidentKind::Notable;
+        let is_whole = is_of_host || self.objects.is_empty();
         // The event that the expectation tests is relevant whichever name it concerns.
         match self.is_about_object(action) || self.is_on_topic(action) {
             true if is_named => Some(Relevance::Both),
             true => Some(Relevance::Object),
             false if self.objects.is_empty() && (is_named || self.hosts.is_empty()) => {
                 // A host has many names and files, most of which are unrelated to the failure.
-                Some(if incident.about.is_empty() { Relevance::Object } else { Relevance::Host })
+                Some(if is_of_host { Relevance::Object } else { Relevance::Host })
             }
             false if is_whole && is_named => Some(Relevance::Host),
             false => {

@@ -135,7 +135,8 @@ impl BrowserHistory {
             EventKind::Status(ref new) => {
                 let old = self.census.status_of(id);
                 if let Some(text) = describe_status_change(run.plan, old, new.as_ref()) {
-                    run.note(host, text);
+                    let domain = new.as_ref().or(old).map(|status| status.electorate.group.text());
+                    run.note_about(host, text, &[&domain.unwrap_or_default()]);
                 }
                 self.census.on_status(at, id, new.as_ref());
             }
@@ -160,7 +161,7 @@ impl BrowserHistory {
                          only the local subnet",
                         own.group.text()
                     );
-                    run.note(host, text);
+                    run.note_about(host, text, &[&own.group.text()]);
                 }
             }
             EventKind::Fetched(from, outcome) => {
@@ -190,7 +191,8 @@ impl BrowserHistory {
             *self.elections.entry(keyword_of(cause)).or_default() += 1;
             let place = describe_electorate(run.plan, &electorate);
             let reason = describe_election_cause(cause);
-            run.note(id.0, format!("forces an election for {place}: {reason}"));
+            let text = format!("forces an election for {place}: {reason}");
+            run.note_about(id.0, text, &[&group.text()]);
         }
     }
 

@@ -66,12 +66,15 @@ impl ObservedCluster {
         metrics::count(event.kind, &mut self.counts);
         self.membership.record(event.kind, node, now.at);
         if let Some(text) = timeline_entry(event.kind, now) {
-            run.note(event.host, text);
+            match timeline_subject(event.kind, now) {
+                Some(subject) => run.note_about(event.host, text, &[&subject]),
+                None => run.note(event.host, text),
+            }
         }
         self.record_groups(event, node, now, run);
         self.keys.on_event(node, event.kind, now);
-        for text in self.keys.notes.drain(..) {
-            run.note(event.host, text);
+        for (key, text) in self.keys.notes.drain(..) {
+            run.note_about(event.host, text, &[&key]);
         }
     }
 
@@ -138,7 +141,7 @@ impl ObservedCluster {
             if serves != has_served {
                 let name = &now.plan.config.groups[usize::from(group.0)].name;
                 let state = if serves { "online" } else { "no longer online" };
-                run.note(event.host, format!("{name} is {state}"));
+                run.note_about(event.host, format!("{name} is {state}"), &[name]);
             }
         }
     }
@@ -151,6 +154,20 @@ fn concerns_all_groups(event: HostEventKind) -> bool {
         || matches!(event, HostEventKind::Down(_))
         || is_silent_change(&event)
         || event.protocol_event::<BootAborted>().is_some()
+}
+
+/// Returns the group or resource that the [`timeline_entry`] of `event` is about, if any.
+fn timeline_subject(event: HostEventKind, now: &ClusterStateView) -> Option<String> {
+    match *event.protocol_event()? {
+        Observed(ClusterObservation::GroupTaken(group)) => {
+            Some(now.plan.config.groups.get(usize::from(group.0))?.name.clone())
+        }
+        Observed(
+            ClusterObservation::Resource { resource, .. }
+            | ClusterObservation::GaveUp { resource, .. },
+        ) => Some(name_of(resource, now.site, now.world)),
+        _ => None,
+    }
 }
 
 /// Returns the line that the timeline shows for `event`, if any.

@@ -114,8 +114,8 @@ pub(in crate::model) struct KeyTracker {
     pub losses: Vec<KeyLoss>,
     /// For each occasion on which changes were lost, the time from the first to the last of them.
     pub recovery_points: Distribution,
-    /// Timeline lines that have not been emitted yet.
-    pub(super) notes: Vec<String>,
+    /// Timeline lines that have not been emitted yet, each with the key that it is about.
+    pub(super) notes: Vec<(KeyPath, String)>,
 }
 
 impl KeyTracker {
@@ -194,7 +194,8 @@ impl KeyTracker {
                     Some(_) => "the cluster service is denied access",
                     None => "it does not exist",
                 };
-                self.notes.push(format!("cannot save {key}: {why}; the checkpoint is unchanged"));
+                let text = format!("cannot save {key}: {why}; the checkpoint is unchanged");
+                self.notes.push((key.clone(), text));
             }
             KeyEvent::Restored | KeyEvent::Spoilt => self.reset_baseline(node, &key.clone(), now),
             _ => {}
@@ -225,7 +226,7 @@ impl KeyTracker {
                 let id = (resource, number);
                 let Some((read, cause)) = self.saving.remove(&(node, id)) else { return };
                 let note = self.saved(node, id, (read, cause), now);
-                self.notes.extend(note);
+                self.notes.extend(self.listed.get(&id).cloned().zip(note));
                 self.record_losses(node, id, false, now);
             }
             ClusterObservation::CheckpointRestored { resource, number, digest } => {
@@ -233,7 +234,7 @@ impl KeyTracker {
                 let Some(key) = self.listed.get(&id).cloned() else { return };
                 let name = name_of(resource, now.site, now.world);
                 let before = self.take_omitted_note(id);
-                self.notes.push(match (digest, self.saved.get(&id)) {
+                let text = match (digest, self.saved.get(&id)) {
                     (None, _) => format!(
                         "cannot restore {key} for {name} (event 1024); the local key is unchanged"
                     ),
@@ -245,7 +246,8 @@ impl KeyTracker {
                     (_, Some(saved)) => format!(
                         "restores {key} before {name} goes online, as saved at {saved}{before}"
                     ),
-                });
+                };
+                self.notes.push((key, text));
                 if digest.is_some() {
                     self.record_losses(node, id, true, now);
                 }
@@ -408,8 +410,9 @@ impl KeyTracker {
             }
         }
         let new = &self.losses[known..];
-        self.notes
-            .extend(new.iter().map(|loss| format!("loses {}", loss.text(now.node(loss.node)))));
+        for loss in new {
+            self.notes.push((key.clone(), format!("loses {}", loss.text(now.node(loss.node)))));
+        }
         let first = new.iter().map(|loss| loss.changed.0).min();
         if let Some((first, last)) = first.zip(new.iter().map(|loss| loss.changed.1).max()) {
             self.recovery_points.record_duration(last.since(first));

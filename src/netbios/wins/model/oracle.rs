@@ -69,7 +69,7 @@ impl Oracle for WinsOracle {
             }
             (&HostEventKind::Down(how), _) if self.places.get(host).is_some() => {
                 if how != StopKind::ShutDown {
-                    out.note(host, how.description().into());
+                    out.note(host, how.description().into(), &[]);
                 }
                 self.settled(host_event.at, Some(host), world, out);
             }
@@ -255,7 +255,7 @@ fn note_conflict(
         let text = format!(
             "{name}: a replica owned by {incoming} conflicts with the stored record, which {outcome}"
         );
-        out.note(host, text);
+        out.note(host, text, &[]);
     }
 }
 
