@@ -50,8 +50,17 @@ group.app.resource.counter = { type = "generic-service", service = "Counter", ch
 const WORDS: [&str; 5] = ["key", "node", "refuse", "record", "running"];
 
 fn json_of(code: i32, command: &[&str], scenario: &str) -> Value {
-    let (_folder, file) = temp_file("case.toml", scenario);
-    expect_code(code, &[command, &[arg(&file), "--format", "json"]].concat()).json()
+    let (folder, file) = temp_file("case.toml", scenario);
+    let out = folder.path().join("out");
+    let mut arguments = [command, &[arg(&file), "--format", "json"]].concat();
+    if command[0] == "sweep" {
+        arguments.extend(["--out", arg(&out)]);
+    }
+    expect_code(code, &arguments).json()
+}
+
+fn unwrapped(text: &str) -> String {
+    Vec::from_iter(text.split_whitespace()).join(" ")
 }
 
 fn office_with(expectation: &str) -> String {
@@ -201,8 +210,7 @@ group.work.resource.app = { type = "generic-service", service = "App" }
     }
     let (_folder, file) = temp_file("case.toml", scenario);
     for (command, code) in [("run", 1), ("why", 0)] {
-        let text = output_of(code, &[command, arg(&file)]);
-        let text = Vec::from_iter(text.split_whitespace()).join(" ");
+        let text = unwrapped(&output_of(code, &[command, arg(&file)]));
         assert_eq!(text.matches("nothing is promised").count(), 1, "{text}");
     }
 }
@@ -210,9 +218,10 @@ group.work.resource.app = { type = "generic-service", service = "App" }
 #[test]
 fn one_failure_under_four_settings_is_one_kind_of_failure() {
     let scenario = office_with("always = 'x', lookup_success.at_least = '100%'");
-    let (_folder, file) = temp_file("case.toml", &scenario);
-    let vary = "fault.1.lasts=3min,4min,5min,6min";
-    let text = output_of(1, &["sweep", arg(&file), "--seeds", "1..2", "--vary", vary]);
+    let (folder, file) = temp_file("case.toml", &scenario);
+    let (vary, out) = ("fault.1.lasts=3min,4min,5min,6min", folder.path().join("out"));
+    let arguments = ["sweep", arg(&file), "--seeds", "1..2", "--vary", vary, "--out", arg(&out)];
+    let text = unwrapped(&output_of(1, &arguments));
     assert_contains(&text, &["the same failure under 3 other settings"]);
     assert!(!text.contains("more kind"), "{text}");
 }

@@ -110,7 +110,7 @@ impl History for ExpiryLedger {
             let (name, address) = (run.name_of(host), lease.address);
             let expired = machine.clock().sim_time(lease.timer_ends).min(due);
             let text =
-                format!("{name} still uses {address}, although its lease expired at {expired}");
+                format!("{name} still uses {address}, although its lease expired at {expired:#}");
             let violation = Violation::of(LEASED_ONLY, due, text).since(expired);
             run.violated(violation.with_hosts([host]).with_object(address));
             self.leases.remove(&host);

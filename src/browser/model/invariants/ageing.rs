@@ -149,7 +149,7 @@ fn check_gone(id: BrowserId, name: NetbiosName, last: Announcement, run: &mut Re
     if list.get(name).is_some_and(|entry| entry.is_local()) {
         let Announcement { received, period } = last;
         let predicate = format!(
-            "still lists {}, which last announced itself at {received} with a period of {period}",
+            "still lists {}, which last announced itself at {received:#} with a period of {period}",
             name.text()
         );
         let server = run.plan.host_listed_as(name);

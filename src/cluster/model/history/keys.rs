@@ -530,19 +530,22 @@ impl KeyLoss {
         let name = place.full_name(key);
         let what = match (count, &self.lost_content) {
             (1, PartContent::Value(_)) => {
-                format!("{} in {key}, changed on {node} at {last}", place.text(&self.lost_content))
+                format!(
+                    "{} in {key}, changed on {node} at {last:#}",
+                    place.text(&self.lost_content)
+                )
             }
-            (1, PartContent::Nothing) => format!("the deletion of {name} on {node} at {last}"),
-            (1, PartContent::Key) => format!("the new key {name}, created on {node} at {last}"),
-            (1, PartContent::Rights(_)) => format!("{name}, changed on {node} at {last}"),
+            (1, PartContent::Nothing) => format!("the deletion of {name} on {node} at {last:#}"),
+            (1, PartContent::Key) => format!("the new key {name}, created on {node} at {last:#}"),
+            (1, PartContent::Rights(_)) => format!("{name}, changed on {node} at {last:#}"),
             _ => format!(
-                "{count} changes to {name} on {node} from {first} to {last} (last change: {})",
+                "{count} changes to {name} on {node} from {first:#} to {last:#} (last change: {})",
                 place.text(&self.lost_content)
             ),
         };
         let source = match self.saved {
             Some(SimTime::ZERO) => "the checkpoint saved when the cluster was installed".into(),
-            Some(saved) => format!("the checkpoint saved at {saved}"),
+            Some(saved) => format!("the checkpoint saved at {saved:#}"),
             None => "the registry now".to_string(),
         };
         let has = match (&self.current_content, &self.lost_content) {
