@@ -251,8 +251,8 @@ struct ObserverSink<'a> {
 }
 
 impl HistorySink for ObserverSink<'_> {
-    fn note(&mut self, host: HostId, text: String) {
-        self.timeline.note(self.at, host, text);
+    fn note(&mut self, host: HostId, text: String, objects: &[&dyn std::fmt::Display]) {
+        self.timeline.note_about(self.at, host, text, objects);
     }
 
     fn note_earlier(&mut self, at: SimTime, host: HostId, text: String) {

@@ -130,7 +130,7 @@ pub struct RecordingOutputs<'a> {
 /// that runs a plan implements this trait.
 #[expect(missing_docs, reason = "the methods of `Recording` have the same names")]
 pub trait HistorySink {
-    fn note(&mut self, host: HostId, text: String);
+    fn note(&mut self, host: HostId, text: String, objects: &[&dyn Display]);
     fn note_earlier(&mut self, at: SimTime, host: HostId, text: String);
     fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>);
     fn lookup_completed(&mut self, lookup: &CompletedLookup<'_>);
@@ -146,7 +146,13 @@ impl<'a> Recording<'a> {
 
     /// Adds a line to the timeline. `text` is a sentence whose subject, `host`, is left out.
     pub fn note(&mut self, host: HostId, text: String) {
-        self.outputs.sink.note(host, text);
+        self.outputs.sink.note(host, text, &[]);
+    }
+
+    /// Like [`Recording::note`], for a line about `objects`, such as a name or a group. `why` prefers
+    /// the lines that are about an object of the failure.
+    pub fn note_about(&mut self, host: HostId, text: String, objects: &[&dyn std::fmt::Display]) {
+        self.outputs.sink.note(host, text, objects);
     }
 
     /// Like [`Recording::note`], for something that happened at the earlier time `at` and has only

@@ -114,8 +114,8 @@ pub(in crate::model) struct KeyTracker {
     pub losses: Vec<KeyLoss>,
     /// For each occasion on which changes were lost, the time from the first to the last of them.
     pub recovery_points: Distribution,
-    /// Timeline lines that have not been emitted yet.
-    pub(super) notes: Vec<String>,
+    /// Timeline lines that have not been emitted yet, each with the key that it is about.
+    pub(super) notes: Vec<(KeyPath, String)>,
 }
 
 impl KeyTracker {
@@ -194,7 +194,8 @@ impl KeyTracker {
                     Some(_) => "the cluster service is denied access",
                     None => "it does not exist",
                 };
-                self.notes.push(format!("cannot save {key}: {why}; the checkpoint is unchanged"));
+                let text = format!("cannot save {key}: {why}; the checkpoint is unchanged");
+                self.notes.push((key.clone(), text));
             }
             KeyEvent::Restored | KeyEvent::Spoilt => self.reset_baseline(node, &key.clone(), now),
             _ => {}
@@ -225,7 +226,7 @@ impl KeyTracker {
                 let id = (resource, number);
                 let Some((read, cause)) = self.saving.remove(&(node, id)) else { return };
                 let note = self.saved(node, id, (read, cause), now);
-                self.notes.extend(note);
+                self.notes.extend(self.listed.get(&id).cloned().zip(note));
                 self.record_losses(node, id, false, now);
             }
             ClusterObservation::CheckpointRestored { resource, number, digest } => {
@@ -233,7 +234,7 @@ impl KeyTracker {
                 let Some(key) = self.listed.get(&id).cloned() else { return };
                 let name = name_of(resource, now.site, now.world);
                 let before = self.take_omitted_note(id);
-                self.notes.push(match (digest, self.saved.get(&id)) {
+                let text = match (digest, self.saved.get(&id)) {
                     (None, _) => format!(
                         "cannot restore {key} for {name} (event 1024); the local key is unchanged"
                     ),
@@ -245,7 +246,8 @@ impl KeyTracker {
                     (_, Some(saved)) => format!(
                         "restores {key} before {name} goes online, as saved at {saved}{before}"
                     ),
-                });
+                };
+                self.notes.push((key, text));
                 if digest.is_some() {
                     self.record_losses(node, id, true, now);
                 }
@@ -408,8 +410,9 @@ impl KeyTracker {
             }
         }
         let new = &self.losses[known..];
-        self.notes
-            .extend(new.iter().map(|loss| format!("loses {}", loss.text(now.node(loss.node)))));
+        for loss in new {
+            self.notes.push((key.clone(), format!("loses {}", loss.text(now.node(loss.node)))));
+        }
         let first = new.iter().map(|loss| loss.changed.0).min();
         if let Some((first, last)) = first.zip(new.iter().map(|loss| loss.changed.1).max()) {
             self.recovery_points.record_duration(last.since(first));
@@ -527,19 +530,22 @@ impl KeyLoss {
         let name = place.full_name(key);
         let what = match (count, &self.lost_content) {
             (1, PartContent::Value(_)) => {
-                format!("{} in {key}, changed on {node} at {last}", place.text(&self.lost_content))
+                format!(
+                    "{} in {key}, changed on {node} at {last:#}",
+                    place.text(&self.lost_content)
+                )
             }
-            (1, PartContent::Nothing) => format!("the deletion of {name} on {node} at {last}"),
-            (1, PartContent::Key) => format!("the new key {name}, created on {node} at {last}"),
-            (1, PartContent::Rights(_)) => format!("{name}, changed on {node} at {last}"),
+            (1, PartContent::Nothing) => format!("the deletion of {name} on {node} at {last:#}"),
+            (1, PartContent::Key) => format!("the new key {name}, created on {node} at {last:#}"),
+            (1, PartContent::Rights(_)) => format!("{name}, changed on {node} at {last:#}"),
             _ => format!(
-                "{count} changes to {name} on {node} from {first} to {last} (last change: {})",
+                "{count} changes to {name} on {node} from {first:#} to {last:#} (last change: {})",
                 place.text(&self.lost_content)
             ),
         };
         let source = match self.saved {
             Some(SimTime::ZERO) => "the checkpoint saved when the cluster was installed".into(),
-            Some(saved) => format!("the checkpoint saved at {saved}"),
+            Some(saved) => format!("the checkpoint saved at {saved:#}"),
             None => "the registry now".to_string(),
         };
         let has = match (&self.current_content, &self.lost_content) {

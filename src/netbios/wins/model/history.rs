@@ -395,6 +395,6 @@ fn note_conflict(
         let text = format!(
             "{name}: a replica owned by {incoming} conflicts with the stored record, which {outcome}"
         );
-        run.note(host, text);
+        run.note_about(host, text, &[&name]);
     }
 }
