@@ -13,6 +13,7 @@ use super::plan::Plan;
 use crate::metrics::distribution::Period;
 use crate::metrics::{Metric, Readings, Violation};
 use std::any::Any;
+use std::fmt::Display;
 use winstorm_base::{SimTime, SortedSet};
 use winstorm_sim::{HostEvent, HostId, World};
 
@@ -151,7 +152,7 @@ impl<'a> Recording<'a> {
 
     /// Like [`Recording::note`], for a line about `objects`, such as a name or a group. `why` prefers
     /// the lines that are about an object of the failure.
-    pub fn note_about(&mut self, host: HostId, text: String, objects: &[&dyn std::fmt::Display]) {
+    pub fn note_about(&mut self, host: HostId, text: String, objects: &[&dyn Display]) {
         self.outputs.sink.note(host, text, objects);
     }
 

@@ -240,7 +240,7 @@ mod tests {
         lags.replica_applied(0, b, 200, at(1000));
         lags.replicas_missing(0, (b, 250..=u64::MAX), false, at(1000));
         let summary = |lag: &Distribution| {
-            LAG.summarize(&[], lag).map(|all| (all.count, all.min.round(), all.max.round()))
+            LAG.summarize(&[], lag).map(|all| (all.n, all.min.round(), all.max.round()))
         };
         let all = Vec::from_iter(lags.of_pairs.iter().filter_map(summary));
         assert_eq!(all, [(2, 800.0, 999.0), (51, 402.0, 600.0)]);
