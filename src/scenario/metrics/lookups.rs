@@ -24,7 +24,8 @@ metrics! {
         "The number of lookups that returned a former address of the name's owner, or the address \
          of an owner that was down.";
     WRONG = "lookup.wrong", "Lookups with a wrong answer", "lookups", Less, has_lookups, Cost,
-        "The number of lookups that returned an address that no owner of the name ever had.";
+        "The number of lookups that returned an address that no owner of the name ever had, or \
+         one that had passed to another running computer.";
     GHOST = "lookup.host_down", "Stale answers for a host that was down",
         "lookups", Less, has_lookups, Cost,
         "The number of lookups in `lookup.stale` for which the name's owner was down or paused.";
@@ -59,7 +60,8 @@ pub enum LookupResult {
     Right,
     /// The lookup returned an outdated address, which the host that holds the name used to have.
     Stale,
-    /// The lookup returned an address that the host holding the name never had.
+    /// The lookup returned an address that the host holding the name never had, or one that has
+    /// passed from that host to another running computer.
     Wrong,
     /// The lookup got no answer or a negative one when it should have succeeded. Either the host
     /// that holds the name is up, or the name must always exist, as the name of a domain's

@@ -254,7 +254,7 @@ impl Case<'_, '_> {
     fn link_stopped(&mut self, lookup: &Lookup<'_>, owner: Owner, success: Success) {
         let client = lookup.client;
         let context = format!(
-            "{} found {} by {} until {}.",
+            "{} last found {} by {}, at {}.",
             self.inquiry.name(success.client),
             lookup.failed.name.text(),
             success.method.description(),

@@ -11,14 +11,14 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::{Failover, Readings};
 use winstorm_scenario::{Plan, Recording, host_at};
-use winstorm_sim::HostId;
+use winstorm_sim::{HostId, World};
 
 /// The maximum number of failovers that are kept. Beyond it, an even sample is kept.
 const KEPT_MAX: usize = 1 << 16;
 
 /// The failovers that are in progress, and those that have ended.
 #[derive(Clone, Default)]
-pub(super) struct ClientFailovers {
+pub(crate) struct ClientFailovers {
     /// The clients to which no server has responded since theirs fell silent.
     waiting: SortedMap<HostId, ClientFailover>,
     /// One in every 2<sup>`halvings`</sup> of the failovers, in order.
@@ -30,14 +30,14 @@ pub(super) struct ClientFailovers {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-struct ClientFailover {
-    client: HostId,
+pub(crate) struct ClientFailover {
+    pub client: HostId,
     /// The server that fell silent.
-    server: Ipv4Addr,
-    from: SimTime,
+    pub server: Ipv4Addr,
+    pub from: SimTime,
     /// The end of the failover. If it `is_open`, the time of its first timeout or the end of the run.
-    until: SimTime,
-    is_open: bool,
+    pub until: SimTime,
+    pub is_open: bool,
 }
 
 impl ClientFailovers {
@@ -79,16 +79,21 @@ impl ClientFailovers {
 
     /// Records the failovers that have not completed by the end of the run.
     pub(super) fn end(&mut self, run: &Recording<'_>) {
-        for (client, failover) in std::mem::take(&mut self.waiting) {
-            // If its server is back, the client is not waiting. It has merely not asked again.
-            let server = host_at(failover.server, run.world).map(|host| run.world.host(host));
-            let is_back = server.is_some_and(|host| host.is_running() && host.wins().is_some())
-                && connects(client, failover.server, run.now, run.world);
-            let servers = run.world.host(client).nbt().map_or(&[][..], |nbt| nbt.server_list());
-            if servers.contains(&failover.server) && !is_back {
+        for failover in std::mem::take(&mut self.waiting).into_values() {
+            if failover.continues(run.now, run.world) {
                 self.keep(ClientFailover { until: run.now, ..failover });
             }
         }
+    }
+
+    /// Returns the failovers that have been kept, and those that are in progress at `now`.
+    pub(crate) fn so_far(&self, now: SimTime, world: &World) -> Vec<ClientFailover> {
+        let mut all = self.kept.clone();
+        all.extend(self.longest);
+        for failover in self.waiting.values().filter(|failover| failover.continues(now, world)) {
+            all.push(ClientFailover { until: now, ..*failover });
+        }
+        all
     }
 
     /// Adds the failovers to `out`, with a warning if they are only a sample.
@@ -129,7 +134,17 @@ impl ClientFailovers {
 }
 
 impl ClientFailover {
-    fn length(&self) -> SimDuration {
+    /// Returns `true` if the client of this open failover still has no server that could answer.
+    fn continues(&self, now: SimTime, world: &World) -> bool {
+        // If its server is back, the client is not waiting. It has merely not asked again.
+        let server = host_at(self.server, world).map(|host| world.host(host));
+        let is_back = server.is_some_and(|host| host.is_running() && host.wins().is_some())
+            && connects(self.client, self.server, now, world);
+        let servers = world.host(self.client).nbt().map_or(&[][..], |nbt| nbt.server_list());
+        servers.contains(&self.server) && !is_back
+    }
+
+    pub(crate) fn length(&self) -> SimDuration {
         self.until.since(self.from)
     }
 }

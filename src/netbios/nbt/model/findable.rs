@@ -6,7 +6,7 @@
 
 use super::ground_truth::has_all_names;
 use super::lost_names::LOST_AFTER;
-use super::waits::Waits;
+use super::waits::{HostWait, Waits};
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::{NameState, NbtClient, Registrar};
 use crate::wins::model::plan::WinsPlanExt;
@@ -21,7 +21,7 @@ use winstorm_wire::{NetbiosName, Suffix};
 
 /// The waits of hosts from their start until they can be found.
 #[derive(Clone)]
-pub(super) struct TimeUntilFound {
+pub(crate) struct TimeUntilFound {
     waits: Waits,
     /// The names of the waiting hosts. An entry of a host that has gone down is harmless.
     awaited: SortedSet<(NetbiosName, HostId)>,
@@ -35,6 +35,11 @@ impl TimeUntilFound {
     /// Returns the times of the hosts that are no longer waiting.
     pub(super) fn lengths(&self) -> &Distribution {
         self.waits.lengths()
+    }
+
+    /// Returns the longest wait so far, whether or not it has ended.
+    pub(crate) fn longest(&self, now: SimTime, world: &World) -> Option<HostWait> {
+        self.waits.longest(now, |host| !has_netbios_off(host, world))
     }
 
     /// Records that the services of `host` have started.
@@ -106,9 +111,7 @@ impl TimeUntilFound {
     /// Records the hosts that cannot be found at the end of the run.
     pub(super) fn end(&mut self, run: &Recording<'_>) {
         for host in self.waits.hosts() {
-            let state = run.world.host(host);
-            if state.nbt().is_none() && !state.address().is_unspecified() {
-                // NetBIOS has been switched off, so nobody expects to find the host.
+            if has_netbios_off(host, run.world) {
                 continue;
             }
             if self.is_overdue(host, run.now) {
@@ -189,6 +192,12 @@ fn computer_name(nbt: &NbtClient) -> Option<NetbiosName> {
     let workstation = nbt.owned_names().next()?.name;
     let server = workstation.with_suffix(Suffix::SERVER);
     Some(if nbt.owned_names().any(|own| own.name == server) { server } else { workstation })
+}
+
+/// Returns `true` if NetBIOS has been switched off on `host`, so that nobody expects to find it.
+fn has_netbios_off(host: HostId, world: &World) -> bool {
+    let state = world.host(host);
+    state.nbt().is_none() && !state.address().is_unspecified()
 }
 
 fn may_be_computer_name(name: &NetbiosName) -> bool {

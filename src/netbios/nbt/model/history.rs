@@ -41,8 +41,8 @@ pub(crate) struct NbtHistory {
     lost: LostNames,
     /// The waits of hosts from their start until they consider all their names registered.
     registering: Waits,
-    found: TimeUntilFound,
-    failovers: ClientFailovers,
+    pub(crate) found: TimeUntilFound,
+    pub(crate) failovers: ClientFailovers,
     counts: Counts,
 }
 

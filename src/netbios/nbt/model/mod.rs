@@ -6,7 +6,7 @@ mod conditions;
 mod controllers;
 mod events;
 pub mod explain;
-mod failovers;
+pub(crate) mod failovers;
 pub(crate) mod findable;
 mod formatter;
 pub(crate) mod ground_truth;
@@ -27,7 +27,7 @@ pub mod resolver;
 mod state;
 mod steps;
 pub mod targets;
-mod waits;
+pub(crate) mod waits;
 pub mod warnings;
 
 pub use ground_truth::has_all_names;

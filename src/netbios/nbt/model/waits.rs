@@ -13,12 +13,33 @@ pub(super) struct Waits {
     /// The start of each host's wait, by host index.
     since: Vec<SimTime>,
     lengths: Distribution,
+    /// The longest wait that has finished.
+    longest: Option<HostWait>,
+}
+
+/// The wait of one host.
+#[derive(Copy, Clone)]
+pub(crate) struct HostWait {
+    pub host: HostId,
+    pub since: SimTime,
+    /// `None` if the host is still waiting.
+    pub until: Option<SimTime>,
+}
+
+impl HostWait {
+    fn length(self, now: SimTime) -> SimDuration {
+        self.until.unwrap_or(now).since(self.since)
+    }
 }
 
 impl Waits {
     /// Creates the record for `host_count` hosts, none of which is waiting.
     pub(super) fn new(host_count: usize) -> Waits {
-        Waits { since: vec![NOT_WAITING; host_count], lengths: Distribution::default() }
+        Waits {
+            since: vec![NOT_WAITING; host_count],
+            lengths: Distribution::default(),
+            longest: None,
+        }
     }
 
     pub(super) fn begin(&mut self, host: HostId, now: SimTime) {
@@ -44,7 +65,22 @@ impl Waits {
     pub(super) fn finish(&mut self, host: HostId, now: SimTime) {
         if let Some(since) = self.take(host) {
             self.lengths.record_duration(now.since(since));
+            if self.longest.is_none_or(|longest| longest.length(now) < now.since(since)) {
+                self.longest = Some(HostWait { host, since, until: Some(now) });
+            }
         }
+    }
+
+    /// Returns the longest wait that has finished, or that is in progress on a host that `counts`.
+    pub(super) fn longest(
+        &self,
+        now: SimTime,
+        counts: impl Fn(HostId) -> bool,
+    ) -> Option<HostWait> {
+        let waiting = self.hosts().into_iter().filter(|&host| counts(host));
+        let open =
+            waiting.map(|host| HostWait { host, since: self.since[host.index()], until: None });
+        open.chain(self.longest).max_by_key(|wait| wait.length(now))
     }
 
     /// Records the wait of `host`, if it is waiting, as one that has failed. Its length so far makes

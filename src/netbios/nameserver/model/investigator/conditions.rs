@@ -4,6 +4,7 @@ use super::case::{Case, Holder, clock, reason};
 use super::server_details::Wait;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::model::has_all_names;
+use crate::nbt::model::metrics::TIME_UNTIL_FOUND;
 use crate::nbt::model::questions::{NameCondition, RecordFilter};
 use crate::nbt::{NameState, NameUse, Registrar};
 use crate::wins::model::plan::WinsPlanExt;
@@ -12,7 +13,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of};
 use winstorm_scenario::CountRange;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::metrics::faults::DETECTION_TIME;
+use winstorm_scenario::metrics::faults::{DETECTION_TIME, FAILOVER, FAILOVER_TIME};
 use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -59,6 +60,7 @@ impl<'a> Case<'a, '_> {
                     .iter()
                     .filter(|host| !has_all_names(**host, world))
                     .any(|&it| self.lacks_names(it))
+                    || hosts.iter().any(|&host| self.not_stored(host))
             }
         }
     }
@@ -69,6 +71,12 @@ impl<'a> Case<'a, '_> {
         let has = |parts: &[&str]| parts.iter().any(|part| metric.contains(part));
         if let Some(parts) = DETECTION_TIME.parts(metric) {
             self.late_detection(parts[0])
+        } else if let Some(parts) = FAILOVER_TIME.parts(metric) {
+            self.slow_failover(metric, Some(parts[0]))
+        } else if metric == FAILOVER.name {
+            self.slow_failover(metric, None)
+        } else if metric == TIME_UNTIL_FOUND.name {
+            self.found_late()
         } else if has(&["replication.lag", "databases.", ".convergence_time"]) {
             self.longest_wait(metric)
         } else if has(&["loss.lost_registrations"]) {
@@ -333,7 +341,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports why `host` has not registered all its names.
-    fn lacks_names(&mut self, host: HostId) -> bool {
+    pub(super) fn lacks_names(&mut self, host: HostId) -> bool {
         if self.netbt_down(host, "") {
             return true;
         }

@@ -9,6 +9,7 @@
 //! | `lost_replicas` | a record that was pulled, but is not there |
 //! | `queues` | the wait for a server's processor |
 //! | `switches` | the client's change to another server |
+//! | `waits` | the slowest failover, and the slowest host to be found |
 //! | `lookup` | the client's choice of source |
 //! | `answer` | an answer that is wrong or slow |
 //! | `conditions` | the conditions and metrics, each reduced to one name on that path |
@@ -31,6 +32,7 @@ mod replication;
 mod server_details;
 mod settings;
 mod switches;
+mod waits;
 
 pub(crate) use client_details::ClientDetails;
 pub use client_details::Success;

@@ -45,6 +45,8 @@ pub(super) struct ServerDetails {
     pub queries: SortedMap<NetbiosName, (SimTime, bool)>,
     /// The names that burst handling acknowledged and that have not been stored since.
     pub burst: SortedSet<NetbiosName>,
+    /// The names that burst handling has ever acknowledged.
+    pub burst_answers: SortedMap<NetbiosName, SimTime>,
     /// The names whose owner did not answer a challenge.
     pub undefended: SortedMap<NetbiosName, SimTime>,
     /// The names whose latest replica could not be stored.
@@ -143,6 +145,7 @@ impl ServerDetails {
             }
             Observation::BurstAnswered { name, .. } => {
                 self.burst.insert(name);
+                self.burst_answers.insert(name, at);
             }
             Observation::MembersChanged { name } => {
                 self.member_changes.insert(name, at);

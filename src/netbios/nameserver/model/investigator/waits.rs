@@ -1,0 +1,174 @@
+//! Explains the longest waits of clients: for another server, and until they can be found.
+
+use super::case::{Case, clock, reason};
+use super::queues::Queue;
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nbt::model::failovers::ClientFailover;
+use crate::nbt::model::findable::unfindable_name;
+use crate::nbt::model::waits::HostWait;
+use crate::nbt::{NameState, Registrar};
+use crate::wins::model::plan::WinsPlanExt;
+use winstorm_base::SimDuration;
+use winstorm_scenario::metrics::CauseKind::{Event, Timer};
+use winstorm_scenario::{ConditionEvaluation, LimitValue, Unreachable};
+use winstorm_sim::HostId;
+use winstorm_wire::Suffix;
+
+impl Case<'_, '_> {
+    /// Reports why the longest failover of a WINS client took so long. `label` selects a fault, or
+    /// is `None` for all failovers.
+    pub(super) fn slow_failover(&mut self, metric: &str, label: Option<&str>) -> bool {
+        let faults = label.map(|label| self.occurrences_of(label));
+        let mut all = self.history.failovers.so_far(self.at, self.world);
+        if let Some(faults) = faults {
+            // A request that was on its way when the fault began is lost too.
+            all.retain(|failover| {
+                faults.iter().any(|fault| {
+                    fault.from <= failover.until
+                        && fault.until.is_none_or(|end| failover.from < end)
+                })
+            });
+        }
+        let Some(failover) = all.into_iter().max_by_key(ClientFailover::length) else {
+            return false;
+        };
+        // The metric also counts the failovers of clusters, one of which may be the slow one.
+        if self.upper_limit(metric).is_some_and(|limit| failover.length() <= limit) {
+            return false;
+        }
+        if failover.is_open { self.no_failover(failover) } else { self.late_failover(failover) }
+    }
+
+    /// Reports why the slowest host could not be found sooner after its start.
+    pub(super) fn found_late(&mut self) -> bool {
+        let Some(HostWait { host, since, until }) = self.history.found.longest(self.at, self.world)
+        else {
+            return false;
+        };
+        let Some(until) = until else { return self.not_stored(host) || self.lacks_names(host) };
+        let Some(nbt) = self.world.host(host).nbt() else { return false };
+        let Some(&address) = nbt.server_list().first() else { return false };
+        let Some(server) = self.server_at(address) else { return false };
+        let (who, own) = (self.inquiry.name(host), self.plan.server_name(server));
+        let consequence = format!(
+            "{who} started at {}, and could not be found until {}.",
+            clock(since),
+            clock(until)
+        );
+
+        let profile = &nbt.config().profile;
+        let patience = profile.server_timeout * u64::from(profile.server_tries);
+        for holder in self.names_of(host) {
+            let acknowledged =
+                self.past(server).and_then(|past| past.burst_answers.get(&holder.name));
+            if Suffix::OF_COMPUTER.contains(&holder.name.suffix())
+                && acknowledged.is_some_and(|at| (since..=until).contains(at))
+            {
+                let summary = format!(
+                    "{own} was overloaded and acknowledged {} without storing it (burst handling). \
+                     {consequence}",
+                    holder.name
+                );
+                let setting = self.wins_setting(server, "burst_handling", Some(&true));
+                let cause = reason(server, Event, "wins.burst-not-stored", summary);
+                return self.report(cause.fix(setting, [false]));
+            }
+        }
+        if self.ask(&Unreachable { until, ..self.unreachable(host, address, since) }, &consequence)
+        {
+            return true;
+        }
+        let period = since..=until;
+        if let Some(cause) = self.long_queue(
+            host,
+            address,
+            Queue::NameChanges,
+            period.clone(),
+            patience,
+            &consequence,
+        ) {
+            return self.report(cause);
+        }
+        let started = self.started(server);
+        let summary = format!("WINS started on {own} only at {}. {consequence}", clock(started));
+        period.contains(&started)
+            && self.report(reason(server, Event, "wins.started-late", summary))
+    }
+
+    /// Reports why no server has a name that `host` believes to be registered, if that is so.
+    pub(super) fn not_stored(&mut self, host: HostId) -> bool {
+        let Some(name) = unfindable_name(host, self.plan, self.world) else { return false };
+        for holder in self.names_of(host) {
+            if holder.name == name
+                && let NameState::Registered { by: Registrar::Wins(address) } = holder.state
+                && let Some(server) = self.server_at(address)
+            {
+                return self.undelivered(holder, server);
+            }
+        }
+        false
+    }
+
+    /// Returns the lowest upper limit that an expectation sets for the duration `metric`.
+    fn upper_limit(&self, metric: &str) -> Option<SimDuration> {
+        let mut limits = Vec::new();
+        for expect in &self.plan.expects {
+            if let ConditionEvaluation::Metric(condition) = &expect.condition.evaluation
+                && condition.name == metric
+                && let Some(LimitValue::Duration(limit)) = condition.limit.at_most
+            {
+                limits.push(limit);
+            }
+        }
+        limits.into_iter().min()
+    }
+
+    /// Reports why no other server has answered the client of `failover`.
+    fn no_failover(&mut self, failover: ClientFailover) -> bool {
+        let ClientFailover { client, server, from, .. } = failover;
+        let Some(nbt) = self.world.host(client).nbt() else { return false };
+        let who = self.inquiry.name(client);
+        let consequence = format!("No WINS server has answered {who} since {}.", clock(from));
+        let mut is_explained = false;
+        for &address in nbt.server_list() {
+            is_explained |= self.server_silent(client, address, from, &consequence);
+        }
+        if nbt.server_list().len() == 1 {
+            let summary = format!("{who} has no secondary WINS server to fail over to.");
+            is_explained |=
+                self.wrong_servers(client, "nbt.no-secondary", summary, self.server_at(server));
+        }
+        is_explained
+    }
+
+    /// Reports why the client of `failover` had to wait so long for another server.
+    fn late_failover(&mut self, failover: ClientFailover) -> bool {
+        let ClientFailover { client, server, from, until, .. } = failover;
+        let Some(nbt) = self.world.host(client).nbt() else { return false };
+        let (timeout, tries) =
+            (nbt.config().profile.server_timeout, nbt.config().profile.server_tries);
+        let waited = format!(
+            "{} got no answer from {} at {}, and waited {} until another server answered.",
+            self.inquiry.name(client),
+            self.server_label(server),
+            clock(from),
+            failover.length()
+        );
+        // The answer of the next server takes less than one further timeout.
+        let patience = timeout * u64::from(tries);
+        if failover.length() > patience + timeout {
+            for &other in nbt.server_list().iter().filter(|&&other| other != server) {
+                if self
+                    .ask(&Unreachable { until, ..self.unreachable(client, other, from) }, &waited)
+                {
+                    return true;
+                }
+            }
+            return false;
+        }
+        let summary = format!("{waited} It tries a server {tries} times, for {timeout} each.");
+        let setting = self.nbt_setting(client, "server_timeout", Some(&timeout));
+        let shorter = [timeout / 3, timeout / 10].map(SimDuration::to_exact_string);
+        self.report(reason(client, Timer, "nbt.server-timeout", summary).fix(setting, shorter))
+    }
+}
