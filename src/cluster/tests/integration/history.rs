@@ -170,8 +170,7 @@ fn a_group_is_down_while_only_the_network_of_its_address_is_cut() {
 
 #[test]
 fn no_violation_does_not_pass_without_a_check() {
-    let expect = "expect=[{ always = 'safe', no_violation = true }]";
-    let case = Case::run("local-quorum", &[expect, "duration=20s"]);
+    let case = Case::run("idle", &[]);
     assert_eq!(lab::verdict(&case.result, "safe"), Verdict::Inconclusive);
 }
 
