@@ -453,7 +453,10 @@ fn an_option_that_changes_a_workload_is_undone() {
 #[test]
 fn an_overload_precedes_the_registration_that_it_prevented() {
     let set = "host.wins-new.profile=nt40-sp3";
-    let why = output_of(0, &["why", "scenarios/kb/Q184693.toml", "--set", set]);
+    let goal = "[[expect]]\ngoal = 'stored'\nregistered = { hosts = 'client-new-*' }\n\
+                after = '2min'\nwithin = '70s'\n";
+    let (_folder, path) = temp_file("storm.toml", &(read_file("scenarios/kb/Q184693.toml") + goal));
+    let why = output_of(0, &["why", arg(&path), "--set", set, "--failure", "stored"]);
     assert!(why.contains("cause\n  wins-new is overloaded"), "{why}");
 }
 

@@ -138,7 +138,7 @@ fn databases_that_never_converge_are_reported() {
 host.late = { on = 'office', boot = '21min', nbt = { servers = ['wins'] } }
 fault = [{ at = '20min', lasts = '10min', crash = 'b' }]";
     let never = "Convergence time: not reached by the end (at least 1 h 30 min)";
-    assert_contains(&short(&run(&text)), &[never, "  at least 1 h"]);
+    assert_contains(&short(&run(&text)), &[never, "  at least 2 h"]);
 }
 
 #[test]
