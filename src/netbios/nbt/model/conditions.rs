@@ -23,8 +23,8 @@ use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::serving::is_silent_change;
 use winstorm_scenario::{
     AffectedHosts, AffectedNames, Amount, CompletedLookup, Condition, ConditionEvaluation,
-    Confirmation, Keyword, NameFilter, PerHostCondition, PlanBuilder, Tally, View, amounts,
-    first_mismatch, hosts_by_name, keyword, table_keyword, values,
+    Confirmation, Keyword, NameFilter, Offenders, PerHostCondition, PlanBuilder, Tally, View,
+    amounts, first_mismatch, hosts_by_name, keyword, table_keyword, values,
 };
 use winstorm_sim::{HostEventKind, HostId};
 use winstorm_wire::{NetbiosName, Suffix};
@@ -167,16 +167,19 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 }
             };
             let description = format!("no two running hosts own {what}");
+            let found = move |view: &View<'_>| {
+                let (name, holders) = contested_name(name, view)?;
+                Some(format!("{name} is owned by {}", hosts_by_name(view.plan, &holders)))
+            };
+            let offenders = move |view: &View<'_>| match contested_name(name, view) {
+                Some((name, holders)) => Offenders::hosts(holders).with_object(name),
+                None => Offenders::default(),
+            };
             Some(
-                Condition::level(description, Vec::new(), concerns, now, move |view| {
-                    let held = &view.history::<NbtHistory>()?.held;
-                    let mut names =
-                        held.shared_names().filter(|own| name.is_none_or(|name| name == **own));
-                    let name = names.find(|name| held.is_contested(name, view.world))?;
-                    Some(format!("{name} is owned by {}", hosts_by_name(view.plan, held.of(name))))
-                })
-                .with_objects(name)
-                .with_fact(NameCondition::OneHolder(name)),
+                Condition::level(description, Vec::new(), concerns, now, found)
+                    .with_offenders(offenders)
+                    .with_objects(name)
+                    .with_fact(NameCondition::OneHolder(name)),
             )
         },
     ),
@@ -347,6 +350,18 @@ static ANSWER: Spec = spec(
         ),
     ],
 );
+
+/// Returns the first unique name that two running hosts own, with its owners. If `wanted` is given,
+/// only that name is examined.
+fn contested_name(
+    wanted: Option<NetbiosName>,
+    view: &View<'_>,
+) -> Option<(NetbiosName, Vec<HostId>)> {
+    let held = &view.history::<NbtHistory>()?.held;
+    let mut names = held.shared_names().filter(|name| wanted.is_none_or(|wanted| wanted == **name));
+    let name = names.find(|name| held.is_contested(name, view.world))?;
+    Some((*name, held.of(name).to_vec()))
+}
 
 /// Returns whether a host has come up, gone down or moved.
 fn is_power_or_move(event: &HostEventKind) -> bool {
