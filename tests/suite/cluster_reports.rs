@@ -160,7 +160,7 @@ fn a_new_checkpoint_is_reported_with_its_contents_and_time() {
     ];
     let result = run_with(&steps.concat());
     let script = timeline(&result);
-    assert_contains(&script, &["the checkpoint saved at 00:12:00.000 has the value 7"]);
+    assert_contains(&script, &["the checkpoint saved at 00:12:00 has the value 7"]);
 }
 
 /// An instantaneous fault has no end time, and much later events do not count toward its metrics.
