@@ -80,6 +80,7 @@ const STEPS: &[Step] = &[
     step("each-entry", Full, Foreground(scenarios::each_entry)),
     step("fuzz", Full, Foreground(fuzz)),
     step("random-scenarios", Full, Foreground(random_scenarios)),
+    step("probe-clients", Full, Foreground(probe_clients)),
     step("deny", Full, Foreground(deny)),
     step("msrv", Full, Foreground(msrv)),
 ];
@@ -260,6 +261,12 @@ fn sweeps(sh: &Shell) -> Result<()> {
 fn random_scenarios(sh: &Shell) -> Result<()> {
     let test = cmd!(sh, "cargo test --release --test suite random_scenarios::");
     Ok(test.env("WINSTORM_RANDOM_SCENARIOS", "500").run()?)
+}
+
+/// Compares the headline figures with those of probe clients, and prints what was left out.
+fn probe_clients(sh: &Shell) -> Result<()> {
+    let test = cmd!(sh, "cargo test --release --test clients -- --nocapture");
+    Ok(test.env("WINSTORM_RANDOM_SCENARIOS", "2000").run()?)
 }
 
 fn fuzz(sh: &Shell) -> Result<()> {

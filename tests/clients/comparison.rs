@@ -1,0 +1,171 @@
+//! Compares winstorm's headline figures for one scenario with those of the probes.
+
+use crate::estimate::Estimate;
+use crate::faults::Fault;
+use crate::generator::{DURATION_S, GROUPS, STORM_GOAL, STORM_GOAL_S, Scenario};
+use crate::observations::{TICK, TIMEOUT};
+use crate::probes::{Run, run_with_probes, run_without_probes};
+use crate::{group_figures, name_figures};
+use winstorm::metrics::Metric;
+use winstorm::{RunResult, Verdict};
+
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Figure {
+    FailoverTime,
+    Downtime,
+    /// The downtime of the same scenario without probes, which must not depend on having clients.
+    DowntimeWithoutProbes,
+    ConvergenceTime,
+    TimeUntilFound,
+    LostChanges,
+    /// The verdict on the goal that all hosts of a storm are registered.
+    StormVerdict,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Outcome {
+    /// The figure agrees, and is well above the probes' resolution.
+    Confirmed,
+    /// The figure agrees, but is close to zero.
+    ConfirmedSmall,
+    /// The figure contradicts nothing, but the probes cannot confirm it, for this reason.
+    LeftOut(&'static str),
+    Disagrees(String),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Comparison {
+    pub figure: Figure,
+    pub outcome: Outcome,
+}
+
+/// Runs the scenario, and compares each headline figure that applies to it.
+pub(crate) fn compare(scenario: &Scenario) -> Vec<Comparison> {
+    let run = run_with_probes(scenario);
+    let mut comparisons = Vec::new();
+    let mut add = |figure, outcome| comparisons.push(Comparison { figure, outcome });
+
+    add(Figure::FailoverTime, failover_time(scenario, &run));
+    let found = name_figures::time_until_found(scenario, &run.seen);
+    let reason = "partial loss or delay hid the moment, or the host stopped first";
+    add(Figure::TimeUntilFound, judge(&found, &run.result, "client.time_until_found", reason));
+    if let Some(storm_at) = scenario.storm_at {
+        add(Figure::StormVerdict, storm_verdict(scenario, &run, storm_at));
+    }
+    if scenario.servers.len() > 1 {
+        for index in 0..scenario.faults.len() {
+            if has_convergence_time(&scenario.faults[index], &run.result) {
+                add(Figure::ConvergenceTime, convergence_time(scenario, &run, index));
+            }
+        }
+    }
+    if scenario.shape.quorum.is_some() {
+        // The probes are clients, so they could hide a mistake that needs a scenario without any.
+        let alone = run_without_probes(scenario, "");
+        for (group, contacts) in GROUPS.iter().zip(&run.seen.contacts) {
+            let name = format!("cluster.{}.downtime", group.name);
+            let downtime = group_figures::downtime(scenario, contacts);
+            let reason = "partial loss or delay on the probes' path";
+            add(Figure::Downtime, judge(&downtime, &run.result, &name, reason));
+
+            let outcome = if did_program_run_alike(&run, &alone) {
+                let downtime = group_figures::downtime_for_other_clients(scenario, contacts);
+                let reason = "partial loss or delay, or only some subnets were cut off";
+                judge(&downtime, &alone.result, &name, reason)
+            } else {
+                Outcome::LeftOut("the probes' packets changed the course of the run")
+            };
+            add(Figure::DowntimeWithoutProbes, outcome);
+        }
+
+        let lost = group_figures::lost_changes(&run.seen);
+        let reason = "the program never ran again to read the value";
+        add(Figure::LostChanges, judge(&lost, &run.result, "cluster.lost_changes", reason));
+    }
+    comparisons
+}
+
+fn metric<'a>(result: &'a RunResult, name: &str) -> Option<&'a Metric> {
+    result.metrics.iter().find(|metric| metric.name == name)
+}
+
+/// Compares the metric `name` with `estimate`. `reason` says why the estimate may not be sharp.
+fn judge(estimate: &Estimate, result: &RunResult, name: &str, reason: &'static str) -> Outcome {
+    let metric = metric(result, name);
+    let maximum = metric.map_or(0.0, |metric| metric.max);
+    if let Err(problem) = estimate.check(metric) {
+        Outcome::Disagrees(format!("{name}: {problem}"))
+    } else if !estimate.confirms(maximum) {
+        Outcome::LeftOut(reason)
+    } else if maximum > 2.0 * estimate.resolution {
+        Outcome::Confirmed
+    } else {
+        Outcome::ConfirmedSmall
+    }
+}
+
+fn failover_time(scenario: &Scenario, run: &Run) -> Outcome {
+    let mut values = name_figures::failovers(scenario, &run.seen);
+    if scenario.shape.quorum.is_some() {
+        for contacts in &run.seen.contacts {
+            values.extend(group_figures::failovers(scenario, contacts));
+        }
+    }
+    let estimate = Estimate { values, missed_up_to: None, resolution: 2.0 * TICK + TIMEOUT };
+    let reason = "partial loss or delay, or it is unclear whether a client still waited";
+    judge(&estimate, &run.result, "failover.time", reason)
+}
+
+/// Returns `true` if the fault ends during the run, and winstorm gives or owes it a convergence time.
+/// It owes none to a momentary fault, or to one that is aimed at other hosts than WINS servers.
+fn has_convergence_time(fault: &Fault, result: &RunResult) -> bool {
+    let hits_wins =
+        ["wins-", "link_down", "router_down"].iter().any(|part| fault.action.contains(part));
+    let is_owed = hits_wins && fault.until > fault.at;
+    let is_given = metric(result, &format!("fault.{}.convergence_time", fault.label)).is_some();
+    fault.until < DURATION_S && (is_owed || is_given)
+}
+
+fn convergence_time(scenario: &Scenario, run: &Run, index: usize) -> Outcome {
+    let fault = &scenario.faults[index];
+    let name = format!("fault.{}.convergence_time", fault.label);
+    let estimate = name_figures::convergence(scenario, &run.seen, fault);
+    if metric(&run.result, &name).is_none() {
+        // winstorm gives no figure to a fault that is not to blame. Blame is not in the packets.
+        let waited_until = fault.until as f64 + estimate.values[0].high;
+        let mut others = scenario.faults.iter().filter(|other| other.label != fault.label);
+        if others.any(|other| other.until > fault.until && (other.at as f64) < waited_until) {
+            return Outcome::LeftOut("no figure, because the servers waited for another fault");
+        }
+    }
+    let reason = "noise, or answers that changed between two rounds";
+    judge(&estimate, &run.result, &name, reason)
+}
+
+/// Checks that the goal has passed only if the probes could find every host of the storm in time.
+fn storm_verdict(scenario: &Scenario, run: &Run, storm_at: u64) -> Outcome {
+    let goal = run.result.expectations.iter().find(|goal| goal.name == STORM_GOAL);
+    let has_passed = goal.expect("a storm has a goal").verdict == Verdict::Pass;
+    let deadline = (storm_at + STORM_GOAL_S) as f64;
+    let mut missing = 0;
+    for start in &run.seen.starts {
+        let is_in_storm = scenario.hosts[start.host].name.starts_with("storm");
+        if is_in_storm && start.at + name_figures::search(scenario, &run.seen, start).low > deadline
+        {
+            missing += 1;
+        }
+    }
+    match (has_passed, missing) {
+        (true, 0) => Outcome::ConfirmedSmall,
+        (true, _) => Outcome::Disagrees(format!(
+            "`{STORM_GOAL}` passes, but {missing} hosts could not be found in time"
+        )),
+        (false, 0) => Outcome::LeftOut("the goal needs more than the names that the probes seek"),
+        (false, _) => Outcome::Confirmed,
+    }
+}
+
+/// Returns `true` if the group's program ran on the same nodes at the same times in both runs.
+fn did_program_run_alike(first: &Run, second: &Run) -> bool {
+    first.seen.writes == second.seen.writes
+}

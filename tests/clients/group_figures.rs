@@ -1,0 +1,111 @@
+//! Computes the figures of the cluster's groups from what the probes saw.
+
+use crate::estimate::{Bounds, Estimate};
+use crate::generator::{DURATION_S, Scenario};
+use crate::observations::{Contact, Observations, TICK, TIMEOUT};
+
+/// The time after a fault in which its delayed packets may still be on their way, in seconds.
+const AFTEREFFECT: f64 = 4.0;
+
+/// A series of contacts that no probe got an answer to.
+struct Outage {
+    length: Bounds,
+    /// Whether another node answered afterward than before.
+    has_moved: bool,
+    /// Whether a fault may have dropped the probes' packets although the group was usable.
+    is_noisy: bool,
+}
+
+/// Returns the periods in which no probe could use the group, once it had started.
+pub(crate) fn downtime(scenario: &Scenario, contacts: &[Contact]) -> Estimate {
+    Estimate {
+        values: outages(scenario, contacts).iter().map(|outage| outage.length).collect(),
+        missed_up_to: Some(TICK),
+        resolution: 2.0 * TICK + TIMEOUT,
+    }
+}
+
+/// Returns the downtime for clients that may be on any of the subnets.
+///
+/// Whether they could use the group is in doubt while only some of the probes could.
+pub(crate) fn downtime_for_other_clients(scenario: &Scenario, contacts: &[Contact]) -> Estimate {
+    let mut contacts = contacts.to_vec();
+    for contact in &mut contacts {
+        if u64::from(contact.answered.count_ones()) < scenario.shape.subnets {
+            contact.node = None;
+        }
+    }
+    downtime(scenario, &contacts)
+}
+
+/// Returns the outages that ended with the group on another node.
+pub(crate) fn failovers(scenario: &Scenario, contacts: &[Contact]) -> Vec<Bounds> {
+    let mut failovers = Vec::new();
+    for outage in outages(scenario, contacts) {
+        let is_last = outage.length.since + outage.length.high >= DURATION_S as f64;
+        if outage.has_moved && !outage.is_noisy {
+            failovers.push(outage.length);
+        } else if outage.is_noisy || is_last {
+            // The group may have moved unseen, or be about to serve on another node.
+            failovers.push(Bounds { is_certain: false, ..outage.length });
+        }
+    }
+    failovers
+}
+
+/// Returns the number of writes that the value read last does not descend from.
+pub(crate) fn lost_changes(seen: &Observations) -> Estimate {
+    let mut kept = 0;
+    let mut ancestor = seen.writes.len().checked_sub(1);
+    while let Some(index) = ancestor {
+        kept += 1;
+        ancestor = seen.writes[index].replaced;
+    }
+    let lost = (seen.writes.len() - kept) as f64;
+    // Nobody has read the latest writes back if the program does not run at the end.
+    let is_read_back = seen.writes.last().is_some_and(|last| last.at > DURATION_S as f64 - 2.0);
+    let at_most = if is_read_back { lost } else { seen.writes.len() as f64 };
+    Estimate { values: vec![Bounds::new(0.0, lost, at_most)], ..Estimate::default() }
+}
+
+fn outages(scenario: &Scenario, contacts: &[Contact]) -> Vec<Outage> {
+    let mut outages = Vec::new();
+    let mut last_answered: Option<usize> = None;
+    for (index, contact) in contacts.iter().enumerate() {
+        if contact.node.is_none() {
+            continue;
+        }
+        if let Some(before) = last_answered.filter(|before| before + 1 < index) {
+            let mut outage = outage(scenario, &contacts[before + 1..index]);
+            outage.has_moved = contact.node != contacts[before].node;
+            outages.push(outage);
+        }
+        last_answered = Some(index);
+    }
+    let rest = &contacts[last_answered.expect("the group starts before the faults") + 1..];
+    if !rest.is_empty() {
+        let mut outage = outage(scenario, rest);
+        outage.length.is_open = !outage.is_noisy;
+        outages.push(outage);
+    }
+    outages
+}
+
+fn outage(scenario: &Scenario, unanswered: &[Contact]) -> Outage {
+    let is_noisy = |contact: &Contact| {
+        contact.answered != 0
+            || scenario.faults.iter().any(|fault| {
+                let period = fault.at as f64 - TIMEOUT..fault.until as f64 + AFTEREFFECT;
+                fault.noise.on_group && period.contains(&contact.at)
+            })
+    };
+    let proven = unanswered.split(is_noisy).map(<[Contact]>::len).max().unwrap_or(0);
+    // A paused node answers a waiting request when it resumes, up to `TIMEOUT` after the tick.
+    let high = (unanswered.len() + 1) as f64 * TICK + TIMEOUT;
+    let length = Bounds::new(unanswered[0].at - TICK, (proven as f64 - 1.0) * TICK, high);
+    Outage {
+        length: Bounds { is_certain: proven > 0, ..length },
+        has_moved: false,
+        is_noisy: proven < unanswered.len(),
+    }
+}

@@ -1,0 +1,100 @@
+//! What the probes saw during a run. All times are in seconds since the start of the run.
+
+use crate::generator::GROUPS;
+use crate::packets::{Header, Name};
+use std::net::Ipv4Addr;
+
+/// The interval at which the probes contact the group and look for hosts that have started.
+pub(crate) const TICK: f64 = 1.0;
+/// The number of ticks from one round of questions about all names to the next.
+pub(crate) const TICKS_PER_ROUND: u64 = 10;
+/// The time after which a probe takes a request as unanswered.
+pub(crate) const TIMEOUT: f64 = 0.4;
+
+#[derive(Default, Debug)]
+pub(crate) struct Observations {
+    /// For each group, one entry for each tick.
+    pub contacts: [Vec<Contact>; GROUPS.len()],
+    pub queries: Vec<Query>,
+    pub rounds: Vec<Round>,
+    pub starts: Vec<Start>,
+    pub writes: Vec<Write>,
+    /// The name service packets between the ordinary hosts and the WINS servers.
+    pub exchanges: Vec<Exchange>,
+}
+
+/// An attempt of all probes to use a group of the cluster.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Contact {
+    pub at: f64,
+    /// The node that answered any of the probes in time.
+    pub node: Option<u8>,
+    /// The probes that were answered in time, with one bit for each.
+    pub answered: u8,
+}
+
+/// A name query of a probe.
+#[derive(Clone, Debug)]
+pub(crate) struct Query {
+    pub at: f64,
+    pub name: Name,
+    pub answer: Option<Answer>,
+}
+
+impl Query {
+    /// Returns the addresses of the answer, if it came in time.
+    pub(crate) fn prompt_answer(&self) -> Option<&[Ipv4Addr]> {
+        let answer = self.answer.as_ref()?;
+        (answer.at - self.at <= TIMEOUT).then_some(&answer.addresses)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Answer {
+    pub at: f64,
+    /// Empty for a negative answer.
+    pub addresses: Vec<Ipv4Addr>,
+}
+
+/// One question about every name to every WINS server.
+#[derive(Clone, Debug)]
+pub(crate) struct Round {
+    pub at: f64,
+    /// For each server, its questions as indices into [`Observations::queries`].
+    pub queries: Vec<std::ops::Range<usize>>,
+}
+
+/// A start of a host's services, and the search for that host.
+#[derive(Clone, Debug)]
+pub(crate) struct Start {
+    /// An index into the hosts of the scenario.
+    pub host: usize,
+    pub address: Ipv4Addr,
+    pub at: f64,
+    /// The time at which the host went down again.
+    pub stopped: Option<f64>,
+    /// The questions about the host, as indices into [`Observations::queries`].
+    pub queries: Vec<usize>,
+    /// The time of the first answer with the host's address.
+    pub found: Option<f64>,
+}
+
+/// An update of the checkpointed value by the group's program. Its index is the value written.
+#[derive(Copy, Clone, PartialEq, Debug)]
+pub(crate) struct Write {
+    pub at: f64,
+    pub node: u8,
+    /// The value that the program read just before.
+    pub replaced: Option<usize>,
+}
+
+/// A request that a host sent to a WINS server, or a response that reached the host.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Exchange {
+    pub at: f64,
+    /// An index into the hosts of the scenario.
+    pub host: usize,
+    /// An index into the servers of the scenario.
+    pub server: usize,
+    pub header: Header,
+}

@@ -1,0 +1,86 @@
+//! The few name service packets that the check writes and reads (RFC 1002 section 4.2).
+//!
+//! The check does not use winstorm's codec, so that it shares no mistake with winstorm.
+
+use std::net::Ipv4Addr;
+
+pub(crate) const NAME_PORT: u16 = 137;
+
+/// Where the first name of a packet lies, if the name has no scope.
+const NAME: std::ops::Range<usize> = 13..45;
+/// Where the addresses of a positive query response begin.
+const ENTRIES: usize = 56;
+
+/// A NetBIOS name in its first-level encoding.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Name([u8; 32]);
+
+impl Name {
+    pub(crate) fn new(base: &str, suffix: u8) -> Name {
+        let padded = format!("{:15}", base.to_uppercase());
+        let mut encoded = [0; 32];
+        for (index, byte) in padded.bytes().chain([suffix]).enumerate() {
+            encoded[2 * index] = b'A' + (byte >> 4);
+            encoded[2 * index + 1] = b'A' + (byte & 0xF);
+        }
+        Name(encoded)
+    }
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Operation {
+    Query,
+    Release,
+    /// A registration, a refresh, or the request to wait for one.
+    Registration,
+}
+
+/// The start of a name service packet.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Header {
+    pub id: u16,
+    pub is_response: bool,
+    pub operation: Operation,
+    pub is_error: bool,
+    pub name: Name,
+}
+
+impl Header {
+    pub(crate) fn parse(packet: &[u8]) -> Option<Header> {
+        let name = Name(packet.get(NAME)?.try_into().ok()?);
+        let operation = match (packet[2] >> 3) & 0xF {
+            0 => Operation::Query,
+            6 => Operation::Release,
+            _ => Operation::Registration,
+        };
+        Some(Header {
+            id: u16::from_be_bytes([packet[0], packet[1]]),
+            is_response: packet[2] & 0x80 != 0,
+            operation,
+            is_error: packet[3] & 0xF != 0,
+            name,
+        })
+    }
+}
+
+/// Returns a name query request.
+pub(crate) fn query(id: u16, name: Name, is_broadcast: bool) -> Vec<u8> {
+    let broadcast_flag = if is_broadcast { 0x10 } else { 0 };
+    let mut packet = id.to_be_bytes().to_vec();
+    // Recursion desired, one question, and the length of its name.
+    packet.extend([0x01, broadcast_flag, 0, 1, 0, 0, 0, 0, 0, 0, 32]);
+    packet.extend_from_slice(&name.0);
+    // The end of the name, the type NB and the class IN.
+    packet.extend([0, 0, 0x20, 0, 1]);
+    packet
+}
+
+/// Returns the sorted addresses of a query response. A negative response has none.
+pub(crate) fn addresses(response: &[u8]) -> Vec<Ipv4Addr> {
+    let mut addresses = Vec::new();
+    for entry in response.get(ENTRIES..).unwrap_or_default().chunks_exact(6) {
+        addresses.push(Ipv4Addr::new(entry[2], entry[3], entry[4], entry[5]));
+    }
+    addresses.sort();
+    addresses
+}
