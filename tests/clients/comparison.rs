@@ -111,8 +111,26 @@ fn failover_time(scenario: &Scenario, run: &Run) -> Outcome {
             values.extend(group_figures::failovers(scenario, contacts));
         }
     }
-    let estimate = Estimate { values, missed_up_to: None, resolution: 2.0 * TICK + TIMEOUT };
-    let reason = "partial loss or delay, or it is unclear whether a client still waited";
+    // A request for which there is no route never appears on the wire.
+    let cuts_routes = |fault: &Fault| {
+        fault.action.starts_with("link_down") || fault.action.starts_with("router_down")
+    };
+    let may_miss = scenario.faults.iter().any(cuts_routes);
+    let missed_up_to = may_miss.then_some(DURATION_S as f64);
+    let estimate = Estimate { values, missed_up_to, resolution: 2.0 * TICK + TIMEOUT };
+
+    // Blame is not in the packets, but a fault can only be blamed for failovers that took place.
+    let mut any_part = estimate.clone();
+    for value in &mut any_part.values {
+        value.is_certain = false;
+    }
+    for fault in &scenario.faults {
+        let name = format!("fault.{}.failover_time", fault.label);
+        if let Err(problem) = any_part.check(metric(&run.result, &name)) {
+            return Outcome::Disagrees(format!("{name}: {problem}"));
+        }
+    }
+    let reason = "partial loss or delay, a lost route, or a client that stopped asking";
     judge(&estimate, &run.result, "failover.time", reason)
 }
 

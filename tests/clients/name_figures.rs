@@ -40,6 +40,8 @@ pub(crate) fn search(scenario: &Scenario, seen: &Observations, start: &Start) ->
     for tick in queries.chunk_by(|a, b| a.at == b.at) {
         let is_missing = tick.iter().all(|query| match &query.answer {
             Some(answer) if !answer.addresses.contains(&start.address) => true,
+            // The hosts of a storm overload the server again each time they retry.
+            Some(_) if scenario.storm_at.is_some() => false,
             _ => query.prompt_answer().is_none() && !is_noisy(scenario, query.at, query.at),
         });
         if is_missing && tick[0].at < end {
@@ -64,8 +66,19 @@ pub(crate) fn failovers(scenario: &Scenario, seen: &Observations) -> Vec<Bounds>
         for exchange in own.filter(|exchange| period.contains(&exchange.at)) {
             if !exchange.header.is_response {
                 client.unanswered.push(*exchange);
-            } else if let Some(request) = client.on_response(exchange) {
-                failovers.push(wait(scenario, request.at, exchange.at));
+                client.requests.push(*exchange);
+                continue;
+            }
+            // A WINS server also answers broadcasts for its own name, but not as a server.
+            if !client.has_asked(exchange) {
+                continue;
+            }
+            let previous = client.server;
+            if let Some(request) = client.on_response(exchange) {
+                let mut time = wait(scenario, request.at, exchange.at);
+                // A client that stays with its server has perhaps only tried another one as well.
+                time.is_certain &= previous != Some(exchange.server);
+                failovers.push(time);
             }
         }
         // The packets do not show whether a client that has stopped asking still needs an answer.
@@ -98,6 +111,8 @@ struct Client {
     server: Option<usize>,
     /// The requests that the client has sent since the last answer.
     unanswered: Vec<Exchange>,
+    /// All requests of the client.
+    requests: Vec<Exchange>,
 }
 
 impl Client {
@@ -114,6 +129,12 @@ impl Client {
         self.server = Some(response.server);
         self.unanswered.clear();
         first.filter(|request| request.server != response.server)
+    }
+
+    fn has_asked(&self, response: &Exchange) -> bool {
+        self.requests.iter().any(|request| {
+            request.server == response.server && request.header.id == response.header.id
+        })
     }
 
     fn was_in_use(&self, request: &Exchange) -> bool {
