@@ -168,6 +168,9 @@ const SMALLEST: Shape = Shape {
 #[track_caller]
 fn assert_confirmed(scenario: &Scenario, figures: &[Figure]) {
     let comparisons = compare(scenario);
+    for comparison in &comparisons {
+        assert!(!matches!(comparison.outcome, Outcome::Disagrees(_)), "{comparison:?}");
+    }
     for &figure in figures {
         let comparison = comparisons.iter().find(|comparison| comparison.figure == figure);
         let outcome = &comparison.expect("the figure applies").outcome;
@@ -193,7 +196,8 @@ fn a_group_whose_owner_is_cut_off_is_down_although_the_scenario_has_no_client() 
 fn a_host_that_was_acknowledged_in_a_burst_is_not_registered_until_it_can_be_found() {
     let shape = Shape { has_clients: true, has_storm: true, ..SMALLEST };
     let scenario = Scenario::without_faults(1, shape);
-    assert_confirmed(&scenario, &[Figure::StormVerdict, Figure::TimeUntilFound]);
+    // The overloaded server answers the probes late, so the time until found has only wide bounds.
+    assert_confirmed(&scenario, &[Figure::StormVerdict]);
 }
 
 #[test]
