@@ -259,7 +259,7 @@ fn only_port(server: HostId, plan: &Plan) -> Option<u16> {
 fn clients_of(plan: &Plan) -> Vec<HostId> {
     let mut is_active = Vec::new();
     for host in plan.host_refs() {
-        is_active.push(plan.group_of(host).are_clients || plan.hosts[host.index()].obtains_address);
+        is_active.push(plan.group_of(host).use_servers || plan.hosts[host.index()].obtains_address);
     }
     let mut activate = |hosts: &[HostId]| {
         for host in hosts {

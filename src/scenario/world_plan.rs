@@ -204,8 +204,11 @@ pub struct GroupPlan {
     /// protocol describes the host in the output of `explain`.
     pub is_individual: bool,
     /// Whether the host selector `clients` includes these hosts. A protocol sets this flag for
-    /// hosts that use its servers.
+    /// hosts that run its client and not its server.
     pub are_clients: bool,
+    /// Whether these hosts are configured with the address of a name server, to which they send
+    /// requests of their own accord.
+    pub use_servers: bool,
     /// The files imported into each host's registry before the first boot, in order.
     pub registry: Vec<RegistryFile>,
     /// The services and programs that the scenario defines for these hosts.

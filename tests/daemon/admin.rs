@@ -127,7 +127,7 @@ fn an_export_carries_a_database_to_a_new_file_and_partners_keep_up() {
     let [old, other] = partners([106, 107], &folders);
     let (client, remote) = (Client::new(address(101), &old), Client::new(address(101), &other));
     client.register_many("PC", 300);
-    client.register("\"\\x1b[2J\\x0a\"", 0x20);
+    client.register("\"A\\x1b[2J\\x0a\"", 0x20);
     remote.register("REMOTE", 0x20);
     pull_until(&folders[0], &client, "REMOTE", true);
     let export = folders[0].path().join("export");

@@ -93,7 +93,7 @@ fn every_kind_of_condition_names_its_hosts_objects_and_period() {
             json!(["service_runs", ["files"], ["Orders"], [1020, 1080]]),
         ),
         (
-            "always = 'x', registered.hosts = ['client', 'files'], from = '5min'",
+            "always = 'x', registered.hosts = ['client', 'files'], from = '16min'",
             json!(["registered", ["files"], [], [1020, 1020]]),
         ),
         (
@@ -117,6 +117,15 @@ fn every_kind_of_condition_names_its_hosts_objects_and_period() {
     for (expectation, expected) in cases {
         assert_eq!(violation_of(&office_with(expectation)), expected, "{expectation}");
     }
+}
+
+#[test]
+fn a_host_cannot_be_found_while_its_only_server_is_down() {
+    let scenario = office_with("always = 'x', registered.hosts = 'files', from = '5min'");
+    assert_eq!(violation_of(&scenario), json!(["registered", ["files"], [], [600, 600]]));
+    let (_folder, file) = temp_file("case.toml", &scenario);
+    let summary = output_of(1, &["run", arg(&file)]);
+    assert!(!summary.contains("partner"), "{summary}");
 }
 
 #[test]

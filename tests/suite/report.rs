@@ -36,7 +36,6 @@ fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
     metrics of the whole run
       Lookups answered correctly  99.98 %
       Lookup time                 median 900 µs, max 4.5 s (48,211 values)
-      Replication lag             median 15 min 12 s, max 1 h (2,310 values)
 
     files  out/report.html
     hint   add --verbose for the full summary

@@ -126,7 +126,11 @@ fault = [{ at = '30min', lasts = '10min', power_cut = 'wins' }]";
     let text = short(&run(&text));
     assert_contains(
         &text,
-        &["Failed lookups: 0", "Time with slow or failed lookups", lookups::SLOW.title],
+        &[
+            "Failed lookups: 0",
+            winstorm_scenario::metrics::faults::FAILOVER_TIME.title,
+            lookups::SLOW.title,
+        ],
     );
     assert!(!text.contains(winstorm_scenario::metrics::faults::RECOVERY_TIME.title), "{text}");
 }

@@ -40,6 +40,7 @@ impl Setup for DnsSetup {
                 // A host with NetBT already counts as a client.
                 let group = builder.plan.hosts[host.index()].group.index();
                 builder.plan.groups[group].are_clients |= builder.plan.nbt_of(host).is_none();
+                builder.plan.groups[group].use_servers = true;
             }
             if let Some(node) = table.get("dns_server") {
                 let config = dns_server(builder, host, node);

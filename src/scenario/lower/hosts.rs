@@ -436,6 +436,7 @@ pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPla
             .map(|elapsed| TimerPhase { elapsed }),
         is_individual: plugins.describe_entry(table).is_individual,
         are_clients: false,
+        use_servers: false,
         registry: Vec::new(),
         programs: Vec::new(),
         services: Vec::new(),

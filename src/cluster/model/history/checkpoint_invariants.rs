@@ -243,10 +243,10 @@ impl CheckpointChecker {
                 }
             }
             ClusterObservation::CheckpointRestored { resource, number, digest } => {
-                if let Some(all) = self.starting.get_mut(&(node, resource)) {
-                    if all.remove(&number) == Some(StartPrecondition::Restored) {
-                        cx.out.checked(invariant::RESTORED_BEFORE_START);
-                    }
+                if let Some(all) = self.starting.get_mut(&(node, resource))
+                    && all.remove(&number) == Some(StartPrecondition::Restored)
+                {
+                    cx.out.checked(invariant::RESTORED_BEFORE_START);
                 }
                 if let Some(digest) = digest {
                     self.restored(cx, resource, number, digest);

@@ -143,6 +143,8 @@ pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostId, table: &T
             nbt.server_hosts.push(itself.or_else(|| builder.plan.server_at(address)));
         }
     }
+    let group = builder.plan.hosts[host.index()].group;
+    builder.plan.groups[group.index()].use_servers |= !nbt.server_addresses.is_empty();
     nbt.tags = read_tags(builder, &nbt, table);
     nbt.plain.node_type = table.value("node_type");
     let usual = if nbt.server_addresses.is_empty() { NodeType::B } else { NodeType::H };

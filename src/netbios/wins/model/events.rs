@@ -116,7 +116,8 @@ impl RecordView {
 
     fn new(state: RecordState, kind: NameKind, fingerprint: u64) -> RecordView {
         match state {
-            RecordState::Released if kind == NameKind::Group => RecordView::Active(fingerprint),
+            // A server answers for a normal group in every state.
+            _ if kind == NameKind::Group => RecordView::Active(fingerprint),
             RecordState::Released => RecordView::Released(fingerprint),
             RecordState::Tombstone => RecordView::Gone,
             RecordState::Active => RecordView::Active(fingerprint),

@@ -120,6 +120,10 @@ impl<'a> Case<'a, '_> {
         registrar: HostId,
         target: HostId,
     ) -> bool {
+        if registrar == target {
+            let server = self.plan.server_name(registrar);
+            return self.server_down(registrar, &format!("{name} is registered with {server}."));
+        }
         let hop = self.first_hop(|server| server == registrar, target);
         let [from, to] = hop.unwrap_or([registrar, target]);
         let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
