@@ -424,6 +424,11 @@ impl Sniffer {
         if source.port() != NAME_PORT || destination.port() != NAME_PORT {
             return None;
         }
+        // The failover time is defined for each host's own client, not for a cluster's names.
+        let groups = GROUPS.map(|group| group.address);
+        if groups.contains(source.ip()) || groups.contains(destination.ip()) {
+            return None;
+        }
         let header = Header::parse(frame.payload)?;
         let (station, server_address) = if header.is_response {
             (frame.receiver.filter(|_| frame.dropped.is_none())?, *source.ip())
