@@ -7,6 +7,7 @@ use crate::nbt::model::has_all_names;
 use crate::nbt::model::metrics::TIME_UNTIL_FOUND;
 use crate::nbt::model::questions::{NameCondition, RecordFilter};
 use crate::nbt::{NameState, NameUse, Registrar};
+use crate::wins::model::metrics::QUEUE_DROPPED;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{NameKind, NameRecord, Owner, RecordState};
 use std::net::Ipv4Addr;
@@ -90,7 +91,9 @@ impl<'a> Case<'a, '_> {
             let clients = self.clients;
             clients.conflicts.keys().any(|&(host, name)| self.refused(host, name))
         } else {
-            has(&[".queue_dropped"]) && servers.any(|server| self.overloaded(server))
+            let counts_drops =
+                |server: &HostId| QUEUE_DROPPED.named(&[&self.plan.server_name(*server)]) == metric;
+            servers.find(counts_drops).is_some_and(|server| self.overloaded(server))
         }
     }
 
