@@ -208,6 +208,13 @@ impl GroupHistory {
             }
             return;
         }
+        // No client can use a group that serves for no time, so the previous outage continues.
+        if let Some(previous) = self.outages.last_mut()
+            && previous.until == Some(now.at)
+        {
+            (previous.until, previous.served_after) = (None, None);
+            return;
+        }
         let is_starting = self.first_served.is_none() && self.outages.is_empty();
         if before.server().is_some() || is_starting && self.is_start_prevented(event, stopped, now)
         {

@@ -8,60 +8,32 @@
 //!   offline, or the node was not the owner), or over an unsaved write by a failed service.
 //! - A node takes over a resource, and the checkpoint lacks the previous owner's latest changes,
 //!   because that node crashed or made the change while the resource was offline.
+//! - Two nodes run the resource at once, and one of them stops. Its changes since the version that
+//!   both started from are lost, even those that it had saved.
 //!
 //! A change does not count as lost if it was reverted by hand, is in the restored content anyway,
 //! or was made while the key was not checkpointed. If a value was written many times, each lost
-//! write counts.
+//! write counts, and it counts once. [`KeyLineage`] knows which changes each copy descends from.
 
 use super::inspector::{ClusterInspector, ClusterStateView};
 use crate::model::events::{ClusterProtocolEvent, KeyEvent};
 use crate::{ClusterConfig, ClusterObservation, Database, NodeId, NodeSet, ResourceId, SaveCause};
 use std::sync::Arc;
-use winstorm_base::{SimTime, SortedMap, SortedSet, sorted_by_key};
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_registry::{KeyPath, RegKey, Registry};
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_sim::HostEventKind;
+use winstorm_sim::{HostEventKind, HostState};
 
-use super::key_parts::{KeyPart, PartContent, PartPath, content_at, differences, display_value};
+use super::key_lineage::{KeyLineage, Successor, Write};
+use super::key_parts::{PartContent, PartPath, content_at, display_value};
 use super::listed_keys::{CheckpointId, FEW_KEYS, ListedKeys, visit_changed};
 use crate::model::current::{name_of, owner_of};
 
-/// The maximum number of unsaved changes tracked individually per key and node.
-///
-/// Once the limit is reached, a new write is merged into the entry for the previous write of the
-/// same value. The merged entry counts both writes.
-const CHANGES_MAX: usize = 16_384;
 /// The maximum number of saves of a constantly changing key that the timeline shows. Further saves
 /// are only counted.
 const SHOWN_MAX: u32 = 5;
 /// The maximum number of values named in a timeline line about a save.
 const NAMED_MAX: usize = 3;
-
-/// A change to one part of a key.
-#[derive(Clone, Debug)]
-struct PartChange {
-    place: PartPath,
-    /// The time of the first write that this entry represents. An entry can represent several
-    /// writes: `count` is their number, and `at` is the time of the last.
-    from: SimTime,
-    at: SimTime,
-    count: u64,
-    after: PartContent,
-    /// The checkpoints of this key that belonged to resources on this node at the time of the
-    /// change. If such a resource moves, its next owner starts from the content saved in the
-    /// checkpoint.
-    owned: Vec<CheckpointId>,
-    saved: bool,
-}
-
-/// A node's copy of a key.
-#[derive(Clone, Debug, Default)]
-struct KeyCopy {
-    content: Option<Arc<RegKey>>,
-    /// The changes made since the key was last restored. To keep the list short, saved changes are
-    /// reduced to the latest one for each part of the key.
-    changes: Vec<PartChange>,
-}
 
 /// Lost changes to one part of a key.
 #[derive(Clone, Debug)]
@@ -93,11 +65,16 @@ pub(in crate::model) struct KeyTracker {
     listed: ListedKeys,
     /// The sequence number that the cluster database had when `listed` was read from it.
     sequence: u64,
-    copies: SortedMap<(NodeId, KeyPath), KeyCopy>,
+    /// The content of each key on each node, or `None` where the key does not exist.
+    copies: SortedMap<(NodeId, KeyPath), Option<Arc<RegKey>>>,
+    lineages: SortedMap<KeyPath, KeyLineage>,
     /// Each node's whole registry when its `copies` were last brought up to date. It shows which
     /// keys have changed since, and is kept only if there are many keys.
     registries: SortedMap<NodeId, RegKey>,
     watched: SortedSet<(NodeId, CheckpointId)>,
+    /// The checkpoints that a node was watching when its cluster service stopped, until the node is
+    /// a member again. Their resources may still be running and writing there.
+    abandoned: SortedSet<(NodeId, CheckpointId)>,
     /// The time at which each node last read a key for a save, by key number.
     read: SortedMap<(NodeId, u64), SimTime>,
     /// The saves in progress, keyed by node and checkpoint. Each value holds the time at which the
@@ -146,7 +123,7 @@ impl KeyTracker {
 
     /// Returns the content of `key` on `node` before the changes of the current instant.
     pub(super) fn previous_content(&self, node: NodeId, key: &KeyPath) -> Option<&RegKey> {
-        self.copies.get(&(node, key.clone()))?.content.as_deref()
+        self.copies.get(&(node, key.clone()))?.as_deref()
     }
 
     /// Returns `true` if `node` is writing the file of a checkpoint.
@@ -159,9 +136,11 @@ impl KeyTracker {
         match (what, what.protocol_event()) {
             (HostEventKind::Up, _) => {
                 self.registries.remove(&node);
+                self.abandoned.retain(|(of, _)| *of != node);
                 self.reset_baseline(node, &KeyPath::root(), now);
             }
             (HostEventKind::Down(_), _) | (_, Some(&ClusterProtocolEvent::Down(_))) => {
+                self.abandoned.extend(self.watched.iter().filter(|(of, _)| *of == node));
                 self.watched.retain(|(of, _)| *of != node);
                 self.saving.retain(|(of, _), _| *of != node);
             }
@@ -205,6 +184,9 @@ impl KeyTracker {
     fn observed(&mut self, node: NodeId, observation: ClusterObservation, now: &ClusterStateView) {
         match observation {
             ClusterObservation::Reloaded(None) => self.reloaded(node, now),
+            ClusterObservation::Formed | ClusterObservation::Joined => {
+                self.abandoned.retain(|(of, _)| *of != node);
+            }
             ClusterObservation::CheckpointWatched { resource, number, watched } => {
                 let of = (node, (resource, number));
                 if watched {
@@ -271,14 +253,13 @@ impl KeyTracker {
         self.saved.retain(|id, _| stays(id));
         self.saves.retain(|id, _| stays(id));
         self.copies.retain(|(_, key), _| self.listed.contains(key) && listed.contains(key));
+        self.lineages.retain(|key, _| listed.contains(key));
         self.checkpointed.extend(listed.resources());
         self.listed = listed;
         for node in now.plan.config.node_ids() {
             for key in self.listed.keys() {
                 let has = || content(node, key, now).cloned();
-                self.copies
-                    .entry((node, key.clone()))
-                    .or_insert_with(|| KeyCopy { content: has(), changes: Vec::new() });
+                self.copies.entry((node, key.clone())).or_insert_with(has);
             }
         }
         self.registries.clear();
@@ -291,7 +272,7 @@ impl KeyTracker {
     fn reset_baseline(&mut self, node: NodeId, at: &KeyPath, now: &ClusterStateView) {
         for key in self.listed.overlapping(at) {
             let has = content(node, key, now).cloned();
-            self.copies.entry((node, key.clone())).or_default().content = has;
+            self.copies.insert((node, key.clone()), has);
         }
     }
 
@@ -309,15 +290,19 @@ impl KeyTracker {
             visit_changed(keys, 0, (before.as_ref(), root), &mut |key| {
                 let has = content(node, key, now);
                 let copy = self.copies.entry((node, key.clone())).or_default();
-                if copy.content.as_ref().map(Arc::as_ptr) == has.map(Arc::as_ptr) {
+                if copy.as_ref().map(Arc::as_ptr) == has.map(Arc::as_ptr) {
                     return;
                 }
                 let is_owned = |id: &CheckpointId| {
                     self.watched.contains(&(node, *id))
+                        || self.abandoned.contains(&(node, *id))
                         || owner_of(id.0, now.site, now.world) == Some(node)
                 };
                 let owned = Vec::from_iter(self.listed.ids_of(key.digest()).filter(is_owned));
-                copy.update(has.cloned(), now.at, &owned);
+                let lineage = self.lineages.entry(key.clone()).or_default();
+                let write = Write { node, at: now.at, owned };
+                lineage.record(copy.as_deref(), has.map(Arc::as_ref), &write);
+                *copy = has.cloned();
             });
         }
     }
@@ -336,11 +321,12 @@ impl KeyTracker {
         let saves = self.saves.entry(id).or_default();
         *saves += u32::from(cause == SaveCause::Changed);
         let is_shown = cause != SaveCause::Changed || *saves <= SHOWN_MAX;
-        let copy = self.copies.get_mut(&(node, key.clone()));
-        let values = copy.map(|copy| copy.saved_until(read, is_shown));
+        let lineage = self.lineages.get_mut(&key);
+        let parts = lineage.map(|lineage| lineage.save(node, read)).unwrap_or_default();
         if !is_shown {
             return None;
         }
+        let values = describe_saved(&parts);
         let resource = name_of(id.0, now.site, now.world);
         let why = match cause {
             SaveCause::Added => format!("the key was added to the checkpoints of {resource}"),
@@ -350,8 +336,6 @@ impl KeyTracker {
         };
         let before =
             if cause == SaveCause::Changed { String::new() } else { self.take_omitted_note(id) };
-        let values = values.filter(|values| !values.is_empty());
-        let values = values.map_or(String::new(), |values| format!(" ({values})"));
         Some(format!("saves {key}: {why}{values}{before}"))
     }
 
@@ -378,36 +362,30 @@ impl KeyTracker {
     ) {
         let Some(key) = self.listed.get(&id).cloned() else { return };
         let Some(copy) = self.copies.get(&(node, key.clone())) else { return };
-        let content = copy.content.clone();
+        let Some(lineage) = self.lineages.get_mut(&key) else { return };
+        let mut rivals = NodeSet::default();
+        for other in now.plan.config.node_ids() {
+            if other != node && self.watched.contains(&(other, id)) {
+                rivals.insert(other);
+            }
+        }
+        let content = copy.as_deref();
+        let successor = Successor { node, checkpoint: id, content, is_restored: restored, rivals };
         let known = self.losses.len();
-        for on in now.plan.config.node_ids().filter(|&on| restored || on != node) {
-            let Some(copy) = self.copies.get_mut(&(on, key.clone())) else { continue };
-            let is_unwatched = !self.watched.contains(&(on, id));
-            let ends =
-                |change: &mut PartChange| on == node || is_unwatched && change.owned.contains(&id);
-            let mut parts: SortedMap<PartPath, Vec<PartChange>> = SortedMap::new();
-            for change in copy.changes.extract_if(.., ends) {
-                parts.entry(change.place.clone()).or_default().push(change);
-            }
-            for (place, history) in parts {
-                let is = content_at(content.as_deref(), &place);
-                let kept = history.iter().rposition(|change| change.after == is);
-                let lost = &history[kept.map_or(0, |kept| kept + 1)..];
-                let (Some(first), Some(last)) = (lost.first(), lost.last()) else { continue };
-                self.losses.push(KeyLoss {
-                    at: now.at,
-                    resource: id.0,
-                    count: lost.iter().map(|change| change.count).sum(),
-                    changed: (first.from, last.at),
-                    node: on,
-                    successor: node,
-                    key: key.clone(),
-                    place,
-                    lost_content: last.after.clone(),
-                    current_content: is,
-                    saved: self.saved.get(&id).copied(),
-                });
-            }
+        for lost in lineage.continue_with(&successor) {
+            self.losses.push(KeyLoss {
+                at: now.at,
+                resource: id.0,
+                count: lost.count,
+                changed: (lost.first, lost.last),
+                node: lost.node,
+                successor: node,
+                key: key.clone(),
+                current_content: content_at(content, &lost.place),
+                place: lost.place,
+                lost_content: lost.content,
+                saved: self.saved.get(&id).copied(),
+            });
         }
         let new = &self.losses[known..];
         for loss in new {
@@ -422,97 +400,12 @@ impl KeyTracker {
     /// Records the registry changes that are still lost when the run ends. Such changes were made
     /// by a resource's former owner after another node had taken over.
     pub(super) fn end(&mut self, now: &ClusterStateView) {
+        // A paused node still watches its keys, but nobody uses its copies.
+        self.watched
+            .retain(|&(node, _)| now.world.host(now.plan.host(node)).state() != HostState::Paused);
         for (node, id) in self.watched.clone() {
             self.record_losses(node, id, false, now);
         }
-    }
-}
-
-impl KeyCopy {
-    /// Replaces the content, and records the differences as changes made at the time `at`.
-    fn update(&mut self, content: Option<Arc<RegKey>>, at: SimTime, owned: &[CheckpointId]) {
-        let mut found = Vec::new();
-        differences(self.content.as_deref(), content.as_deref(), &KeyPath::root(), &mut found);
-        let recreated = self.drop_superseded(&found);
-        let mut found = found.into_iter().peekable();
-        while let Some((place, after)) = found.next() {
-            // A new subkey that has contents is represented by them.
-            let is_filled = found.peek().is_some_and(|(next, _)| next.key.is_within(&place.key));
-            if after != PartContent::Key || !is_filled && !recreated.contains(&place.key) {
-                self.changed(at, place, after, owned);
-            }
-        }
-        self.content = content;
-    }
-
-    /// Drops the changes that the differences in `found` supersede. Deleting a key supersedes the
-    /// changes within it, and recreating the key cancels the deletion. Returns the recreated keys.
-    fn drop_superseded(&mut self, found: &[(PartPath, PartContent)]) -> SortedSet<KeyPath> {
-        let keys_that_are = |content: PartContent| {
-            let keys = found.iter().filter(|it| it.0.part == KeyPart::Key && it.1 == content);
-            sorted_by_key(keys.map(|it| it.0.key.clone()), KeyPath::clone)
-        };
-        let mut recreated = SortedSet::new();
-        if found.iter().any(|it| it.0.part == KeyPart::Key) {
-            let [deleted, created] = [PartContent::Nothing, PartContent::Key].map(keys_that_are);
-            self.changes.retain(|PartChange { place, .. }| {
-                if place.part == KeyPart::Key && created.binary_search(&place.key).is_ok() {
-                    recreated.insert(place.key.clone());
-                    return false;
-                }
-                place.key.enclosing(&deleted).next().is_none()
-            });
-        }
-        recreated
-    }
-
-    /// Records that the value or subkey at `place` has changed to `after`.
-    fn changed(
-        &mut self,
-        at: SimTime,
-        place: PartPath,
-        after: PartContent,
-        owned: &[CheckpointId],
-    ) {
-        if self.changes.len() >= CHANGES_MAX
-            && let Some(last) = self.changes.iter_mut().rev().find(|c| !c.saved && c.place == place)
-        {
-            (last.at, last.after) = (at, after);
-            last.count += 1;
-            return;
-        }
-        let owned = owned.to_vec();
-        let change = PartChange { place, from: at, at, count: 1, after, owned, saved: false };
-        self.changes.push(change);
-    }
-
-    /// Marks as saved all changes made at or before `read`, the time at which the key was read for
-    /// saving. Returns a description of the changes that had not been saved before, or an empty
-    /// string unless `describe` is set.
-    fn saved_until(&mut self, read: SimTime, describe: bool) -> String {
-        let (mut unsaved, mut seen) = (Vec::new(), SortedSet::new());
-        let mut changes = std::mem::take(&mut self.changes);
-        changes.reverse();
-        changes.retain_mut(|change| {
-            if change.at > read {
-                return true;
-            }
-            let is_last = seen.insert(change.place.clone());
-            if describe && is_last && !change.saved {
-                unsaved.push(change.place.text(&change.after));
-            }
-            change.saved = true;
-            change.count = 1;
-            change.from = change.at;
-            is_last
-        });
-        changes.reverse();
-        self.changes = changes;
-        unsaved.reverse();
-        let more = unsaved.len().saturating_sub(NAMED_MAX);
-        unsaved.truncate(NAMED_MAX);
-        let named = unsaved.join(", ");
-        if more == 0 { named } else { format!("{named} and {more} more") }
     }
 }
 
@@ -556,6 +449,19 @@ impl KeyLoss {
             (PartContent::Rights(_), _) => "has different permissions".to_string(),
         };
         format!("{what}; {source} {has}")
+    }
+}
+
+/// Returns a suffix that names the parts that a save has changed. It is empty if there are none.
+fn describe_saved(parts: &[(&PartPath, &PartContent)]) -> String {
+    if parts.is_empty() {
+        return String::new();
+    }
+    let named = parts.iter().take(NAMED_MAX).map(|(place, content)| place.text(content));
+    let named = Vec::from_iter(named).join(", ");
+    match parts.len().saturating_sub(NAMED_MAX) {
+        0 => format!(" ({named})"),
+        more => format!(" ({named} and {more} more)"),
     }
 }
 

@@ -17,6 +17,7 @@ mod groups;
 mod inspector;
 mod invariants;
 mod key_history;
+mod key_lineage;
 mod key_parts;
 mod keys;
 mod listed_keys;
