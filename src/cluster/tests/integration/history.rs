@@ -193,3 +193,26 @@ fn injected_bugs_are_found_without_a_quorum_disk() {
         assert!(case.figure(&format!("cluster.violated.{invariant}")) > 0.0, "{name}: {bug}");
     }
 }
+
+/// The paused owner writes once when it resumes, and halts at that instant. The writes before the
+/// pause were saved, and the other node continues from them.
+#[test]
+fn only_the_write_of_a_former_owner_after_its_pause_is_lost() {
+    for paused in ["owner-of app", "node-*"] {
+        let fault = format!("fault=[{{ at = '10min', lasts = '2min', pause = '{paused}' }}]");
+        let expect = "expect=[{ always = 'kept', lost_changes.at_most = 0 }]";
+        let case = Case::run("counter", &[&fault, expect]);
+        assert_eq!(case.figure("cluster.lost_changes"), 1.0, "{paused}");
+        assert_eq!(case.violation().since, minute(12), "{paused}");
+    }
+}
+
+#[test]
+fn an_outage_that_begins_as_another_ends_continues_it() {
+    let faults = "fault=[\
+        { at = '10min', lasts = '2min', cut_network = { network = 'office', nodes = 'node-1' } }, \
+        { at = '12min', lasts = '2min', pause = 'node-*' }]";
+    let case = Case::run("two-networks", &[faults]);
+    assert_eq!(lab::count(&case.result, "cluster.files.downtime"), 1);
+    assert_eq!(case.figure("cluster.files.downtime"), 240.0);
+}
