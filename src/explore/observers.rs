@@ -16,7 +16,7 @@ use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::metrics::{EventOrigin, ExpectationResult, FaultSpan, Readings};
+use winstorm_scenario::metrics::{ExpectationResult, FaultSpan, Readings};
 use winstorm_scenario::{
     CompletedLookup, Detail, History, HistorySink, HostHistory, Occurrence, Plan, Recording,
     RecordingOutputs, View,
@@ -98,8 +98,7 @@ impl RunObservers {
         let (occurrences, actions) = (&driver.occurrences[..], &driver.action_state);
         let mut spans =
             self.timeline.spans(end, occurrences, |fault| fault.packets_hit(actions, world));
-        let steps = self.timeline.notable.iter().filter(|event| event.by == EventOrigin::Step);
-        let step_times = steps.map(|step| step.at.as_secs_f64()).collect();
+        let step_times = self.timeline.times_of_changing_steps();
         let faults = FaultView { occurrences, actions, world };
         EndedRun { end, view, faults, lookups, step_times }
             .charge_faults(&mut spans, &mut readings);

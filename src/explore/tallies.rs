@@ -351,12 +351,7 @@ mod tests {
     fn an_exceeded_limit_is_final_only_if_the_metric_cannot_fall() {
         let second = LimitValue::Duration(SimDuration::from_secs(1));
         let is_final = |name| metric_is_final(&at_most(name, Figure::Max, second), false);
-        for grows in [
-            "loss.unresolved_time",
-            "databases.total_divergence_time",
-            "lookup.time",
-            "lookup.failed",
-        ] {
+        for grows in ["loss.unresolved_time", "lookup.time", "lookup.failed"] {
             assert!(is_final(grows), "{grows}");
         }
         for may_fall in ["lookup.success", "fault.outage.recovery_time", "name.still_unresolved"] {

@@ -8,7 +8,7 @@ use winstorm_scenario::metrics::{
     EventOrigin, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit, Topic,
 };
 use winstorm_scenario::{
-    Annotation, Occurrence, Plan, Selection, StepRef, describe_hosts, host_name_at,
+    Annotation, Occurrence, PerformsLookups, Plan, Selection, StepRef, describe_hosts, host_name_at,
 };
 use winstorm_sim::{HostEvent, HostEventKind, HostId, LogEntry, World};
 
@@ -238,6 +238,20 @@ impl Timeline {
         self.trace_text(at, self.operator, IncidentKind::Step, &what);
         self.step_indices.insert(step, self.notable.len());
         self.push_notable(NotableEvent { at, who: "operator".into(), what, by: EventOrigin::Step });
+    }
+
+    /// Returns the times, in seconds and in order, of the executed steps that may have interrupted a
+    /// service. A lookup only reveals an interruption, so it must not take the blame from a fault.
+    pub(super) fn times_of_changing_steps(&self) -> Vec<f64> {
+        let mut times = Vec::new();
+        for (step, &place) in &self.step_indices {
+            let facts = &self.plan.steps[step.index()].action.facts;
+            if facts.of::<PerformsLookups>().next().is_none() {
+                times.push(self.notable[place].at);
+            }
+        }
+        times.sort_unstable();
+        times.into_iter().map(SimTime::as_secs_f64).collect()
     }
 
     /// Appends `outcome` to the timeline line of `step`. Use this for an outcome that becomes known

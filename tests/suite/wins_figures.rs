@@ -70,6 +70,14 @@ fn queries_registrations_and_refreshes_each_fail_over_once() {
 }
 
 #[test]
+fn a_failover_belongs_to_the_fault_and_not_to_the_step_that_meets_it() {
+    let events = "step = [{ at = '140min', lookup = { host = 'pc', name = 'wb' } }]
+fault = [{ label = 'outage', at = '2h', lasts = '30min', power_cut = 'wa' }]";
+    let result = run(&format!("{PAIR}{events}"));
+    assert_near(figure(&result, "fault.outage.failover_time"), 4.5, 0.1);
+}
+
+#[test]
 fn a_client_that_no_other_server_answers_completes_no_failover() {
     let with_faults = |faults: &str| run(&format!("{PAIR}{LOOKUPS}fault = [{faults}]"));
     let both_stay_down = with_faults("{ at = '2h', power_cut = ['wa', 'wb'] }");
@@ -137,6 +145,16 @@ fn servers_that_swap_their_records_have_not_converged() {
     let mut agreements = result.notable.iter().filter(|line| line.what.contains("agree again"));
     assert!(agreements.all(|line| line.at.as_secs_f64() > 26.0 * DAY));
     assert!(result.notable.is_sorted_by_key(|line| line.at));
+}
+
+#[test]
+fn a_server_that_no_client_reaches_has_not_converged() {
+    let faults = "fault = [
+    { at = '90min', lasts = '20min', loss = { on = 'wb', odds = '100%' } },
+    { label = 'restart', at = '92min', lasts = '3min', power_cut = 'wa' },
+]";
+    let result = run(&format!("{PAIR}{faults}"));
+    assert_eq!(metric(&result, "fault.restart.convergence_time").max, 900.0);
 }
 
 #[test]

@@ -45,7 +45,8 @@ metrics! {
          recovery point).";
     LOST_CHANGES = "cluster.CLUSTER?.lost_changes", "Lost registry changes",
         "changes", Less, always, Cost,
-        "The number of changes to checkpointed registry keys that no longer exist on any node.";
+        "The number of changes to checkpointed registry keys that are missing from the version with \
+         which the resource continues.";
     ARBITRATIONS_LOST = "cluster.CLUSTER?.arbitrations_lost", "Quorum arbitrations lost",
         "1", Neither, always,
         "The number of arbitrations for the quorum resource that a node lost.";

@@ -124,8 +124,8 @@ fn with_replicas(
 }
 
 /// Adds to the plan the short names that DNS provides and NetBIOS does not. These come from zone
-/// records, hosts files, and hosts without NetBIOS. The history of lookups uses these names to judge whether a
-/// lookup returned the right address.
+/// records, hosts files, and hosts without NetBIOS. The history of lookups uses these names to judge
+/// whether a lookup returned the right address.
 fn declare_dns_names(plan: &mut WorldPlan) {
     let (mut names, targets) = (Vec::new(), AliasTargets::new(plan));
     for (first, hosts) in plan.by_group() {

@@ -2,7 +2,7 @@
 
 use super::agreement::{AgreementChange, Agreements};
 use super::databases::Databases;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::Metric;
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::distribution::Period;
@@ -12,14 +12,16 @@ metrics! {
     DIVERGENCE_TIME = "databases.total_divergence_time", "Total database divergence time",
         "s", Less, has_two_servers, Cost,
         "The total time in which the WINS servers did not lastingly give equal answers (see \
-         `fault.LABEL.convergence_time`). A stopped or paused server gives no answers. The time \
-         before every server has started once does not count.";
+         `fault.LABEL.convergence_time`). A server that is stopped, paused or cut off from all \
+         clients gives no answers. The time before every server has started once does not count.";
 }
 
 /// The servers' databases, and the history of their agreement.
 #[derive(Clone)]
 pub(super) struct Convergence {
     pub(super) databases: Databases,
+    /// The servers that run, but that no client can reach.
+    unreachable: SortedSet<usize>,
     agreements: Agreements,
     /// The chart of each server's number of names, as time in seconds and number. NaN leaves a gap
     /// while the server is not running.
@@ -35,10 +37,20 @@ impl Convergence {
     pub(super) fn new(count: usize, grain: SimDuration) -> Convergence {
         Convergence {
             databases: Databases::new(count),
+            unreachable: SortedSet::new(),
             agreements: Agreements::default(),
             charts: vec![Vec::new(); count],
             grain,
             first_starts: vec![None; count],
+        }
+    }
+
+    /// Records whether `server` is cut off from all clients. [`Convergence::on_change`] must follow.
+    pub(super) fn set_unreachable(&mut self, server: usize, is_unreachable: bool) {
+        if is_unreachable {
+            self.unreachable.insert(server);
+        } else {
+            self.unreachable.remove(&server);
         }
     }
 
@@ -54,7 +66,9 @@ impl Convergence {
         if !self.has_partners() {
             return None;
         }
-        self.agreements.set(self.databases.agree(0..self.charts.len()), now)
+        let answer_alike =
+            self.unreachable.is_empty() && self.databases.agree(0..self.charts.len());
+        self.agreements.set(answer_alike, now)
     }
 
     /// Returns `true` if all servers agree now.

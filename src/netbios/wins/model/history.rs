@@ -21,6 +21,7 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::{Counts, Heading, Metric, Readings};
+use winstorm_scenario::serving::{Reachable, is_unreachable};
 use winstorm_scenario::{Annotation, Detail, History, Plan, Recording, View};
 use winstorm_sim::cpu::{NAME_CHANGES, QUERIES};
 use winstorm_sim::{HostEvent, HostEventKind, HostId, StopKind};
@@ -130,6 +131,10 @@ impl History for WinsHistory {
             && let Some(index) = self.index_of(host)
         {
             self.on_host_event(index, event, run);
+        } else if event.kind.protocol_event::<Reachable>().is_some()
+            && let Some(index) = self.index_of(host)
+        {
+            self.find_running_instance(index, host, run);
         }
     }
 
@@ -328,6 +333,8 @@ impl WinsHistory {
         };
         let running = run.plan.server_hosts(&self.servers[index].id).iter().copied().find(runs);
         self.convergence.databases.set_host(index, running, run.world);
+        let is_cut_off = running.is_some_and(|node| is_unreachable(node, run.world));
+        self.convergence.set_unreachable(index, is_cut_off);
         self.on_database_change(index, host, run);
     }
 

@@ -125,18 +125,13 @@ impl Case<'_, '_> {
 
     /// Reports why no other server has answered the client of `failover`.
     fn no_failover(&mut self, failover: ClientFailover) -> bool {
-        let ClientFailover { client, server, from, .. } = failover;
+        let ClientFailover { client, from, .. } = failover;
         let Some(nbt) = self.world.host(client).nbt() else { return false };
         let who = self.inquiry.name(client);
         let consequence = format!("No WINS server has answered {who} since {}.", clock(from));
         let mut is_explained = false;
         for &address in nbt.server_list() {
             is_explained |= self.server_silent(client, address, from, &consequence);
-        }
-        if nbt.server_list().len() == 1 {
-            let summary = format!("{who} has no secondary WINS server to fail over to.");
-            is_explained |=
-                self.wrong_servers(client, "nbt.no-secondary", summary, self.server_at(server));
         }
         is_explained
     }
