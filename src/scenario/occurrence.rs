@@ -178,7 +178,7 @@ impl Occurrence {
         state: &ActionState,
         world: &World,
     ) -> bool {
-        let includes = |all: &[HostId]| all.iter().any(|host| hosts.contains(&host));
+        let includes = |all: &[HostId]| all.iter().any(|host| hosts.contains(host));
         if includes(&self.cut_off) {
             return true;
         }
