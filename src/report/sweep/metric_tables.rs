@@ -121,7 +121,12 @@ pub(super) fn metric_table(
     let row_of = |cells: &[String]| {
         Vec::from_iter((0..head.len()).map(|n| cells.get(n).cloned().unwrap_or_default()))
     };
-    for metric in all.iter().take(most) {
+    let mut shown = Vec::from_iter(all);
+    if by_setting && all.len() > most {
+        // Metrics that no setting changes must not crowd out those that the sweep compares.
+        shown.sort_by_cached_key(|metric| metric.distinct_settings(sweep).len() == 1);
+    }
+    for metric in shown.into_iter().take(most) {
         let count = if by_setting { metric.distinct_settings(sweep).len() } else { 1 };
         rows.extend(by_setting.then(|| row_of(std::slice::from_ref(&metric.name))));
         for c in 0..count {
