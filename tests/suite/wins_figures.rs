@@ -149,12 +149,9 @@ fn servers_that_swap_their_records_have_not_converged() {
 
 #[test]
 fn a_server_that_no_client_reaches_has_not_converged() {
-    let faults = "fault = [
-    { at = '90min', lasts = '20min', loss = { on = 'wb', odds = '100%' } },
-    { label = 'restart', at = '92min', lasts = '3min', power_cut = 'wa' },
-]";
-    let result = run(&format!("{PAIR}{faults}"));
-    assert_eq!(metric(&result, "fault.restart.convergence_time").max, 900.0);
+    let divergence = |text: &str| figure(&run(text), "databases.total_divergence_time");
+    let fault = "fault = [{ at = '90min', lasts = '20min', loss = { on = 'wb', odds = '100%' } }]";
+    assert_near(divergence(&format!("{PAIR}{fault}")) - divergence(PAIR), 1200.0, 0.1);
 }
 
 #[test]
