@@ -233,17 +233,27 @@ impl Driver {
             other => unreachable!("no handler for events of kind {other:#x}"),
         }
         if matches!(event.payload & !kind::INDEX, kind::BEGIN | kind::END | kind::STEP) {
-            let mut cut_off = self.reachability.update(&self.plan, world, now);
-            cut_off.extend(update_isolation(&self.peers, &self.plan, world, now));
-            cut_off.extend(update_adapters(&self.plan, world, now));
+            let cut_off = self.update_reachability(now, world);
             if event.payload & !kind::INDEX == kind::BEGIN {
                 self.occurrences[index].cut_off = cut_off;
             }
             self.note_repairs(now, event.payload & !kind::INDEX == kind::STEP, world);
+        } else if event.payload == kind::BOOT
+            && self.reachability.add_booted(host, &self.plan, world, now)
+        {
+            self.update_reachability(now, world);
         }
         while let Some(host) = self.action_state.delayed_boots.pop() {
             self.attribute_delayed_effect(host, true, now, world);
         }
+    }
+
+    /// Determines which hosts can be reached, and returns those that have been cut off.
+    fn update_reachability(&mut self, now: SimTime, world: &mut World) -> Vec<HostId> {
+        let mut cut_off = self.reachability.update(&self.plan, world, now);
+        cut_off.extend(update_isolation(&self.peers, &self.plan, world, now));
+        cut_off.extend(update_adapters(&self.reachability, &self.plan, world, now));
+        cut_off
     }
 
     /// Pauses the hosts that have just come up during a pause that began while they were down.

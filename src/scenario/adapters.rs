@@ -5,8 +5,8 @@
 //! [serving](crate::serving::is_serving) on its other networks.
 
 use super::world_plan::WorldPlan;
-use crate::serving::ASSUMED_CLIENT;
-use winstorm_base::{ActorId, SimTime, SortedMap};
+use crate::serving::{Reachability, is_unreachable};
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_sim::net::SubnetId;
 use winstorm_sim::{HostId, ProtocolEvent, World};
 
@@ -36,18 +36,25 @@ impl AdapterState {
 #[derive(Default)]
 struct AdapterStates(SortedMap<(HostId, SubnetId), AdapterState>);
 
-/// Returns `true` if faults stop all packets between `node` and the clients on `subnet`. Always
-/// `false` for a node with a single adapter, for which [`crate::serving::is_unreachable`] says all.
+/// Returns `true` if faults separate the adapter of `node` on `subnet` from every client.
 pub fn is_severed_on(node: HostId, subnet: SubnetId, world: &World) -> bool {
-    let state = world.shared::<AdapterStates>().and_then(|all| all.0.get(&(node, subnet)));
-    state.is_some_and(|state| state.is_severed)
+    match world.shared::<AdapterStates>().and_then(|all| all.0.get(&(node, subnet))) {
+        Some(state) => state.is_severed,
+        // A node with a single adapter is tracked only as a whole.
+        None => is_unreachable(node, world),
+    }
 }
 
-/// Examines the adapters, and emits [`AdapterChanged`] for each change. Call this after a fault or
-/// step may have changed the network.
+/// Examines the adapters, and emits [`AdapterChanged`] for each change. Call this after each
+/// [`Reachability::update`].
 ///
 /// Returns the nodes of which an adapter has been cut off.
-pub fn update_adapters(plan: &WorldPlan, world: &mut World, now: SimTime) -> Vec<HostId> {
+pub fn update_adapters(
+    reachability: &Reachability,
+    plan: &WorldPlan,
+    world: &mut World,
+    now: SimTime,
+) -> Vec<HostId> {
     let mut lost = Vec::new();
     for &node in plan.failover_sets().iter().flat_map(|set| &set.hosts) {
         let host = &plan.hosts[node.index()];
@@ -61,11 +68,7 @@ pub fn update_adapters(plan: &WorldPlan, world: &mut World, now: SimTime) -> Vec
             let state = AdapterState {
                 is_host_up: world.host(node).is_up(),
                 is_link_up: net.interface_at(address).is_none_or(|at| net.is_interface_up(at)),
-                is_severed: net.is_severed(
-                    (subnet, ActorId(node.0)),
-                    (subnet, ASSUMED_CLIENT),
-                    now,
-                ),
+                is_severed: reachability.is_cut_off_on(node, subnet),
             };
             let before = world.shared_mut::<AdapterStates>().0.insert((node, subnet), state);
             if before != Some(state) {

@@ -28,6 +28,11 @@ impl Facts {
     pub fn of<T: Any>(&self) -> impl Iterator<Item = &T> {
         self.0.iter().filter_map(|fact| fact.downcast_ref())
     }
+
+    /// Returns `true` if there is a fact of type `T`.
+    pub fn has<T: Any>(&self) -> bool {
+        self.of::<T>().next().is_some()
+    }
 }
 
 /// A marker on a scenario action that records which hosts the action powers on.
@@ -76,3 +81,6 @@ pub enum AffectedPart {
 
 /// Declares that a condition needs [`ObservedPacket`](winstorm_sim::ObservedPacket) events.
 pub struct ObservesPackets;
+
+/// The hosts that a partition names on either of its sides.
+pub(crate) struct PartitionedHosts(pub Vec<HostId>);

@@ -5,21 +5,22 @@
 //! every client. A server that some clients can still reach is serving, and the lookups of the other
 //! clients show the damage.
 //!
-//! A *client* is a host that is not a server and that uses the network, or that a network fault
-//! singles out. It counts even while it is off, unless it is off by default (`boot = "off"`). An idle
-//! host is no client, so that adding one changes no result. If no client has a route to a server, a
-//! client is assumed on each subnet without servers, or else on the server's own subnet.
+//! A *client* is a host that is not a server and that uses the network. It counts from its first
+//! boot, even while it is off again. An idle host is no client, so that adding one changes no result.
+//! If no client has a route to a server, a client is assumed on each subnet without servers, or else
+//! on the server's own subnet. Such a server is also unreachable while it is cut off from all the
+//! hosts that partitions name, because the scenario evidently means them as its clients.
 //!
 //! A role that serves only its own subnet, such as an elected one, is not served while its host is
 //! *isolated*, which means that faults separate the host from all its peers on that subnet.
 //!
 //! [`Host::is_running`]: winstorm_sim::Host::is_running
 
-use super::facts::{AffectedPart, Facts, PerformsLookups};
+use super::facts::{PartitionedHosts, PerformsLookups};
 use super::plan::Plan;
 use super::workload::{ProbeSource, WorkloadPlan};
 use super::world_plan::{Boot, HostPlan, WorldPlan};
-use winstorm_base::{ActorId, SimTime, SortedSet};
+use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
 use winstorm_sim::net::{Endpoint, InterfaceId, SubnetId};
 use winstorm_sim::{HostEventKind, HostId, HostState, ProtocolEvent, World};
 
@@ -56,51 +57,76 @@ impl ProtocolEvent for BootAborted {}
 
 /// The actor that stands for an assumed client. No fault names it, so only the faults on whole
 /// subnets, links and routers affect it.
-pub(crate) const ASSUMED_CLIENT: ActorId = ActorId(u32::MAX);
+const ASSUMED_CLIENT: ActorId = ActorId(u32::MAX);
 
 /// Determines which servers their clients can reach.
 pub struct Reachability {
-    servers: Vec<TrackedServer>,
-    /// The clients, in order.
-    clients: Vec<HostId>,
-    /// The subnets on which no server has an adapter.
-    client_subnets: Vec<SubnetId>,
+    destinations: SortedMap<Destination, Tracked>,
+    clients: Clients,
 }
 
-struct TrackedServer {
+/// What clients try to reach: a server on any of its adapters, or a cluster node on one subnet.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Destination {
     host: HostId,
+    subnet: Option<SubnetId>,
+}
+
+/// The state of a [`Destination`] at the latest update.
+struct Tracked {
+    /// The best that any client of the scenario could do. Assumed clients do not count.
+    by_clients: Reach,
+    is_cut_off: bool,
     /// The index of the client at which the search for one that reaches the server begins: the client
     /// that the previous search found. The result does not depend on it.
     search_from: usize,
 }
 
-/// Whether any of several clients can reach a server.
+/// The clients of a scenario, and their substitutes.
+#[derive(Default)]
+struct Clients {
+    /// The clients, in order.
+    hosts: Vec<HostId>,
+    /// Whether each of `hosts` has had its first boot.
+    has_booted: Vec<bool>,
+    /// The hosts other than servers that partitions name.
+    partitioned: SortedSet<HostId>,
+    /// The subnets on which no server has an adapter.
+    subnets: Vec<SubnetId>,
+}
+
+/// Whether a client can reach a server, from worst to best.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Reach {
-    /// The client at this position among them can.
-    Reached(usize),
-    /// None can, because of faults.
-    CutOff,
-    /// None could, even without faults.
+    /// The client could not, even without faults.
     NoRoute,
+    /// The client cannot, because of faults.
+    CutOff,
+    Reached,
 }
 
 impl Reachability {
     /// Finds the servers and clients of `plan`.
     pub fn new(plan: &Plan) -> Reachability {
-        let mut servers = Vec::new();
+        let mut destinations = SortedMap::new();
+        let mut track = |host, subnet| {
+            let tracked = Tracked { by_clients: Reach::Reached, is_cut_off: false, search_from: 0 };
+            destinations.insert(Destination { host, subnet }, tracked);
+        };
         let mut has_server = vec![false; plan.subnets.len()];
         for (id, host) in plan.host_refs().zip(&plan.hosts).filter(|(_, host)| is_server(host)) {
-            servers.push(TrackedServer { host: id, search_from: 0 });
-            has_server[host.subnet.index()] = true;
-            for adapter in &host.interfaces {
-                has_server[adapter.subnet.index()] = true;
+            track(id, None);
+            let others = host.interfaces.iter().map(|adapter| adapter.subnet);
+            for subnet in others.chain([host.subnet]) {
+                has_server[subnet.index()] = true;
+                if !host.interfaces.is_empty() && plan.failover_set_of(id).is_some() {
+                    track(id, Some(subnet));
+                }
             }
         }
-        let subnets = (0..plan.subnets.len() as u32).map(SubnetId);
-        let client_subnets = subnets.filter(|subnet| !has_server[subnet.index()]).collect();
         let can_change = !plan.faults.is_empty() || !plan.steps.is_empty();
-        let clients = if can_change { clients_of(plan) } else { Vec::new() };
-        Reachability { servers, clients, client_subnets }
+        let clients = if can_change { Clients::new(plan, &has_server) } else { Clients::default() };
+        Reachability { destinations, clients }
     }
 
     /// Determines which servers are unreachable, and emits [`Reachable`] for each change. Call this
@@ -109,10 +135,10 @@ impl Reachability {
     /// Returns the servers that have become unreachable.
     pub fn update(&mut self, plan: &Plan, world: &mut World, now: SimTime) -> Vec<HostId> {
         let mut lost = Vec::new();
-        for index in 0..self.servers.len() {
-            let server = self.servers[index].host;
-            let is_cut_off = self.is_cut_off(index, plan, world, now);
-            if is_cut_off == is_unreachable(server, world) {
+        for (&destination, tracked) in &mut self.destinations {
+            tracked.update(destination, &self.clients, plan, world, now);
+            let (server, is_cut_off) = (destination.host, tracked.is_cut_off);
+            if destination.subnet.is_some() || is_cut_off == is_unreachable(server, world) {
                 continue;
             }
             let unreachable = &mut world.shared_mut::<UnreachableServers>().0;
@@ -127,37 +153,129 @@ impl Reachability {
         lost
     }
 
-    fn is_cut_off(&mut self, index: usize, plan: &Plan, world: &World, now: SimTime) -> bool {
-        let TrackedServer { host: server, search_from } = self.servers[index];
+    /// Records the first boot of `host`. Returns `true` if the host is a client that gets further
+    /// than the earlier ones, so that an [update](Reachability::update) is due.
+    pub fn add_booted(&mut self, host: HostId, plan: &Plan, world: &World, now: SimTime) -> bool {
+        let Some(index) = host.index_in(&self.clients.hosts) else { return false };
+        self.clients.has_booted[index] = true;
+        self.destinations.iter().any(|(destination, tracked)| {
+            tracked.by_clients != Reach::Reached && {
+                let port = only_port(destination.host, plan);
+                destination.reach_from(endpoint(host, world), port, world, now) > tracked.by_clients
+            }
+        })
+    }
+
+    /// Returns `true` if faults separate the adapter of `node` on `subnet` from every client.
+    pub(crate) fn is_cut_off_on(&self, node: HostId, subnet: SubnetId) -> bool {
+        let adapter = Destination { host: node, subnet: Some(subnet) };
+        self.destinations.get(&adapter).is_some_and(|tracked| tracked.is_cut_off)
+    }
+}
+
+impl Tracked {
+    fn update(
+        &mut self,
+        destination: Destination,
+        clients: &Clients,
+        plan: &Plan,
+        world: &World,
+        now: SimTime,
+    ) {
+        let server = destination.host;
         let mut primary = world.adapters(server).take(1);
         let is_primary_unplugged =
             primary.any(|(adapter, ..)| is_unplugged(server, adapter, world));
         if !is_primary_unplugged && !world.net.has_faults(now) {
-            return false;
+            (self.by_clients, self.is_cut_off) = (Reach::Reached, false);
+            return;
         }
         let port = only_port(server, plan);
-        let (skipped, rest) = self.clients.split_at(search_from);
-        let clients = rest
-            .iter()
-            .chain(skipped)
-            .map(|&client| (!is_spare(client, plan, world)).then(|| endpoint(client, world)));
-        match reach(server, port, clients, world, now) {
-            Reach::Reached(position) => {
-                self.servers[index].search_from = (search_from + position) % self.clients.len();
-                return false;
+        let reach_from = |client| destination.reach_from(client, port, world, now);
+        self.by_clients = Reach::NoRoute;
+        for index in (self.search_from..clients.hosts.len()).chain(0..self.search_from) {
+            let client = clients.hosts[index];
+            // A step can power a client on before its time.
+            if clients.has_booted[index] || world.host(client).state() != HostState::Off {
+                self.by_clients = self.by_clients.max(reach_from(endpoint(client, world)));
             }
-            Reach::CutOff => return true,
-            Reach::NoRoute => {}
-        }
-        for subnets in [&self.client_subnets[..], &[world.host(server).subnet()]] {
-            let assumed = subnets.iter().map(|&subnet| Some((subnet, ASSUMED_CLIENT)));
-            match reach(server, port, assumed, world, now) {
-                Reach::Reached(_) => return false,
-                Reach::CutOff => return true,
-                Reach::NoRoute => {}
+            if self.by_clients == Reach::Reached {
+                self.search_from = index;
+                break;
             }
         }
-        unreachable!("a server has a route to its own subnet")
+        let reach = match self.by_clients {
+            Reach::NoRoute => clients.reach_of_substitutes(destination, &reach_from, world),
+            known => known,
+        };
+        self.is_cut_off = reach == Reach::CutOff;
+    }
+}
+
+impl Clients {
+    /// Finds the clients of `plan`. `has_server` has an entry for each subnet.
+    fn new(plan: &Plan, has_server: &[bool]) -> Clients {
+        let hosts = clients_of(plan);
+        let mut partitioned = SortedSet::new();
+        for PartitionedHosts(named) in plan.faults.iter().flat_map(|fault| fault.what.facts.of()) {
+            partitioned.extend(named.iter().filter(|host| !is_server(&plan.hosts[host.index()])));
+        }
+        let subnets = (0..plan.subnets.len() as u32).map(SubnetId);
+        let subnets = subnets.filter(|subnet| !has_server[subnet.index()]).collect();
+        Clients { has_booted: vec![false; hosts.len()], hosts, partitioned, subnets }
+    }
+
+    /// Returns whether `destination`, to which no client has a route, could be reached if it had
+    /// clients.
+    fn reach_of_substitutes(
+        &self,
+        destination: Destination,
+        reach_from: &dyn Fn(Endpoint) -> Reach,
+        world: &World,
+    ) -> Reach {
+        let named = self.partitioned.iter().map(|&host| reach_from(endpoint(host, world)));
+        if Reach::best(named) == Reach::CutOff {
+            return Reach::CutOff;
+        }
+        let assumed_on = |subnet| reach_from((subnet, ASSUMED_CLIENT));
+        let own_subnet = destination.subnet.unwrap_or(world.host(destination.host).subnet());
+        match Reach::best(self.subnets.iter().copied().map(assumed_on)) {
+            Reach::NoRoute => assumed_on(own_subnet),
+            known => known,
+        }
+    }
+}
+
+impl Destination {
+    /// Returns whether `client` can reach the destination on `port`, or on some port if that is `None`.
+    fn reach_from(self, client: Endpoint, port: Option<u16>, world: &World, now: SimTime) -> Reach {
+        Reach::best(world.adapters(self.host).map(|(adapter, subnet, _)| {
+            if self.subnet.is_some_and(|only| only != subnet)
+                || !world.net.is_reachable_without_faults(subnet, client.0)
+            {
+                Reach::NoRoute
+            } else if world.net.is_severed_on(port, (subnet, ActorId(self.host.0)), client, now)
+                || is_unplugged(self.host, adapter, world)
+            {
+                Reach::CutOff
+            } else {
+                Reach::Reached
+            }
+        }))
+    }
+}
+
+impl Reach {
+    /// Returns the best of `all`, and evaluates no more of them than necessary.
+    fn best(all: impl Iterator<Item = Reach>) -> Reach {
+        let mut best = Reach::NoRoute;
+        for reach in all {
+            best = best.max(reach);
+            if best == Reach::Reached {
+                break;
+            }
+        }
+        best
     }
 }
 
@@ -266,13 +384,12 @@ fn clients_of(plan: &Plan) -> Vec<HostId> {
             is_active[host.index()] = true;
         }
     };
-    let looks_up = |facts: &Facts| facts.of::<PerformsLookups>().next().is_some();
     for WorkloadPlan { workload, .. } in &plan.workloads {
-        if looks_up(&workload.facts) {
+        if workload.facts.has::<PerformsLookups>() {
             activate(&workload.hosts);
         }
     }
-    for step in plan.steps.iter().filter(|step| looks_up(&step.action.facts)) {
+    for step in plan.steps.iter().filter(|step| step.action.facts.has::<PerformsLookups>()) {
         activate(&step.action.performed_by);
     }
     for probe in &plan.probes {
@@ -283,43 +400,12 @@ fn clients_of(plan: &Plan) -> Vec<HostId> {
     for service in &plan.installed {
         activate(&service.hosts);
     }
-    for part in plan.faults.iter().flat_map(|fault| fault.what.facts.of()) {
-        if let AffectedPart::Hosts(hosts) = part {
-            activate(hosts);
-        }
-    }
     let is_client = |id: &HostId| {
         let host = &plan.hosts[id.index()];
         // A host without a computer name runs the services of a router.
         is_active[id.index()] && !is_server(host) && !host.computer.is_empty()
     };
     plan.host_refs().filter(is_client).collect()
-}
-
-/// Returns whether any of `clients` can reach `server` on `port`, or on some port if that is `None`.
-/// A client that is `None` is skipped.
-fn reach(
-    server: HostId,
-    port: Option<u16>,
-    clients: impl Iterator<Item = Option<Endpoint>>,
-    world: &World,
-    now: SimTime,
-) -> Reach {
-    let mut result = Reach::NoRoute;
-    for (position, client) in clients.enumerate() {
-        let Some(client) = client else { continue };
-        for (adapter, subnet, _) in world.adapters(server) {
-            let has_route = world.net.is_reachable(subnet, client.0);
-            if world.net.is_severed_on(port, (subnet, ActorId(server.0)), client, now)
-                || has_route && is_unplugged(server, adapter, world)
-            {
-                result = Reach::CutOff;
-            } else if has_route {
-                return Reach::Reached(position);
-            }
-        }
-    }
-    result
 }
 
 fn is_unplugged(host: HostId, adapter: InterfaceId, world: &World) -> bool {

@@ -60,7 +60,15 @@ workload.work.lookups = { hosts = 'pc', names = ['printer'], every = '5min' }";
 }
 
 #[test]
-fn a_host_that_a_network_fault_singles_out_is_a_client() {
+fn a_host_that_a_partition_singles_out_is_a_client() {
     let result = run_with("host.pc.on = 'servers'", "partition = ['pc', 'node-*']");
     assert_eq!(downtime(&result), Some(1200.0));
+}
+
+#[test]
+fn a_fault_on_the_cable_of_an_idle_host_does_not_make_it_a_client() {
+    let idle = "host.pc.on = 'servers'";
+    assert_eq!(downtime(&run_with(idle, "loss = { on = 'pc', odds = '100%' }")), None);
+    let two_faults = "router_down = 'core' }, { at = '35min', delay = { on = '*', by = '1ms' }";
+    assert_eq!(downtime(&run_with(idle, two_faults)), Some(1200.0));
 }

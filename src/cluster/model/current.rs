@@ -216,12 +216,9 @@ fn state_on(group: GroupId, node: NodeId, site: &ClusterSite, world: &World) -> 
         }
         has_address = true;
     }
-    if is_node_unreachable {
-        // Clients that use addresses on other adapters do not miss the node's primary adapter.
-        let (primary, ..) = world.adapters(id).next().expect("a host has a primary adapter");
-        if !(has_address && is_cut_off(primary)) {
-            return GroupState::Unreachable(node);
-        }
+    // The clients of a group with addresses need only the adapters that have them.
+    if is_node_unreachable && !has_address {
+        return GroupState::Unreachable(node);
     }
     if own.crashed_in(group).is_some() {
         GroupState::Crashed(node)

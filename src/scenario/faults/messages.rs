@@ -9,7 +9,7 @@ use crate::trigger::{AwaitedEvent, Trigger, ordinal};
 use crate::{AffectedPart, Fault, PlanBuilder, Undo, values};
 use std::sync::Arc;
 use winstorm_sim::HostId;
-use winstorm_sim::net::{MessageEffect, MessageRule, PacketHeader, RuleEffect};
+use winstorm_sim::net::{ContentTest, MessageEffect, MessageRule, RuleEffect};
 
 pub(super) const DROP_MESSAGE: Keyword<Fault> = table_keyword(
     key("drop_message", Table(&SELECTED), "Drops one message, or all messages of a kind."),
@@ -85,12 +85,12 @@ fn fault(
     let ends = selector.ends.from.iter().chain(&selector.ends.to).flatten();
     let parts = vec![AffectedPart::Hosts(ends.map(|it| HostId(it.0)).collect())];
     let fault = Fault::new(description, move |hit, context| {
-        let (kind, kind_of) = (selector.kind, context.state.message_kind.clone());
-        let content = move |header: &PacketHeader, payload: &[u8]| {
-            kind.is_none_or(|kind| kind_of(header, payload) == kind)
-        };
+        let kind_of = context.state.message_kind.clone();
+        let content = selector.kind.map(|kind| -> ContentTest {
+            Arc::new(move |header, payload| kind_of(header, payload) == kind)
+        });
         let (ends, positions) = (selector.ends.clone(), hit.message_positions.clone());
-        let rule = MessageRule { ends, content: Arc::new(content), positions, effect };
+        let rule = MessageRule { ends, content, positions, effect };
         hit.add_rule("", RuleEffect::Messages(rule), context);
         Undo::NOTHING
     });

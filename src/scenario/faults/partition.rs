@@ -3,6 +3,7 @@
 use super::*;
 use crate::AffectedPart;
 use crate::document::Toml;
+use crate::facts::PartitionedHosts;
 use winstorm_base::ActorId;
 use winstorm_sim::net::{SideMembers, SubnetId};
 
@@ -67,12 +68,13 @@ fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
     let describer = builder.describer();
     let description = format!("{} {arrow} {}", from.describe(&describer), to.describe(&describer));
     let parts = [from.parts(), to.parts()].concat();
+    let named = PartitionedHosts([&from.hosts[..], &to.hosts].concat());
     let fault = Fault::new(description, move |hit, context| {
         let (from, to) = (from.members(), to.members());
         hit.add_rule("", RuleEffect::Partition { from, to, both_ways: !one_way }, context);
         Undo::NOTHING
     });
-    Some(fault.with_facts(parts))
+    Some(fault.with_facts(parts).with_facts(vec![named]))
 }
 
 impl Side {

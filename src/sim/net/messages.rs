@@ -26,8 +26,8 @@ pub struct MessageEnds {
 pub struct MessageRule {
     /// The sender and receiver that a message must have.
     pub ends: MessageEnds,
-    /// The test that a message must pass.
-    pub content: ContentTest,
+    /// The test that a message must pass; `None` matches any content.
+    pub content: Option<ContentTest>,
     /// The positions of the affected messages among those that match, counted from 0.
     pub positions: Range<u64>,
     /// What happens to an affected message.
@@ -56,10 +56,20 @@ impl MessageEnds {
     }
 }
 
+impl MessageRule {
+    /// Returns `true` if the rule drops every message between its ends until it expires.
+    pub(super) fn drops_everything(&self) -> bool {
+        self.effect == MessageEffect::Drop
+            && self.content.is_none()
+            && self.positions.end == u64::MAX
+    }
+}
+
 /// Two rules are equal only if they share their content test, because tests cannot be compared.
 impl PartialEq for MessageRule {
     fn eq(&self, other: &MessageRule) -> bool {
-        Arc::ptr_eq(&self.content, &other.content)
+        let address = |test: &ContentTest| Arc::as_ptr(test).addr();
+        self.content.as_ref().map(address) == other.content.as_ref().map(address)
             && (&self.ends, &self.positions, self.effect)
                 == (&other.ends, &other.positions, other.effect)
     }

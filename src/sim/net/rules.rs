@@ -350,7 +350,7 @@ impl Rules {
             };
             if !(rule.begin..rule.end).contains(&now)
                 || !it.ends.matches(ends.0, ends.1)
-                || !(it.content)(&header, payload)
+                || it.content.as_ref().is_some_and(|test| !test(&header, payload))
             {
                 continue;
             }
@@ -486,7 +486,7 @@ impl RuleEffect {
             RuleEffect::Impair { impairment, .. } => {
                 matches!(impairment, Impairment::Loss(odds) if odds.numerator >= odds.denominator)
             }
-            RuleEffect::Messages(_) => false,
+            RuleEffect::Messages(rule) => rule.drops_everything(),
         }
     }
 

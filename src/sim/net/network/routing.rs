@@ -18,6 +18,11 @@ impl Network {
             }
     }
 
+    /// Like [`Network::is_reachable`], as if all links and routers were up.
+    pub fn is_reachable_without_faults(&self, from: SubnetId, to: SubnetId) -> bool {
+        self.is_reachable(from, to) || self.routes.cut_by(from.index(), to, &self.outages).is_some()
+    }
+
     /// Returns `true` if a fault stops all packets between `a` and `b` in at least one direction.
     /// The state of the hosts and their interfaces is ignored, and no counter is updated.
     pub fn is_severed(&self, a: Endpoint, b: Endpoint, now: SimTime) -> bool {

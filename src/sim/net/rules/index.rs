@@ -54,8 +54,10 @@ impl RuleIndex {
     /// Adds a rule whose number is higher than all others.
     pub(super) fn insert(&mut self, rule: u32, effect: &RuleEffect) {
         self.all.push(rule);
+        if let RuleEffect::Messages(_) = effect {
+            self.on_messages.push(rule);
+        }
         match effect {
-            RuleEffect::Messages(_) => self.on_messages.push(rule),
             _ if !effect.drops_everything(None) => {}
             RuleEffect::Impair { scope: RuleScope::Link(_), .. } => {
                 self.severing_links.insert(rule);
