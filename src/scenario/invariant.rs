@@ -126,6 +126,18 @@ impl InvariantLog {
         self.record(invariant.name).is_some_and(|record| record.has_checked)
     }
 
+    /// Returns the end of a verdict that names those of `invariants` that nothing in the run could
+    /// have violated, such as `; nothing tested one-holder`. The text is empty if there are none.
+    pub fn describe_untested(&self, invariants: &[Invariant]) -> String {
+        let untested = invariants.iter().filter(|&&invariant| !self.has_checked(invariant));
+        let names = Vec::from_iter(untested.map(|invariant| invariant.name));
+        if names.is_empty() {
+            String::new()
+        } else {
+            format!("; nothing tested {}", names.join(", "))
+        }
+    }
+
     /// Returns the number of violations of `invariant`, including the expected ones.
     pub fn count(&self, invariant: Invariant) -> usize {
         self.record(invariant.name).map_or(0, |record| record.counts.iter().sum())

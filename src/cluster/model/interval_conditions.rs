@@ -143,9 +143,12 @@ impl IntervalCheck for Downtime {
     fn evaluate(&self, view: &View<'_>, within: Interval) -> (bool, String) {
         let (longest, limit) =
             (self.longest_time(view, within), self.range.describe(amounts::time));
+        let outage = self.longest(view, within);
+        let is_open = outage.is_some_and(|outage| outage.until.is_none());
+        let bound = if is_open && within.1 >= view.planned_end() { "at least " } else { "" };
         let mut text =
-            format!("longest downtime{}: {longest} (limit: {limit})", during(within, view));
-        if let Some(outage) = self.longest(view, within) {
+            format!("longest downtime{}: {bound}{longest} (limit: {limit})", during(within, view));
+        if let Some(outage) = outage {
             let site = &view.world.clusters()[self.cluster.index()];
             let resource = |id| name_of(id, site, view.world);
             let node = node_name(self.cluster, outage.node, view);
@@ -236,6 +239,13 @@ impl IntervalCheck for LostChanges {
                 None => "no resource has `checkpoints`, so no changes were tracked",
             });
         }
+        let lost = self.losses(view, within).iter().map(|loss| loss.count).sum();
+        if within.1 >= view.planned_end()
+            && cluster.keys.may_have_lost_more(self.resource)
+            && !self.is_final(self.range.holds(lost))
+        {
+            return Some("the run does not show whether further changes are lost");
+        }
         let has_run = |id| match resource(id, site, view.world) {
             Some(config) => {
                 let group = cluster.groups.get(usize::from(config.group.0));
@@ -244,7 +254,7 @@ impl IntervalCheck for LostChanges {
             // The group of a deleted resource is unknown.
             None => true,
         };
-        let is_vacuous = self.losses(view, within).is_empty() && !checkpointed.any(has_run);
+        let is_vacuous = lost == 0 && !checkpointed.any(has_run);
         is_vacuous.then_some("the group was never online")
     }
 
@@ -290,8 +300,12 @@ impl Violations {
 impl IntervalCheck for Violations {
     fn evaluate(&self, view: &View<'_>, within: Interval) -> (bool, String) {
         let Some(violation) = self.decisive(view, within) else {
-            let none = if self.is_wanted { "no such violation" } else { "no violation" };
-            return (!self.is_wanted, format!("{none}{}", during(within, view)));
+            let during = during(within, view);
+            if self.is_wanted {
+                return (false, format!("no such violation{during}"));
+            }
+            let untested = view.invariants.describe_untested(invariant::ALL);
+            return (true, format!("no violation{during}{untested}"));
         };
         let name = violation.invariant.expect("this is the violation of an invariant");
         (self.is_wanted, format!("invariant {name} violated at {:#}: {violation}", violation.at))

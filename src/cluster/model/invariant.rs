@@ -31,6 +31,15 @@ pub(super) const ALL: &[Invariant] = &[
     CHANGES_ARE_SAVED,
 ];
 
+/// The invariants that each node keeps by itself, whatever messages it receives.
+pub(super) const LOCAL: &[Invariant] = &[
+    RESTORED_WAS_SAVED,
+    RESTORED_BEFORE_START,
+    FAILED_RESTORE_CHANGES_NOTHING,
+    NOTHING_COMES_FROM_NOTHING,
+    CHANGES_ARE_SAVED,
+];
+
 pub(super) const ONE_OWNER: Invariant =
     Invariant { name: "one-owner", description: "a group's code never runs on two live nodes" };
 
@@ -107,7 +116,7 @@ pub(super) const CHANGES_ARE_SAVED: Invariant = Invariant {
 pub(super) const CORRUPTION: &str = "a fault corrupted a message between the nodes";
 
 /// Returns `true` if a message from one of `nodes` was delivered with damage that no checksum
-/// detects. The cluster protocol trusts its transport, so it promises nothing from then on.
+/// detects. The cluster protocol trusts its transport, so only [`LOCAL`] invariants remain.
 pub(super) fn has_corrupted_message(nodes: &[HostId], world: &World) -> bool {
     nodes.iter().any(|node| world.net.has_corrupted(ActorId(node.0), crate::PORT))
 }

@@ -46,7 +46,8 @@ metrics! {
     LOST_CHANGES = "cluster.CLUSTER?.lost_changes", "Lost registry changes",
         "changes", Less, always, Cost,
         "The number of changes to checkpointed registry keys that are missing from the version with \
-         which the resource continues.";
+         which the resource continues. A lower bound if the run ends with unsaved changes to a \
+         resource that runs nowhere.";
     ARBITRATIONS_LOST = "cluster.CLUSTER?.arbitrations_lost", "Quorum arbitrations lost",
         "1", Neither, always,
         "The number of arbitrations for the quorum resource that a node lost.";
@@ -171,22 +172,11 @@ impl Measurement<'_> {
         }
     }
 
-    /// Adds the outages that ended on another node, and the one that still waits for another node.
     fn failovers(&self, group: &GroupHistory, out: &mut Readings) {
-        for outage in &group.outages {
-            let Some(before) = outage.served_before else { continue };
-            let is_failover = match outage.served_after {
-                Some(after) => after != before,
-                None => {
-                    let needs_another_node =
-                        outage.cause.is_node_failure() || group.state().owner() != Some(before);
-                    needs_another_node && self.plan.hosts.len() > 1 && self.is_wanted(group)
-                }
-            };
-            if is_failover {
-                let hosts = self.plan.hosts.clone();
-                out.failovers.push(Failover { period: outage.period(), hosts });
-            }
+        let world = self.view.world;
+        for outage in group.failovers(&world.clusters()[self.cluster.index()], world) {
+            out.failovers
+                .push(Failover { period: outage.period(), hosts: self.plan.hosts.clone() });
         }
     }
 
@@ -263,7 +253,11 @@ impl Measurement<'_> {
                 *by_article.entry(article).or_insert(0) += 1;
             }
         }
-        out.extend(counts.metrics(&[name]));
+        let lost_changes = LOST_CHANGES.named(&[name]);
+        for mut metric in counts.metrics(&[name]) {
+            metric.is_lower_bound = metric.name == lost_changes && keys.may_have_lost_more(None);
+            out.push(metric);
+        }
         for (metric, counts) in [(&BROKEN, by_invariant), (&QUIRK, by_article)] {
             for (part, count) in counts {
                 out.push(metric.count(&[name, part], f64::from(count)));

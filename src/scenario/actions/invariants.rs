@@ -44,7 +44,9 @@ pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> O
     let interval = IntervalCondition {
         evaluate: Box::new(move |view, within| evaluate(&evaluated, view, within)),
         inconclusive_reason: Box::new(move |view, _| {
-            (unchecked(&checked, view) == checked)
+            checked
+                .iter()
+                .all(|&rule| !view.invariants.has_checked(rule))
                 .then_some("nothing in the run put these invariants to the test")
         }),
         is_final: Box::new(|holds| !holds),
@@ -66,17 +68,8 @@ fn evaluate(rules: &[Invariant], view: &View<'_>, within: (SimTime, SimTime)) ->
         let name = violation.invariant.expect("the log has only violations of invariants");
         return (false, format!("{name} violated at {:#}: {violation}", violation.at));
     }
-    let mut text = format!("no violations{}", amounts::during(within, view.planned_end()));
-    let idle = unchecked(rules, view);
-    if !idle.is_empty() {
-        text += &format!("; nothing tested {}", names_of(&idle));
-    }
-    (true, text)
-}
-
-/// Returns those of `rules` that nothing in the run could have violated.
-fn unchecked(rules: &[Invariant], view: &View<'_>) -> Vec<Invariant> {
-    rules.iter().copied().filter(|&rule| !view.invariants.has_checked(rule)).collect()
+    let during = amounts::during(within, view.planned_end());
+    (true, format!("no violations{during}{}", view.invariants.describe_untested(rules)))
 }
 
 fn invariant_named(

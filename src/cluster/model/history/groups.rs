@@ -5,6 +5,7 @@
 
 use super::inspector::ClusterStateView;
 use crate::model::ClusterProtocolEvent::{Down, Observed};
+use crate::model::ClusterSite;
 use crate::model::current::{GroupState, crashed_resource, group_online, group_state, is_wanted};
 use crate::{
     ClusterObservation, GiveUpReason, GroupId, NodeId, NodeSet, ResourceId, ResourceState,
@@ -12,7 +13,11 @@ use crate::{
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::serving::{BootAborted, is_silent_change};
-use winstorm_sim::{HostEventKind, HostState, StopKind};
+use winstorm_sim::{HostEventKind, HostState, StopKind, World};
+
+/// The shortest time of service that ends an outage. A paused owner that resumes, for example, serves
+/// only for the moment until it learns that it was removed, which is of no use to a client.
+const SERVICE_MIN: SimDuration = SimDuration::from_secs(1);
 
 /// What happened to one group.
 #[derive(Clone, Debug)]
@@ -143,6 +148,21 @@ impl GroupHistory {
         longest.filter(|outage| !outage.within(interval).is_zero())
     }
 
+    /// Returns the outages that ended on another node, and the one that still waits for another node.
+    pub(in crate::model) fn failovers(&self, site: &ClusterSite, world: &World) -> Vec<Outage> {
+        let mut failovers = self.outages.clone();
+        failovers.retain(|outage| match (outage.served_before, outage.served_after) {
+            (None, _) => false,
+            (Some(before), Some(after)) => after != before,
+            (Some(before), None) => {
+                let needs_another_node =
+                    outage.cause.is_node_failure() || self.state().owner() != Some(before);
+                needs_another_node && site.spec().hosts.len() > 1 && is_wanted(self.id, site, world)
+            }
+        });
+        failovers
+    }
+
     /// Returns the time before the group first served. It counts as no downtime, but a slow first
     /// start is explained in the same way as an outage.
     pub(in crate::model) fn first_start(&self) -> Outage {
@@ -208,9 +228,8 @@ impl GroupHistory {
             }
             return;
         }
-        // No client can use a group that serves for no time, so the previous outage continues.
         if let Some(previous) = self.outages.last_mut()
-            && previous.until == Some(now.at)
+            && previous.until.is_some_and(|until| now.at < until + SERVICE_MIN)
         {
             (previous.until, previous.served_after) = (None, None);
             return;

@@ -127,7 +127,8 @@ impl<'a> CheckContext<'a> {
     /// Reports a violation. Unless it has an excuse already, it gets `quirk` as one.
     pub(super) fn report(&mut self, mut violation: Violation, quirk: Quirk) {
         violation.excuse = violation.excuse.or(quirk.map(Excuse::Defect));
-        if violation.excuse.is_none() && self.cluster.has_corrupted_message() {
+        let is_local = invariant::LOCAL.iter().any(|&local| violation.is_of(local));
+        if violation.excuse.is_none() && !is_local && self.cluster.has_corrupted_message() {
             violation.excuse = Some(Excuse::NothingPromised(invariant::CORRUPTION.into()));
         }
         self.out.violated(violation);

@@ -14,7 +14,7 @@ use winstorm_registry::{KeyPath, RegKey};
 /// merged into the unsaved change that it overwrites, which then counts both writes.
 const CHANGES_MAX: usize = 16_384;
 /// The number of recent changes to one part that are remembered even if they are saved. A restore
-/// that goes back further loses more changes than are counted.
+/// that goes back further loses more changes than are counted, which makes the count a lower bound.
 const RECENT_KEPT: usize = 2_048;
 
 /// The position of a change among all changes to its key, in order of time.
@@ -52,6 +52,8 @@ struct PartLineage {
     changes: SortedMap<ChangeNumber, Change>,
     /// The latest change that each node's copy descends from.
     heads: SortedMap<NodeId, ChangeNumber>,
+    /// Whether a loss has reached back to changes that are no longer remembered.
+    has_uncounted_loss: bool,
 }
 
 /// The changes to one key on all nodes.
@@ -66,10 +68,20 @@ pub(super) struct Successor<'a> {
     pub node: NodeId,
     pub checkpoint: CheckpointId,
     pub content: Option<&'a RegKey>,
-    /// Whether `content` has just replaced the node's own copy.
-    pub is_restored: bool,
+    pub reason: Succession,
     /// The other nodes that still watch the key. Any of them may yet save its copy.
     pub rivals: NodeSet,
+}
+
+/// The event that shows with which copy of a key a resource continues.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Succession {
+    /// The checkpoint has replaced the node's own copy.
+    Restored,
+    /// The resource starts with the copy that the node has.
+    Started,
+    /// The resource is running with the node's copy.
+    Continued,
 }
 
 /// Consecutive changes that one node made to one part of a key, and that are lost.
@@ -147,21 +159,39 @@ impl KeyLineage {
         saved.into_iter().map(|(_, place, content)| (place, content)).collect()
     }
 
+    /// Returns `true` if an owner of `checkpoint` has made a change that is neither saved nor lost.
+    pub(super) fn has_pending_change(&self, checkpoint: CheckpointId) -> bool {
+        let mut changes = self.parts.values().flat_map(|part| part.changes.values());
+        changes.any(|change| change.is_pending() && change.write.owned.contains(&checkpoint))
+    }
+
+    /// Returns `true` if more changes may be lost than were counted; see [`RECENT_KEPT`].
+    pub(super) fn has_uncounted_loss(&self) -> bool {
+        self.parts.values().any(|part| part.has_uncounted_loss)
+    }
+
     /// Returns the changes that are lost because a resource continues with the copy of `successor`,
     /// ordered by node and part. No change is returned twice.
     pub(super) fn continue_with(&mut self, successor: &Successor<'_>) -> Vec<LostChanges> {
         let mut lost = Vec::new();
         for (place, part) in &mut self.parts {
-            let mut branches = part.heads.clone();
-            if !successor.is_restored {
-                branches.remove(&successor.node);
-            }
-            if branches.is_empty() {
+            let has_other_branch = part.heads.keys().any(|&node| node != successor.node);
+            if !has_other_branch && successor.reason == Succession::Continued {
                 continue;
             }
             let content = content_at(successor.content, place);
-            if successor.is_restored {
+            // A wipe or a power cut can set a node's copy back just as a restore does.
+            let own = part.heads.get(&successor.node).and_then(|head| part.changes.get(head));
+            let is_replaced = match successor.reason {
+                Succession::Restored => true,
+                Succession::Started => own.is_some_and(|change| change.after != content),
+                Succession::Continued => false,
+            };
+            let mut branches = part.heads.clone();
+            if is_replaced {
                 part.restore(successor.node, &content);
+            } else {
+                branches.remove(&successor.node);
             }
             for (holder, head) in branches {
                 let changes = part.close_branch(holder, head, &content, successor);
@@ -183,14 +213,19 @@ impl KeyLineage {
     }
 }
 
+impl Change {
+    fn is_pending(&self) -> bool {
+        !self.is_saved && !self.is_closed
+    }
+}
+
 impl PartLineage {
     /// Extends the branch of the writing node by a change to `after`.
     fn add(&mut self, number: ChangeNumber, after: PartContent, write: &Write) {
         let parent = self.heads.get(&write.node).copied();
         if self.changes.len() >= CHANGES_MAX
             && let Some(last) = parent.and_then(|parent| self.changes.get_mut(&parent))
-            && !last.is_saved
-            && !last.is_closed
+            && last.is_pending()
         {
             (last.write.at, last.after) = (write.at, after);
             last.count += 1;
@@ -237,10 +272,8 @@ impl PartLineage {
             return;
         }
         let recent = *self.changes.keys().nth_back(RECENT_KEPT).expect("there are more changes");
-        self.changes.retain(|&number, change| {
-            let is_pending = !change.is_saved && !change.is_closed;
-            number > recent || number == head || is_pending
-        });
+        self.changes
+            .retain(|&number, change| number > recent || number == head || change.is_pending());
     }
 
     /// Moves `node` to the branch that ends with the restored `content`.
@@ -294,6 +327,8 @@ impl PartLineage {
                 lost.push(change.clone());
             }
         }
+        let is_forgotten = next.is_some_and(|number| !self.changes.contains_key(&number));
+        self.has_uncounted_loss |= is_forgotten && !has_same_content && !lost.is_empty();
         lost.reverse();
         lost
     }

@@ -24,7 +24,7 @@ use winstorm_registry::{KeyPath, RegKey, Registry};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_sim::{HostEventKind, HostState};
 
-use super::key_lineage::{KeyLineage, Successor, Write};
+use super::key_lineage::{KeyLineage, Succession, Successor, Write};
 use super::key_parts::{PartContent, PartPath, content_at, display_value};
 use super::listed_keys::{CheckpointId, FEW_KEYS, ListedKeys, visit_changed};
 use crate::model::current::{name_of, owner_of};
@@ -88,6 +88,10 @@ pub(in crate::model) struct KeyTracker {
     changed_nodes: NodeSet,
     /// The resources that have had a checkpointed key at any time.
     checkpointed: SortedSet<ResourceId>,
+    /// The node that has most recently restored, saved or begun to watch each checkpoint.
+    latest_users: SortedMap<CheckpointId, NodeId>,
+    /// The resources whose number of lost changes is a lower bound. Empty until the run has ended.
+    undercounted: SortedSet<ResourceId>,
     pub losses: Vec<KeyLoss>,
     /// For each occasion on which changes were lost, the time from the first to the last of them.
     pub recovery_points: Distribution,
@@ -119,6 +123,12 @@ impl KeyTracker {
         self.losses.iter().filter(move |loss| {
             (from..=until).contains(&loss.at) && of.is_none_or(|of| loss.resource == of)
         })
+    }
+
+    /// Returns `true` if the run has ended, and the resource `of`, or any resource, may have lost more
+    /// changes than [`KeyTracker::lost`] lists.
+    pub(crate) fn may_have_lost_more(&self, of: Option<ResourceId>) -> bool {
+        self.undercounted.iter().any(|&id| of.is_none_or(|of| id == of))
     }
 
     /// Returns the content of `key` on `node` before the changes of the current instant.
@@ -192,7 +202,7 @@ impl KeyTracker {
                 if watched {
                     self.watched.insert(of);
                     // The resource starts from this copy, even if there was no file to restore.
-                    self.record_losses(node, (resource, number), false, now);
+                    self.record_losses(node, (resource, number), Succession::Started, now);
                 } else {
                     self.watched.remove(&of);
                 }
@@ -209,7 +219,7 @@ impl KeyTracker {
                 let Some((read, cause)) = self.saving.remove(&(node, id)) else { return };
                 let note = self.saved(node, id, (read, cause), now);
                 self.notes.extend(self.listed.get(&id).cloned().zip(note));
-                self.record_losses(node, id, false, now);
+                self.record_losses(node, id, Succession::Continued, now);
             }
             ClusterObservation::CheckpointRestored { resource, number, digest } => {
                 let id = (resource, number);
@@ -231,7 +241,7 @@ impl KeyTracker {
                 };
                 self.notes.push((key, text));
                 if digest.is_some() {
-                    self.record_losses(node, id, true, now);
+                    self.record_losses(node, id, Succession::Restored, now);
                 }
             }
             _ => {}
@@ -350,16 +360,14 @@ impl KeyTracker {
 
     /// Records which changes to a checkpointed key are lost because the copy on `node` lacks them.
     /// Called when `node` restores, saves or begins to watch the key.
-    ///
-    /// Changes made by previous owners are always checked. Changes made by `node` itself are
-    /// checked only if `restored` is `true`.
     fn record_losses(
         &mut self,
         node: NodeId,
         id: CheckpointId,
-        restored: bool,
+        reason: Succession,
         now: &ClusterStateView,
     ) {
+        self.latest_users.insert(id, node);
         let Some(key) = self.listed.get(&id).cloned() else { return };
         let Some(copy) = self.copies.get(&(node, key.clone())) else { return };
         let Some(lineage) = self.lineages.get_mut(&key) else { return };
@@ -370,7 +378,7 @@ impl KeyTracker {
             }
         }
         let content = copy.as_deref();
-        let successor = Successor { node, checkpoint: id, content, is_restored: restored, rivals };
+        let successor = Successor { node, checkpoint: id, content, reason, rivals };
         let known = self.losses.len();
         for lost in lineage.continue_with(&successor) {
             self.losses.push(KeyLoss {
@@ -400,11 +408,27 @@ impl KeyTracker {
     /// Records the registry changes that are still lost when the run ends. Such changes were made
     /// by a resource's former owner after another node had taken over.
     pub(super) fn end(&mut self, now: &ClusterStateView) {
-        // A paused node still watches its keys, but nobody uses its copies.
+        let watched = SortedSet::from_iter(self.watched.iter().map(|&(_, id)| id));
+        // A paused node still watches its keys, but no client uses its copies.
         self.watched
             .retain(|&(node, _)| now.world.host(now.plan.host(node)).state() != HostState::Paused);
+        let mut in_use = SortedSet::new();
         for (node, id) in self.watched.clone() {
-            self.record_losses(node, id, false, now);
+            self.record_losses(node, id, Succession::Continued, now);
+            in_use.insert(id);
+        }
+        for (id, node) in self.latest_users.clone() {
+            let is_stopped = !in_use.contains(&id);
+            if is_stopped && watched.contains(&id) {
+                // The node that took over from the paused one has failed too.
+                self.record_losses(node, id, Succession::Continued, now);
+            }
+            // Only the next start of the resource would show the fate of its unsaved changes.
+            if let Some(lineage) = self.listed.get(&id).and_then(|key| self.lineages.get(key))
+                && (lineage.has_uncounted_loss() || is_stopped && lineage.has_pending_change(id))
+            {
+                self.undercounted.insert(id.0);
+            }
         }
     }
 }
