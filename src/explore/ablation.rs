@@ -164,7 +164,7 @@ fn is_echo_of(plan: &Plan, step: StepRef, expect: &ExpectPlan) -> bool {
         let at = time_of(plan, *other);
         at > step.at && at < checked_until
     };
-    let registry = step.action.facts.of::<Edits>().next().is_some();
+    let registry = step.action.facts.has::<Edits>();
     let at_once = registry || checked_until <= step.at + SimDuration::from_secs(60);
     at_once && checked_until != SimTime::MAX && !plan.entries().iter().any(between)
 }

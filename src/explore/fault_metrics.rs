@@ -8,8 +8,8 @@ use winstorm_scenario::metrics::cost::{Interruptions, charge_interruptions};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{Failover, FaultSpan, Heading, Metric, Readings, faults};
-use winstorm_scenario::serving::{endpoint, is_serving};
-use winstorm_scenario::{Occurrence, Plan, ServiceRole, View};
+use winstorm_scenario::serving::{endpoint, is_server, is_serving};
+use winstorm_scenario::{Occurrence, PerformsLookups, Plan, ServiceRole, Step, StepRef, View};
 use winstorm_sim::HostId;
 
 /// The maximum number of fault occurrences that get their own metrics. A fault that recurs every
@@ -22,8 +22,8 @@ pub(super) struct EndedRun<'a> {
     pub(super) view: View<'a>,
     pub(super) faults: FaultView<'a>,
     pub(super) lookups: &'a LookupHistory,
-    /// The times of the steps that were executed, in seconds.
-    pub(super) step_times: Vec<f64>,
+    /// The steps that were executed, each with its time.
+    pub(super) steps: Vec<(StepRef, SimTime)>,
 }
 
 /// The effect of a fault occurrence on the name servers.
@@ -47,11 +47,16 @@ impl EndedRun<'_> {
             span.is_shared = damage.is_shared;
             span.is_inferred = damage.is_inferred;
         }
-        self.charge(&mut out.interruptions, spans);
+        self.charge(&mut out.interruptions, spans, &|_| true);
         let failovers = std::mem::take(&mut out.failovers).into_iter();
         let periods = failovers.map(|Failover { period, hosts }| (period, hosts)).collect();
         let mut failovers = [Interruptions::new(String::new(), periods)];
-        self.charge(&mut failovers, spans);
+        // A step on a client may reveal that a server has failed, but cannot make it fail.
+        let hosts = &self.view.plan.hosts;
+        self.charge(&mut failovers, spans, &|step| {
+            step.performed_by.is_empty()
+                || step.performed_by.iter().any(|host| is_server(&hosts[host.index()]))
+        });
         let [failovers] = failovers;
         let all = failovers.periods.iter().map(|(period, _)| period);
         let failover_time =
@@ -80,9 +85,25 @@ impl EndedRun<'_> {
         }
     }
 
-    fn charge(&self, services: &mut [Interruptions], spans: &mut [FaultSpan]) {
+    /// Charges the interruptions of `services` to the faults in `spans`, except those that began
+    /// with a step that `can_interrupt` them.
+    fn charge(
+        &self,
+        services: &mut [Interruptions],
+        spans: &mut [FaultSpan],
+        can_interrupt: &dyn Fn(&Step) -> bool,
+    ) {
+        let mut step_times = Vec::new();
+        for &(step, at) in &self.steps {
+            let step = &self.view.plan.steps[step.index()].action;
+            // A lookup only reveals an interruption, so it must not take the blame from a fault.
+            if !step.facts.has::<PerformsLookups>() && can_interrupt(step) {
+                step_times.push(at.as_secs_f64());
+            }
+        }
+        step_times.sort_unstable_by(f64::total_cmp);
         let FaultView { occurrences, actions, world } = self.faults;
-        charge_interruptions(services, spans, &self.step_times, self.end, |index, hosts| {
+        charge_interruptions(services, spans, &step_times, self.end, |index, hosts| {
             occurrences[index].may_interrupt(hosts, self.end, self.view.plan, actions, world)
         });
     }

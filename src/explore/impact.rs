@@ -143,8 +143,7 @@ impl ImpactHistory {
             }
         }
         let steps = plan.steps.iter();
-        let changes =
-            steps.filter(|step| step.action.facts.of::<PerformsLookups>().next().is_none());
+        let changes = steps.filter(|step| !step.action.facts.has::<PerformsLookups>());
         let slow = plan.facts().map(|(at, PropagationDelay(time))| at + *time);
         let settled = changes.map(|step| step.at).chain(slow).fold(since, SimTime::max);
         Some(ImpactHistory { since, settled, needs, without_address: SortedSet::new() })

@@ -98,10 +98,9 @@ impl RunObservers {
         let (occurrences, actions) = (&driver.occurrences[..], &driver.action_state);
         let mut spans =
             self.timeline.spans(end, occurrences, |fault| fault.packets_hit(actions, world));
-        let step_times = self.timeline.times_of_changing_steps();
+        let steps = self.timeline.executed_steps();
         let faults = FaultView { occurrences, actions, world };
-        EndedRun { end, view, faults, lookups, step_times }
-            .charge_faults(&mut spans, &mut readings);
+        EndedRun { end, view, faults, lookups, steps }.charge_faults(&mut spans, &mut readings);
         (readings, spans)
     }
 
@@ -116,6 +115,12 @@ impl RunObservers {
                 }
             });
         }
+    }
+
+    /// Tells the histories that a fault has ended.
+    #[cold]
+    pub(super) fn fault_ended(&mut self, now: SimTime, driver: &mut Driver, world: &World) {
+        self.for_each_history(now, driver, world, |history, run| history.on_fault_end(run));
     }
 
     /// Passes the host events produced by one kernel event to all observers. If the kernel event
@@ -146,12 +151,8 @@ impl RunObservers {
             self.histories.hosts.record(&event);
             self.lanes.on_event(&event, &self.plan, world);
             if !is_protocol_event {
-                match event.kind {
-                    HostEventKind::Up => driver.action_state.host_came_up(event.host),
-                    HostEventKind::Down(_) => {
-                        self.histories.lookups.losses.client_down(event.host.0, event.at)
-                    }
-                    _ => {}
+                if let HostEventKind::Down(_) = event.kind {
+                    self.histories.lookups.losses.client_down(event.host.0, event.at);
                 }
                 self.timeline.on_event(&event, world);
             }

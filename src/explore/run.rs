@@ -23,7 +23,7 @@ use winstorm_scenario::{Detail, DrawnActions, EntryRef, Plan, StepRef};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
-use winstorm_sim::{Halt, HostEventKind, HostId, World, kernel, kind, trace};
+use winstorm_sim::{Halt, HostId, World, kernel, kind, trace};
 
 /// The options of a single run.
 #[derive(Default)]
@@ -105,11 +105,10 @@ impl kernel::Actors for RunState {
         }
         let happened = !self.world.events.is_empty();
         if happened || worked.is_some() {
-            self.deliver_events(now, worked);
-            if !self.driver.action_state.delayed_pauses.is_empty() {
-                self.driver.apply_delayed_pauses(&mut self.world, kernel);
-                self.deliver_events(now, None);
-            }
+            self.deliver_events(now, worked, kernel);
+        }
+        if event.payload & !kind::INDEX == kind::END && self.is_observed {
+            self.observers.fault_ended(now, &mut self.driver, &self.world);
         }
         if happened || is_step {
             self.observers.evaluator.start_goal_clocks(now, &self.world);
@@ -126,15 +125,16 @@ impl kernel::Actors for RunState {
 impl RunState {
     /// Passes on the host events that the world has emitted, and clears them. `worked` is the host
     /// whose processor has finished some work, if any.
-    fn deliver_events(&mut self, now: SimTime, worked: Option<HostId>) {
+    fn deliver_events(&mut self, now: SimTime, worked: Option<HostId>, kernel: &mut Kernel) {
+        for host in self.world.events.hosts_that_came_up() {
+            self.driver.action_state.host_came_up(host);
+        }
+        // A host that boots into a pause serves no client, so observers must never see it running.
+        if !self.driver.action_state.delayed_pauses.is_empty() {
+            self.driver.apply_delayed_pauses(&mut self.world, kernel);
+        }
         if self.is_observed {
             self.observers.dispatch_events(now, worked, &mut self.driver, &self.world);
-        } else {
-            for up in
-                self.world.events.iter().filter(|event| matches!(event.kind, HostEventKind::Up))
-            {
-                self.driver.action_state.host_came_up(up.host);
-            }
         }
         self.world.events.clear();
     }

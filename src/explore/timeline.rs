@@ -8,7 +8,7 @@ use winstorm_scenario::metrics::{
     EventOrigin, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit, Topic,
 };
 use winstorm_scenario::{
-    Annotation, Occurrence, PerformsLookups, Plan, Selection, StepRef, describe_hosts, host_name_at,
+    Annotation, Occurrence, Plan, Selection, StepRef, describe_hosts, host_name_at,
 };
 use winstorm_sim::{HostEvent, HostEventKind, HostId, LogEntry, World};
 
@@ -240,18 +240,9 @@ impl Timeline {
         self.push_notable(NotableEvent { at, who: "operator".into(), what, by: EventOrigin::Step });
     }
 
-    /// Returns the times, in seconds and in order, of the executed steps that may have interrupted a
-    /// service. A lookup only reveals an interruption, so it must not take the blame from a fault.
-    pub(super) fn times_of_changing_steps(&self) -> Vec<f64> {
-        let mut times = Vec::new();
-        for (step, &place) in &self.step_indices {
-            let facts = &self.plan.steps[step.index()].action.facts;
-            if facts.of::<PerformsLookups>().next().is_none() {
-                times.push(self.notable[place].at);
-            }
-        }
-        times.sort_unstable();
-        times.into_iter().map(SimTime::as_secs_f64).collect()
+    /// Returns the steps that were executed, each with its time.
+    pub(super) fn executed_steps(&self) -> Vec<(StepRef, SimTime)> {
+        self.step_indices.iter().map(|(&step, &place)| (step, self.notable[place].at)).collect()
     }
 
     /// Appends `outcome` to the timeline line of `step`. Use this for an outcome that becomes known

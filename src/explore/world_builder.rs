@@ -84,8 +84,7 @@ pub(super) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, Run
     let operator = actor(&mut kernel, "operator".into());
     net.start(&mut kernel);
     let mut world = World::new(net, streams.clone());
-    world.emits_packets =
-        plan.expects.iter().any(|it| it.condition.facts.of::<ObservesPackets>().next().is_some());
+    world.emits_packets = plan.expects.iter().any(|it| it.condition.facts.has::<ObservesPackets>());
     for host in &plan.hosts {
         world.add_host(host_spec(plan, host, streams), &mut kernel).map_err(failed(&host.name))?;
     }

@@ -37,6 +37,9 @@ pub trait History: Any + CloneHistory {
     /// instant, whether or not anything else happens in the run.
     fn on_deadline(&mut self, run: &mut Recording<'_>) {}
 
+    /// Called after a fault has ended. No host reports the repair of a part of the network.
+    fn on_fault_end(&mut self, run: &mut Recording<'_>) {}
+
     /// Called once at the end of the run, before [`History::metrics`].
     fn end(&mut self, run: &mut Recording<'_>) {}
 

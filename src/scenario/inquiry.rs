@@ -4,7 +4,10 @@ use super::condition::View;
 use super::occurrence::Occurrence;
 use super::types::Port;
 use crate::amounts::clock;
+use crate::metrics::faults::{FAILOVER, FAILOVER_TIME};
+use crate::metrics::values::slug;
 use crate::metrics::{Cause, CauseKind, Findings, Hop, Violation};
+use crate::{ConditionEvaluation, LimitValue};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
@@ -56,6 +59,66 @@ impl<'a> Inquiry<'a> {
     /// Returns the fault occurrences that have begun and had an effect, in order of their start.
     pub fn faults(&self) -> impl DoubleEndedIterator<Item = &'a Occurrence> + use<'a> {
         self.occurrences.iter().filter(|it| it.took_effect())
+    }
+
+    /// Returns the fault occurrences to which `label`, a part of a metric's name, refers.
+    pub fn occurrences_of(&self, label: &str) -> Vec<&'a Occurrence> {
+        let mut found = Vec::new();
+        for (index, fault) in self.view.plan.faults.iter().enumerate() {
+            let Some(rest) = label.strip_prefix(&slug(&fault.label)) else { continue };
+            let mut own = self.faults().filter(|one| one.fault.index() == index);
+            // The occurrences of a repeated fault are numbered from 1.
+            let number = rest.strip_prefix('.').and_then(|number| number.parse::<usize>().ok());
+            match number {
+                Some(number) => found.extend(own.nth(number.saturating_sub(1))),
+                None if rest.is_empty() => found.extend(own),
+                None => {}
+            }
+        }
+        found
+    }
+
+    /// Returns `true` if `metric` is a failover time that counts a failover from `from` to `until`,
+    /// and that failover exceeds a limit of the scenario. Several protocols contribute to such a
+    /// metric, so a protocol's longest failover need not be the one that failed.
+    pub fn is_failover_too_long(&self, metric: &str, from: SimTime, until: SimTime) -> bool {
+        let is_too_long = self.view.plan.expects.iter().any(|expect| {
+            let ConditionEvaluation::Metric(condition) = &expect.condition.evaluation else {
+                return false;
+            };
+            let limit =
+                if self.is_wanted { condition.limit.at_most } else { condition.limit.at_least };
+            condition.name == metric
+                && matches!(limit, Some(LimitValue::Duration(limit)) if until.since(from) >= limit)
+        });
+        // A request that was on its way when the fault began is lost too.
+        let overlaps =
+            |fault: &Occurrence| fault.from <= until && fault.until.is_none_or(|end| from < end);
+        is_too_long
+            && match FAILOVER_TIME.parts(metric) {
+                Some(parts) => self.occurrences_of(parts[0]).into_iter().any(overlaps),
+                None => metric == FAILOVER.name,
+            }
+    }
+
+    /// Records the cause `code`: that no client could reach `server` at the time `at`. `consequence`
+    /// is empty or a sentence.
+    pub fn cut_off(&mut self, server: HostId, at: SimTime, code: &'static str, consequence: &str) {
+        let is_active =
+            |fault: &&Occurrence| fault.from <= at && fault.until.is_none_or(|until| at < until);
+        let mut active = Vec::from_iter(self.faults().filter(is_active));
+        let first = active.iter().copied().rfind(|fault| fault.cut_off.contains(&server));
+        // The fault that cut the server off may have ended. Another one is certain only if alone.
+        active.retain(|fault| fault.acts_on_network());
+        let fault = first.or(active.first().copied().filter(|_| active.len() == 1));
+        let change = match fault {
+            Some(fault) => format!("Because of {}", self.describe_fault(fault)),
+            None => format!("At {at}"),
+        };
+        let summary =
+            format!("{change}, clients cannot reach {}. {consequence}", self.name(server));
+        self.stopped(server, CauseKind::Event, code, summary.trim_end().into()).fault =
+            fault.map(|fault| fault.label.clone());
     }
 
     /// Returns a noun phrase for a fault occurrence with its label, description and times.
@@ -129,6 +192,12 @@ impl<'a> Inquiry<'a> {
         let (host, path) = (self.name(host).into(), std::mem::take(&mut self.findings.ruled_out));
         self.findings.causes.push(Cause { path, ..Cause::new(code, kind, host, summary) });
         self.findings.causes.last_mut().expect("a cause was just added")
+    }
+
+    /// Records that a failed metric has its worst value on `host`, so that `why` lists the events of
+    /// that host. By default, it lists those of the hosts at which the path stopped.
+    pub fn concerns(&mut self, host: HostId) {
+        self.findings.subjects.push(self.name(host).into());
     }
 
     /// Returns the name of `host`.

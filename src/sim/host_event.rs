@@ -275,6 +275,14 @@ impl HostEvents {
         })
     }
 
+    /// Returns the hosts that have a [`HostEventKind::Up`] in the buffer.
+    #[inline]
+    pub fn hosts_that_came_up(&self) -> impl Iterator<Item = HostId> {
+        self.list.iter().filter_map(|(_, host, event)| {
+            matches!(event, BufferedEvent::Plain(HostEventKind::Up)).then_some(*host)
+        })
+    }
+
     /// Returns `true` if the buffer holds no events.
     #[inline]
     pub fn is_empty(&self) -> bool {

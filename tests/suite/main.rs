@@ -38,6 +38,7 @@ mod fuzz;
 mod fuzzing;
 #[cfg(target_os = "linux")]
 mod growth;
+mod headline_figures;
 mod host_changes;
 mod idle_hosts;
 mod impact;

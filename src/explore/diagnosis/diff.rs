@@ -118,7 +118,7 @@ impl Diagnosis<'_> {
         // A focus refers to hosts by number, which a setting can change.
         let has_same_hosts =
             plan.hosts.iter().map(|it| &it.name).eq(self.plan.hosts.iter().map(|it| &it.name));
-        let their_focus = (!has_same_hosts).then(|| Focus::of(&theirs, at, &their_trace));
+        let their_focus = (!has_same_hosts).then(|| Focus::of(&theirs, at, &their_trace, &[]));
         let theirs = moments(&their_trace, their_focus.as_ref().unwrap_or(&focus));
         let rows = side_by_side(moments(&trace, &focus), theirs, &other);
         Ok(RunDivergence { failure: self.failure.clone(), at, other, verdict, rows })

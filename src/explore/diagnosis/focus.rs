@@ -61,16 +61,27 @@ pub(super) struct Focus {
 }
 
 impl Focus {
-    /// Returns the subject of the failure at `at` in the run that `trace` records.
-    pub(super) fn of(diagnosis: &Diagnosis<'_>, at: SimTime, trace: &CausalTrace) -> Focus {
+    /// Returns the subject of the failure at `at` in the run that `trace` records. `subjects` are the
+    /// hosts that an investigation has found the failure to concern, if any.
+    pub(super) fn of(
+        diagnosis: &Diagnosis<'_>,
+        at: SimTime,
+        trace: &CausalTrace,
+        subjects: &[String],
+    ) -> Focus {
         let violation = diagnosis.violation;
         // `diff` may trace another plan, which numbers its hosts differently.
-        let hosts = violation.host_names.iter().filter_map(|name| diagnosis.plan.host(name));
+        let hosts = violation
+            .host_names
+            .iter()
+            .chain(subjects)
+            .filter_map(|name| diagnosis.plan.host(name));
         let mut hosts = SortedSet::from_iter(hosts.map(|host| ActorId(host.0)));
         let of_hosts = trace.actions.iter().filter(|one| one.incident.kind < IncidentKind::Step);
         let mut objects = violation.objects.clone();
         objects.retain(|object| of_hosts.clone().any(|one| one.incident.about.contains(object)));
         if at < violation.at
+            && subjects.is_empty()
             && let Some(last) = of_hosts.clone().rfind(|action| action.message.is_none())
         {
             // A metric exceeded its limit at `at`, because of the action that has just completed.

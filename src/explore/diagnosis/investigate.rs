@@ -54,6 +54,10 @@ impl Diagnosis<'_> {
         }));
         let (until, attached) = (Some(self.violation.at), Some(&mut investigation));
         let value = replay(RunOptions { until, investigation: attached, ..RunOptions::default() })?;
+        let at_end = &mut investigation.at_end;
+        if self.violation.hosts.is_empty() && at_end.subjects.is_empty() {
+            at_end.subjects = at_end.causes.iter().map(|cause| cause.host.clone()).collect();
+        }
         let of_lookup = investigation.of_lookups.remove(&0);
         let mut findings = match of_lookup {
             Some(findings) if investigation.at_end.causes.is_empty() => findings,

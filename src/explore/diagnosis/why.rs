@@ -50,7 +50,9 @@ impl Diagnosis<'_> {
     ///
     /// Returns a [`DiagnosisError`] if a replay is interrupted or cannot be built.
     pub fn why(&self) -> Result<Explanation, DiagnosisError> {
-        let ((at, trace, focus), mut findings) = self.investigating(|it| self.context_with(it))?;
+        let at = self.failure_time()?;
+        let (trace, mut findings) = self.investigating(|options| self.causal_trace(at, options))?;
+        let focus = Focus::of(self, at, &trace, &findings.subjects);
         let (mut warnings, mut sufficient) = (Vec::new(), SortedSet::new());
         let mut clues = clues(&trace, &focus);
         let suspects = self.suspects(&trace, &focus, &mut sufficient, &mut warnings)?;
@@ -195,17 +197,9 @@ impl Diagnosis<'_> {
     /// Returns the time of the failure, the causal trace up to that time, and the subject of the
     /// failure.
     pub(super) fn failure_context(&self) -> Result<(SimTime, CausalTrace, Focus), DiagnosisError> {
-        self.context_with(RunOptions::default())
-    }
-
-    /// Like [`Diagnosis::failure_context`], with the `options` of the traced replay.
-    fn context_with(
-        &self,
-        options: RunOptions<'_>,
-    ) -> Result<(SimTime, CausalTrace, Focus), DiagnosisError> {
         let at = self.failure_time()?;
-        let trace = self.causal_trace(at, options)?;
-        let focus = Focus::of(self, at, &trace);
+        let trace = self.causal_trace(at, RunOptions::default())?;
+        let focus = Focus::of(self, at, &trace, &[]);
         Ok((at, trace, focus))
     }
 
@@ -293,7 +287,7 @@ impl Diagnosis<'_> {
             };
             // A step that performs a lookup reveals a failure, but does not cause it.
             let is_lookup = matches!(suspect, Suspect::Step(step)
-                if self.plan.steps[step.index()].action.facts.of::<PerformsLookups>().next().is_some());
+                if self.plan.steps[step.index()].action.facts.has::<PerformsLookups>());
             let weight =
                 if is_lookup && self.violation.lookup.is_some() { UNRELATED } else { weight };
             // Other expectations may rely on a fault. That makes it no less the cause of this one.

@@ -408,11 +408,7 @@ impl Search {
         if classes.is_empty() {
             return Ok(Vec::new());
         }
-        if plan
-            .steps
-            .iter()
-            .any(|it| it.at >= at && it.action.facts.of::<PerformsLookups>().next().is_none())
-        {
+        if plan.steps.iter().any(|it| it.at >= at && !it.action.facts.has::<PerformsLookups>()) {
             let note = "The scenario's steps also occur after a permanent failure; `--set step=` removes them.";
             self.outline.notes.push(note.into());
         }

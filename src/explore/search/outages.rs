@@ -12,8 +12,7 @@ const NAMED_PEERS_MAX: usize = 8;
 
 /// Returns how a search treats each host of `plan`.
 pub(super) fn actors(plan: &Plan) -> Vec<Actor> {
-    let relays =
-        plan.installed.iter().filter(|it| it.what.facts.of::<RelaysRequests>().next().is_some());
+    let relays = plan.installed.iter().filter(|it| it.what.facts.has::<RelaysRequests>());
     let relays = SortedSet::from_iter(relays.flat_map(|it| it.hosts.iter().copied()));
     let actor = |host: HostId| {
         let own = &plan.hosts[host.index()];

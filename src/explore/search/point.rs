@@ -154,7 +154,7 @@ impl Point {
             }
             None => {
                 // A `boot` step would end a fault that has no `lasts`.
-                if plan.steps.iter().any(|it| it.action.facts.of::<Boots>().next().is_some()) {
+                if plan.steps.iter().any(|it| it.action.facts.has::<Boots>()) {
                     keys += &format!(", lasts = {:?}", exactly(plan.duration.0 - self.at.0));
                 }
                 description += " (until the end of the run)";

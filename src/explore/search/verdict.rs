@@ -24,7 +24,7 @@ pub(super) fn is_bug(
     let Condition { evaluation, facts, .. } = &expect.condition;
     let is_state =
         matches!(evaluation, ConditionEvaluation::Level(_) | ConditionEvaluation::Each(_));
-    if !is_state || facts.of::<DependsOnHistory>().next().is_some() {
+    if !is_state || facts.has::<DependsOnHistory>() {
         return false;
     }
     let allowed = match expect.kind {

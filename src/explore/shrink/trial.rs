@@ -346,9 +346,7 @@ impl Trial<'_> {
         }
         for step in plan.steps.iter_mut().filter(|_| *control == ControlRun::NoSteps) {
             let facts = &step.action.facts;
-            if facts.of::<PerformsLookups>().next().is_none()
-                && facts.of::<Boots>().next().is_none()
-            {
+            if !facts.has::<PerformsLookups>() && !facts.has::<Boots>() {
                 step.action = Step::new(String::new(), |_| {});
             }
         }

@@ -154,6 +154,9 @@ impl std::fmt::Display for BlamedSetting {
 /// The result of investigating a failure.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Findings {
+    /// The names of the hosts that the failure turned out to concern, if its violation names none.
+    #[serde(skip)]
+    pub subjects: Vec<String>,
     /// The independent causes: first the events of the period that failed, and then the others in
     /// the order of the path. Empty if none was found.
     pub causes: Vec<Cause>,

@@ -11,7 +11,7 @@ metrics! {
         "The time for which a client waited until another server took over from one that had \
          failed. For WINS, it lasts from the client's first unanswered request until another \
          server answered. For a cluster, it is an outage of a group that ended on another node. If \
-         no server took over, the time until the run ended.";
+         no server took over, the time until the run ended. A client with a single server has none.";
     FAILOVER_TIME = each "fault.LABEL.failover_time", "Failover time",
         "s", Less, can_fail_over, Headline,
         "The values of `failover.time` that the fault caused.";

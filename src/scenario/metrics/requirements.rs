@@ -56,7 +56,7 @@ pub(super) fn hits_server(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {
     // Any candidate of a dynamic target may turn out to be the host that is hit.
     let mut hosts = faults.iter().flat_map(|fault| &fault.what.hosts).flat_map(|all| &all.hosts);
     let is_hit = hosts.any(|&host| plan.has_role(host, ServiceRole::NameServer));
-    (!is_hit).then_some("the fault does not affect a WINS server")
+    (!is_hit).then_some("the fault does not target the host of a WINS server")
 }
 
 pub(super) fn disturbs_replication(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {

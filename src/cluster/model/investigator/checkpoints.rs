@@ -211,6 +211,10 @@ impl Case<'_, '_> {
             Some(end) => format!("the node went down at {} before the save", end.at),
             None => "the save has not finished".to_string(),
         };
+        if delay.is_zero() {
+            let summary = format!("{changed}, but {outcome}: writing the checkpoint takes time.");
+            return self.event(node, "cluster.checkpoint-not-saved", summary);
+        }
         let summary = format!(
             "{changed}, but {outcome}: a change is saved {delay} after it is made \
              (`checkpoint_save_delay`)."

@@ -10,7 +10,7 @@ use crate::{
 };
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::amounts;
-use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
 
 /// A part of an outage. The phases of different resources may overlap.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -146,7 +146,11 @@ impl Case<'_, '_> {
         let during = history.events().filter(|&it| outage.contains(it.at));
         let own = during.clone().filter(|it| it.group == Some(group));
         if outage.until.is_none() && !self.plan.config.node_ids().any(|node| self.is_member(node)) {
-            return self.missing_members(&[]);
+            // The owner's departure is what changed. The others explain why no node took over.
+            let mut departures = during.clone().filter(|event| event.is_departure());
+            let of_owner = departures.find(|event| outage.served_before == Some(event.node));
+            let began = of_owner.and_then(|departure| self.departure(departure));
+            return self.missing_members(&[]).or(began);
         }
 
         // A resource that cannot start, or that the cluster has given up on, outweighs any delay.
@@ -231,7 +235,11 @@ impl Case<'_, '_> {
             Phase::Regroup if !spent.is_explained_by(profile.regroup_stage_timeout * 4) => None,
             Phase::Crashed(id) => self.slow_poll(id, node, &effect),
             Phase::AddressTaken => self.event(node, "cluster.address-taken", effect + "."),
-            Phase::Unreachable => self.cut_off(node, spent.since, &format!(" {delay}.")),
+            Phase::Unreachable => {
+                // Of faults that follow each other, the longest is active in the middle.
+                let at = if spent.count == 1 { spent.since + spent.time / 2 } else { spent.since };
+                self.cut_off(node, at, &format!("{delay}."))
+            }
             Phase::Paused => {
                 let mut earlier = history.on(node).filter(|it| it.at <= spent.since);
                 self.departure(earlier.rfind(|it| it.kind == NodeEventKind::Paused)?)
@@ -281,22 +289,10 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Explains why clients could not reach `node` at the time `at`. `consequence` is appended to
-    /// the summary.
+    /// Explains why clients could not reach `node` at the time `at`. `consequence` is empty or a
+    /// sentence.
     fn cut_off(&mut self, node: NodeId, at: SimTime, consequence: &str) -> Option<()> {
-        let (host, name) = (self.plan.host(node), self.name(node));
-        let fault = self.inquiry.faults().rfind(|fault| {
-            let is_active = fault.from <= at && fault.until.is_none_or(|until| at < until);
-            is_active && fault.cut_off.contains(&host)
-        });
-        let change = match fault {
-            Some(fault) => format!("Because of {}", self.inquiry.describe_fault(fault)),
-            None => format!("From {at}"),
-        };
-        let summary = format!("{change}, clients cannot reach {name}.{consequence}");
-        let faults = &self.inquiry.view.plan.faults;
-        self.inquiry.stopped(host, Event, "cluster.owner-unreachable", summary).fault =
-            fault.map(|occurrence| faults[occurrence.fault.index()].label.clone());
+        self.inquiry.cut_off(self.plan.host(node), at, "cluster.owner-unreachable", consequence);
         Some(())
     }
 

@@ -150,6 +150,16 @@ impl Case<'_, '_> {
             .then(|| self.group_offline(config.group, Some(id)))?
     }
 
+    /// Returns the longest failover that exceeds the limit of `metric`, if that is a failover time.
+    fn failover_that_exceeds(&self, metric: &str) -> Option<Outage> {
+        let all =
+            self.observed.groups.iter().flat_map(|group| group.failovers(self.site, self.world));
+        let too_long = all.filter(|outage| {
+            self.inquiry.is_failover_too_long(metric, outage.from, outage.until.unwrap_or(self.now))
+        });
+        too_long.max_by_key(|outage| outage.length(self.now))
+    }
+
     /// Explains a metric that exceeds its upper limit by the worst or latest occurrence.
     fn metric(&mut self, name: &str) -> Option<()> {
         let mut expects = self.inquiry.view.plan.expects.iter();
@@ -170,6 +180,8 @@ impl Case<'_, '_> {
             self.slow_detection(NodeId(1), "The cluster is slow to detect a node failure")
         } else if is(&metrics::ARBITRATE) {
             self.slow_arbitration(NodeId(1), "The quorum arbitration is slow")
+        } else if let Some(failover) = self.failover_that_exceeds(name) {
+            self.outage(failover, None)
         } else {
             let groups = (0..).map(GroupId).zip(&self.plan.config.groups).filter(|(_, group)| {
                 is(&metrics::DOWNTIME)

@@ -2,8 +2,8 @@
 
 use super::NbtProtocolEvent;
 use super::client_config::querying_hosts;
-use super::findable::{is_registered, unfindable_name};
-use super::ground_truth::{has_all_names, unregistered_name};
+use super::findable::{has_all_names, is_registered, unfindable_name};
+use super::ground_truth::unregistered_name;
 use super::history::NbtHistory;
 use super::keywords::{QUERIED_NAME, QUERYING_HOSTS};
 use super::plan::NbtPlanExt;

@@ -3,15 +3,20 @@
 //! A failover lasts from a client's first unanswered request to the server that it uses until
 //! another server responds to it. Queries, registrations and refreshes all count. If the same
 //! server responds first, or the client goes down, there was no failover.
+//!
+//! If all its servers have failed, a client may not ask again for hours. Its wait then ends as soon
+//! as one of them could answer, so that the figure does not measure how rarely the client asks.
 
 use super::ground_truth::connects;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::wins::model::plan::WinsPlanExt;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::{Failover, Readings};
+use winstorm_scenario::serving::endpoint;
 use winstorm_scenario::{Plan, Recording, host_at};
 use winstorm_sim::{HostId, World};
+use winstorm_wire::name_service::PORT;
 
 /// The maximum number of failovers that are kept. Beyond it, an even sample is kept.
 const KEPT_MAX: usize = 1 << 16;
@@ -54,10 +59,7 @@ impl ClientFailovers {
         let clock = run.world.host(client).clock();
         let sent = clock.sim_time(SimTime(clock.monotonic(run.now).0.saturating_sub(waited.0)));
         let from = sent.min(run.now);
-        let continues = |earlier: &ClientFailover| {
-            is_repeated && !has_failed_anew(earlier.server, earlier.until, from, run)
-        };
-        if !self.waiting.get(&client).is_some_and(continues) {
+        if !is_repeated || !self.waiting.contains_key(&client) {
             let failover = ClientFailover { client, server, from, until: run.now, is_open: true };
             self.waiting.insert(client, failover);
         }
@@ -69,6 +71,20 @@ impl ClientFailovers {
             && failover.server != server
         {
             self.keep(ClientFailover { until: now, is_open: false, ..failover });
+        }
+    }
+
+    /// Ends the waits of the clients that a server could answer now. Call this when a server has
+    /// come back or a fault has ended.
+    pub(super) fn on_repair(&mut self, run: &Recording<'_>) {
+        for (client, failover) in self.waiting.clone() {
+            // If the client's own server is back, no other has taken over.
+            let mut servers = [&failover.server].into_iter().chain(servers_of(client, run.world));
+            if let Some(&server) =
+                servers.find(|&&server| could_answer(server, client, run.now, run.world))
+            {
+                self.on_response(client, server, run.now);
+            }
         }
     }
 
@@ -137,11 +153,8 @@ impl ClientFailover {
     /// Returns `true` if the client of this open failover still has no server that could answer.
     fn continues(&self, now: SimTime, world: &World) -> bool {
         // If its server is back, the client is not waiting. It has merely not asked again.
-        let server = host_at(self.server, world).map(|host| world.host(host));
-        let is_back = server.is_some_and(|host| host.is_running() && host.wins().is_some())
-            && connects(self.client, self.server, now, world);
-        let servers = world.host(self.client).nbt().map_or(&[][..], |nbt| nbt.server_list());
-        servers.contains(&self.server) && !is_back
+        servers_of(self.client, world).contains(&self.server)
+            && !could_answer(self.server, self.client, now, world)
     }
 
     pub(crate) fn length(&self) -> SimDuration {
@@ -149,16 +162,20 @@ impl ClientFailover {
     }
 }
 
-/// Returns `true` if a failure of the server at `address` began after `from` and by `until`. A
-/// silence at `until` then has another cause than one at `from`, although a client that asked
-/// nothing in between cannot tell.
-fn has_failed_anew(address: Ipv4Addr, from: SimTime, until: SimTime, run: &Recording<'_>) -> bool {
-    let Some(server) = run.plan.server_at(address) else { return false };
-    let outage = run.hosts.latest_outage(server);
-    let unreachable = run.hosts.unreachable_periods(server).last();
-    let starts =
-        outage.map(|outage| outage.from).into_iter().chain(unreachable.map(|period| period.0));
-    starts.max().is_some_and(|latest| from < latest && latest <= until)
+fn servers_of(client: HostId, world: &World) -> &[Ipv4Addr] {
+    world.host(client).nbt().map_or(&[], |nbt| nbt.server_list())
+}
+
+/// Returns `true` if WINS runs at `address`, and no fault stops all its packets from or to `client`.
+fn could_answer(address: Ipv4Addr, client: HostId, now: SimTime, world: &World) -> bool {
+    let Some(interface) = world.net.interface_at(address) else { return false };
+    let Some(server) = host_at(address, world) else { return false };
+    let (subnet, ..) = world.net.interface(interface);
+    let (here, there) = (endpoint(client, world), (subnet, ActorId(server.0)));
+    world.host(server).is_running()
+        && world.host(server).wins().is_some()
+        && connects(client, address, now, world)
+        && !world.net.is_severed_on(Some(PORT), here, there, now)
 }
 
 #[cfg(test)]

@@ -4,7 +4,6 @@
 //! in burst mode acknowledges names that it does not store, and a slow server stores names after the
 //! client has given up.
 
-use super::ground_truth::has_all_names;
 use super::lost_names::LOST_AFTER;
 use super::waits::{HostWait, Waits};
 use crate::nameserver::model::operations::NetbiosHostExt;
@@ -53,6 +52,11 @@ impl TimeUntilFound {
             return;
         }
         let Some(nbt) = run.world.host(host).nbt() else { return };
+        // A host that is configured without WINS waits for no server, and may well be idle.
+        if !uses_wins(nbt) && !run.plan.hosts[host.index()].obtains_address {
+            self.waits.take(host);
+            return;
+        }
         let Some(name) = computer_name(nbt) else { return };
         if can_be_found(name, host, nbt, run.plan, run.world) {
             self.waits.finish(host, run.now);
@@ -128,10 +132,18 @@ impl TimeUntilFound {
     }
 }
 
-/// Returns `true` if `host` believes that all its names are registered, and can be found under its
-/// computer names.
-pub(super) fn is_registered(host: HostId, plan: &WorldPlan, world: &World) -> bool {
+/// Returns `true` if `host` holds all its names, and can be found under its computer names.
+pub(crate) fn is_registered(host: HostId, plan: &WorldPlan, world: &World) -> bool {
     has_all_names(host, world) && unfindable_name(host, plan, world).is_none()
+}
+
+/// Returns `true` if `host` is running and holds all its names, whether or not a server has
+/// acknowledged them.
+pub(super) fn has_all_names(host: HostId, world: &World) -> bool {
+    let host = world.host(host);
+    let Some(nbt) = host.nbt().filter(|_| host.is_running()) else { return false };
+    let mut names = nbt.owned_names().peekable();
+    names.peek().is_some() && names.all(|own| matches!(own.state, NameState::Registered { .. }))
 }
 
 /// Returns the first computer name of `host` under which it cannot be found, if it runs NetBT.

@@ -401,15 +401,6 @@ fn holds(host: HostId, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
     })
 }
 
-/// Returns whether `host` is running, has at least one name, and believes that all of its names are
-/// registered.
-pub fn has_all_names(host: HostId, world: &World) -> bool {
-    let host = world.host(host);
-    let is_complete =
-        |nbt: &NbtClient| nbt.owned_names().next().is_some() && unregistered_name(nbt).is_none();
-    host.is_running() && host.nbt().is_some_and(is_complete)
-}
-
 /// Returns the first name that `nbt` has not registered, with its state.
 ///
 /// For a client that is configured to use WINS, a computer name is registered only once a server

@@ -95,6 +95,10 @@ impl History for NbtHistory {
         }
     }
 
+    fn on_fault_end(&mut self, run: &mut Recording<'_>) {
+        self.failovers.on_repair(run);
+    }
+
     fn end(&mut self, run: &mut Recording<'_>) {
         self.lookups.end(&self.truth, run);
         self.found.end(run);
@@ -206,6 +210,7 @@ impl NbtHistory {
             }
             WinsProtocolEvent::Up => {
                 self.lost.on_server_start(host, &self.held, run);
+                self.failovers.on_repair(run);
                 self.found.on_server_change(host, run);
             }
             WinsProtocolEvent::Down => self.lost.on_server_change(host, &self.held, run),

@@ -8,9 +8,9 @@ metrics! {
     TIME_UNTIL_FOUND = each "client.time_until_found", "Time until a host can be found",
         "s", Less, has_nbt, Headline,
         "The time from the start of a host's services until one of its WINS servers would answer a \
-         query for its name with its address. For a host without WINS, the time until it answers \
-         broadcasts for the name. If that never happened, the time until the host went down or the \
-         run ended, as a lower bound.";
+         query for its name with its address. If that never happened, the time until the host went \
+         down or the run ended, as a lower bound. A host that is configured without WINS has no \
+         value; for a DHCP client that is given no server, the time until it answers broadcasts.";
     REGISTER_TIME = each "client.register_time", "Time until names are acknowledged",
         "s", Less, has_nbt,
         "The time from the start of a host's services until it believed that all of its names were \

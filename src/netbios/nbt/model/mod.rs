@@ -30,7 +30,6 @@ pub mod targets;
 pub(crate) mod waits;
 pub mod warnings;
 
-pub use ground_truth::has_all_names;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Reporting};
 

@@ -77,10 +77,17 @@ impl Agreements {
         self.lasting().next_back()?.1
     }
 
-    /// Returns the total length of the lasting agreements in a run that ended at `end`.
-    pub(super) fn total(&self, end: SimTime) -> SimDuration {
-        let lengths = self.lasting().map(|(from, until)| until.unwrap_or(end).since(from));
-        lengths.fold(SimDuration::ZERO, |total, length| total + length)
+    /// Returns the periods between the lasting agreements. `start` precedes all agreements.
+    pub(super) fn gaps(&self, start: SimTime) -> Vec<Period> {
+        let mut gaps = Vec::new();
+        let mut since = start;
+        for (from, until) in self.lasting() {
+            gaps.push((since, Some(from)));
+            let Some(until) = until else { return gaps };
+            since = until;
+        }
+        gaps.push((since, None));
+        gaps
     }
 
     fn lasting(&self) -> impl DoubleEndedIterator<Item = Period> {
@@ -114,7 +121,7 @@ mod tests {
         assert_eq!(agreements.first_from(at(0)), Some(at(100)));
         assert_eq!(agreements.first_from(at(140)), Some(at(140)));
         assert_eq!(agreements.first_from(at(141)), Some(at(990)), "the run ends in agreement");
-        assert_eq!(agreements.total(at(1000)), SimDuration::from_secs(110));
+        assert_eq!(agreements.gaps(at(5)), [(at(5), Some(at(100))), (at(200), Some(at(990)))]);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use super::RecordChanged;
 use super::agreement::LASTING;
-use super::current::{record_count, running_wins_at};
+use super::current::{current_host, record_count, running_wins_at};
 use super::descriptions::{describe_servers, name_of_address};
 use super::events::{RecordView, WinsProtocolEvent};
 use super::history::WinsHistory;
@@ -23,6 +23,7 @@ use winstorm_scenario::document::{Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
+use winstorm_scenario::serving::is_unreachable;
 use winstorm_scenario::{
     AffectedNames, Condition, CountRange, Keyword, Plan, PlanBuilder, View, amounts,
     first_mismatch, keyword, table_keyword,
@@ -36,7 +37,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         key(
             "databases_agree",
             Either(SERVERS),
-            "The listed WINS servers (all servers, if `true`) are running and give equal answers, \
+            "The listed WINS servers (all servers, if `true`) are serving and give equal answers, \
              apart from names that are merely released. An expectation ignores an agreement that \
              ends within a minute.",
         ),
@@ -59,12 +60,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let place = |server: &HostId| all.binary_search(server).ok();
             let places: Vec<usize> = servers.iter().filter_map(place).collect();
             let now = move |view: &View<'_>| {
-                Some(
-                    view.history::<WinsHistory>()?
-                        .convergence
-                        .databases
-                        .agree(places.iter().copied()),
-                )
+                Some(view.history::<WinsHistory>()?.convergence.agree(places.iter().copied()))
             };
             let about = hosts_of(&servers, &builder.plan);
             let condition = Condition::level(description, about, affects_records, now, |_| None)
@@ -425,7 +421,13 @@ fn difference(servers: &[HostId], view: &View<'_>) -> Option<String> {
     if let Some(stopped) = servers.iter().find(is_stopped) {
         return Some(format!("WINS is not running on {}", view.plan.server_name(*stopped)));
     }
-    let (pair, name) = first_difference(servers, view)?;
+    let Some((pair, name)) = first_difference(servers, view) else {
+        let View { plan, world, .. } = view;
+        let is_cut_off =
+            |server: &&HostId| is_unreachable(current_host(**server, plan, world), world);
+        let server = *servers.iter().find(is_cut_off)?;
+        return Some(format!("no client can reach {}", plan.server_name(server)));
+    };
     let [a, b] = pair.map(|server| describe_record(server, &name, view));
     Some(format!("the servers disagree on {}{}: {a}, {b}", name.0, in_scope(&name.1)))
 }

@@ -18,7 +18,7 @@ metrics! {
 
 /// The servers' databases, and the history of their agreement.
 #[derive(Clone)]
-pub(super) struct Convergence {
+pub(crate) struct Convergence {
     pub(super) databases: Databases,
     /// The servers that run, but that no client can reach.
     unreachable: SortedSet<usize>,
@@ -66,9 +66,15 @@ impl Convergence {
         if !self.has_partners() {
             return None;
         }
-        let answer_alike =
-            self.unreachable.is_empty() && self.databases.agree(0..self.charts.len());
-        self.agreements.set(answer_alike, now)
+        self.agreements.set(self.agree(0..self.charts.len()), now)
+    }
+
+    /// Returns `true` if clients get equal answers from all of `servers` now.
+    #[inline]
+    pub(super) fn agree(&self, servers: impl Iterator<Item = usize> + Clone) -> bool {
+        let is_any_cut_off = !self.unreachable.is_empty()
+            && servers.clone().any(|server| self.unreachable.contains(&server));
+        !is_any_cut_off && self.databases.agree(servers)
     }
 
     /// Returns `true` if all servers agree now.
@@ -77,37 +83,40 @@ impl Convergence {
     }
 
     /// Returns the convergence time of the fault with this label, in a run that lasted until `end`.
-    ///
-    /// Returns `None` for a single server, and for a fault that never ended but leaves the servers
-    /// in agreement.
-    pub(super) fn after_fault(
-        &self,
-        label: &str,
-        (from, until): Period,
-        end: SimTime,
-    ) -> Option<Metric> {
-        if !self.has_partners() {
-            return None;
-        }
-        let (since, agreed) = match until {
-            Some(until) => (until, self.agreements.first_from(until)),
-            None if self.all_agree() => return None,
-            None => (self.agreements.last_end().map_or(from, |last| last.max(from)), None),
-        };
+    pub(super) fn after_fault(&self, label: &str, fault: Period, end: SimTime) -> Option<Metric> {
+        let (since, agreed) = self.recovery_from(fault)?;
         Some(CONVERGENCE_TIME.time(&[label], agreed.unwrap_or(end).since(since), agreed.is_none()))
     }
 
-    /// Returns the total divergence time of a run that ended at `end`, or `None` if there is a
-    /// single server or one that has never run.
-    pub(super) fn divergence_time(&self, end: SimTime) -> Option<Metric> {
-        if !self.has_partners() {
-            return None;
+    /// Returns the period that the convergence time of a fault measures.
+    ///
+    /// Returns `None` for a single server, and for a fault that never ended but leaves the servers
+    /// in agreement.
+    pub(crate) fn recovery_from(&self, (from, until): Period) -> Option<Period> {
+        match until {
+            _ if !self.has_partners() => None,
+            Some(until) => Some((until, self.agreements.first_from(until))),
+            None if self.all_agree() => None,
+            None => Some((self.agreements.last_end().map_or(from, |last| last.max(from)), None)),
         }
+    }
+
+    /// Returns the periods without a lasting agreement since all servers have started, or `None` if
+    /// there is a single server or one that has never run.
+    pub(crate) fn divergences(&self) -> Option<Vec<Period>> {
         let mut all_started = SimTime::ZERO;
         for &first_start in &self.first_starts {
             all_started = all_started.max(first_start?);
         }
-        let total = end.since(all_started + self.agreements.total(end));
+        self.has_partners().then(|| self.agreements.gaps(all_started))
+    }
+
+    /// Returns the total length of the [divergences](Self::divergences) in a run that ended at `end`.
+    pub(super) fn divergence_time(&self, end: SimTime) -> Option<Metric> {
+        let mut total = SimDuration::ZERO;
+        for (from, until) in self.divergences()? {
+            total += until.unwrap_or(end).since(from);
+        }
         Some(DIVERGENCE_TIME.time(&[], total, !self.all_agree()))
     }
 

@@ -44,7 +44,7 @@ pub(crate) struct WinsHistory {
     indices: Vec<(HostId, usize)>,
     /// The totals over all servers.
     pub(super) counts: Counts,
-    pub(super) convergence: Convergence,
+    pub(crate) convergence: Convergence,
     lag: ReplicationLag,
     pub(super) rule_effects: RuleEffects,
     timeline: ReplicationTimeline,

@@ -3,7 +3,7 @@
 
 mod agreement;
 mod conditions;
-mod convergence;
+pub(crate) mod convergence;
 pub mod current;
 mod databases;
 pub mod descriptions;
@@ -12,7 +12,7 @@ mod formatter;
 pub(crate) mod history;
 mod invariants;
 pub mod keywords;
-mod lag;
+pub(crate) mod lag;
 pub(crate) mod memory;
 pub mod metrics;
 mod packets;

@@ -32,7 +32,7 @@ pub(super) struct Case<'a, 'i> {
     pub history: &'a NbtHistory,
     pub clients: &'a ClientDetails,
     /// `None` if the scenario has no WINS server.
-    wins_history: Option<&'a WinsHistory>,
+    pub wins_history: Option<&'a WinsHistory>,
     pub plan: &'a Plan,
     pub world: &'a World,
     /// The time of the failure.

@@ -1,12 +1,13 @@
 //! Reduces a failed condition or metric to one name whose path can be followed.
 
 use super::case::{Case, Holder, clock, reason};
-use super::server_details::Wait;
 use crate::nameserver::model::operations::NetbiosHostExt;
-use crate::nbt::model::has_all_names;
-use crate::nbt::model::metrics::TIME_UNTIL_FOUND;
+use crate::nbt::model::findable::is_registered;
+use crate::nbt::model::metrics::{NAMES_IN_CONFLICT, TIME_UNTIL_FOUND};
 use crate::nbt::model::questions::{NameCondition, RecordFilter};
 use crate::nbt::{NameState, NameUse, Registrar};
+use crate::wins::model::convergence::DIVERGENCE_TIME;
+use crate::wins::model::lag::LAG;
 use crate::wins::model::metrics::QUEUE_DROPPED;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{NameKind, NameRecord, Owner, RecordState};
@@ -14,7 +15,10 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of};
 use winstorm_scenario::CountRange;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::metrics::faults::{DETECTION_TIME, FAILOVER, FAILOVER_TIME};
+use winstorm_scenario::metrics::faults::{
+    CONVERGENCE_TIME, DETECTION_TIME, FAILOVER, FAILOVER_TIME,
+};
+use winstorm_scenario::metrics::losses::LOST_REGISTRATIONS;
 use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -34,6 +38,7 @@ impl<'a> Case<'a, '_> {
                     .differences(servers)
                     .iter()
                     .any(|(record, to)| self.not_replicated(record, *to))
+                    || servers.iter().any(|&server| self.mostly_cut_off(server, self.at, self.at))
             }
             NameCondition::RecordCount { servers, owner, state, within } => {
                 servers.iter().any(|&server| self.wrong_count(server, *owner, *state, within))
@@ -56,10 +61,10 @@ impl<'a> Case<'a, '_> {
                 hosts.iter().any(|&host| self.other_server(host, *server))
             }
             NameCondition::Registered(hosts) => {
-                let world = self.world;
+                let (plan, world) = (self.plan, self.world);
                 hosts
                     .iter()
-                    .filter(|host| !has_all_names(**host, world))
+                    .filter(|host| !is_registered(**host, plan, world))
                     .any(|&it| self.lacks_names(it))
                     || hosts.iter().any(|&host| self.not_stored(host))
             }
@@ -69,25 +74,26 @@ impl<'a> Case<'a, '_> {
     /// Reports why a metric of replication or registration is too high.
     pub(super) fn failed_metric(&mut self, metric: &str) -> bool {
         let mut servers = self.plan.wins_servers();
-        let has = |parts: &[&str]| parts.iter().any(|part| metric.contains(part));
         if let Some(parts) = DETECTION_TIME.parts(metric) {
             self.late_detection(parts[0])
-        } else if let Some(parts) = FAILOVER_TIME.parts(metric) {
-            self.slow_failover(metric, Some(parts[0]))
-        } else if metric == FAILOVER.name {
-            self.slow_failover(metric, None)
+        } else if metric == FAILOVER.name || FAILOVER_TIME.parts(metric).is_some() {
+            self.slow_failover(metric)
         } else if metric == TIME_UNTIL_FOUND.name {
             self.found_late()
-        } else if has(&["replication.lag", "databases.", ".convergence_time"]) {
-            self.longest_wait(metric)
-        } else if has(&["loss.lost_registrations"]) {
+        } else if let Some(parts) = CONVERGENCE_TIME.parts(metric) {
+            self.slow_convergence(parts[0])
+        } else if metric == DIVERGENCE_TIME.name {
+            self.long_divergence()
+        } else if metric == LAG.name {
+            self.longest_wait((SimTime::ZERO, None))
+        } else if metric == LOST_REGISTRATIONS.name {
             self.lost_registration()
                 || servers.any(|it| {
                     let consequence = "Names stay lost until their hosts refresh them.";
                     self.wiped(it, SimTime::ZERO, consequence)
                         || self.restored(it, (SimTime::ZERO, self.at), consequence)
                 })
-        } else if has(&["client.names_in_conflict"]) {
+        } else if metric == NAMES_IN_CONFLICT.name {
             let clients = self.clients;
             clients.conflicts.keys().any(|&(host, name)| self.refused(host, name))
         } else {
@@ -202,7 +208,7 @@ impl<'a> Case<'a, '_> {
 
     /// Returns, for each of `servers` that differs from another, the oldest record that it has not
     /// received. The oldest record comes first.
-    fn differences(&self, servers: &[HostId]) -> Vec<(NameRecord, HostId)> {
+    pub(super) fn differences(&self, servers: &[HostId]) -> Vec<(NameRecord, HostId)> {
         let is_visible = |it: &NameRecord| it.state != RecordState::Tombstone;
         let covers = |a: &NameRecord, b: &NameRecord| b.addresses().all(|it| a.has_address(it));
         let is_alike = |a: &NameRecord, b: Option<&NameRecord>| match b.filter(|b| is_visible(b)) {
@@ -241,33 +247,6 @@ impl<'a> Case<'a, '_> {
             ranked.min_by_key(|it| it.0).map(|(rank, record)| (rank, record.into_owned(), to))
         });
         winstorm_base::sorted_by_key(oldest, |it| it.0).into_iter().map(|it| (it.1, it.2)).collect()
-    }
-
-    /// Reports the longest wait of a record for a pull, whether or not the wait has ended.
-    fn longest_wait(&mut self, metric: &str) -> bool {
-        let servers = Vec::from_iter(self.plan.wins_servers());
-        let length = |wait: &&Wait| wait.until.unwrap_or(self.at).since(wait.since);
-        let all = self.wins_details().into_iter().flat_map(|details| &details.deliveries);
-        let is_recovery = metric.contains(".convergence_time");
-        // The recovery from a fault concerns the waits that a failed pull or a restart prolonged.
-        let is_disturbed = |wait: &&Wait| {
-            wait.failure.is_some()
-                || self
-                    .past(wait.to)
-                    .is_some_and(|it| it.stopped.is_some() && self.started(wait.to) > wait.since)
-        };
-        let longest = all.max_by_key(|wait| (is_recovery && is_disturbed(wait), length(wait)));
-        let open = self.differences(&servers).into_iter().next().filter(|(record, _)| {
-            let since = self.server_at(record.owner.0).and_then(|it| self.had_since(it, record));
-            longest.is_none_or(|wait| self.at.since(since.unwrap_or(SimTime::ZERO)) > length(&wait))
-        });
-        match open {
-            Some((record, to)) => self.not_replicated(&record, to),
-            None => {
-                servers.iter().any(|&it| self.server_down(it, "It receives no records."))
-                    || longest.is_some_and(|&wait| self.not_pulled(wait, "a record"))
-            }
-        }
     }
 
     /// Reports a server name that its host has registered but that no running server has.

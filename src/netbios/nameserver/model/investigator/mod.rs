@@ -7,6 +7,7 @@
 //! | `replication` | the hops from one server to another |
 //! | `pulls` | the timing of one hop |
 //! | `lost_replicas` | a record that was pulled, but is not there |
+//! | `divergence` | a period in which the servers did not agree |
 //! | `queues` | the wait for a server's processor |
 //! | `switches` | the client's change to another server |
 //! | `waits` | the slowest failover, and the slowest host to be found |
@@ -22,6 +23,7 @@ mod answer;
 mod case;
 mod client_details;
 mod conditions;
+mod divergence;
 mod holder;
 mod lookup;
 mod lost_replicas;

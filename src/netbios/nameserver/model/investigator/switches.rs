@@ -7,14 +7,13 @@ use crate::wins::model::plan::WinsPlanExt;
 use winstorm_base::SimDuration;
 use winstorm_scenario::Occurrence;
 use winstorm_scenario::metrics::CauseKind::Timer;
-use winstorm_scenario::metrics::values::slug;
 use winstorm_sim::HostId;
 
-impl<'a> Case<'a, '_> {
+impl Case<'_, '_> {
     /// Reports why the slowest client noticed the fault with the metric label `label` so late.
     pub(super) fn late_detection(&mut self, label: &str) -> bool {
         let mut slowest: Option<(SimDuration, &Occurrence, Switch)> = None;
-        let faults = self.occurrences_of(label);
+        let faults = self.inquiry.occurrences_of(label);
         for &fault in &faults {
             let servers = self.servers_hit_by(fault);
             for &switch in &self.clients.switches {
@@ -35,23 +34,6 @@ impl<'a> Case<'a, '_> {
             Some((_, fault, switch)) => self.late_switch(fault, switch),
             None => faults.iter().any(|fault| self.no_switch(fault)),
         }
-    }
-
-    /// Returns the fault occurrences to which `label`, a part of a metric's name, refers.
-    pub(super) fn occurrences_of(&self, label: &str) -> Vec<&'a Occurrence> {
-        let mut found = Vec::new();
-        for (index, fault) in self.plan.faults.iter().enumerate() {
-            let Some(rest) = label.strip_prefix(&slug(&fault.label)) else { continue };
-            let mut own = self.inquiry.faults().filter(|one| one.fault.index() == index);
-            // The occurrences of a repeated fault are numbered from 1.
-            let number = rest.strip_prefix('.').and_then(|number| number.parse::<usize>().ok());
-            match number {
-                Some(number) => found.extend(own.nth(number.saturating_sub(1))),
-                None if rest.is_empty() => found.extend(own),
-                None => {}
-            }
-        }
-        found
     }
 
     fn servers_hit_by(&self, fault: &Occurrence) -> Vec<HostId> {

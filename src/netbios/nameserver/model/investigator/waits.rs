@@ -9,33 +9,22 @@ use crate::nbt::model::waits::HostWait;
 use crate::nbt::{NameState, Registrar};
 use crate::wins::model::plan::WinsPlanExt;
 use winstorm_base::SimDuration;
+use winstorm_scenario::Unreachable;
 use winstorm_scenario::metrics::CauseKind::{Event, Timer};
-use winstorm_scenario::{ConditionEvaluation, LimitValue, Unreachable};
 use winstorm_sim::HostId;
 use winstorm_wire::Suffix;
 
 impl Case<'_, '_> {
-    /// Reports why the longest failover of a WINS client took so long. `label` selects a fault, or
-    /// is `None` for all failovers.
-    pub(super) fn slow_failover(&mut self, metric: &str, label: Option<&str>) -> bool {
-        let faults = label.map(|label| self.occurrences_of(label));
+    /// Reports why the longest failover of a WINS client in the failover time `metric` took so long.
+    pub(super) fn slow_failover(&mut self, metric: &str) -> bool {
         let mut all = self.history.failovers.so_far(self.at, self.world);
-        if let Some(faults) = faults {
-            // A request that was on its way when the fault began is lost too.
-            all.retain(|failover| {
-                faults.iter().any(|fault| {
-                    fault.from <= failover.until
-                        && fault.until.is_none_or(|end| failover.from < end)
-                })
-            });
-        }
+        all.retain(|failover| {
+            self.inquiry.is_failover_too_long(metric, failover.from, failover.until)
+        });
         let Some(failover) = all.into_iter().max_by_key(ClientFailover::length) else {
             return false;
         };
-        // The metric also counts the failovers of clusters, one of which may be the slow one.
-        if self.upper_limit(metric).is_some_and(|limit| failover.length() <= limit) {
-            return false;
-        }
+        self.inquiry.concerns(failover.client);
         if failover.is_open { self.no_failover(failover) } else { self.late_failover(failover) }
     }
 
@@ -45,6 +34,7 @@ impl Case<'_, '_> {
         else {
             return false;
         };
+        self.inquiry.concerns(host);
         let Some(until) = until else { return self.not_stored(host) || self.lacks_names(host) };
         let Some(nbt) = self.world.host(host).nbt() else { return false };
         let Some(&address) = nbt.server_list().first() else { return false };
@@ -109,20 +99,6 @@ impl Case<'_, '_> {
         false
     }
 
-    /// Returns the lowest upper limit that an expectation sets for the duration `metric`.
-    fn upper_limit(&self, metric: &str) -> Option<SimDuration> {
-        let mut limits = Vec::new();
-        for expect in &self.plan.expects {
-            if let ConditionEvaluation::Metric(condition) = &expect.condition.evaluation
-                && condition.name == metric
-                && let Some(LimitValue::Duration(limit)) = condition.limit.at_most
-            {
-                limits.push(limit);
-            }
-        }
-        limits.into_iter().min()
-    }
-
     /// Reports why no other server has answered the client of `failover`.
     fn no_failover(&mut self, failover: ClientFailover) -> bool {
         let ClientFailover { client, from, .. } = failover;
@@ -143,7 +119,7 @@ impl Case<'_, '_> {
         let (timeout, tries) =
             (nbt.config().profile.server_timeout, nbt.config().profile.server_tries);
         let waited = format!(
-            "{} got no answer from {} at {}, and waited {} until another server answered.",
+            "{} got no answer from {} at {}, and waited {} for another server.",
             self.inquiry.name(client),
             self.server_label(server),
             clock(from),

@@ -1,0 +1,274 @@
+//! Tests the headline figures, and their explanations, where faults combine or outlast the run.
+//! `tests/clients` confirms the same figures on generated scenarios.
+
+use crate::lab::{self, figure};
+use crate::support::assert_contains;
+use crate::support::files::{arg, temp_file};
+use crate::support::program::expect_code;
+use serde_json::Value;
+use winstorm_scenario::metrics::{Metric, RunResult, Verdict};
+
+/// Two nodes, of which `node` owns the group. The hosts are named like words in messages.
+const CLUSTER: &str = r"
+title = 'a cluster'
+duration = '40min'
+subnet = { lan = '10.1.0.0/24', campus = '10.2.0.0/24', back = '10.9.0.0/24' }
+router.core.on = ['lan', 'campus']
+host.node = { on = ['lan', 'back'], profile = 'w2k3', boot = '0s', service.App = {} }
+host.key = { on = ['lan', 'back'], profile = 'w2k3', boot = '2min', service.App = {} }
+cluster.mars.nodes = ['node', 'key']
+cluster.mars.networks = { lan = 'all', back = 'all' }
+cluster.mars.quorum = 'q'
+cluster.mars.disk.q.letter = 'Q'
+cluster.mars.group.work.resource.app = { type = 'generic-service', service = 'App', checkpoints = ['Software\App'] }
+";
+
+/// Two WINS servers and a client of both.
+const PARTNERS: &str = "
+title = 'two partners'
+duration = '2h'
+subnet.lan = '10.1.0.0/24'
+host.wa = { on = 'lan', boot = '0s', wins = { partners = ['wb'], pull_interval = '10min' } }
+host.wb = { on = 'lan', boot = '0s', wins = { partners = ['wa'], pull_interval = '10min' } }
+host.pc = { on = 'lan', boot = '5min', nbt.servers = ['wa', 'wb'] }
+";
+
+fn run(network: &str, rest: &str) -> RunResult {
+    lab::run(&format!("{network}{rest}"))
+}
+
+#[track_caller]
+fn metric<'a>(result: &'a RunResult, name: &str) -> &'a Metric {
+    result.metrics.iter().find(|metric| metric.name == name).expect(name)
+}
+
+/// Returns the explanation that `why` gives for the failure of `condition`.
+fn why(network: &str, rest: &str, condition: &str) -> Value {
+    let text = format!("{network}{rest}\nexpect = [{{ always = 'limit', {condition} }}]");
+    let (_folder, file) = temp_file("case.toml", &text);
+    expect_code(0, &["why", arg(&file), "--format", "json"]).json()
+}
+
+fn at_most(name: &str, limit: &str) -> String {
+    format!("metric = {{ name = '{name}', at_most = '{limit}' }}")
+}
+
+#[test]
+fn a_group_without_an_address_is_down_while_every_message_of_its_owner_is_lost() {
+    let fault = "fault = [{ at = '10min', lasts = '20min', drop_message.from = 'node' }]";
+    assert_eq!(figure(&run(CLUSTER, fault), "cluster.work.downtime"), 1200.0);
+}
+
+#[test]
+fn a_fault_on_another_adapter_does_not_hide_the_downtime() {
+    let rest = "
+        cluster.mars.group.work.resource.ip = { type = 'ip-address', address = '10.9.0.50' }
+        host.pc = { on = 'back', nbt.servers = ['10.9.0.99'] }
+        fault = [
+            { at = '10min', lasts = '20min', partition = ['pc', ['node', 'key']] },
+            { at = '9min', lasts = '22min', loss = { on = 'lan', odds = '100%' } },
+        ]";
+    assert_eq!(figure(&run(CLUSTER, rest), "cluster.work.downtime"), 1200.0);
+}
+
+#[test]
+fn a_client_counts_from_its_first_boot() {
+    for (boot, downtime) in [("39min", 1200.0), ("25min", 900.0)] {
+        let rest = format!(
+            "host.far = {{ on = 'campus', nbt.servers = ['10.2.0.99'] }}
+             host.near = {{ on = 'lan', boot = '{boot}', nbt.servers = ['10.2.0.99'] }}
+             fault = [{{ at = '10min', lasts = '20min', router_down = 'core' }}]"
+        );
+        assert_eq!(figure(&run(CLUSTER, &rest), "cluster.work.downtime"), downtime, "{boot}");
+    }
+}
+
+#[test]
+fn a_moment_of_service_does_not_split_an_outage() {
+    let faults = "fault = [
+        { at = '10min', lasts = '299900ms', router_down = 'core' },
+        { at = '15min', lasts = '5min', router_down = 'core' },
+    ]";
+    assert_eq!(figure(&run(CLUSTER, faults), "cluster.work.downtime"), 600.0);
+}
+
+#[test]
+fn a_power_cut_that_outlasts_the_run_gives_lower_bounds() {
+    let rest = r"
+        cluster.mars.checkpoint_save_delay = '30s'
+        step = [{ at = '590s', set_registry = { on = 'node', key = 'Software\App', value = 'V', data = 2 } }]
+        fault = [{ at = '10min', power_cut = ['node', 'key'] }]
+        expect = [
+            { always = 'down', downtime = { group = 'work', at_most = '1min' } },
+            { always = 'kept', lost_changes.at_most = 0 },
+        ]";
+    let result = run(CLUSTER, rest);
+    for name in ["cluster.work.downtime", "failover.time", "cluster.lost_changes"] {
+        assert!(metric(&result, name).is_lower_bound, "{name}");
+    }
+    assert_contains(&result.expectations[0].detail, &["at least 30 min"]);
+    assert_eq!(lab::verdict(&result, "kept"), Verdict::Inconclusive);
+}
+
+/// Runs a single node that writes a value at this interval, and is wiped after 20 minutes.
+fn lost_by_a_wipe(interval: &str) -> Metric {
+    let result = lab::run(&format!(
+        r"
+        title = 'one node'
+        duration = '30min'
+        subnet.lan = '10.1.0.0/24'
+        host.node = {{ on = 'lan', profile = 'w2k3', service.App.writes = {{ key = 'Software\App', every = '{interval}' }} }}
+        cluster.mars.nodes = ['node']
+        cluster.mars.networks.lan = 'all'
+        cluster.mars.quorum = 'local'
+        cluster.mars.group.work.resource.app = {{ type = 'generic-service', service = 'App', checkpoints = ['Software\App'] }}
+        fault = [{{ at = '20min', lasts = '1min', wipe = 'node' }}]"
+    ));
+    metric(&result, "cluster.lost_changes").clone()
+}
+
+#[test]
+fn saved_changes_are_lost_with_the_only_disk_that_had_them() {
+    let lost = lost_by_a_wipe("1min");
+    assert_eq!((lost.max, lost.is_lower_bound), (19.0, false));
+    assert!(lost_by_a_wipe("200ms").is_lower_bound, "the oldest changes are not remembered");
+}
+
+#[test]
+fn corruption_does_not_excuse_a_bug_that_needs_no_message() {
+    let rest = r"
+        cluster.mars.injected_bugs = ['restore-after-online']
+        step = [{ at = '5min', set_registry = { on = 'node', key = 'Software\App', value = 'V', data = 2 } }]
+        fault = [
+            { at = '4min', lasts = '2s', corrupt_message.kind = 'heartbeat' },
+            { at = '20min', power_cut = 'node' },
+        ]";
+    let result = run(CLUSTER, rest);
+    let violation = result.expectations[0].violation.as_ref().expect("the bug is found");
+    assert_eq!((violation.invariant, &violation.excuse), (Some("restored-before-start"), &None));
+}
+
+#[test]
+fn no_violation_names_the_invariants_that_nothing_tested() {
+    let result = run(CLUSTER, "expect = [{ always = 'sound', no_violation = true }]");
+    assert_contains(&result.expectations[0].detail, &["nothing tested", "nothing-left-behind"]);
+}
+
+#[test]
+fn why_explains_the_failover_time_of_a_cluster() {
+    let fault = "fault = [{ label = 'cut', at = '10min', lasts = '1min', power_cut = 'node' }]";
+    for name in ["failover.time", "fault.cut.failover_time"] {
+        let why = why(CLUSTER, fault, &at_most(name, "5s"));
+        assert_contains(&why["causes"][0]["code"].to_string(), &["cluster.slow-"]);
+    }
+}
+
+#[test]
+fn why_blames_the_fault_that_kept_the_owner_cut_off() {
+    let faults = "fault = [
+        { label = 'brief', at = '10min', lasts = '10s', router_down = 'core' },
+        { label = 'long', at = '605s', lasts = '10min', partition = ['lan', 'campus'] },
+    ]";
+    let why = why(CLUSTER, faults, "downtime = { group = 'work', at_most = '5min' }");
+    assert_contains(&why["causes"][0]["summary"].to_string(), &["`long`", "cannot reach node"]);
+}
+
+#[test]
+fn why_begins_with_the_owner_when_all_nodes_halt() {
+    let faults = "fault = [
+        { at = '5min', lasts = '1min', power_cut = 'node' },
+        { at = '15min', lasts = '5min', disk_failed = 'q' },
+    ]";
+    let why = why(CLUSTER, faults, "downtime = { group = 'work', at_most = '1min' }");
+    assert_eq!(why["causes"][0]["host"], "key");
+}
+
+#[test]
+fn a_server_that_is_cut_off_agrees_with_no_other() {
+    let rest = "
+        fault = [{ at = '1h', lasts = '20min', loss = { on = 'wa', odds = '100%' } }]
+        expect = [{ always = 'equal', databases_agree = true, from = '40min' }]";
+    assert_eq!(lab::verdict(&run(PARTNERS, rest), "equal"), Verdict::Fail);
+}
+
+#[test]
+fn a_failover_ends_when_another_server_is_back_although_the_client_asks_later() {
+    // The first lookup is at 00:31, and wb can answer again at 00:32:30.
+    for outage in ["lasts = '2min', power_cut = 'wb'", "lasts = '150s', partition = ['pc', 'wb']"] {
+        let rest = format!(
+            "host.other = {{ on = 'lan', nbt.servers = ['wb'] }}
+             step = [
+                 {{ at = '31min', lookup = {{ host = 'pc', name = 'wb' }} }},
+                 {{ at = '100min', lookup = {{ host = 'pc', name = 'wa' }} }},
+             ]
+             fault = [{{ at = '30min', power_cut = 'wa' }}, {{ at = '30min', {outage} }}]"
+        );
+        assert_eq!(figure(&run(PARTNERS, &rest), "failover.time"), 90.0, "{outage}");
+    }
+}
+
+#[test]
+fn a_failover_never_ends_while_a_filter_blocks_all_servers() {
+    let rest = "
+        step = [{ at = '61min', lookup = { host = 'pc', name = 'wb' } }]
+        fault = [{ at = '1h', block = { to = 'w*', ports = [137] } }]";
+    let result = run(PARTNERS, rest);
+    let time = metric(&result, "failover.time");
+    assert_eq!((time.max, time.is_lower_bound), (3540.0, true));
+}
+
+#[test]
+fn a_step_on_a_client_does_not_take_the_blame_for_its_failover() {
+    let rest = "
+        step = [{ at = '61min', register = { host = 'pc', name = 'fax#20' } }]
+        fault = [{ label = 'cut', at = '1h', lasts = '5min', power_cut = 'wa' }]";
+    assert_eq!(metric(&run(PARTNERS, rest), "fault.cut.failover_time").n, 1);
+}
+
+#[test]
+fn a_server_that_is_paused_as_it_starts_cannot_be_found_until_it_resumes() {
+    let faults = "fault = [
+        { at = '30min', lasts = '2min', power_cut = 'wa' },
+        { at = '31min', lasts = '9min', pause = 'wa' },
+    ]";
+    assert_eq!(figure(&run(PARTNERS, faults), "client.time_until_found"), 450.0);
+}
+
+#[test]
+fn an_idle_host_has_no_time_until_it_can_be_found() {
+    let (without, with) = (run(PARTNERS, ""), run(PARTNERS, "host.idle.on = 'lan'"));
+    let name = "client.time_until_found";
+    assert_eq!(metric(&with, name).n, metric(&without, name).n);
+}
+
+#[test]
+fn a_host_is_registered_once_it_can_be_found_although_it_has_given_up_on_the_answer() {
+    let rest = "
+        fault = [{ at = '4min', lasts = '1h', partition = { from = 'w*', to = 'pc', one_way = true } }]
+        host.other = { on = 'lan', nbt.servers = ['wa'] }
+        expect = [{ goal = 'found', registered.hosts = 'pc', after = '5min', within = '2min' }]";
+    assert_eq!(lab::verdict(&run(PARTNERS, rest), "found"), Verdict::Pass);
+}
+
+#[test]
+fn why_explains_a_convergence_time_by_its_own_period() {
+    let limit = at_most("fault.cut.convergence_time", "10s");
+    for (fault, code) in [
+        ("lasts = '25min', power_cut = 'wa'", "wins.started-late"),
+        ("loss = { on = 'wa', odds = '100%' }", "wins.server-cut-off"),
+    ] {
+        let fault = format!("fault = [{{ label = 'cut', at = '1h', {fault} }}]");
+        assert_eq!(why(PARTNERS, &fault, &limit)["causes"][0]["code"], code);
+    }
+}
+
+#[test]
+fn why_lists_the_events_of_the_host_that_exceeded_a_limit() {
+    let rest = "
+        host.late = { on = 'lan', boot = '65min', nbt.servers = ['wa'] }
+        workload.work.lookups = { hosts = 'pc', names = ['wb'], every = '1s', from = '10min' }
+        fault = [{ at = '1h', lasts = '25min', power_cut = 'wa' }]";
+    let why = why(PARTNERS, rest, &at_most("client.time_until_found", "1min"));
+    assert!(!why["brief"].to_string().contains("WB<20>"), "{}", why["brief"]);
+    assert_contains(&why["brief"].to_string(), &["LATE<"]);
+}
