@@ -103,7 +103,8 @@ pub mod plugin {
         WorldPlan, host_at,
     };
     pub use winstorm_scenario::{
-        EntryDescription, ExportedFile, NameServer, PacketFormat, ServiceDescription, ServiceRole,
+        Assumption, EntryDescription, ExportedFile, NameServer, PacketFormat, ServiceDescription,
+        ServiceRole,
     };
     pub use winstorm_wire::NameError;
 }

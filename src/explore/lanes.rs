@@ -1,9 +1,8 @@
 //! Records a timeline lane for each host: its power state, and the roles that its protocols report.
 //! The same events provide the data for the overview chart.
 
-use super::activity::{Databases, count, count_lookup, subnet_lanes};
-use std::net::Ipv4Addr;
-use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet};
+use super::activity::{count, count_lookup, subnet_lanes};
+use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::lookups::{Harm, LookupCounts};
 use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, Tally, TimeLane};
 use winstorm_scenario::serving::{is_server, is_silent_change, is_unreachable};
@@ -29,10 +28,7 @@ const LOGGED_LOOKUPS_MAX: usize = 1_000_000;
 #[derive(Default)]
 pub(super) struct LaneRecorder {
     hosts: SortedMap<HostId, HostLane>,
-    activity: Activity,
-    /// The hosts whose lanes show that the databases differ.
-    diverged: SortedSet<HostId>,
-    databases: Databases,
+    pub(super) activity: Activity,
     /// The time resolution of the activity.
     grain: SimDuration,
     /// The hosts whose lanes are redrawn once the current event has been handled.
@@ -67,15 +63,19 @@ impl LaneRecorder {
                 hosts.entry(host).or_insert(HostLane { lane, is_in_timeline, aspects, answers });
             }
         }
-        let grain = SimDuration::from_secs(1 + plan.duration.secs() / 200_000);
+        let grain = Activity::grain(plan.duration);
         let activity = Activity { lookup_log: details.then(Vec::new), ..Activity::default() };
-        let databases = Databases::new(plan);
-        LaneRecorder { hosts, activity, databases, grain, ..LaneRecorder::default() }
+        LaneRecorder { hosts, activity, grain, outdated: Vec::new() }
+    }
+
+    #[inline]
+    pub(crate) fn is_enabled(&self) -> bool {
+        !self.hosts.is_empty()
     }
 
     #[inline]
     pub(crate) fn on_event(&mut self, host_event: &HostEvent<'_>, plan: &Plan, world: &World) {
-        if !self.hosts.is_empty() {
+        if self.is_enabled() {
             self.update_lane(host_event, plan, world);
         }
     }
@@ -85,11 +85,7 @@ impl LaneRecorder {
         let Some(own) = self.hosts.get_mut(&me) else { return };
         let has_changed =
             matches!(host_event.kind, Up | Down(_) | Moved) || is_silent_change(&host_event.kind);
-        let (databases, grain) = (&mut self.databases, self.grain);
-        if matches!(host_event.kind, Down(_)) {
-            databases.close(me);
-        }
-        let mut marker = LaneUpdate { at, me, own, databases, grain, has_changed };
+        let mut marker = LaneUpdate { at, own, grain: self.grain, has_changed };
         let view = HostView { plan, world, me, at };
         for plugin in plan.plugins.iter() {
             (plugin.reporting.lane)(&host_event.kind, &view, &mut marker);
@@ -103,41 +99,40 @@ impl LaneRecorder {
     /// answer.
     #[inline]
     pub(crate) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
-        if self.hosts.is_empty() {
+        if !self.is_enabled() {
             return;
         }
         let lookup = &ended.lookup;
         self.activity.lookup_log.take_if(|log| log.len() == LOGGED_LOOKUPS_MAX);
         self.activity.lookup_log.iter_mut().for_each(|log| log.push((lookup.ended, ended.into())));
         count_lookup(&mut self.activity, lookup, self.grain);
-        let client = HostId(lookup.client);
-        let Some(own) = self.hosts.get_mut(&client) else { return };
         let failure = match lookup.harm() {
             None | Some(Harm::Slow) => None,
             Some(Harm::Failed) => Some("lookup failed"),
             Some(Harm::WrongAddress) => Some("wrong address returned"),
             Some(Harm::OwnerDown | Harm::ClientDown) => return,
         };
-        if own.set("lookups", failure.map(|text| (LaneTone::Troubled, text.into()))) {
-            self.outdated.push(client);
+        let state = failure.map(|text| (LaneTone::Troubled, text.into()));
+        self.set_state(HostId(lookup.client), "lookups", state);
+    }
+
+    /// Sets or clears one aspect of the state of `host`, if the host has a lane.
+    pub(crate) fn set_state(
+        &mut self,
+        host: HostId,
+        aspect: &'static str,
+        state: Option<(LaneTone, String)>,
+    ) {
+        if self.hosts.get_mut(&host).is_some_and(|own| own.set(aspect, state)) {
+            self.outdated.push(host);
         }
     }
 
-    /// Redraws the lanes that lookups and database changes have affected during one event.
+    /// Redraws the lanes whose [state](LaneRecorder::set_state) has changed during one event.
     #[inline]
     pub(crate) fn settle(&mut self, at: SimTime, world: &World) {
-        if self.hosts.is_empty() {
+        if !self.is_enabled() {
             return;
-        }
-        if let Some(now) = self.databases.settle(at, self.grain) {
-            for &host in std::mem::replace(&mut self.diverged, now).iter().chain(&self.diverged) {
-                let own = self.hosts.get_mut(&host).expect("only hosts with lanes open databases");
-                let differs = self.diverged.contains(&host);
-                let state = differs.then(|| (LaneTone::Diverged, "databases differ".into()));
-                if own.set("~database", state) {
-                    self.outdated.push(host);
-                }
-            }
         }
         for host in self.outdated.drain(..) {
             self.hosts
@@ -153,7 +148,7 @@ impl LaneRecorder {
     /// This is needed because a host emits no event when it starts to boot.
     #[inline]
     pub(crate) fn refresh(&mut self, at: SimTime, actor: ActorId, world: &World) {
-        if self.hosts.is_empty() {
+        if !self.is_enabled() {
             return;
         }
         let is_host = (actor.0 as usize) < world.hosts().len();
@@ -172,12 +167,12 @@ impl LaneRecorder {
         lookups: &LookupCounts,
         resources: Vec<TimeLane>,
         roles: Vec<TimeLane>,
+        mut activity: Activity,
     ) -> (Vec<TimeLane>, Activity) {
-        if self.hosts.is_empty() {
+        if !self.is_enabled() {
             return Default::default();
         }
-        let (subnets, mut activity) = (subnet_lanes(plan, lookups), self.activity);
-        self.databases.finish(&mut activity);
+        let subnets = subnet_lanes(plan, lookups);
         let mut lanes = resources;
         for (all, what) in [(roles, "subnet roles"), (subnets, "subnets with failed lookups")] {
             if all.len() > SUBNETS_MAX {
@@ -232,9 +227,7 @@ impl HostLane {
 
 struct LaneUpdate<'a> {
     at: SimTime,
-    me: HostId,
     own: &'a mut HostLane,
-    databases: &'a mut Databases,
     grain: SimDuration,
     has_changed: bool,
 }
@@ -246,21 +239,5 @@ impl LaneMarker for LaneUpdate<'_> {
 
     fn count_answer(&mut self, service: &'static str) {
         count(self.own.answers.entry(service).or_default(), self.at, self.grain);
-    }
-
-    fn open_database(&mut self, address: Ipv4Addr, records: &mut dyn Iterator<Item = (u64, u64)>) {
-        self.databases.open(self.me, address, records);
-    }
-
-    fn set_partners(&mut self, partners: Vec<Ipv4Addr>) {
-        self.databases.set_partners(self.me, partners);
-    }
-
-    fn close_database(&mut self) {
-        self.databases.close(self.me);
-    }
-
-    fn set_record(&mut self, key: u64, value: u64) {
-        self.databases.set(self.me, key, value);
     }
 }

@@ -16,7 +16,7 @@ use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::metrics::{ExpectationResult, FaultSpan, Readings};
+use winstorm_scenario::metrics::{ExpectationResult, FaultSpan, LaneTone, Readings};
 use winstorm_scenario::{
     CompletedLookup, Detail, History, HistorySink, HostHistory, Occurrence, Plan, Recording,
     RecordingOutputs, View,
@@ -92,6 +92,7 @@ impl RunObservers {
         let impact = self.histories.lookups.impact.take().map(|impact| impact.end(&self.plan, end));
         let (view, lookups) = (self.histories.view(&self.plan, world), &self.histories.lookups);
         let mut readings = common_readings(end, &view, lookups, impact);
+        readings.activity = std::mem::take(&mut self.lanes.activity);
         for history in view.histories {
             history.metrics(end, &view, &mut readings);
         }
@@ -213,6 +214,7 @@ impl RunObservers {
         let RunObservers { plan, histories, timeline, probes, lanes, evaluator, .. } = self;
         let Histories { hosts, lookups, protocols, invariants, deadlines, detail } = histories;
         let investigation = self.investigation.as_deref_mut();
+        let draws_lanes = lanes.is_enabled();
         let sink = &mut ObserverSink {
             at: now,
             plan,
@@ -227,7 +229,7 @@ impl RunObservers {
             investigation,
         };
         let outputs = RecordingOutputs { history: 0, deadlines, invariants, sink };
-        let mut run = Recording { now, plan, world, hosts, detail: *detail, outputs };
+        let mut run = Recording { now, plan, world, hosts, detail: *detail, draws_lanes, outputs };
         for (index, history) in protocols.iter_mut().enumerate() {
             run.outputs.history = index;
             call(&mut **history, &mut run);
@@ -257,6 +259,15 @@ impl HistorySink for ObserverSink<'_> {
 
     fn note_earlier(&mut self, at: SimTime, host: HostId, text: String) {
         self.timeline.note_earlier(at, host, text);
+    }
+
+    fn set_lane_state(
+        &mut self,
+        host: HostId,
+        aspect: &'static str,
+        state: Option<(LaneTone, String)>,
+    ) {
+        self.lanes.set_state(host, aspect, state);
     }
 
     fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>) {

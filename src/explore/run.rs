@@ -429,6 +429,7 @@ fn evaluate(
         interruptions,
         lanes,
         resource_lanes,
+        activity,
         mut warnings,
         impact,
         failovers: _,
@@ -450,8 +451,13 @@ fn evaluate(
         violation.host_names =
             violation.hosts.iter().map(|&host| plan.name_of(host).into()).collect();
     }
-    let (lanes, activity) =
-        observers.lanes.finish(plan, &observers.histories.lookups.counts, resource_lanes, lanes);
+    let (lanes, activity) = observers.lanes.finish(
+        plan,
+        &observers.histories.lookups.counts,
+        resource_lanes,
+        lanes,
+        activity,
+    );
     RunResult {
         catalogue: plan.plugins.catalogue().clone(),
         title: plan.title.clone(),

@@ -11,7 +11,7 @@ use super::invariant::{Invariant, InvariantLog};
 use super::observations::{Annotation, CompletedLookup};
 use super::plan::Plan;
 use crate::metrics::distribution::Period;
-use crate::metrics::{Metric, Readings, Violation};
+use crate::metrics::{LaneTone, Metric, Readings, Violation};
 use std::any::Any;
 use std::fmt::Display;
 use winstorm_base::{SimTime, SortedSet};
@@ -113,6 +113,8 @@ pub struct Recording<'a> {
     pub hosts: &'a HostHistory,
     /// How much the history should retain.
     pub detail: Detail,
+    /// Whether the run draws lanes and the overview chart.
+    pub draws_lanes: bool,
     #[doc(hidden)]
     pub outputs: RecordingOutputs<'a>,
 }
@@ -136,6 +138,12 @@ pub struct RecordingOutputs<'a> {
 pub trait HistorySink {
     fn note(&mut self, host: HostId, text: String, objects: &[&dyn Display]);
     fn note_earlier(&mut self, at: SimTime, host: HostId, text: String);
+    fn set_lane_state(
+        &mut self,
+        host: HostId,
+        aspect: &'static str,
+        state: Option<(LaneTone, String)>,
+    );
     fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>);
     fn lookup_completed(&mut self, lookup: &CompletedLookup<'_>);
     fn lookup_unfinished(&mut self, so_far: &CompletedLookup<'_>);
@@ -163,6 +171,17 @@ impl<'a> Recording<'a> {
     /// now proved notable. The line does not appear in traces.
     pub fn note_earlier(&mut self, at: SimTime, host: HostId, text: String) {
         self.outputs.sink.note_earlier(at, host, text);
+    }
+
+    /// Like [`LaneMarker::set_host_state`](crate::metrics::LaneMarker::set_host_state), for a state
+    /// that does not follow from a single event of `host`.
+    pub fn set_lane_state(
+        &mut self,
+        host: HostId,
+        aspect: &'static str,
+        state: Option<(LaneTone, String)>,
+    ) {
+        self.outputs.sink.set_lane_state(host, aspect, state);
     }
 
     /// Requests a call of [`History::on_deadline`] at `at`, or now if `at` has passed. A deadline

@@ -17,7 +17,8 @@ use winstorm_sim::net::{Capture, Frame, FrameLocation, Station};
 const SPLIT: &str = r#"
 title = "a split"
 duration = "1h"
-subnet = { north = "10.1.0.0/24", south = "10.2.0.0/24" }
+subnet.north = "10.1.0.0/24"
+subnet.south = "10.2.0.0/24"
 link.wan = { joins = ["north", "south"], delay = "20ms", bandwidth = "512kbit/s" }
 host.wins-a = { on = "north", wins = { partners = ["wins-b"], pull_interval = "10min" } }
 host.wins-b = { on = "south", wins = { partners = ["wins-a"], pull_interval = "10min" } }
@@ -47,6 +48,36 @@ fn lanes_show_failing_lookups_and_diverged_databases_without_changing_the_run() 
         assert_eq!([tone(name, "00:29"), tone(name, "00:59")], [during, after], "{name}");
     }
     assert_eq!(result.digest, lab::run(SPLIT).digest);
+}
+
+#[test]
+fn a_name_that_was_released_before_it_replicated_is_no_difference_in_any_picture() {
+    let result =
+        run_with_lanes(&format!("{SPLIT}step = [{{ at = '28min', shut_down = 'files' }}]"));
+    assert_eq!(lab::figure(&result, "fault.split.convergence_time"), 0.0);
+    assert_eq!(result.activity.differing_records.last().expect("measured").1, 0.0);
+    assert_eq!(last_tone(&result, "wins-b"), LaneTone::Serving);
+}
+
+#[test]
+fn a_stopped_database_counts_in_the_records_but_not_in_the_lanes() {
+    let result =
+        run_with_lanes(&format!("{SPLIT}step = [{{ at = '28min', shut_down = 'wins-a' }}]"));
+    assert_eq!(result.activity.differing_records.last().expect("measured").1, 3.0);
+    assert_eq!(last_tone(&result, "wins-b"), LaneTone::Serving);
+}
+
+#[test]
+fn the_overview_says_when_there_are_too_many_records_to_count() {
+    let crowd = "subnet.big = '10.8.0.0/16'\nhost.'pc-{1..50000}' = { on = 'big', boot = 'off' }";
+    let activity = run_with_lanes(&format!("{SPLIT}{crowd}")).activity;
+    assert!(activity.differing_records.is_empty());
+    assert!(activity.omissions[0].contains("more than 50,000 hosts"));
+}
+
+fn last_tone(result: &RunResult, name: &str) -> LaneTone {
+    let lane = result.lanes.iter().find(|lane| lane.name == name).expect(name);
+    lane.spans.last().expect("a span").1
 }
 
 #[test]

@@ -99,8 +99,11 @@ impl DiagramData<'_> {
         let about = incident.about.first().filter(|_| incident.kind < IncidentKind::Step).cloned();
         let [text, about] = [incident.description.clone(), about.unwrap_or_default()]
             .map(|text| self.texts.intern(text));
-        let mut row =
-            vec![json!(step), json!(host), json!(incident.kind), json!(text), json!(about)];
+        // The view offers to explain a lookup that failed or was slow, which is never routine.
+        let is_harmed_lookup =
+            incident.is_lookup_result() && incident.kind == IncidentKind::Decision;
+        let kind = if is_harmed_lookup { json!("lookup") } else { json!(incident.kind) };
+        let mut row = vec![json!(step), json!(host), kind, json!(text), json!(about)];
         if let Some(delivery) = delivery {
             let receiver =
                 |&(by, at): &(_, SimTime)| (self.host(Some(by)), at.since(incident.at).0 / 1000);

@@ -124,7 +124,7 @@ pub(super) fn metric_table(
     let mut shown = Vec::from_iter(all);
     if by_setting && all.len() > most {
         // Metrics that no setting changes must not crowd out those that the sweep compares.
-        shown.sort_by_cached_key(|metric| metric.distinct_settings(sweep).len() == 1);
+        shown.sort_by_cached_key(|metric| !metric.depends_on_setting());
     }
     for metric in shown.into_iter().take(most) {
         let count = if by_setting { metric.distinct_settings(sweep).len() } else { 1 };

@@ -4,8 +4,7 @@
 use super::incident::Incident;
 use super::lookups::FailedLookup;
 use serde::{Deserialize, Serialize};
-use std::net::Ipv4Addr;
-use winstorm_base::{ActorId, SimTime};
+use winstorm_base::{ActorId, SimDuration, SimTime};
 use winstorm_sim::net::DropCause;
 
 /// The state of a host or resource, which determines the colour of its lane in the timeline. If
@@ -65,22 +64,6 @@ pub trait LaneMarker {
     /// Counts one client request that the host has answered. `service` names the protocol, such as
     /// `DNS`.
     fn count_answer(&mut self, service: &'static str);
-
-    /// Reports that the host has opened a replicated database. A database is identified by the
-    /// `address` at which its partners reach it, even if it moves between the nodes of a cluster.
-    ///
-    /// `records` yields a hash of the key and a nonzero hash of the value of each record.
-    fn open_database(&mut self, address: Ipv4Addr, records: &mut dyn Iterator<Item = (u64, u64)>);
-
-    /// Reports the current replication partners of the host's open database.
-    fn set_partners(&mut self, partners: Vec<Ipv4Addr>);
-
-    /// Reports that the host has closed its replicated database.
-    fn close_database(&mut self);
-
-    /// Reports the new value of a record in the host's open database; 0 stands for no record. The
-    /// hashes are those of [`LaneMarker::open_database`].
-    fn set_record(&mut self, key: u64, value: u64);
 }
 
 /// Event counts in order of time, as `(seconds since the start of the run, count)`.
@@ -107,6 +90,13 @@ pub struct Activity {
     pub lookup_log: Option<Vec<(SimTime, FailedLookup)>>,
     /// Sentences that state what was not recorded because the run is too large.
     pub omissions: Vec<String>,
+}
+
+impl Activity {
+    /// Returns the time resolution of the activity in a run of length `duration`.
+    pub fn grain(duration: SimDuration) -> SimDuration {
+        SimDuration::from_secs(1 + duration.secs() / 200_000)
+    }
 }
 
 /// The roles, replication partners and clusters that a protocol adds to the network diagrams.

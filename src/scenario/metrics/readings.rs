@@ -91,6 +91,8 @@ pub struct Readings {
     /// The lanes of resources that the scenario declares, such as cluster groups. Unlike
     /// [`Readings::lanes`], all of them are shown.
     pub resource_lanes: Vec<super::TimeLane>,
+    /// The data of the overview chart. Empty unless the run draws lanes.
+    pub activity: super::Activity,
     /// Warnings about the run that no metric conveys by itself.
     pub warnings: Vec<String>,
     /// The analysis of how a change in the scenario affected lookups, or `None` if the scenario

@@ -46,7 +46,7 @@ function Excerpt({ run: { source, picture } }: { run: ShownRun }) {
   if (!excerpt.value || at < excerpt.value.from || at > excerpt.value.until) return <Pending />;
   const { rows, from, until } = excerpt.value;
   const chosen = rows.find((it) => (current ? compareRows(it, current) >= 0 : it.at >= at)) ?? rows.at(-1);
-  const isFailedLookup = chosen?.kind === "decision" && /^(fails to resolve|resolves) /.test(chosen.text);
+  const isFailedLookup = chosen?.kind === "lookup";
   const onChoose = (row: Row) => {
     seek(row.at);
     goTo([row]);

@@ -7,7 +7,7 @@
 
 use super::events::{DatabaseFingerprint, RecordView};
 use crate::nameserver::model::operations::NetbiosHostExt;
-use crate::wins::{NameRecord, NameTable, Observation, RecordState};
+use crate::wins::{NameRecord, NameTable, Observation, RecordState, WinsServer};
 use std::borrow::Cow;
 use winstorm_base::NameInterner;
 use winstorm_sim::{HostId, World};
@@ -69,6 +69,23 @@ impl Databases {
             let answers = fingerprint.answers ^ left_out;
             host.is_some() && *first.get_or_insert(answers) == answers
         })
+    }
+
+    /// Returns the host that runs `server` and is not paused, if there is one.
+    pub(super) fn host(&self, server: usize) -> Option<HostId> {
+        self.servers[server].host
+    }
+
+    /// Returns the state machine of `server`, or `None` if it is not running.
+    pub(super) fn running<'a>(&self, server: usize, world: &'a World) -> Option<&'a WinsServer> {
+        world.host(self.host(server)?).wins()
+    }
+
+    /// Returns a hash of the answers of `server` for `name` in all scopes, which is 0 if they are
+    /// negative. Returns `None` if the server is not running.
+    pub(super) fn answer(&self, server: usize, name: NetbiosName, world: &World) -> Option<u64> {
+        let records = records_of(&self.running(server, world)?.core().names, name);
+        Some(records.fold(0, |hash, record| hash ^ RecordView::of(&record).answer()))
     }
 
     /// Returns the number of active and released records of `server`, or `None` if it is not
@@ -175,11 +192,9 @@ impl Databases {
     /// Leaves the current answer of `server` for a released name out of its fingerprint. The answers
     /// of a server that is not running are read when it starts.
     fn leave_out_answer(&mut self, number: usize, server: usize, world: &World) {
-        let database = &mut self.servers[server];
-        let Some(wins) = database.host.and_then(|host| world.host(host).wins()) else { return };
         let name = NetbiosName::from_bytes(self.numbers.names()[number]);
-        let records = records_of(&wins.core().names, name);
-        let hash = records.fold(0, |hash, record| hash ^ RecordView::of(&record).answer());
+        let Some(hash) = self.answer(server, name, world) else { return };
+        let database = &mut self.servers[server];
         let answers = &mut self.released[number].answers;
         match answers.binary_search_by_key(&server, |answer| answer.server) {
             Ok(place) => database.left_out ^= std::mem::replace(&mut answers[place].hash, hash),

@@ -68,28 +68,18 @@ pub(super) enum RecordView {
     /// The server answers queries for the record, which is active or a released normal group. The
     /// value is a hash of the record's name, kind and addresses.
     Active(u64),
-    /// The owner has released the record. The field is the fingerprint that the record had while
-    /// active. Partners may still see that fingerprint, because releases do not replicate
-    /// (MS-WINSRA 3.2.5.1).
-    Released(u64),
+    /// The holder has released the name.
+    Released,
     /// The record is absent or a tombstone.
     Gone,
 }
 
 impl RecordView {
-    /// Returns the fingerprint of the record as partners see it, or `None` if it is gone.
-    pub(super) fn fingerprint(self) -> Option<u64> {
-        match self {
-            RecordView::Active(print) | RecordView::Released(print) => Some(print),
-            RecordView::Gone => None,
-        }
-    }
-
     /// Returns a hash of the server's answer to a query, which is 0 for a negative answer.
     pub(super) fn answer(self) -> u64 {
         match self {
             RecordView::Active(print) => print,
-            RecordView::Released(_) | RecordView::Gone => 0,
+            RecordView::Released | RecordView::Gone => 0,
         }
     }
 
@@ -118,7 +108,7 @@ impl RecordView {
         match state {
             // A server answers for a normal group in every state.
             _ if kind == NameKind::Group => RecordView::Active(fingerprint),
-            RecordState::Released => RecordView::Released(fingerprint),
+            RecordState::Released => RecordView::Released,
             RecordState::Tombstone => RecordView::Gone,
             RecordState::Active => RecordView::Active(fingerprint),
         }

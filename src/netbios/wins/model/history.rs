@@ -4,6 +4,7 @@
 use super::agreement::AgreementChange;
 use super::convergence::Convergence;
 use super::current::{current_host, queue_length};
+use super::differences::{Change, Differences};
 use super::events::{DatabaseFingerprint, WinsProtocolEvent};
 use super::formatter::{self, TracedServer, record_of};
 use super::lag::{self, ReplicationLag};
@@ -45,6 +46,8 @@ pub(crate) struct WinsHistory {
     /// The totals over all servers.
     pub(super) counts: Counts,
     pub(crate) convergence: Convergence,
+    /// `None` unless the run draws lanes and has several servers.
+    differences: Option<Box<Differences>>,
     lag: ReplicationLag,
     pub(super) rule_effects: RuleEffects,
     timeline: ReplicationTimeline,
@@ -103,6 +106,7 @@ pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
     indices.sort_unstable();
     Some(Box::new(WinsHistory {
         convergence: Convergence::new(servers.len(), grain),
+        differences: None,
         lag: ReplicationLag::new(servers.len()),
         rule_effects: RuleEffects::default(),
         servers,
@@ -140,6 +144,9 @@ impl History for WinsHistory {
 
     fn settle(&mut self, worked: Option<HostId>, run: &mut Recording<'_>) {
         self.sampled = None;
+        if let Some(differences) = &mut self.differences {
+            differences.settle(&self.servers, &self.convergence.databases, run);
+        }
         if let Some(index) = worked.and_then(|host| self.index_of(host))
             && self.servers[index].queue.is_busy()
         {
@@ -172,6 +179,9 @@ impl History for WinsHistory {
         out.under(Heading::NAMES).extend(self.convergence.divergence_time(end));
         for (index, server) in self.servers.iter().enumerate() {
             out.steps("names-known", &server.name, "names", self.convergence.chart(index, end));
+        }
+        if let Some(differences) = &self.differences {
+            differences.report(&mut out.activity);
         }
         add_server_metrics(self, view.plan, out);
     }
@@ -250,6 +260,7 @@ impl WinsHistory {
                 self.on_database_change(index, host, run);
             }
             WinsProtocolEvent::Record { name, .. } => {
+                self.note_change(index, Change::Name(*name), run);
                 let core = || Some(world.host(host).wins()?.core());
                 self.rule_effects.on_record(index, name, core, run.now);
                 if self.convergence.databases.on_record(index, name, world) {
@@ -257,6 +268,7 @@ impl WinsHistory {
                 }
             }
             WinsProtocolEvent::Observed(seen) => {
+                self.note_change(index, Change::Partners, run);
                 self.on_observation(index, host, seen, run);
                 // Sample once, because the world already reflects the whole kernel event.
                 if self.sampled.replace(host) != Some(host) {
@@ -336,6 +348,15 @@ impl WinsHistory {
         let is_cut_off = running.is_some_and(|node| is_unreachable(node, run.world));
         self.convergence.set_unreachable(index, is_cut_off);
         self.on_database_change(index, host, run);
+        self.note_change(index, Change::Everything, run);
+    }
+
+    #[inline]
+    fn note_change(&mut self, index: usize, change: Change, run: &Recording<'_>) {
+        if run.draws_lanes && self.servers.len() > 1 {
+            let new = || Box::new(Differences::new(self.servers.len(), run.plan));
+            self.differences.get_or_insert_with(new).note(index, change);
+        }
     }
 
     #[inline]

@@ -7,6 +7,7 @@ pub(crate) mod convergence;
 pub mod current;
 mod databases;
 pub mod descriptions;
+mod differences;
 mod events;
 mod formatter;
 pub(crate) mod history;

@@ -2,13 +2,13 @@
 //! diagrams.
 
 use super::current::describe_server_at;
-use super::events::{RecordView, WinsProtocolEvent};
+use super::events::WinsProtocolEvent;
 use super::plan::WinsPlanExt;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::wins::replication::PartnerStatus;
 use crate::wins::{NameRecord, Observation, RecordState, WinsProfile};
 use winstorm_base::figures::pluralize;
-use winstorm_base::{ActorId, SortedMap, SortedSet, hash_bytes, keyword_of};
+use winstorm_base::{ActorId, SortedMap, SortedSet, keyword_of};
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables, Topology};
 use winstorm_scenario::{HostView, NameReader, Plan};
 use winstorm_sim::{HostEventKind, HostId};
@@ -138,15 +138,9 @@ pub(super) fn topology(plan: &Plan) -> Topology {
 }
 
 pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {
-    let names = || view.host().wins().map(|wins| &wins.core().names);
     match what.protocol_event() {
         Some(WinsProtocolEvent::Up) => {
             out.set_host_state("wins", Some((LaneTone::Serving, "serving WINS".into())));
-            let Some((server, names)) = view.plan.server_on(view.me).zip(names()) else { return };
-            let mut records = names.unsorted().filter_map(|record| {
-                Some((hash_bytes(record.name.as_bytes()), RecordView::of(&record).fingerprint()?))
-            });
-            out.open_database(view.plan.server_address(server), &mut records);
         }
         Some(WinsProtocolEvent::Down) => {
             // A clustered server stops on one node whenever it moves to another.
@@ -158,31 +152,8 @@ pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn 
                 "wins",
                 is_alone.then(|| (LaneTone::Troubled, "WINS stopped".into())),
             );
-            out.close_database();
         }
-        Some(&WinsProtocolEvent::Record { name, .. }) => {
-            let mut value = 0;
-            let unscoped = names().and_then(|names| names.get(&name, &ScopeId::none()));
-            for record in
-                names().into_iter().flat_map(|names| names.in_scopes(name)).chain(unscoped)
-            {
-                match RecordView::of(&record) {
-                    RecordView::Active(print) => value ^= print,
-                    // A release does not replicate, so partners still see the previous value.
-                    RecordView::Released(_) => return,
-                    RecordView::Gone => {}
-                }
-            }
-            out.set_record(hash_bytes(name.as_bytes()), value);
-        }
-        Some(WinsProtocolEvent::Observed(Observation::Answered { .. })) => {
-            return out.count_answer("WINS");
-        }
-        Some(WinsProtocolEvent::Observed(_)) => {}
-        _ => return,
-    }
-    // Steps, registry edits and automatic discovery change the partners during a run.
-    if let Some(wins) = view.host().wins() {
-        out.set_partners(wins.replication().partners().iter().map(|it| it.address).collect());
+        Some(WinsProtocolEvent::Observed(Observation::Answered { .. })) => out.count_answer("WINS"),
+        _ => {}
     }
 }
