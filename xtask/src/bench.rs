@@ -29,9 +29,10 @@ const SECONDS: f64 = 15.0;
 const ROUNDS_MAX: usize = 5;
 /// The workload that is also timed alone, with every processor available.
 const ALONE: &str = "million";
-/// The workload that only the working tree runs. The reference commit imports this site with all
-/// machines starting at once, and then simulates a different, overloaded network for ten minutes.
-const NEW_ONLY: &str = "site-5000";
+/// The size of the site that only the working tree runs if the other commit is [`REFERENCE`]. That
+/// commit imports the site with all machines starting at once, and then simulates a different,
+/// overloaded network for ten minutes.
+const LARGE_SITE: usize = 5000;
 
 /// Where a scenario comes from.
 enum Source {
@@ -63,7 +64,8 @@ const WORKLOADS: &[(&str, Job)] = &[
     ("storm-100000", Run(Resized(MILLION, "{1..125000}", "{1..12500}"))),
     ("retirement", Sweep(Exports("docs/retire"), "1..5")),
     ("site-500", Sweep(Site(500), "1")),
-    (NEW_ONLY, Sweep(Site(5000), "1")),
+    ("site-5000", Sweep(Site(LARGE_SITE), "1")),
+    ("site-5000-run", Run(Site(LARGE_SITE))),
     ("failing-links-400", Run(Generated(scaled::failing_links, 400))),
     ("cluster-groups-200", Run(Generated(scaled::cluster_groups, 200))),
     ("registry-values-500", Run(Generated(scaled::registry_values, 500))),
@@ -78,7 +80,7 @@ const WORKLOADS: &[(&str, Job)] = &[
 const CLUSTER_SWARM: &str = "scenarios/swarms/cluster.toml";
 
 /// Compares the working tree with the commit that `options` name, and prints the table. A complete
-/// table is also written to [`TABLE`].
+/// table for [`REFERENCE`] is also written to [`TABLE`].
 pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
     let (commit, only) = parse(options)?;
     let profile = release_settings(sh)?;
@@ -93,11 +95,17 @@ pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
     );
     print!("{table}");
     for (name, job) in WORKLOADS.iter().filter(|it| only.is_empty() || only.contains(&it.0)) {
-        let rows = compare(name, job, &builds).with_context(|| format!("workload {name}"))?;
+        let is_large_site = matches!(job, Run(Site(LARGE_SITE)) | Sweep(Site(LARGE_SITE), _));
+        let rows = if is_large_site && commit == REFERENCE {
+            measure_alone(name, job, &builds[1])
+        } else {
+            compare(name, job, &builds)
+        };
+        let rows = rows.with_context(|| format!("workload {name}"))?;
         print!("{rows}");
         table += &rows;
     }
-    if only.is_empty() {
+    if only.is_empty() && commit == REFERENCE {
         sh.write_file(TABLE, table)?;
     }
     Ok(())
@@ -130,16 +138,17 @@ fn release_settings(sh: &Shell) -> Result<Vec<String>> {
     Ok(settings.map(|(key, value)| format!("--config=profile.release.{key}={value}")).collect())
 }
 
+/// Returns the row of the table for a workload that only `build` runs.
+fn measure_alone(name: &str, job: &Job, build: &Build<'_>) -> Result<String> {
+    build.sh.remove_path(build.folder.join("sweep"))?;
+    let cost = cost(build.cmd(&build.command(job)?), ANY_VERDICT)?;
+    let (events, Cost { cpu, memory, .. }) = (build.events(job, &cost)?, cost);
+    let events = events.context("a simulation has events")?;
+    Ok(format!("| {name}, new only | | | {cpu:.2} | {events} | {memory:.0} |\n"))
+}
+
 /// Returns the rows of the table for one workload.
 fn compare(name: &str, job: &Job, builds: &[Build<'_>; 2]) -> Result<String> {
-    if name == NEW_ONLY {
-        let build = &builds[1];
-        build.sh.remove_path(build.folder.join("sweep"))?;
-        let cost = cost(build.cmd(&build.command(job)?), ANY_VERDICT)?;
-        let (events, Cost { cpu, memory, .. }) = (build.events(job, &cost)?, cost);
-        let events = events.context("a sweep has events")?;
-        return Ok(format!("| {name}, new only | | | {cpu:.2} | {events} | {memory:.0} |\n"));
-    }
     let [old, new] = builds.each_ref().map(|build| build.command(job));
     let commands = [old?, new?];
     let (mut rounds, mut spent) = (Vec::new(), 0.0);
@@ -227,6 +236,9 @@ impl<'a> Build<'a> {
         let (mut arguments, source) = match job {
             Bench(name, arguments) => {
                 return Ok((self.compile("--bench", name)?, words(arguments)));
+            }
+            Run(source @ Site(_)) => {
+                (words("run --format json --set=vary.plan=switch-off"), source)
             }
             Run(source) => (words("run --format json"), source),
             Check(source) => (words("check"), source),
