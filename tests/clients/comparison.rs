@@ -1,8 +1,8 @@
 //! Compares winstorm's headline figures for one scenario with those of the probes.
 
-use crate::estimate::Estimate;
+use crate::estimate::{Bounds, Estimate};
 use crate::faults::Fault;
-use crate::generator::{DURATION_S, GROUPS, STORM_GOAL, STORM_GOAL_S, Scenario};
+use crate::generator::{BOOT_TIME, DURATION_S, GROUPS, Host, STORM_GOAL, STORM_GOAL_S, Scenario};
 use crate::observations::{TICK, TIMEOUT};
 use crate::probes::{Run, run_with_probes, run_without_probes};
 use crate::{group_figures, name_figures};
@@ -28,6 +28,8 @@ pub(crate) enum Outcome {
     Confirmed,
     /// The figure agrees, but is close to zero.
     ConfirmedSmall,
+    /// The figure agrees with the probes' reading, but they could not have refuted every other one.
+    MatchesReading,
     /// The figure contradicts nothing, but the probes cannot confirm it, for this reason.
     LeftOut(&'static str),
     Disagrees(String),
@@ -54,7 +56,7 @@ pub(crate) fn compare(scenario: &Scenario) -> Vec<Comparison> {
     }
     if scenario.servers.len() > 1 {
         for index in 0..scenario.faults.len() {
-            if has_convergence_time(&scenario.faults[index], &run.result) {
+            if has_convergence_time(scenario, &scenario.faults[index], &run.result) {
                 add(Figure::ConvergenceTime, convergence_time(scenario, &run, index));
             }
         }
@@ -69,8 +71,9 @@ pub(crate) fn compare(scenario: &Scenario) -> Vec<Comparison> {
             add(Figure::Downtime, judge(&downtime, &run.result, &name, reason));
 
             let outcome = if did_program_run_alike(&run, &alone) {
-                let downtime = group_figures::downtime_for_other_clients(scenario, contacts);
-                let reason = "partial loss or delay, or only some subnets were cut off";
+                let downtime =
+                    group_figures::downtime_for_other_clients(scenario, &run.seen, contacts);
+                let reason = "partial loss or delay, or only some clients were cut off";
                 judge(&downtime, &alone.result, &name, reason)
             } else {
                 Outcome::LeftOut("the probes' packets changed the course of the run")
@@ -95,6 +98,8 @@ fn judge(estimate: &Estimate, result: &RunResult, name: &str, reason: &'static s
     let maximum = metric.map_or(0.0, |metric| metric.max);
     if let Err(problem) = estimate.check(metric) {
         Outcome::Disagrees(format!("{name}: {problem}"))
+    } else if !estimate.confirms(maximum) && estimate.reads(maximum) {
+        Outcome::MatchesReading
     } else if !estimate.confirms(maximum) {
         Outcome::LeftOut(reason)
     } else if maximum > 2.0 * estimate.resolution {
@@ -112,10 +117,12 @@ fn failover_time(scenario: &Scenario, run: &Run) -> Outcome {
         }
     }
     // A request for which there is no route never appears on the wire.
-    let cuts_routes = |fault: &Fault| {
-        fault.action.starts_with("link_down") || fault.action.starts_with("router_down")
+    let has_remote_server = |host: &Host| {
+        let mut servers = host.servers.iter().map(|&server| scenario.servers[server]);
+        host.servers.len() > 1 && servers.any(|server| server.subnet != host.subnet)
     };
-    let may_miss = scenario.faults.iter().any(cuts_routes);
+    let may_miss = scenario.faults.iter().any(Fault::cuts_routes)
+        && scenario.hosts.iter().any(has_remote_server);
     let missed_up_to = may_miss.then_some(DURATION_S as f64);
     let estimate = Estimate { values, missed_up_to, resolution: 2.0 * TICK + TIMEOUT };
 
@@ -135,11 +142,20 @@ fn failover_time(scenario: &Scenario, run: &Run) -> Outcome {
 }
 
 /// Returns `true` if the fault ends during the run, and winstorm gives or owes it a convergence time.
-/// It owes none to a momentary fault, or to one that is aimed at other hosts than WINS servers.
-fn has_convergence_time(fault: &Fault, result: &RunResult) -> bool {
-    let hits_wins =
-        ["wins-", "link_down", "router_down"].iter().any(|part| fault.action.contains(part));
-    let is_owed = hits_wins && fault.until > fault.at;
+/// It owes none to a momentary fault, or to one that hits neither a running WINS server nor the path
+/// between two.
+fn has_convergence_time(scenario: &Scenario, fault: &Fault, result: &RunResult) -> bool {
+    let needs_routes = scenario.servers.iter().any(|own| own.subnet != scenario.servers[0].subnet);
+    let hits_wins = fault.action.contains("wins-") || fault.cuts_routes() && needs_routes;
+    let is_already_down = scenario.faults.iter().any(|other| {
+        let is_earlier = other.label != fault.label && other.at <= fault.at;
+        let is_down = fault.at as f64 <= other.until as f64 + BOOT_TIME;
+        is_earlier
+            && is_down
+            && other.stopped_host().is_some_and(|host| fault.action.contains(host))
+    });
+    let is_owed =
+        hits_wins && !is_already_down && !fault.singles_out_pc_1() && fault.until > fault.at;
     let is_given = metric(result, &format!("fault.{}.convergence_time", fault.label)).is_some();
     fault.until < DURATION_S && (is_owed || is_given)
 }
@@ -149,11 +165,20 @@ fn convergence_time(scenario: &Scenario, run: &Run, index: usize) -> Outcome {
     let name = format!("fault.{}.convergence_time", fault.label);
     let estimate = name_figures::convergence(scenario, &run.seen, fault);
     if metric(&run.result, &name).is_none() {
-        // winstorm gives no figure to a fault that is not to blame. Blame is not in the packets.
-        let waited_until = fault.until as f64 + estimate.values[0].high;
-        let mut others = scenario.faults.iter().filter(|other| other.label != fault.label);
-        if others.any(|other| other.until > fault.until && (other.at as f64) < waited_until) {
-            return Outcome::LeftOut("no figure, because the servers waited for another fault");
+        // A fault has no figure if the servers spent most of the time waiting for another one to end.
+        let mostly_waited = |time: f64| {
+            scenario.faults.iter().any(|other| {
+                let waited = other.until.min(DURATION_S).saturating_sub(other.at.max(fault.until));
+                (other.at as f64) < fault.until as f64 + time && 2.0 * waited as f64 > time
+            })
+        };
+        let Bounds { low, high, reading, .. } = estimate.values[0];
+        if mostly_waited(reading) {
+            return Outcome::MatchesReading;
+        } else if (low as u64..=high as u64).any(|time| mostly_waited(time as f64)) {
+            return Outcome::LeftOut(
+                "no figure, and the servers may have waited for another fault",
+            );
         }
     }
     let reason = "noise, or answers that changed between two rounds";

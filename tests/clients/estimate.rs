@@ -2,7 +2,8 @@
 //!
 //! Probes sample, and faults can drop their packets, so each value is known only within bounds.
 //! winstorm's figure must always lie within the bounds. If they are much wider than the probes'
-//! resolution, that proves little, and the figure counts as left out.
+//! resolution, that proves little. The figure must then also match the probes' *reading*, which
+//! takes the packets at face value, or else it counts as left out.
 
 use winstorm::metrics::Metric;
 
@@ -18,6 +19,8 @@ pub(crate) struct Bounds {
     pub since: f64,
     pub low: f64,
     pub high: f64,
+    /// The length if no packet was lost or late, or zero if there was no such period then.
+    pub reading: f64,
     /// Whether the period certainly took place.
     pub is_certain: bool,
     /// Whether the period certainly lasted until the end of the run.
@@ -25,8 +28,14 @@ pub(crate) struct Bounds {
 }
 
 impl Bounds {
+    /// Creates the bounds of a period that certainly took place, and that seemed to last for `high`.
     pub(crate) fn new(since: f64, low: f64, high: f64) -> Bounds {
-        Bounds { since, low: low.max(0.0), high, is_certain: true, is_open: false }
+        Bounds { since, low: low.max(0.0), high, reading: high, is_certain: true, is_open: false }
+    }
+
+    /// Creates the bounds of a period that the probes did not see, but cannot rule out.
+    pub(crate) fn unseen(since: f64, high: f64) -> Bounds {
+        Bounds { reading: 0.0, is_certain: false, ..Bounds::new(since, 0.0, high) }
     }
 }
 
@@ -60,6 +69,12 @@ impl Estimate {
         };
         is_narrow(self.least_maximum(), self.greatest_maximum())
             || maximum > self.resolution && self.values.iter().any(matches)
+    }
+
+    /// Returns `true` if `maximum` is the largest of the readings, within the probes' resolution.
+    pub(crate) fn reads(&self, maximum: f64) -> bool {
+        let largest = self.values.iter().map(|value| value.reading).fold(0.0, f64::max);
+        (largest - maximum).abs() <= self.resolution + TRAVEL
     }
 
     fn certain(&self) -> impl Iterator<Item = &Bounds> {
@@ -120,7 +135,7 @@ impl Estimate {
 
     fn describe(&self) -> String {
         let mut text = format!("the probes saw {}:", self.values.len());
-        for Bounds { since, low, high, is_certain, is_open } in &self.values {
+        for Bounds { since, low, high, is_certain, is_open, .. } in &self.values {
             let doubt = if *is_certain { "" } else { "perhaps " };
             let open = if *is_open { " or more" } else { "" };
             text += &format!(" [{doubt}{low:.1} to {high:.1}{open}, from {since:.1} s]");

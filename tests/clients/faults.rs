@@ -70,6 +70,22 @@ pub(crate) struct Fault {
 }
 
 impl Fault {
+    /// Returns the name of the host that this fault stops or pauses, if it does.
+    pub(crate) fn stopped_host(&self) -> Option<&str> {
+        let (kind, value) = self.action.split_once(" = ")?;
+        let stops = ["crash", "power_cut", "pause", "reboot", "wipe", "restore"].contains(&kind);
+        value.split('\'').nth(1).filter(|_| stops)
+    }
+
+    /// Returns `true` if this fault separates a server from `pc-1` alone.
+    pub(crate) fn singles_out_pc_1(&self) -> bool {
+        self.action.contains("to = 'pc-1'")
+    }
+
+    pub(crate) fn cuts_routes(&self) -> bool {
+        self.action.starts_with("link_down") || self.action.starts_with("router_down")
+    }
+
     pub(crate) fn text(&self) -> String {
         let mut text = format!("[[fault]]\nlabel = '{}'\nat = '{}s'\n", self.label, self.at);
         if self.until > self.at {
@@ -205,7 +221,7 @@ impl Draw<'_> {
             return (format!("{{ on = '{place}', odds = '100%' }}"), Noise::default());
         }
         let noise = Noise {
-            on_group: place == "s1" || place.starts_with("node"),
+            on_group: place.starts_with('s') || place.starts_with("node"),
             on_names: place != "heart",
         };
         let amount = self.random.between(1, 90);

@@ -11,6 +11,8 @@ use winstorm::machine::{RngFactory, RngStream};
 pub(crate) const DURATION_S: u64 = 1200;
 /// The time by which the cluster has formed and the first hosts have booted, in seconds.
 pub(crate) const SETTLED_S: u64 = 200;
+/// The time from when a host is powered on until its services start, in seconds.
+pub(crate) const BOOT_TIME: f64 = 30.0;
 /// The groups of every cluster. Each has a program, so that the probes can see all failovers.
 pub(crate) const GROUPS: [Group; 2] = [APP, CLUSTER_GROUP];
 pub(crate) const APP: Group =

@@ -104,20 +104,15 @@ fn the_probes_confirm_the_headline_figures() {
     for ((figure, outcome), count) in &counts {
         println!("{count:5} {figure:?}: {outcome:?}");
     }
-    let is_left_out = |comparison: &&Comparison| matches!(comparison.outcome, Outcome::LeftOut(_));
-    let (mut figures, mut figures_left_out) = (0, 0);
-    let (mut scenarios_with_gaps, mut scenarios_left_out) = (0, 0);
-    for comparisons in results.values() {
-        let left_out = comparisons.iter().filter(is_left_out).count();
-        figures += comparisons.len();
-        figures_left_out += left_out;
-        scenarios_with_gaps += usize::from(left_out > 0);
-        scenarios_left_out += usize::from(2 * left_out > comparisons.len());
-    }
+    let scenarios_with = |is_wanted: fn(&Outcome) -> bool| {
+        results.values().filter(|all| all.iter().any(|one| is_wanted(&one.outcome))).count()
+    };
+    let left_out = scenarios_with(|outcome| matches!(outcome, Outcome::LeftOut(_)));
+    let loose = scenarios_with(|outcome| *outcome == Outcome::MatchesReading);
     let scenarios = results.len();
     println!(
-        "Left out: {figures_left_out} of {figures} figures, in {scenarios_with_gaps} of \
-         {scenarios} scenarios. In {scenarios_left_out} scenarios, more than half of the figures."
+        "Of {scenarios} scenarios, {left_out} have a figure that is left out, and {loose} have one \
+         that only matches the probes' reading."
     );
     assert_no_problems(&problems);
 
@@ -125,8 +120,7 @@ fn the_probes_confirm_the_headline_figures() {
     if scenarios < faults::KINDS.len() {
         return;
     }
-    assert!(10 * scenarios_left_out <= scenarios, "too many scenarios are left out");
-    assert!(100 * figures_left_out <= 15 * figures, "too many figures are left out");
+    assert!(10 * left_out <= scenarios, "too many scenarios have a figure that is left out");
     for (figure, least_percent) in [
         (Figure::FailoverTime, 20),
         (Figure::Downtime, 20),

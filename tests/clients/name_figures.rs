@@ -2,8 +2,10 @@
 
 use crate::estimate::{Bounds, Estimate};
 use crate::faults::Fault;
-use crate::generator::{DURATION_S, Scenario};
-use crate::observations::{Exchange, Observations, Round, Start, TICK, TICKS_PER_ROUND, TIMEOUT};
+use crate::generator::{BOOT_TIME, DURATION_S, Scenario};
+use crate::observations::{
+    Acknowledgment, Exchange, Observations, Query, Round, Start, TICK, TICKS_PER_ROUND, TIMEOUT,
+};
 use crate::packets::{Name, Operation};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -13,6 +15,8 @@ const END: f64 = DURATION_S as f64;
 const LASTING: f64 = 60.0;
 /// The time after a fault in which delayed packets and queues may still be there, in seconds.
 const AFTEREFFECT: f64 = 10.0;
+/// The longest time for which a client waits after the last try of a query, in seconds.
+const QUERY_TIMEOUT_MAX: f64 = 1.5;
 
 /// Returns `true` if a server that works may have been slow or silent between `from` and `until`.
 fn is_noisy(scenario: &Scenario, from: f64, until: f64) -> bool {
@@ -24,12 +28,15 @@ fn is_noisy(scenario: &Scenario, from: f64, until: f64) -> bool {
         || scenario.storm_at.is_some_and(|at| overlaps(at + 30, at + 50))
 }
 
-/// Returns the time from each start of a host until a probe was given its address.
+/// Returns the time from each start of a client of WINS until a probe was given its address.
 pub(crate) fn time_until_found(scenario: &Scenario, seen: &Observations) -> Estimate {
+    let starts = seen.starts.iter().filter(|start| !scenario.hosts[start.host].servers.is_empty());
+    // The probes cannot see more sharply than an overloaded server answers.
+    let delays = seen.queries.iter().filter_map(Query::delay).filter(|&delay| delay < AFTEREFFECT);
     Estimate {
-        values: seen.starts.iter().map(|start| search(scenario, seen, start)).collect(),
+        values: starts.map(|start| search(scenario, seen, start)).collect(),
         missed_up_to: None,
-        resolution: TICK + TIMEOUT,
+        resolution: TICK + delays.fold(TIMEOUT, f64::max),
     }
 }
 
@@ -38,10 +45,15 @@ pub(crate) fn search(scenario: &Scenario, seen: &Observations, start: &Start) ->
     let mut last_missing = start.at;
     let queries: Vec<_> = start.queries.iter().map(|&index| &seen.queries[index]).collect();
     for tick in queries.chunk_by(|a, b| a.at == b.at) {
+        // An overloaded server may have had the record for as long as a query was in its queue.
+        let mut answers = tick.iter().flat_map(|query| &query.answer);
+        if scenario.storm_at.is_some()
+            && answers.any(|answer| answer.addresses.contains(&start.address))
+        {
+            break;
+        }
         let is_missing = tick.iter().all(|query| match &query.answer {
             Some(answer) if !answer.addresses.contains(&start.address) => true,
-            // The hosts of a storm overload the server again each time they retry.
-            Some(_) if scenario.storm_at.is_some() => false,
             _ => query.prompt_answer().is_none() && !is_noisy(scenario, query.at, query.at),
         });
         if is_missing && tick[0].at < end {
@@ -59,7 +71,7 @@ pub(crate) fn search(scenario: &Scenario, seen: &Observations, start: &Start) ->
 /// Returns the times from a client's first unanswered request until another server answered it.
 pub(crate) fn failovers(scenario: &Scenario, seen: &Observations) -> Vec<Bounds> {
     let mut failovers = Vec::new();
-    for start in &seen.starts {
+    for start in seen.starts.iter().filter(|start| scenario.hosts[start.host].servers.len() > 1) {
         let period = start.at..=start.stopped.unwrap_or(END);
         let own = seen.exchanges.iter().filter(|exchange| exchange.host == start.host);
         let mut client = Client::default();
@@ -69,39 +81,63 @@ pub(crate) fn failovers(scenario: &Scenario, seen: &Observations) -> Vec<Bounds>
                 client.requests.push(*exchange);
                 continue;
             }
-            // A WINS server also answers broadcasts for its own name, but not as a server.
-            if !client.has_asked(exchange) {
+            if !client.awaits(exchange) {
                 continue;
             }
             let previous = client.server;
+            let silent_since = client.unanswered.first().map_or(exchange.at, |request| request.at);
             if let Some(request) = client.on_response(exchange) {
-                let mut time = wait(scenario, request.at, exchange.at);
+                let mut times = waits(scenario, request.at, exchange.at);
                 // A client that stays with its server has perhaps only tried another one as well.
-                time.is_certain &= previous != Some(exchange.server);
-                failovers.push(time);
+                times[0].is_certain &= previous != Some(exchange.server);
+                failovers.extend(times);
+            } else if let Some(since) = client.first_try_elsewhere(exchange)
+                && (is_noisy(scenario, since, exchange.at)
+                    || repairs(scenario, since.min(silent_since), exchange.at).next().is_some())
+            {
+                // The first server answered some requests, or a repair has ended an earlier wait.
+                let time = Bounds::new(since, 0.0, exchange.at - since);
+                failovers.push(Bounds { is_certain: false, ..time });
             }
         }
         // The packets do not show whether a client that has stopped asking still needs an answer.
-        let mut in_use = client.unanswered.iter().filter(|request| client.was_in_use(request));
-        if let Some(request) = in_use.next().filter(|_| start.stopped.is_none()) {
-            failovers.push(Bounds { is_certain: false, ..wait(scenario, request.at, END) });
+        if let Some(request) = client.unanswered.iter().find(|request| client.was_in_use(request)) {
+            let times = waits(scenario, request.at, start.stopped.unwrap_or(END));
+            // Most likely, a repair has brought the client's own server back.
+            let reading =
+                if times.len() == 1 && start.stopped.is_none() { times[0].reading } else { 0.0 };
+            failovers.extend(times.iter().map(|time| Bounds {
+                reading,
+                is_certain: false,
+                ..*time
+            }));
         }
     }
     failovers
 }
 
-/// Returns the length of a client's wait from its first unanswered request until `until`.
-fn wait(scenario: &Scenario, since: f64, until: f64) -> Bounds {
+/// Returns the length of a client's wait from its first unanswered request until `until`, followed by
+/// the further parts into which repairs may have divided it.
+fn waits(scenario: &Scenario, since: f64, until: f64) -> Vec<Bounds> {
     let time = until - since;
+    let mut waits = vec![Bounds::new(since, time, time)];
     if is_noisy(scenario, since, until) {
         // The first server may have lost a few packets without having failed.
-        return Bounds { is_certain: false, ..Bounds::new(since, 0.0, time + AFTEREFFECT) };
+        waits[0] = Bounds { reading: time, ..Bounds::unseen(since, time + AFTEREFFECT) };
     }
-    // The server may have come back and failed again while the client asked nothing.
-    let has_passed = |time: u64| (since..until).contains(&(time as f64));
-    let has_ended = scenario.faults.iter().any(|fault| has_passed(fault.until));
-    let has_begun = scenario.faults.iter().any(|fault| has_passed(fault.at));
-    Bounds::new(since, if has_ended && has_begun { 0.0 } else { time }, time)
+    // A wait ends when a server is back, although the client may notice that only later.
+    for at in repairs(scenario, since, until) {
+        waits[0].is_certain = false;
+        waits.push(Bounds { low: at - since, ..Bounds::unseen(since, at - since) });
+        waits.push(Bounds::unseen(at, time));
+    }
+    waits
+}
+
+/// Returns the times from `since` to `until` at which a server may have come back.
+fn repairs(scenario: &Scenario, since: f64, until: f64) -> impl Iterator<Item = f64> {
+    let ends = scenario.faults.iter().map(|fault| fault.until as f64);
+    ends.flat_map(|end| [end, end + BOOT_TIME]).filter(move |at| (since..until).contains(at))
 }
 
 /// A client of WINS, as its packets show it.
@@ -122,8 +158,7 @@ impl Client {
             // The answer to a younger request may still be on its way.
             let is_overdue = response.at - request.at > TIMEOUT;
             // A client that has left a server keeps testing it, without waiting for the result.
-            let was_awaited = request.header.name == response.header.name
-                && request.header.operation == response.header.operation;
+            let was_awaited = is_same_question(request, response);
             is_overdue && (self.was_in_use(request) || was_awaited)
         });
         self.server = Some(response.server);
@@ -131,15 +166,35 @@ impl Client {
         first.filter(|request| request.server != response.server)
     }
 
-    fn has_asked(&self, response: &Exchange) -> bool {
-        self.requests.iter().any(|request| {
-            request.server == response.server && request.header.id == response.header.id
+    /// Returns `true` if `response` answers a request that the client has not given up.
+    fn awaits(&self, response: &Exchange) -> bool {
+        let latest = self.requests.iter().rfind(|request| is_same_question(request, response));
+        latest.is_some_and(|request| {
+            let is_in_time = request.header.operation != Operation::Query
+                || response.at - request.at <= QUERY_TIMEOUT_MAX;
+            request.server == response.server
+                && request.header.id == response.header.id
+                && is_in_time
         })
+    }
+
+    /// Returns the time at which the client first put the question of `response` to another server,
+    /// if it then turned straight to the one that has responded.
+    fn first_try_elsewhere(&self, response: &Exchange) -> Option<f64> {
+        let mut same = self.requests.iter().filter(|request| is_same_question(request, response));
+        let other = same.clone().rfind(|request| request.header.id != response.header.id)?;
+        let first = same.find(|request| request.header.id == other.header.id)?;
+        let is_retry = other.server != response.server && response.at - other.at < AFTEREFFECT;
+        (is_retry && first.at < other.at).then_some(first.at)
     }
 
     fn was_in_use(&self, request: &Exchange) -> bool {
         self.server.is_none_or(|server| server == request.server)
     }
+}
+
+fn is_same_question(a: &Exchange, b: &Exchange) -> bool {
+    a.header.name == b.header.name && a.header.operation == b.header.operation
 }
 
 /// What a round shows about the servers.
@@ -181,7 +236,7 @@ pub(crate) fn convergence(scenario: &Scenario, seen: &Observations, fault: &Faul
 
     let bounds = Bounds::new(fault_end, earliest - fault_end, latest - fault_end);
     Estimate {
-        values: vec![Bounds { is_open: earliest > END - TICK, ..bounds }],
+        values: vec![Bounds { reading: bounds.low, is_open: earliest > END - TICK, ..bounds }],
         missed_up_to: None,
         resolution: TICKS_PER_ROUND as f64 * TICK + TIMEOUT,
     }
@@ -192,43 +247,55 @@ fn judge<'a>(scenario: &Scenario, seen: &'a Observations, round: &Round) -> Find
     let mut common = Vec::new();
     let mut is_complete = true;
     for position in 0..round.queries[0].len() {
+        let name = seen.queries[round.queries[0].start + position].name;
         let mut answers = Vec::new();
         for range in &round.queries {
-            answers.extend(seen.queries[range.start + position].prompt_answer());
+            let query = &seen.queries[range.start + position];
+            // A busy server answers late, whereas a stopped one never does.
+            let is_silent = query.delay().is_none_or(|delay| delay > AFTEREFFECT);
+            if is_silent && !is_noisy(scenario, round.at, round.at) {
+                return Finding::Different;
+            }
+            answers.extend(query.prompt_answer());
         }
         if answers.len() < round.queries.len() {
             is_complete = false;
-        } else if released.contains(&seen.queries[round.queries[0].start + position].name) {
+        } else if released.contains(&name) {
             common.push(&[][..]);
         } else if answers.iter().all(|answer| *answer == answers[0]) {
             common.push(answers[0]);
+        } else if is_denied_by_own_host(name, &answers) {
+            is_complete = false;
         } else {
             return Finding::Different;
         }
     }
-    if is_complete {
-        Finding::Equal(common)
-    } else if is_noisy(scenario, round.at, round.at) {
-        Finding::Unknown
-    } else {
-        Finding::Different
-    }
+    if is_complete { Finding::Equal(common) } else { Finding::Unknown }
+}
+
+/// Returns `true` if `name` belongs to a WINS server whose own answer is negative. That server may
+/// have released the name, which it does without a packet on the wire.
+fn is_denied_by_own_host(name: Name, answers: &[&[Ipv4Addr]]) -> bool {
+    (1..).zip(answers).any(|(number, answer)| {
+        let own = [0x00, 0x03, 0x20].map(|suffix| Name::new(&format!("wins-{number}"), suffix));
+        answer.is_empty() && own.contains(&name)
+    })
 }
 
 /// Returns the names that their holders had released at the time `at`, and not registered again.
+///
+/// Only a release at the server that registered the name counts. Any other server makes a tombstone,
+/// which replicates like a registration.
 fn released_names(seen: &Observations, at: f64) -> BTreeSet<Name> {
-    let mut holders = BTreeMap::new();
+    let mut registrars = BTreeMap::new();
     let mut released = BTreeSet::new();
-    for &Exchange { header, host, .. } in seen.exchanges.iter().take_while(|packet| packet.at <= at)
+    for &Acknowledgment { header, server, .. } in
+        seen.acknowledgments.iter().take_while(|packet| packet.at <= at)
     {
-        if !header.is_response || header.is_error {
-            continue;
-        }
         if header.operation == Operation::Registration {
-            holders.insert(header.name, host);
+            registrars.insert(header.name, server);
             released.remove(&header.name);
-        } else if header.operation == Operation::Release && holders.get(&header.name) == Some(&host)
-        {
+        } else if registrars.get(&header.name) == Some(&server) {
             released.insert(header.name);
         }
     }

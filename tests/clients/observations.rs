@@ -21,6 +21,7 @@ pub(crate) struct Observations {
     pub writes: Vec<Write>,
     /// The name service packets between the ordinary hosts and the WINS servers.
     pub exchanges: Vec<Exchange>,
+    pub acknowledgments: Vec<Acknowledgment>,
 }
 
 /// An attempt of all probes to use a group of the cluster.
@@ -31,6 +32,8 @@ pub(crate) struct Contact {
     pub node: Option<u8>,
     /// The probes that were answered in time, with one bit for each.
     pub answered: u8,
+    /// Whether any probe was answered after the [`TIMEOUT`].
+    pub is_answered_late: bool,
 }
 
 /// A name query of a probe.
@@ -42,6 +45,11 @@ pub(crate) struct Query {
 }
 
 impl Query {
+    /// Returns the time until the answer came, if it did.
+    pub(crate) fn delay(&self) -> Option<f64> {
+        Some(self.answer.as_ref()?.at - self.at)
+    }
+
     /// Returns the addresses of the answer, if it came in time.
     pub(crate) fn prompt_answer(&self) -> Option<&[Ipv4Addr]> {
         let answer = self.answer.as_ref()?;
@@ -94,6 +102,15 @@ pub(crate) struct Exchange {
     pub at: f64,
     /// An index into the hosts of the scenario.
     pub host: usize,
+    /// An index into the servers of the scenario.
+    pub server: usize,
+    pub header: Header,
+}
+
+/// A server's positive response to a registration or release, whether or not it arrived.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Acknowledgment {
+    pub at: f64,
     /// An index into the servers of the scenario.
     pub server: usize,
     pub header: Header,

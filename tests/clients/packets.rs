@@ -64,11 +64,10 @@ impl Header {
 }
 
 /// Returns a name query request.
-pub(crate) fn query(id: u16, name: Name, is_broadcast: bool) -> Vec<u8> {
-    let broadcast_flag = if is_broadcast { 0x10 } else { 0 };
+pub(crate) fn query(id: u16, name: Name) -> Vec<u8> {
     let mut packet = id.to_be_bytes().to_vec();
     // Recursion desired, one question, and the length of its name.
-    packet.extend([0x01, broadcast_flag, 0, 1, 0, 0, 0, 0, 0, 0, 32]);
+    packet.extend([0x01, 0, 0, 1, 0, 0, 0, 0, 0, 0, 32]);
     packet.extend_from_slice(&name.0);
     // The end of the name, the type NB and the class IN.
     packet.extend([0, 0, 0x20, 0, 1]);

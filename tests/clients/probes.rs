@@ -8,10 +8,10 @@
 
 use crate::generator::{APP, GROUPS, Group, KEY, Scenario};
 use crate::observations::{
-    Answer, Contact, Exchange, Observations, Query, Round, Start, TICK, TICKS_PER_ROUND, TIMEOUT,
-    Write,
+    Acknowledgment, Answer, Contact, Exchange, Observations, Query, Round, Start, TICK,
+    TICKS_PER_ROUND, TIMEOUT, Write,
 };
-use crate::packets::{self, Header, NAME_PORT, Name};
+use crate::packets::{self, Header, NAME_PORT, Name, Operation};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::{Arc, Mutex, MutexGuard};
 use winstorm::RunResult;
@@ -167,17 +167,17 @@ impl Probe {
         cx.send(interface, &PacketHeader::udp(SocketAddrV4::new(address, PROBE_PORT), to), payload);
     }
 
-    /// Sends a query to `server`, or broadcasts it. Returns the index of the query.
+    /// Sends a query to `server`, and returns the index of the query.
     fn ask(
         name: Name,
-        server: Option<Ipv4Addr>,
+        server: Ipv4Addr,
         seen: &mut Observations,
         cx: &mut HostContext<'_>,
     ) -> usize {
         let index = seen.queries.len();
         seen.queries.push(Query { at: now(cx), name, answer: None });
-        let to = SocketAddrV4::new(server.unwrap_or(Ipv4Addr::BROADCAST), NAME_PORT);
-        Probe::send(to, &packets::query(index as u16, name, server.is_none()), cx);
+        let to = SocketAddrV4::new(server, NAME_PORT);
+        Probe::send(to, &packets::query(index as u16, name), cx);
         index
     }
 
@@ -185,7 +185,12 @@ impl Probe {
         for (group, contacts) in GROUPS.iter().zip(&mut seen.contacts) {
             // All probes tick at the same times, and the first one makes the entry.
             if contacts.len() as u64 == self.ticks {
-                contacts.push(Contact { at: now(cx), node: None, answered: 0 });
+                contacts.push(Contact {
+                    at: now(cx),
+                    node: None,
+                    answered: 0,
+                    is_answered_late: false,
+                });
             }
             let to = SocketAddrV4::new(group.address, PROGRAM_PORT);
             Probe::send(to, &self.ticks.to_be_bytes(), cx);
@@ -202,14 +207,10 @@ impl Probe {
             }
             let host = &scenario.hosts[start.host];
             let name = Name::new(&host.name, 0x20);
-            if host.servers.is_empty() && host.subnet == self.subnet {
-                let query = Probe::ask(name, None, seen, cx);
-                seen.starts[index].queries.push(query);
-            }
             for &server in &host.servers {
                 let server = scenario.servers[server];
                 if server.subnet == self.subnet {
-                    let query = Probe::ask(name, Some(server.address), seen, cx);
+                    let query = Probe::ask(name, server.address, seen, cx);
                     seen.starts[index].queries.push(query);
                 }
             }
@@ -233,7 +234,7 @@ impl Probe {
             }
             let first = seen.queries.len();
             for &name in self.notebook.names.iter() {
-                Probe::ask(name, Some(server.address), seen, cx);
+                Probe::ask(name, server.address, seen, cx);
             }
             seen.rounds.last_mut().expect("a round").queries[index] = first..seen.queries.len();
         }
@@ -276,6 +277,8 @@ impl Service for Probe {
         if now(cx) - contact.at <= TIMEOUT {
             contact.node = Some(node);
             contact.answered |= 1 << self.subnet;
+        } else {
+            contact.is_answered_late = true;
         }
         None
     }
@@ -419,28 +422,28 @@ struct Sniffer {
 }
 
 impl Sniffer {
-    fn exchange(&self, frame: &Frame<'_>) -> Option<Exchange> {
+    /// Returns the index of the WINS server that has the address of `socket`.
+    fn server_at(&self, socket: SocketAddrV4) -> Option<usize> {
+        self.notebook.scenario.servers.iter().position(|server| server.address == *socket.ip())
+    }
+
+    fn exchange(&self, frame: &Frame<'_>, header: Header) -> Option<Exchange> {
         let PacketHeader { source, destination, .. } = frame.header;
-        if source.port() != NAME_PORT || destination.port() != NAME_PORT {
-            return None;
-        }
         // The failover time is defined for each host's own client, not for a cluster's names.
         let groups = GROUPS.map(|group| group.address);
         if groups.contains(source.ip()) || groups.contains(destination.ip()) {
             return None;
         }
-        let header = Header::parse(frame.payload)?;
-        let (station, server_address) = if header.is_response {
-            (frame.receiver.filter(|_| frame.dropped.is_none())?, *source.ip())
+        let (station, server) = if header.is_response {
+            (frame.receiver.filter(|_| frame.dropped.is_none())?, source)
         } else {
-            (frame.sender, *destination.ip())
+            (frame.sender, destination)
         };
         let Station::Host(actor) = station else { return None };
-        let servers = &self.notebook.scenario.servers;
         Some(Exchange {
             at: frame.time.as_secs_f64(),
             host: self.ids.iter().position(|id| id.0 == actor.0)?,
-            server: servers.iter().position(|server| server.address == server_address)?,
+            server: self.server_at(server)?,
             header,
         })
     }
@@ -448,8 +451,20 @@ impl Sniffer {
 
 impl Capture for Sniffer {
     fn frame(&mut self, frame: &Frame<'_>) {
-        if let Some(exchange) = self.exchange(frame) {
-            self.notebook.open().exchanges.push(exchange);
+        let PacketHeader { source, destination, .. } = frame.header;
+        if source.port() != NAME_PORT || destination.port() != NAME_PORT {
+            return;
+        }
+        let Some(header) = Header::parse(frame.payload) else { return };
+        let mut seen = self.notebook.open();
+        seen.exchanges.extend(self.exchange(frame, header));
+        if header.is_response
+            && !header.is_error
+            && header.operation != Operation::Query
+            && let Some(server) = self.server_at(source)
+        {
+            let at = frame.time.as_secs_f64();
+            seen.acknowledgments.push(Acknowledgment { at, server, header });
         }
     }
 }
