@@ -37,8 +37,8 @@ pub(super) struct Damage {
 /// The current episodes of a run, and the damage of all episodes so far.
 #[derive(Clone)]
 pub(super) struct Episodes {
-    /// The current episodes, by client and target.
-    current: SortedMap<(u32, u32), Episode>,
+    /// The current episodes, by target, of each client up to the last that has had one.
+    current: Vec<SortedMap<u32, Episode>>,
     /// The damage of each fault occurrence.
     damage: Vec<Damage>,
     suspects: Suspects,
@@ -62,7 +62,7 @@ struct Episode {
 impl Episodes {
     pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Episodes {
         Episodes {
-            current: SortedMap::new(),
+            current: Vec::new(),
             damage: vec![Damage::default(); occurrences.len()],
             suspects: Suspects::new(plan, occurrences),
         }
@@ -75,7 +75,8 @@ impl Episodes {
 
     /// Returns the number of pairs of a client and a name whose latest lookup has failed.
     pub(super) fn failing_count(&self) -> usize {
-        self.current.values().filter(|episode| episode.harm.is_failure()).count()
+        let all = self.current.iter().flat_map(SortedMap::values);
+        all.filter(|episode| episode.harm.is_failure()).count()
     }
 
     /// Records a completed lookup.
@@ -84,7 +85,9 @@ impl Episodes {
         let lookup = &completed.lookup;
         // An answer that the client already had says nothing about the network.
         let is_local = matches!(completed.method, LookupOutcome::Cache | LookupOutcome::Own);
-        if lookup.answer == LookupResult::Right && !self.current.is_empty() {
+        let has_episodes =
+            self.current.get(lookup.client as usize).is_some_and(|own| !own.is_empty());
+        if lookup.answer == LookupResult::Right && has_episodes {
             self.note_success(lookup);
         }
         match lookup.harm() {
@@ -94,7 +97,7 @@ impl Episodes {
                 self.record_harm(lookup, harm, faults);
             }
             _ => {
-                if !self.current.is_empty() {
+                if has_episodes {
                     self.end_episode(lookup, is_local);
                 }
                 if lookup.answer == LookupResult::Right && !is_local {
@@ -109,33 +112,40 @@ impl Episodes {
     /// If the client has since resolved another name without retrying the failed one, the episode
     /// is assumed to have ended then. Otherwise it lasts until `end`, if the client is still up.
     pub(super) fn end(&mut self, end: SimTime, hosts: &HostHistory) {
-        for (&(client, _), episode) in &self.current {
-            if !episode.harm.is_failure() {
-                continue;
-            }
-            let recovery = episode.other_name_resolved.filter(|_| !episode.fails_independently);
-            let open_until = if hosts.is_up(HostId(client)) { end } else { episode.last };
-            for &index in &episode.causes {
-                self.damage[index].extend_to(recovery.unwrap_or(open_until));
-                self.damage[index].not_recovered += u64::from(recovery.is_none());
+        for (client, episodes) in (0..).map(HostId).zip(&self.current) {
+            for episode in episodes.values().filter(|episode| episode.harm.is_failure()) {
+                let recovery = episode.other_name_resolved.filter(|_| !episode.fails_independently);
+                let open_until = if hosts.is_up(client) { end } else { episode.last };
+                for &index in &episode.causes {
+                    self.damage[index].extend_to(recovery.unwrap_or(open_until));
+                    self.damage[index].not_recovered += u64::from(recovery.is_none());
+                }
             }
         }
     }
 
+    /// Returns the current episodes of the client of `lookup`.
+    fn of_client(&mut self, lookup: &Lookup) -> &mut SortedMap<u32, Episode> {
+        let client = lookup.client as usize;
+        if self.current.len() <= client {
+            self.current.resize_with(client + 1, SortedMap::new);
+        }
+        &mut self.current[client]
+    }
+
     /// Notes a correct answer in the client's episodes.
     fn note_success(&mut self, lookup: &Lookup) {
-        let of_client = (lookup.client, 0)..=(lookup.client, u32::MAX);
-        for (_, episode) in self.current.range_mut(of_client) {
+        for episode in self.of_client(lookup).values_mut() {
             episode.other_name_resolved.get_or_insert(lookup.ended);
         }
     }
 
     /// Ends the episode, if any, that the harmless `lookup` interrupts.
     fn end_episode(&mut self, lookup: &Lookup, is_local: bool) {
-        let pair = (lookup.client, lookup.target);
-        let Some(episode) = self.current.get(&pair) else { return };
+        let Some(episode) = self.of_client(lookup).get(&lookup.target) else { return };
         if episode.harm.is_failure() || !is_local {
-            let episode = self.current.remove(&pair).expect("the episode was just found");
+            let episode =
+                self.of_client(lookup).remove(&lookup.target).expect("the episode was just found");
             self.charge_recovery(&episode, lookup);
         }
     }
@@ -153,9 +163,8 @@ impl Episodes {
     }
 
     fn record_harm(&mut self, lookup: &Lookup, harm: Harm, faults: FaultView<'_>) {
-        let pair = (lookup.client, lookup.target);
         let (mut continued, mut ends_failures) = (None, false);
-        if let Some(episode) = self.current.remove(&pair) {
+        if let Some(episode) = self.of_client(lookup).remove(&lookup.target) {
             if episode.harm == harm || episode.harm.is_failure() && harm.is_failure() {
                 continued = Some(episode);
             } else {
@@ -186,7 +195,7 @@ impl Episodes {
             let last = lookup.ended;
             let episode =
                 Episode { harm, causes, last, other_name_resolved: None, fails_independently };
-            self.current.insert(pair, episode);
+            self.of_client(lookup).insert(lookup.target, episode);
         }
     }
 

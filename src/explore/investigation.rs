@@ -51,6 +51,12 @@ impl Investigation {
         }
     }
 
+    /// Returns `true` if [`Investigation::settle`] has anything to do.
+    #[inline]
+    pub(super) fn has_pending(&self) -> bool {
+        !self.pending.is_empty()
+    }
+
     /// Investigates the lookups that have just completed.
     pub(super) fn settle(&mut self, now: SimTime, view: &View<'_>, faults: &[Occurrence]) {
         for (number, lookup) in std::mem::take(&mut self.pending) {

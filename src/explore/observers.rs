@@ -166,7 +166,9 @@ impl RunObservers {
         }
         self.for_each_history(now, driver, world, |history, run| history.settle(worked, run));
         self.lanes.settle(now, world);
-        self.investigate(world, |it, view| it.settle(now, view, &driver.occurrences));
+        if self.investigation.as_deref().is_some_and(Investigation::has_pending) {
+            self.investigate(world, |own, view| own.settle(now, view, &driver.occurrences));
+        }
     }
 
     /// Calls `act` with the investigation, if there is one, and a view of the current state.

@@ -348,6 +348,17 @@ impl NameNeed {
 }
 
 impl Impact {
+    /// Returns a copy without [`Impact::pairs`], which is large and which reports do not need.
+    pub(super) fn without_pairs(&self) -> Impact {
+        Impact {
+            caveats: self.caveats.clone(),
+            unread: self.unread.clone(),
+            needs: self.needs.clone(),
+            pairs: SortedMap::new(),
+            ..*self
+        }
+    }
+
     /// Combines several runs with the same settings into their worst case. Returns `None` if there
     /// are no runs.
     pub fn worst_of<'a>(runs: impl Iterator<Item = &'a Impact> + Clone) -> Option<Impact> {

@@ -121,7 +121,7 @@ impl RunResult {
     /// Returns the run's impact analysis in the same form as `Sweep::impacts`. The list has one
     /// item with an empty label, or no items if the run has no impact analysis.
     pub fn impacts(&self) -> Vec<(String, Impact)> {
-        self.impact.iter().map(|impact| (String::new(), impact.clone())).collect()
+        self.impact.iter().map(|impact| (String::new(), impact.without_pairs())).collect()
     }
 
     /// Returns `true` if the scenario requests an impact analysis and has no expectations. See

@@ -58,7 +58,18 @@ impl GrantedLeases {
         }
     }
 
+    #[inline]
     pub(super) fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
+        // Most events belong to other protocols, and their kind is cheaper to test than their host.
+        if event.kind.protocol_event::<ServerEvent>().is_some()
+            || event.kind.protocol_event::<LeasesRead>().is_some()
+            || event.kind.disk_lost_since().is_some()
+        {
+            self.update_ledger(event, run);
+        }
+    }
+
+    fn update_ledger(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
         let &HostEvent { host, kind, .. } = event;
         let Some(service) = run.world.host(host).service::<ServerService>() else { return };
         let ledger = self.0.entry(ledger_key(host, run.plan, run.world)).or_default();

@@ -272,8 +272,11 @@ impl History for HolderChecker {
         }
         let before = match registered(core, &name) {
             // No holder can have lost the name if the record keeps all its addresses.
-            Some(now) => (known.replace(now.as_ref().clone()))
-                .filter(|before| !before.addresses().all(|address| now.has_address(address))),
+            Some(now) => {
+                let before = known.take();
+                let now = known.insert(now.into_owned());
+                before.filter(|before| !before.addresses().all(|address| now.has_address(address)))
+            }
             None => known.take(),
         };
         if let (Some(rule), Some(before)) = (rule, before)
