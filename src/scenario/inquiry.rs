@@ -194,8 +194,8 @@ impl<'a> Inquiry<'a> {
         self.findings.causes.last_mut().expect("a cause was just added")
     }
 
-    /// Records that a failed metric has its worst value on `host`, so that `why` lists the events of
-    /// that host. By default, it lists those of the hosts at which the path stopped.
+    /// Records that the worst value of a failed metric concerns `host`, so that `why` lists the events
+    /// of that host. By default, it lists those of the hosts at which the path stopped.
     pub fn concerns(&mut self, host: HostId) {
         self.findings.subjects.push(self.name(host).into());
     }

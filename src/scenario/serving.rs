@@ -249,18 +249,22 @@ impl Clients {
 impl Destination {
     /// Returns whether `client` can reach the destination on `port`, or on some port if that is `None`.
     fn reach_from(self, client: Endpoint, port: Option<u16>, world: &World, now: SimTime) -> Reach {
-        Reach::best(world.adapters(self.host).map(|(adapter, subnet, _)| {
-            if self.subnet.is_some_and(|only| only != subnet)
-                || !world.net.is_reachable_without_faults(subnet, client.0)
-            {
+        let reach_on = |subnet| {
+            if !world.net.is_reachable_without_faults(subnet, client.0) {
                 Reach::NoRoute
-            } else if world.net.is_severed_on(port, (subnet, ActorId(self.host.0)), client, now)
-                || is_unplugged(self.host, adapter, world)
-            {
+            } else if world.net.is_severed_on(port, (subnet, ActorId(self.host.0)), client, now) {
                 Reach::CutOff
             } else {
                 Reach::Reached
             }
+        };
+        // `World::adapters` lacks private networks, and `update_adapters` follows the link's state.
+        if let Some(subnet) = self.subnet {
+            return reach_on(subnet);
+        }
+        Reach::best(world.adapters(self.host).map(|(adapter, subnet, _)| match reach_on(subnet) {
+            Reach::Reached if is_unplugged(self.host, adapter, world) => Reach::CutOff,
+            reach => reach,
         }))
     }
 }

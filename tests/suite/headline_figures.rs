@@ -20,7 +20,9 @@ cluster.mars.nodes = ['node', 'key']
 cluster.mars.networks = { lan = 'all', back = 'all' }
 cluster.mars.quorum = 'q'
 cluster.mars.disk.q.letter = 'Q'
-cluster.mars.group.work.resource.app = { type = 'generic-service', service = 'App', checkpoints = ['Software\App'] }
+cluster.mars.group.work.resource.app.type = 'generic-service'
+cluster.mars.group.work.resource.app.service = 'App'
+cluster.mars.group.work.resource.app.checkpoints = ['Software\App']
 ";
 
 /// Two WINS servers and a client of both.
@@ -117,12 +119,20 @@ fn lost_by_a_wipe(interval: &str) -> Metric {
         title = 'one node'
         duration = '30min'
         subnet.lan = '10.1.0.0/24'
-        host.node = {{ on = 'lan', profile = 'w2k3', service.App.writes = {{ key = 'Software\App', every = '{interval}' }} }}
-        cluster.mars.nodes = ['node']
-        cluster.mars.networks.lan = 'all'
-        cluster.mars.quorum = 'local'
-        cluster.mars.group.work.resource.app = {{ type = 'generic-service', service = 'App', checkpoints = ['Software\App'] }}
-        fault = [{{ at = '20min', lasts = '1min', wipe = 'node' }}]"
+        fault = [{{ at = '20min', lasts = '1min', wipe = 'node' }}]
+
+        [host.node]
+        on = 'lan'
+        profile = 'w2k3'
+        service.App.writes = {{ key = 'Software\App', every = '{interval}' }}
+
+        [cluster.mars]
+        nodes = ['node']
+        networks.lan = 'all'
+        quorum = 'local'
+
+        [cluster.mars.group.work.resource]
+        app = {{ type = 'generic-service', service = 'App', checkpoints = ['Software\App'] }}"
     ));
     metric(&result, "cluster.lost_changes").clone()
 }
@@ -151,7 +161,7 @@ fn corruption_does_not_excuse_a_bug_that_needs_no_message() {
 #[test]
 fn no_violation_names_the_invariants_that_nothing_tested() {
     let result = run(CLUSTER, "expect = [{ always = 'sound', no_violation = true }]");
-    assert_contains(&result.expectations[0].detail, &["nothing tested", "nothing-left-behind"]);
+    assert_contains(&result.expectations[0].detail, &["nothing tested", "saved-is-restored"]);
 }
 
 #[test]

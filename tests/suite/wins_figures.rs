@@ -89,7 +89,8 @@ fn a_client_that_no_other_server_answers_completes_no_failover() {
     let second_returns = with_faults(
         "{ at = '2h', power_cut = 'wa' }, { at = '2h', lasts = '10min', power_cut = 'wb' }",
     );
-    assert_near(figure(&second_returns, "failover.time"), 660.0, 70.0);
+    // wb serves again after 630 s, and the client first asks within a minute of the fault.
+    assert_near(figure(&second_returns, "failover.time"), 600.0, 30.0);
 }
 
 #[test]

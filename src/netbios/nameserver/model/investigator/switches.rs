@@ -44,6 +44,9 @@ impl Case<'_, '_> {
     /// had no request, or its timeouts.
     fn late_switch(&mut self, fault: &Occurrence, switch: Switch) -> bool {
         let Switch { client, at, from, to, timeout, tries } = switch;
+        for &host in fault.hosts.iter().chain([&client]) {
+            self.inquiry.concerns(host);
+        }
         let (who, old, new) =
             (self.inquiry.name(client), self.server_label(from), self.server_label(to));
         let waited = timeout * tries;
