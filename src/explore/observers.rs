@@ -136,7 +136,7 @@ impl RunObservers {
         for event in world.events.iter() {
             let is_protocol_event = match event.kind {
                 HostEventKind::Protocol(_, own) if own.is_only_for_explanations() => {
-                    if self.histories.detail == Detail::Full {
+                    if self.histories.detail >= Detail::Answers {
                         self.for_each_history(now, driver, world, |history, run| {
                             history.record(&event, run)
                         });

@@ -281,8 +281,13 @@ fn execute(
         *world.shared_mut() = CoverageRecorder::enabled();
     }
     let evaluator = Evaluator::new(plan.clone(), &Moments::new(plan, &occurrences, &step_times));
-    let is_explained = options.investigation.is_some() || !options.tracers.is_empty();
-    let detail = if is_explained { Detail::Full } else { Detail::Metrics };
+    let detail = if !options.tracers.is_empty() {
+        Detail::Trace
+    } else if options.investigation.is_some() {
+        Detail::Answers
+    } else {
+        Detail::Metrics
+    };
     let mut observers = RunObservers::new(plan.clone(), &occurrences, evaluator, detail);
     if options.lanes {
         observers.lanes = LaneRecorder::new(plan, &occurrences, options.details);

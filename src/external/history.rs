@@ -40,7 +40,7 @@ struct ProgramHistory {
     sent: u64,
     /// The number of datagrams without a receiver, by destination and reason.
     undelivered: SortedMap<(SocketAddrV4, &'static str), u64>,
-    /// `None` unless the run has [`Detail::Full`].
+    /// `None` unless the run has [`Detail::Answers`].
     evidence: Option<Evidence>,
 }
 
@@ -49,7 +49,7 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
     if !plan.has_programs() {
         return None;
     }
-    let evidence = (detail == Detail::Full).then(Evidence::default);
+    let evidence = (detail >= Detail::Answers).then(Evidence::default);
     Some(Box::new(ProgramHistory { evidence, ..ProgramHistory::default() }))
 }
 

@@ -20,7 +20,7 @@ use winstorm_sim::{HostEvent, HostId, World};
 /// What happened to one protocol in a run, as plain data.
 ///
 /// A history never affects the run. Keep periods and counts rather than a log of all events, and
-/// keep what only [`History::describe`] and [`History::answer`] need only at [`Detail::Full`].
+/// keep what only [`History::describe`] and [`History::answer`] need only at their [`Detail`].
 #[allow(unused_variables)]
 pub trait History: Any + CloneHistory {
     /// Records a host event. The world already shows the whole effect of the kernel event that
@@ -89,13 +89,14 @@ impl Clone for Box<dyn History> {
 }
 
 /// How much the histories of a run retain. No metric or verdict may depend on it.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Detail {
     /// What metrics, conditions and invariants need.
     Metrics,
-    /// Also what [`History::describe`] and [`History::answer`] need, because the run is traced or
-    /// a failure is being explained.
-    Full,
+    /// Also what [`History::answer`] needs, because a failure or an impact is being explained.
+    Answers,
+    /// Also what [`History::describe`] needs, because the run is traced.
+    Trace,
 }
 
 /// The deadlines that the histories of a run have set, each with the index of its history.

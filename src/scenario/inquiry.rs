@@ -19,7 +19,7 @@ const DEPTH_MAX: u32 = 8;
 
 /// An investigation in progress: the world at the time of the failure, and the findings so far.
 ///
-/// A failed run is replayed up to the failure at [`Detail::Full`](crate::Detail::Full). The failure
+/// A failed run is replayed up to the failure at [`Detail::Answers`](crate::Detail::Answers). The failure
 /// is then put to the [histories](crate::History::answer) as a *question*, which is a value of any
 /// type. The history that knows the type follows the path by which the missing thing should have
 /// arrived. Where that path leaves its protocol, it [asks](Inquiry::ask) a further question.

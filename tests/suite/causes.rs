@@ -52,7 +52,7 @@ impl History for AsksTheNetwork {
 
 static STUB: Plugin = Plugin {
     instrumentation: Instrumentation {
-        history: |_, detail| (detail == Detail::Full).then(|| Box::new(AsksTheNetwork) as _),
+        history: |_, detail| (detail >= Detail::Answers).then(|| Box::new(AsksTheNetwork) as _),
         ..Instrumentation::EMPTY
     },
     ..Plugin::named("stub")

@@ -17,7 +17,7 @@ use winstorm_scenario::{Annotation, Detail, History, Inquiry, Plan, Recording, S
 use winstorm_sim::{HostEvent, HostId};
 use winstorm_wire::NetbiosName;
 
-/// The history of all DNS servers and resolvers. Only `counts` is filled below [`Detail::Full`].
+/// The history of all DNS servers and resolvers. Only `counts` is filled below [`Detail::Answers`].
 #[derive(Clone, Default)]
 pub(super) struct DnsHistory {
     counts: Counts,
@@ -77,7 +77,7 @@ pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
     }
     let counts = Counts::of(METRICS, MetricDefinition::is_counter);
     let mut history = DnsHistory { counts, ..DnsHistory::default() };
-    if detail == Detail::Full {
+    if detail >= Detail::Answers {
         history.responders = vec![None; plan.hosts.len()];
     }
     Some(Box::new(history))
@@ -89,10 +89,10 @@ impl History for DnsHistory {
             if let Some(counter) = counter_of(event) {
                 self.counts.add(counter, 1);
             }
-            if run.detail == Detail::Full {
+            if run.detail >= Detail::Answers {
                 self.record_server_event(at, host, name.clone(), event);
             }
-        } else if run.detail == Detail::Full {
+        } else if run.detail >= Detail::Answers {
             if let Some(event) = kind.protocol_event() {
                 self.record_resolver_event(at, host, event);
             } else if let Some(&NbtProtocolEvent::Resolved { request, .. }) = kind.protocol_event()

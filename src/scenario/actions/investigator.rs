@@ -47,7 +47,7 @@ enum Writer {
 
 /// Creates the history of the registry values, which serves only to explain failures.
 pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn History>> {
-    if detail != Detail::Full {
+    if detail < Detail::Answers {
         return None;
     }
     let checks = plan.expects.iter().flat_map(|expect| expect.condition.facts.of());

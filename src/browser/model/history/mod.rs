@@ -46,7 +46,7 @@ pub(super) struct BrowserHistory {
     pub traffic: SortedMap<FrameKind, Traffic>,
     /// The frames that conditions count.
     pub sent: SentFrames,
-    /// The details of each browser host. Empty unless the run has [`Detail::Full`].
+    /// The details of each browser host. Empty unless the run has [`Detail::Answers`].
     pub details: SortedMap<HostId, HostDetails>,
     /// The masters of which the timeline already says that they find no domain master.
     noted_no_domain_master: SortedSet<BrowserId>,
@@ -65,7 +65,9 @@ pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
     plan.browsers().next()?;
     let details = match detail {
         Detail::Metrics => SortedMap::new(),
-        Detail::Full => plan.browsers().map(|host| (host, HostDetails::default())).collect(),
+        Detail::Answers | Detail::Trace => {
+            plan.browsers().map(|host| (host, HostDetails::default())).collect()
+        }
     };
     Some(Box::new(BrowserHistory {
         census: BrowserCensus::new(plan),

@@ -30,7 +30,7 @@ pub(in crate::model) struct ClientHistory {
     served: SortedSet<HostId>,
     /// The number of clients with a leased address over time, in seconds.
     pub served_series: Vec<(f64, f64)>,
-    /// The time at which a server last confirmed each client's lease. Kept at [`Detail::Full`].
+    /// The time at which a server last confirmed each client's lease. Kept at [`Detail::Answers`].
     pub confirmed: SortedMap<HostId, SimTime>,
 }
 
@@ -84,7 +84,7 @@ impl ClientHistory {
                         "keeps {address}, although its DHCP server {server} does not respond"
                     );
                     run.note(host, text);
-                } else if run.detail == Detail::Full {
+                } else if run.detail >= Detail::Answers {
                     self.confirmed.insert(host, now);
                 }
             }

@@ -12,11 +12,11 @@ use winstorm_sim::HostId;
 pub(in crate::model) struct ServerHistory {
     pub counts: ServerCounts,
     /// The first and last time at which each scope of each server had no free address. Kept at
-    /// [`Detail::Full`].
+    /// [`Detail::Answers`].
     pub exhausted: SortedMap<(HostId, ScopeSubnet), (SimTime, SimTime)>,
-    /// The latest DHCPNAK to each client. Kept at [`Detail::Full`].
+    /// The latest DHCPNAK to each client. Kept at [`Detail::Answers`].
     pub refusals: SortedMap<HostId, Refused>,
-    /// The latest conflict over each address. Kept at [`Detail::Full`].
+    /// The latest conflict over each address. Kept at [`Detail::Answers`].
     pub conflicts: SortedMap<Ipv4Addr, Conflict>,
     /// The kinds of problem that the timeline already shows for each server.
     noted: SortedSet<(HostId, &'static str)>,
@@ -61,7 +61,7 @@ impl ServerHistory {
             ServerEvent::InUse { .. } => self.counts.conflicts += 1,
             _ => {}
         }
-        if run.detail == Detail::Full {
+        if run.detail >= Detail::Answers {
             self.record_details(server, event, run);
         }
         // A problem recurs for every client, so the timeline shows each kind once per server.

@@ -35,7 +35,7 @@ pub(crate) struct NbtHistory {
     /// The running hosts that hold each unique name.
     pub(super) held: UniqueNameHolders,
     pub(crate) truth: NameGroundTruth,
-    /// `None` below [`Detail::Full`].
+    /// `None` below [`Detail::Answers`].
     pub(crate) details: Option<Box<ClientDetails>>,
     lookups: OutstandingLookups,
     lost: LostNames,
@@ -51,7 +51,7 @@ pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
     Some(Box::new(NbtHistory {
         held: UniqueNameHolders::default(),
         truth: NameGroundTruth::new(plan),
-        details: (detail == Detail::Full).then(Box::default),
+        details: (detail >= Detail::Answers).then(Box::default),
         lookups: OutstandingLookups::default(),
         lost: LostNames::new(plan),
         registering: Waits::new(plan.hosts.len()),

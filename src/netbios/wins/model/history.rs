@@ -53,9 +53,9 @@ pub(crate) struct WinsHistory {
     timeline: ReplicationTimeline,
     /// The host whose queue has been sampled during the current kernel event, if any.
     sampled: Option<HostId>,
-    /// What traces need to know about the server on each host. Empty below [`Detail::Full`].
+    /// What traces need to know about the server on each host. Empty below [`Detail::Trace`].
     traced: SortedMap<HostId, TracedServer>,
-    /// `None` below [`Detail::Full`].
+    /// `None` below [`Detail::Answers`].
     pub(crate) details: Option<Box<WinsDetails>>,
 }
 
@@ -115,7 +115,7 @@ pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
         timeline: ReplicationTimeline::default(),
         sampled: None,
         traced: SortedMap::new(),
-        details: (detail == Detail::Full).then(Box::default),
+        details: (detail >= Detail::Answers).then(Box::default),
     }))
 }
 
@@ -127,7 +127,7 @@ impl History for WinsHistory {
         }
         // Most events are irrelevant, so their kind is tested before their host.
         if let Some(event) = event.kind.protocol_event() {
-            if run.detail == Detail::Full {
+            if run.detail == Detail::Trace {
                 self.traced.entry(host).or_default().record(event, run.world.host(host).wins());
             }
             self.on_server_event(host, event, run);
