@@ -25,7 +25,7 @@ const KEPT_MAX: usize = 1 << 16;
 #[derive(Clone, Default)]
 pub(crate) struct ClientFailovers {
     /// The clients to which no server has responded since theirs fell silent.
-    waiting: SortedMap<HostId, ClientFailover>,
+    waiting: SortedMap<HostId, WaitingClient>,
     /// One in every 2<sup>`halvings`</sup> of the failovers, in order.
     kept: Vec<ClientFailover>,
     halvings: u32,
@@ -45,6 +45,14 @@ pub(crate) struct ClientFailover {
     pub is_open: bool,
 }
 
+#[derive(Clone)]
+struct WaitingClient {
+    failover: ClientFailover,
+    /// The servers that could not answer when they were last examined. A slow or lossy server is not
+    /// among them, so only its response ends the wait.
+    unavailable: Vec<Ipv4Addr>,
+}
+
 impl ClientFailovers {
     /// Records that `server` has not answered a request that `client` first sent `waited` ago, by
     /// its own clock. `is_repeated` is `true` if the client was already waiting for a response.
@@ -61,30 +69,43 @@ impl ClientFailovers {
         let from = sent.min(run.now);
         if !is_repeated || !self.waiting.contains_key(&client) {
             let failover = ClientFailover { client, server, from, until: run.now, is_open: true };
-            self.waiting.insert(client, failover);
+            let unavailable = unavailable_servers(client, run);
+            self.waiting.insert(client, WaitingClient { failover, unavailable });
         }
     }
 
     /// Records that `server` has responded to `client`.
     pub(super) fn on_response(&mut self, client: HostId, server: Ipv4Addr, now: SimTime) {
-        if let Some(failover) = self.waiting.remove(&client)
+        if let Some(WaitingClient { failover, .. }) = self.waiting.remove(&client)
             && failover.server != server
         {
             self.keep(ClientFailover { until: now, is_open: false, ..failover });
         }
     }
 
-    /// Ends the waits of the clients that a server could answer now. Call this when a server has
-    /// come back or a fault has ended.
-    pub(super) fn on_repair(&mut self, run: &Recording<'_>) {
-        for (client, failover) in self.waiting.clone() {
-            // If the client's own server is back, no other has taken over.
-            let mut servers = [&failover.server].into_iter().chain(servers_of(client, run.world));
-            if let Some(&server) =
-                servers.find(|&&server| could_answer(server, client, run.now, run.world))
-            {
-                self.on_response(client, server, run.now);
+    /// Requests a call of [`ClientFailovers::on_deadline`], because a server may have come back.
+    /// Servers that come back at the same instant are thus examined together.
+    pub(super) fn on_repair(&self, run: &mut Recording<'_>) {
+        if !self.waiting.is_empty() {
+            run.set_deadline(run.now);
+        }
+    }
+
+    /// Ends the waits of the clients of which a server has come back.
+    pub(super) fn on_deadline(&mut self, run: &Recording<'_>) {
+        let mut relieved = Vec::new();
+        for (&client, WaitingClient { failover, unavailable }) in &mut self.waiting {
+            let mut back = std::mem::replace(unavailable, unavailable_servers(client, run));
+            back.retain(|&server| could_answer(server, client, run.now, run.world));
+            // If the client's own server is back, no other has to take over.
+            if back.contains(&failover.server) {
+                relieved.push((client, failover.server));
+            } else if let Some(&other) = back.first() {
+                relieved.push((client, other));
             }
+        }
+        for (client, server) in relieved {
+            self.on_response(client, server, run.now);
         }
     }
 
@@ -95,7 +116,7 @@ impl ClientFailovers {
 
     /// Records the failovers that have not completed by the end of the run.
     pub(super) fn end(&mut self, run: &Recording<'_>) {
-        for failover in std::mem::take(&mut self.waiting).into_values() {
+        for WaitingClient { failover, .. } in std::mem::take(&mut self.waiting).into_values() {
             if failover.continues(run.now, run.world) {
                 self.keep(ClientFailover { until: run.now, ..failover });
             }
@@ -106,8 +127,10 @@ impl ClientFailovers {
     pub(crate) fn so_far(&self, now: SimTime, world: &World) -> Vec<ClientFailover> {
         let mut all = self.kept.clone();
         all.extend(self.longest);
-        for failover in self.waiting.values().filter(|failover| failover.continues(now, world)) {
-            all.push(ClientFailover { until: now, ..*failover });
+        for WaitingClient { failover, .. } in self.waiting.values() {
+            if failover.continues(now, world) {
+                all.push(ClientFailover { until: now, ..*failover });
+            }
         }
         all
     }
@@ -164,6 +187,12 @@ impl ClientFailover {
 
 fn servers_of(client: HostId, world: &World) -> &[Ipv4Addr] {
     world.host(client).nbt().map_or(&[], |nbt| nbt.server_list())
+}
+
+fn unavailable_servers(client: HostId, run: &Recording<'_>) -> Vec<Ipv4Addr> {
+    let mut servers = servers_of(client, run.world).to_vec();
+    servers.retain(|&server| !could_answer(server, client, run.now, run.world));
+    servers
 }
 
 /// Returns `true` if WINS runs at `address`, and no fault stops all its packets from or to `client`.

@@ -99,6 +99,10 @@ impl History for NbtHistory {
         self.failovers.on_repair(run);
     }
 
+    fn on_deadline(&mut self, run: &mut Recording<'_>) {
+        self.failovers.on_deadline(run);
+    }
+
     fn end(&mut self, run: &mut Recording<'_>) {
         self.lookups.end(&self.truth, run);
         self.found.end(run);
@@ -202,7 +206,12 @@ impl NbtHistory {
         }
     }
 
-    fn on_server_event(&mut self, host: HostId, event: &WinsProtocolEvent, run: &Recording<'_>) {
+    fn on_server_event(
+        &mut self,
+        host: HostId,
+        event: &WinsProtocolEvent,
+        run: &mut Recording<'_>,
+    ) {
         match event {
             WinsProtocolEvent::Record { name, is_new } => {
                 self.lost.on_record(name, *is_new, &self.held, run);
