@@ -239,13 +239,20 @@ impl Driver {
             }
             self.note_repairs(now, event.payload & !kind::INDEX == kind::STEP, world);
         } else if event.payload == kind::BOOT
-            && self.reachability.add_booted(host, &self.plan, world, now)
+            && self.reachability.add_booted(host)
+            && self.reachability.is_improved_by(host, &self.plan, world, now)
         {
             self.update_reachability(now, world);
         }
         while let Some(host) = self.action_state.delayed_boots.pop() {
             self.attribute_delayed_effect(host, true, now, world);
         }
+    }
+
+    /// Records that `host` has finished booting.
+    pub(super) fn host_came_up(&mut self, host: HostId) {
+        self.action_state.host_came_up(host);
+        self.reachability.add_booted(host);
     }
 
     /// Determines which hosts can be reached, and returns those that have been cut off.

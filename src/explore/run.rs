@@ -127,7 +127,7 @@ impl RunState {
     /// whose processor has finished some work, if any.
     fn deliver_events(&mut self, now: SimTime, worked: Option<HostId>, kernel: &mut Kernel) {
         for host in self.world.events.hosts_that_came_up() {
-            self.driver.action_state.host_came_up(host);
+            self.driver.host_came_up(host);
         }
         // A host that boots into a pause serves no client, so observers must never see it running.
         if !self.driver.action_state.delayed_pauses.is_empty() {

@@ -9,7 +9,7 @@
 //! boot, even while it is off again. An idle host is no client, so that adding one changes no result.
 //! If no client has a route to a server, a client is assumed on each subnet without servers, or else
 //! on the server's own subnet. Such a server is also unreachable while it is cut off from all the
-//! hosts that partitions name, because the scenario evidently means them as its clients.
+//! hosts that a partition names, because the scenario evidently means them as its clients.
 //!
 //! A role that serves only its own subnet, such as an elected one, is not served while its host is
 //! *isolated*, which means that faults separate the host from all its peers on that subnet.
@@ -89,8 +89,8 @@ struct Clients {
     hosts: Vec<HostId>,
     /// Whether each of `hosts` has had its first boot.
     has_booted: Vec<bool>,
-    /// The hosts other than servers that partitions name.
-    partitioned: SortedSet<HostId>,
+    /// The hosts other than servers that each partition names.
+    partitioned: SortedSet<Vec<HostId>>,
     /// The subnets on which no server has an adapter.
     subnets: Vec<SubnetId>,
 }
@@ -153,11 +153,15 @@ impl Reachability {
         lost
     }
 
-    /// Records the first boot of `host`. Returns `true` if the host is a client that gets further
-    /// than the earlier ones, so that an [update](Reachability::update) is due.
-    pub fn add_booted(&mut self, host: HostId, plan: &Plan, world: &World, now: SimTime) -> bool {
-        let Some(index) = host.index_in(&self.clients.hosts) else { return false };
-        self.clients.has_booted[index] = true;
+    /// Records that `host` has booted, or begun to. Returns `true` if it is a new client.
+    pub fn add_booted(&mut self, host: HostId) -> bool {
+        let index = host.index_in(&self.clients.hosts);
+        index.is_some_and(|index| !std::mem::replace(&mut self.clients.has_booted[index], true))
+    }
+
+    /// Returns `true` if the new client `host` gets further than the earlier ones, so that an
+    /// [update](Reachability::update) is due.
+    pub fn is_improved_by(&self, host: HostId, plan: &Plan, world: &World, now: SimTime) -> bool {
         self.destinations.iter().any(|(destination, tracked)| {
             tracked.by_clients != Reach::Reached && {
                 let port = only_port(destination.host, plan);
@@ -195,7 +199,7 @@ impl Tracked {
         self.by_clients = Reach::NoRoute;
         for index in (self.search_from..clients.hosts.len()).chain(0..self.search_from) {
             let client = clients.hosts[index];
-            // A step can power a client on before its time.
+            // A client that a step has powered on is added only once it is up.
             if clients.has_booted[index] || world.host(client).state() != HostState::Off {
                 self.by_clients = self.by_clients.max(reach_from(endpoint(client, world)));
             }
@@ -218,7 +222,9 @@ impl Clients {
         let hosts = clients_of(plan);
         let mut partitioned = SortedSet::new();
         for PartitionedHosts(named) in plan.faults.iter().flat_map(|fault| fault.what.facts.of()) {
-            partitioned.extend(named.iter().filter(|host| !is_server(&plan.hosts[host.index()])));
+            let mut named = named.clone();
+            named.retain(|host| !is_server(&plan.hosts[host.index()]));
+            partitioned.insert(named);
         }
         let subnets = (0..plan.subnets.len() as u32).map(SubnetId);
         let subnets = subnets.filter(|subnet| !has_server[subnet.index()]).collect();
@@ -233,9 +239,12 @@ impl Clients {
         reach_from: &dyn Fn(Endpoint) -> Reach,
         world: &World,
     ) -> Reach {
-        let named = self.partitioned.iter().map(|&host| reach_from(endpoint(host, world)));
-        if Reach::best(named) == Reach::CutOff {
-            return Reach::CutOff;
+        for named in &self.partitioned {
+            if Reach::best(named.iter().map(|&host| reach_from(endpoint(host, world))))
+                == Reach::CutOff
+            {
+                return Reach::CutOff;
+            }
         }
         let assumed_on = |subnet| reach_from((subnet, ASSUMED_CLIENT));
         let own_subnet = destination.subnet.unwrap_or(world.host(destination.host).subnet());

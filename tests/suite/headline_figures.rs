@@ -86,6 +86,15 @@ fn a_client_counts_from_its_first_boot() {
 }
 
 #[test]
+fn a_client_that_a_step_has_booted_counts_after_it_has_shut_down() {
+    let rest = "
+        host.near = { on = 'lan', boot = '35min', nbt.servers = ['10.2.0.99'] }
+        step = [{ at = '3min', boot = 'near' }, { at = '8min', shut_down = 'near' }]
+        fault = [{ at = '10min', lasts = '20min', router_down = 'core' }]";
+    assert_eq!(lab::count(&run(CLUSTER, rest), "cluster.work.downtime"), 0);
+}
+
+#[test]
 fn a_moment_of_service_does_not_split_an_outage() {
     let faults = "fault = [
         { at = '10min', lasts = '299900ms', router_down = 'core' },

@@ -63,6 +63,8 @@ workload.work.lookups = { hosts = 'pc', names = ['printer'], every = '5min' }";
 fn a_host_that_a_partition_singles_out_is_a_client() {
     let result = run_with("host.pc.on = 'servers'", "partition = ['pc', 'node-*']");
     assert_eq!(downtime(&result), Some(1200.0));
+    let two = "partition = ['pc-1', 'node-*'] }, { at = '35min', partition = ['pc-2', 'node-2']";
+    assert_eq!(downtime(&run_with("host.'pc-{1..2}'.on = 'servers'", two)), Some(1200.0));
 }
 
 #[test]

@@ -228,8 +228,10 @@ impl GroupHistory {
             }
             return;
         }
+        // An administrator who takes the group offline begins an outage of another kind.
         if let Some(previous) = self.outages.last_mut()
             && previous.until.is_some_and(|until| now.at < until + SERVICE_MIN)
+            && is_wanted(self.id, now.site, now.world)
         {
             (previous.until, previous.served_after) = (None, None);
             return;
