@@ -2,7 +2,7 @@
 
 use crate::lab::{figure, run};
 use crate::support::assert_contains;
-use crate::support::runs::{run_default, summary_of, try_load, warnings_of};
+use crate::support::runs::{errors_of, run_default, summary_of, try_load};
 use winstorm_scenario::metrics::Verdict::{self, Fail, Pass};
 use winstorm_scenario::metrics::{Excuse, Metric, RunResult};
 
@@ -185,14 +185,11 @@ fn a_released_name_is_no_divergence_whatever_the_partners_have_of_it() {
 }
 
 #[test]
-fn the_removed_metrics_of_divergence_map_to_the_total() {
-    for old in ["databases.agree_since", "databases.divergence_time"] {
+fn a_removed_metric_does_not_stand_for_one_that_measures_something_else() {
+    for old in ["databases.agree_since", "databases.divergence_time", "name.unresolved_time"] {
         let expect =
             format!("expect = [{{ always = 'x', metric = {{ name = '{old}', at_most = '1h' }} }}]");
-        assert_contains(
-            &warnings_of(&(PAIR.to_string() + &expect)),
-            &["`databases.total_divergence_time`"],
-        );
+        assert_contains(&errors_of(&(PAIR.to_string() + &expect)), &["unknown metric"]);
     }
 }
 

@@ -1,12 +1,11 @@
 //! The names that metrics had in earlier versions.
 
-/// The renamed and merged metrics: the first component of the name, the old last component, and the new one.
+/// The renamed metrics: the first component of the name, the old last component, and the new one.
 /// A fault's label or a cluster's name may appear between the two.
-const RENAMED: [(&str, &str, &str); 20] = [
+const RENAMED: [(&str, &str, &str); 16] = [
     ("fault", "detect_time", "detection_time"),
     ("fault", "recover_time", "recovery_time"),
     ("fault", "converge_time", "convergence_time"),
-    ("fault", "unresolved_time", "recovery_time"),
     ("fault", "messages_spent", "packets_sent"),
     ("cluster", "detect", "detection_time"),
     ("cluster", "arbitrate", "arbitration_time"),
@@ -20,9 +19,6 @@ const RENAMED: [(&str, &str, &str); 20] = [
     ("lookup", "ghost", "host_down"),
     ("lookup", "prompt", "within_1s"),
     ("databases", "disagree_total", "total_divergence_time"),
-    ("databases", "disagree_time", "total_divergence_time"),
-    ("databases", "divergence_time", "total_divergence_time"),
-    ("databases", "agree_since", "total_divergence_time"),
 ];
 
 /// Returns the current name of the metric that an earlier version called `old`, or `None` if no such
@@ -34,7 +30,6 @@ pub fn current_name(old: &str) -> Option<String> {
     let mut parts: Vec<&str> = old.split('.').collect();
     match &mut parts[..] {
         ["cluster", word @ "broken", _] | ["cluster", _, word @ "broken", _] => *word = "violated",
-        [word @ "name", "unresolved_time"] => *word = "loss",
         [first, .., last] => *last = RENAMED.iter().find(|it| it.0 == *first && it.1 == *last)?.2,
         _ => return None,
     }
@@ -53,7 +48,6 @@ mod tests {
             ("cluster.mars.online", Some("cluster.mars.online_time")),
             ("cluster.broken.one-owner", Some("cluster.violated.one-owner")),
             ("cluster.mars.broken.one-owner", Some("cluster.mars.violated.one-owner")),
-            ("name.unresolved_time", Some("loss.unresolved_time")),
             ("lookup.failed", None),
             ("ghost", None),
         ] {
