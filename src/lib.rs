@@ -96,11 +96,10 @@ pub mod plugin {
         Detail, DynamicTarget, EffectCheck, EntityKind, EventFilter, ExplainSections, Facts, Fault,
         FaultPlan, History, HostHistory, HostOutage, HostPlan, HostTarget, HostView, IdleService,
         InstalledPlan, InstalledService, Instrumentation, IntervalCondition, Invariant,
-        InvariantLog, InvariantSet, KeywordMatch, Keywords, Level, LostDisks, MemoryUse,
-        MetricCondition, NextWork, Occurrence, PerHostCondition, Plan, PlanBuilder, PlanPart,
-        Plugin, Port, Probe, ProbeSource, ReadPass, Recording, RegistryValues, Reporting,
-        Selection, Setup, Step, Tally, Undo, View, ViewFn, WorkPace, Workload, WorldBuilder,
-        WorldPlan, host_at,
+        InvariantLog, InvariantSet, KeywordMatch, Keywords, Level, MemoryUse, MetricCondition,
+        NextWork, Occurrence, PerHostCondition, Plan, PlanBuilder, PlanPart, Plugin, Port, Probe,
+        ProbeSource, ReadPass, Recording, RegistryValues, Reporting, Selection, Setup, Step, Tally,
+        Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan, host_at,
     };
     pub use winstorm_scenario::{
         Assumption, EntryDescription, ExportedFile, NameServer, PacketFormat, ServiceDescription,

@@ -600,7 +600,7 @@ impl Expectation {
         let mut violation = self.own_violation(end, view).unwrap_or_else(|| {
             let FailedPeriod { since, at, observation } = self.failed_period(end, view);
             if let Some(of_lookup) = self.violation_by_lookup(at, view) {
-                return of_lookup;
+                return if self.mode == Mode::Reach { of_lookup.since(since) } else { of_lookup };
             }
             let Observation { description, offenders, changed_by } = observation;
             let offenders = offenders.or_else(|| Some(condition.offenders.as_ref()?(view)));

@@ -147,7 +147,7 @@ pub(super) fn describe_host_event(host_event: &HostEvent<'_>, plan: &Plan) -> Op
 /// Describes a completed lookup.
 pub(super) fn describe_lookup(ended: &CompletedLookup<'_>) -> Annotation {
     let CompletedLookup { lookup, name, found, .. } = ended;
-    let took = lookup.ended.since(lookup.started);
+    let took = lookup.duration();
     let flaw = match lookup.answer {
         LookupResult::Stale => " (stale: the name is no longer at that address)",
         LookupResult::Wrong => " (wrong address)",

@@ -67,7 +67,7 @@ impl Probes {
                         && wanted == name
                         && lookup.answer != LookupResult::ClientDown =>
                 {
-                    let took = lookup.ended.since(lookup.started).as_secs_f64();
+                    let took = lookup.duration().as_secs_f64();
                     state.lines[0].1.push((lookup.ended.as_secs_f64(), took));
                 }
                 ProbeSource::Successes(_) | ProbeSource::Lookup(..) | ProbeSource::World(_) => {}

@@ -372,7 +372,8 @@ impl Signal {
             }
             (Truth::Pulses(pulses), mode) => pulses[i].violating_pulse(mode),
         };
-        let is_of_event = at.is_some();
+        // A `reach` fails over its whole interval, of which the last lookup is only an example.
+        let is_of_event = at.is_some() && self.mode != Mode::Reach;
         let at = at.unwrap_or(until).min(end);
         let since = match &self.truth {
             Truth::Level(changes) => {

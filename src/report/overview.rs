@@ -205,7 +205,9 @@ impl<'r> Overview<'r> {
 
     /// Returns whether the fault hit the host `name`.
     fn hits(&self, name: &str) -> bool {
-        self.fault.hit.split([' ', ',']).any(|it| it == name)
+        let lane = self.result.lanes.iter().find(|lane| lane.name == name);
+        let actor = lane.and_then(|lane| lane.host);
+        actor.is_some_and(|actor| self.fault.hosts.iter().any(|host| host.0 == actor.0))
     }
 
     /// Returns the spans of `lane` within the chart, as (start, end, tone, description).

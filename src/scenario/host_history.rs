@@ -4,7 +4,7 @@
 use super::serving::Reachable;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap};
-use winstorm_sim::{HostEvent, HostEventKind, HostId, LogEntry, StopKind};
+use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId, LogEntry, StopKind};
 
 /// What happened to the hosts of a run, apart from their protocols.
 #[derive(Clone, Debug)]
@@ -13,8 +13,10 @@ pub struct HostHistory {
     hosts: Vec<HostRecord>,
     /// The periods in which servers were unreachable, in order.
     unreachable: SortedMap<HostId, Vec<(SimTime, Option<SimTime>)>>,
-    /// The latest loss of each host's disks.
-    disk_losses: SortedMap<HostId, LostDisks>,
+    /// The latest time at which each host's disks were wiped or restored from an image.
+    disk_losses: SortedMap<HostId, SimTime>,
+    /// The latest time at which each host's disks were wiped.
+    wipes: SortedMap<HostId, SimTime>,
     /// The latest stop of each host before its latest pause.
     stops_before_pause: SortedMap<HostId, HostOutage>,
     /// The last time at which each host dropped a request because its queue was full.
@@ -58,15 +60,6 @@ pub struct HostOutage {
     pub stop: Option<StopKind>,
 }
 
-/// A wipe of a host's local disks, or their restoration from an image.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct LostDisks {
-    /// The time of the wipe or restoration.
-    pub at: SimTime,
-    /// The time since which all writes are lost: zero for a wipe, or the time of the image.
-    pub writes_since: SimTime,
-}
-
 /// The part of the history that every host has. A scenario may have a million hosts, so
 /// [`SimTime::MAX`] stands for "never", which halves the size.
 #[derive(Copy, Clone, Debug)]
@@ -88,6 +81,7 @@ impl HostHistory {
             hosts: vec![record; count],
             unreachable: SortedMap::new(),
             disk_losses: SortedMap::new(),
+            wipes: SortedMap::new(),
             overloads: SortedMap::new(),
             program_stops: SortedMap::new(),
             logged: SortedMap::new(),
@@ -119,8 +113,11 @@ impl HostHistory {
             HostEventKind::Protocol(..) => {
                 if let Some(&Reachable(is_reachable)) = kind.protocol_event() {
                     self.set_reachable(host, at, is_reachable);
-                } else if let Some(writes_since) = kind.disk_lost_since() {
-                    self.disk_losses.insert(host, LostDisks { at, writes_since });
+                } else if kind.disk_lost_since().is_some() {
+                    self.disk_losses.insert(host, at);
+                    if kind.protocol_event::<DiskWiped>().is_some() {
+                        self.wipes.insert(host, at);
+                    }
                 }
             }
             _ => {}
@@ -157,8 +154,13 @@ impl HostHistory {
         self.unreachable.get(&host).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the latest loss of the local disks of `host`, if it has had one.
-    pub fn latest_disk_loss(&self, host: HostId) -> Option<LostDisks> {
+    /// Returns the latest time at which the local disks of `host` were wiped.
+    pub fn latest_wipe(&self, host: HostId) -> Option<SimTime> {
+        self.wipes.get(&host).copied()
+    }
+
+    /// Returns the latest time at which the local disks of `host` were wiped or restored from an image.
+    pub fn latest_disk_loss(&self, host: HostId) -> Option<SimTime> {
         self.disk_losses.get(&host).copied()
     }
 

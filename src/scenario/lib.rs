@@ -123,7 +123,7 @@ pub use fault::{Fault, FaultPlan, FaultSchedule, off_already};
 pub use history::{
     CloneHistory, Deadlines, Detail, History, HistorySink, Recording, RecordingOutputs,
 };
-pub use host_history::{EntryAboutPeer, HostHistory, HostOutage, LoggedEvents, LostDisks};
+pub use host_history::{EntryAboutPeer, HostHistory, HostOutage, LoggedEvents};
 pub use host_view::{HostView, NameReader};
 pub use inquiry::{
     CrashedService, FailedInvariant, FailedMetric, HostUnavailable, Inquiry, LeaseOption,

@@ -304,3 +304,13 @@ fn why_lists_the_events_of_the_host_that_exceeded_a_limit() {
     assert!(!why["brief"].to_string().contains("WB<20>"), "{}", why["brief"]);
     assert_contains(&why["brief"].to_string(), &["LATE<"]);
 }
+
+#[test]
+fn a_lookup_that_never_succeeds_fails_over_the_whole_period() {
+    let rest = "
+        workload.work.lookups = { hosts = 'pc', names = ['wb'], every = '1min', from = '10min' }
+        expect = [{ reach = 'two', answer = { name = 'wb', count = 2 }, from = '20min' }]";
+    let result = run(PARTNERS, rest);
+    let violation = result.expectations[0].violation.as_ref().expect("wb has one address");
+    assert_eq!(violation.since.as_secs_f64(), 1200.0);
+}

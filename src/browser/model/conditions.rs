@@ -268,7 +268,7 @@ fn electorate_condition(
         let Some(mismatch) = selected(filter, view).min_by_key(|state| fits(state)) else {
             return Offenders::default();
         };
-        let masters = mismatch.mastership.masters.iter().map(|id| HostId(id.0.0));
+        let masters = mismatch.mastership.masters.iter().map(|&(host, _)| host);
         Offenders::hosts(masters).with_object(mismatch.electorate.group.text())
     })
 }
@@ -291,7 +291,7 @@ fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condi
         affects_roles,
         fits,
         |it, view| {
-            let hosts = Vec::from_iter(it.mastership.masters.iter().map(|id| HostId(id.0.0)));
+            let hosts = Vec::from_iter(it.mastership.masters.iter().map(|&(host, _)| host));
             if hosts.is_empty() {
                 return Some("no host is master browser".into());
             }

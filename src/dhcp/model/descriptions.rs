@@ -70,7 +70,7 @@ pub(super) fn describe(
         ServerEvent::InUse { address, .. } => {
             (Decision, format!("detects that {address} is already in use"), address)
         }
-        // The timeline already shows these events.
+        // The timeline shows those of these events that are problems, once for each server.
         ServerEvent::ChoseOther { .. }
         | ServerEvent::Exhausted { .. }
         | ServerEvent::NearlyFull { .. }

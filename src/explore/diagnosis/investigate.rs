@@ -175,7 +175,7 @@ fn severity_for(
     let harm = ended.lookup.harm();
     let worsens = match definition.name {
         "lookup.time" if !is(&[ClientDown]) => {
-            return Some(ended.lookup.ended.since(ended.lookup.started));
+            return Some(ended.lookup.duration());
         }
         "lookup.slow" | "impact.slowed" => harm == Some(Harm::Slow),
         "lookup.failed" | "fault.LABEL.failed_lookups" => is(&[Failed]),

@@ -100,7 +100,9 @@ pub(crate) fn verdict_of(row: &Row) -> &'static str {
 /// Describes the failures of a run: each failed expectation and what was observed.
 pub(crate) fn describe_failures(sweep: &Sweep, row: &Row) -> String {
     let one = |failure: &RowFailure| {
-        format!("{}: {}", sweep.expectation_name(failure.expectation), row.signature_of(failure))
+        let cause = row.cause_of(failure.expectation);
+        let observed = cause.map_or(&failure.detail, |cause| &cause.signature);
+        format!("{}: {observed}", sweep.expectation_name(failure.expectation))
     };
     row.failures.iter().map(one).collect::<Vec<_>>().join("; ")
 }

@@ -321,7 +321,7 @@ impl Sweep {
             let (id, detail) = match (id_of(name), group) {
                 (Some(id), _) => (id, e.describe()),
                 (None, Some(&(id, _))) => (id, format!("{name}: {}", e.describe())),
-                // An oracle may report a violation that belongs to no group of invariants.
+                // A history may report a violation that belongs to no group of invariants.
                 (None, None) => continue,
             };
             let place = *places[id as usize].get_or_insert_with(|| {
@@ -363,7 +363,7 @@ impl Sweep {
     fn fill_unseen_counts(&mut self) {
         let counter = |name: &str| self.catalogue.find(name).filter(|it| it.is_counted_when_seen());
         let counters = Vec::from_iter(self.metrics.iter().map(|(name, _)| counter(name)));
-        // A collector that can record such a counter always records others with the same stem:
+        // A history that can record such a counter always records others with the same stem:
         // `cluster.violations` accompanies `cluster.violated.INVARIANT`, and any metric at all
         // accompanies `events.ID`.
         let mut by_stem: SortedMap<&str, Vec<u32>> = SortedMap::new();

@@ -140,7 +140,10 @@ impl Case<'_, '_> {
         if members.iter().any(|it| self.details(it.host).contest.is_some_and(|it| it.0 > since)) {
             return None;
         }
-        let stop = self.inquiry.view.hosts.latest_stop(former).and_then(|outage| outage.stop);
+        // A pause or an isolation may have ended the term before the host stopped.
+        let outage = self.inquiry.view.hosts.latest_stop(former);
+        let since = outage.map_or(since, |outage| outage.from.max(since));
+        let stop = outage.and_then(|outage| outage.stop);
         let is_quiet = stop == Some(StopKind::ShutDown) && !self.profile(former).elects_at_shutdown;
         let quiet = is_quiet.then(|| self.key(former, "elects_at_shutdown", false, true));
         let how = if is_quiet { " without forcing an election" } else { "" };

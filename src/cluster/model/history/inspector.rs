@@ -278,7 +278,7 @@ impl ClusterInspector for ClusterStateView<'_> {
     }
 
     fn lost_disks_at(&self, node: NodeId) -> Option<SimTime> {
-        Some(self.hosts.latest_disk_loss(self.site.host(node)?)?.at)
+        self.hosts.latest_disk_loss(self.site.host(node)?)
     }
 
     fn has_corrupted_message(&self) -> bool {

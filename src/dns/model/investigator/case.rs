@@ -199,7 +199,7 @@ impl<'a> Case<'_, 'a> {
     }
 
     pub(super) fn is_set(&self, host: HostId, key: &str) -> bool {
-        self.plan.source.get(&self.inquiry.key_of(host, key)).is_some()
+        self.inquiry.is_set(&self.inquiry.key_of(host, key))
     }
 
     /// Returns the override that sets `key` for `host` and the other hosts of its template.

@@ -281,7 +281,8 @@ impl Case<'_, '_> {
         } else {
             let whom = self.inquiry.name(owner.host);
             let summary = format!(
-                "{context} Such queries end at the router, and {whom} is now on another subnet."
+                "{context} Such queries end at the router, and {whom} no longer shares the \
+                 client's subnet."
             );
             self.event(client, "dns.link-local-only", summary);
         }

@@ -285,14 +285,13 @@ impl Case<'_, '_> {
     /// Reports that `server` lost the registered record of `name` with its disk, if it did.
     fn lost_in_wipe(&mut self, server: HostId, name: &DnsName, state: &str) -> bool {
         let Some(update) = self.history.updates.get(name) else { return false };
-        let Some(loss) = self.inquiry.view.hosts.latest_disk_loss(server) else { return false };
-        let is_wipe = loss.writes_since == SimTime::ZERO;
-        if !is_wipe || update.refusal.is_some() || loss.at <= update.at {
+        let Some(wiped) = self.inquiry.view.hosts.latest_wipe(server) else { return false };
+        if update.refusal.is_some() || wiped <= update.at {
             return false;
         }
         let summary = format!(
             "{state}. The server's disk was wiped at {}, and hosts register again only once a day.",
-            clock(loss.at)
+            clock(wiped)
         );
         self.event(server, "dns.zone-wiped", summary);
         true

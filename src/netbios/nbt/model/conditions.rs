@@ -113,7 +113,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let who = builder.describer().hosts(&hosts);
             let description = format!("{what} by {who} take {}", within.describe(amounts::time));
             Some(lookup_condition(description, hosts, name, move |ended| {
-                within.holds(ended.lookup.ended.since(ended.lookup.started))
+                within.holds(ended.lookup.duration())
             }))
         },
     ),

@@ -177,13 +177,13 @@ impl Case<'_, '_> {
     /// Reports that `server` has lost its database since `since`, if it has. `consequence` is a
     /// sentence.
     pub(super) fn wiped(&mut self, server: HostId, since: SimTime, consequence: &str) -> bool {
-        let Some(loss) = self.inquiry.view.hosts.latest_disk_loss(server) else { return false };
+        let Some(wiped) = self.inquiry.view.hosts.latest_wipe(server) else { return false };
         // The database of a clustered server is on a shared disk, which a wipe spares.
         let is_local = self.plan.wins_cluster(server).is_none();
-        if !is_local || loss.writes_since != SimTime::ZERO || loss.at < since {
+        if !is_local || wiped < since {
             return false;
         }
-        let (own, at) = (self.plan.server_name(server), clock(loss.at));
+        let (own, at) = (self.plan.server_name(server), clock(wiped));
         let summary =
             format!("{own} lost its database when its disk was wiped at {at}. {consequence}");
         self.report(reason(server, Event, "wins.database-lost", summary))
