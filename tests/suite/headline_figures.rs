@@ -228,13 +228,18 @@ fn a_failover_ends_when_another_server_is_back_although_the_client_asks_later() 
 
 #[test]
 fn only_a_server_that_has_come_back_alone_ends_a_failover() {
-    let lookup = "step = [{ at = '31min', lookup = { host = 'pc', name = 'wb' } }]\n";
+    let lookups = "step = [
+        { at = '31min', lookup = { host = 'pc', name = 'wb' } },
+        { at = '61min', lookup = { host = 'pc', name = 'wa' } },
+    ]\n";
     let with_faults = |own: &str| {
         let other = "{ at = '30min', lasts = '30min', pause = 'wb' }";
-        run(PARTNERS, &format!("{lookup}fault = [{other}, {{ at = '30min', {own} }}]"))
+        run(PARTNERS, &format!("{lookups}fault = [{other}, {{ at = '30min', {own} }}]"))
     };
     let own_is_slow = with_faults("lasts = '40min', delay = { on = 'wa', by = '30s' }");
-    assert_eq!(figure(&own_is_slow, "failover.time"), 1740.0);
+    assert_eq!(figure(&own_is_slow, "failover.time").floor(), 1804.0);
+    let own_was_slow = with_faults("lasts = '5min', delay = { on = 'wa', by = '30s' }");
+    assert_eq!(lab::count(&own_was_slow, "failover.time"), 0);
     let both_return = with_faults("lasts = '30min', pause = 'wa'");
     assert_eq!(lab::count(&both_return, "failover.time"), 0);
 }

@@ -100,7 +100,10 @@ impl ClientFailovers {
             // If the client's own server is back, no other has to take over.
             if back.contains(&failover.server) {
                 relieved.push((client, failover.server));
-            } else if let Some(&other) = back.first() {
+            } else if let Some(&other) = back.first()
+                && unavailable.contains(&failover.server)
+            {
+                // A server that was merely slow may well answer the client's next request.
                 relieved.push((client, other));
             }
         }
