@@ -252,6 +252,7 @@ impl Driver {
     /// Records that `host` has finished booting.
     pub(super) fn host_came_up(&mut self, host: HostId) {
         self.action_state.host_came_up(host);
+        // A host that a step has powered on has had no `BOOT` event.
         self.reachability.add_booted(host);
     }
 

@@ -92,7 +92,7 @@ impl Episodes {
         }
         match lookup.harm() {
             Some(Harm::ClientDown) => self.charge_missed(lookup, faults),
-            // A name that is not found while its owner is down is nobody's failure.
+            // A name that is not found while its owner is down is not charged to any fault.
             Some(harm) if lookup.answer != LookupResult::RightlyAbsent => {
                 self.record_harm(lookup, harm, faults);
             }

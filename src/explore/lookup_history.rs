@@ -15,7 +15,7 @@ use winstorm_sim::HostId;
 /// gives up on a server.
 const OVERLAPS_MAX: usize = 64;
 
-/// What happened to the lookups of a run.
+/// The history of the lookups of a run.
 #[derive(Clone)]
 pub(super) struct LookupHistory {
     pub(super) counts: LookupCounts,

@@ -72,7 +72,7 @@ impl Pulses {
     }
 }
 
-/// What was observed at a time when a condition had the value that it must not have.
+/// The state at a time when a condition had the value that it must not have.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Observation {
     /// A description of the state, unless that of the condition is enough.
@@ -107,7 +107,7 @@ pub(super) struct Signal {
     /// A description of the event that caused each change in the condition's value, with the time
     /// of the change.
     causes: Vec<(SimTime, String)>,
-    /// What was observed whenever the condition had an unexpected value, each with its time.
+    /// The observations made when the condition had an unexpected value, each with its time.
     found: Vec<(SimTime, Observation)>,
     /// Whether the condition counts as not met during an interval in which nothing was observed.
     ///

@@ -33,7 +33,7 @@ fn has_programs(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
     (!plan.has_programs()).then_some("no host has a `program`")
 }
 
-/// What the programs of a run have sent and done so far.
+/// The history of the external programs of a run.
 #[derive(Clone, Default)]
 struct ProgramHistory {
     /// The number of packets that hosts with programs have sent.

@@ -21,7 +21,7 @@ use winstorm_wire::name_service::{self, Opcode, Rcode};
 
 const DNS_PORT: u16 = 53;
 
-/// What explanations need to know of the packets and programs of a run.
+/// The facts about the packets and programs of a run that explanations need.
 #[derive(Clone, Default)]
 pub(crate) struct Evidence {
     /// The time of each host's latest datagram to each address and port.

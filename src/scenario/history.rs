@@ -17,7 +17,7 @@ use std::fmt::Display;
 use winstorm_base::{SimTime, SortedSet};
 use winstorm_sim::{HostEvent, HostId, World};
 
-/// What happened to one protocol in a run, as plain data.
+/// The history of one protocol in a run, as plain data.
 ///
 /// A history never affects the run. Keep periods and counts rather than a log of all events, and
 /// keep what only [`History::describe`] and [`History::answer`] need only at their [`Detail`].
@@ -91,7 +91,7 @@ impl Clone for Box<dyn History> {
 /// How much the histories of a run retain. No metric or verdict may depend on it.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Detail {
-    /// What metrics, conditions and invariants need.
+    /// The facts that metrics, conditions and invariants need.
     Metrics,
     /// Also what [`History::answer`] needs, because a failure or an impact is being explained.
     Answers,

@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId, LogEntry, StopKind};
 
-/// What happened to the hosts of a run, apart from their protocols.
+/// The history of the hosts of a run, apart from their protocols.
 #[derive(Clone, Debug)]
 pub struct HostHistory {
     /// The record of each host, by index.

@@ -65,7 +65,7 @@ pub struct Reachability {
     clients: Clients,
 }
 
-/// What clients try to reach: a server on any of its adapters, or a cluster node on one subnet.
+/// A server on any of its adapters, or a cluster node on one subnet.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Destination {
     host: HostId,

@@ -197,7 +197,7 @@ fn is_same_question(a: &Exchange, b: &Exchange) -> bool {
     a.header.name == b.header.name && a.header.operation == b.header.operation
 }
 
-/// What a round shows about the servers.
+/// The state of the servers that a round shows.
 #[derive(PartialEq, Debug)]
 enum Finding<'a> {
     /// All servers gave these answers.

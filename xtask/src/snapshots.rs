@@ -25,7 +25,7 @@ struct Case {
     scenario: String,
     /// Further arguments of `winstorm run`.
     arguments: Vec<String>,
-    /// What distinguishes the run from the plain one, or `None` for the plain run. Only plain runs
+    /// The difference from the plain run, or `None` for that run itself. Only plain runs
     /// have their metrics recorded.
     variant: Option<String>,
 }

@@ -37,7 +37,7 @@ pub(super) struct Clue {
     pub weight: i32,
 }
 
-/// What the repetitions of an action have in common.
+/// The properties that the repetitions of an action have in common.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub(super) struct Shape {
     actor: String,
@@ -66,7 +66,7 @@ impl Shape {
 /// An action as `diff` and `when` list it.
 pub(super) struct Moment {
     pub reason: Reason,
-    /// What the action has in common with its counterpart in another run, whose values may differ.
+    /// The key that matches the action with its counterpart in another run, whose values may differ.
     pub likeness: (IncidentKind, Shape),
 }
 

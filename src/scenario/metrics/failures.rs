@@ -20,7 +20,7 @@ pub struct RowFailure {
     pub expectation: Option<u32>,
     /// The description of the failure.
     pub detail: String,
-    /// What the failure has in common with others of its kind; see [`Violation::signature`].
+    /// The key that the failure shares with others of its kind; see [`Violation::signature`].
     pub signature: String,
 }
 

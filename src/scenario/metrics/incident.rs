@@ -19,7 +19,7 @@ pub struct Incident {
     /// The display names of the objects involved (names, addresses, keys, groups), or of the
     /// targets of a fault.
     pub about: Vec<String>,
-    /// What the incident reports, if that is something that an expectation can test directly.
+    /// The subject of the incident, if an expectation can test it directly.
     pub topic: Option<Topic>,
 }
 

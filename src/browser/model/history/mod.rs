@@ -35,7 +35,7 @@ use winstorm_scenario::{Annotation, Detail, History, Inquiry, Plan, Recording, V
 use winstorm_sim::{HostEvent, HostEventKind, HostId};
 use winstorm_wire::NetbiosName;
 
-/// What the browsers and their clients have done so far.
+/// The history of the browsers and their clients.
 #[derive(Clone)]
 pub(super) struct BrowserHistory {
     pub census: BrowserCensus,

@@ -30,7 +30,7 @@ pub(in crate::model) struct BrowseRequests {
 pub(in crate::model) struct BrowseResult {
     /// The time at which the request finished.
     pub at: SimTime,
-    /// Those of the servers in the list that conditions look for, or the reason for the failure.
+    /// The servers in the list that conditions look for, or the reason for the failure.
     pub shown: Result<SortedSet<NetbiosName>, BrowseFailure>,
     /// The number of servers in the whole list.
     pub length: usize,

@@ -29,7 +29,7 @@ pub(super) const SET: InvariantSet = InvariantSet {
     ledger: None,
 };
 
-/// What the invariants need to remember, apart from the roles in the census.
+/// The state that the invariants need, apart from the roles in the census.
 #[derive(Clone, Default)]
 pub(super) struct InvariantChecks {
     masters: one_master::RivalMasters,

@@ -18,7 +18,7 @@ use winstorm_scenario::{Detail, Recording};
 use winstorm_sim::shared::BusViolation;
 use winstorm_sim::{HostEvent, HostEventKind};
 
-/// What has happened to one cluster.
+/// The history of one cluster.
 #[derive(Clone, Debug)]
 pub(in crate::model) struct ObservedCluster {
     /// The groups that the scenario declares, indexed by group.

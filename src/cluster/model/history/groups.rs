@@ -19,7 +19,7 @@ use winstorm_sim::{HostEventKind, HostState, StopKind, World};
 /// only for the moment until it learns that it was removed, which is of no use to a client.
 const SERVICE_MIN: SimDuration = SimDuration::from_secs(1);
 
-/// What happened to one group.
+/// The history of one group.
 #[derive(Clone, Debug)]
 pub(in crate::model) struct GroupHistory {
     pub id: GroupId,

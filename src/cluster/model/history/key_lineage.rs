@@ -20,7 +20,7 @@ const RECENT_KEPT: usize = 2_048;
 /// The position of a change among all changes to its key, in order of time.
 type ChangeNumber = u64;
 
-/// Who changed a key, and when.
+/// The author and time of a change to a key.
 #[derive(Clone, Debug)]
 pub(super) struct Write {
     pub node: NodeId,

@@ -19,7 +19,7 @@ use winstorm_scenario::metrics::Readings;
 use winstorm_scenario::{Annotation, Detail, History, Inquiry, Plan, Recording, Setup, View};
 use winstorm_sim::{HostEvent, HostEventKind};
 
-/// What DHCP clients and servers have done so far.
+/// The history of the DHCP clients and servers.
 #[derive(Clone, Default)]
 pub(super) struct DhcpHistory {
     /// Whether any client or server has emitted an event.

@@ -206,7 +206,7 @@ fn computer_name(nbt: &NbtClient) -> Option<NetbiosName> {
     Some(if nbt.owned_names().any(|own| own.name == server) { server } else { workstation })
 }
 
-/// Returns `true` if NetBIOS has been switched off on `host`, so that nobody expects to find it.
+/// Returns `true` if NetBIOS has been switched off on `host`, so that no client expects to find it.
 fn has_netbios_off(host: HostId, world: &World) -> bool {
     let state = world.host(host);
     state.nbt().is_none() && !state.address().is_unspecified()

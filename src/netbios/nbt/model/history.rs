@@ -29,7 +29,7 @@ use winstorm_scenario::{Annotation, Detail, History, Inquiry, Plan, Recording, V
 use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId};
 use winstorm_wire::NetbiosName;
 
-/// What happened to the NetBT clients of a run.
+/// The history of the NetBT clients of a run.
 #[derive(Clone)]
 pub(crate) struct NbtHistory {
     /// The running hosts that hold each unique name.

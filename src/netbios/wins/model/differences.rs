@@ -23,7 +23,7 @@ pub(super) struct Differences {
     servers: Vec<Server>,
     /// The sets of servers that replicate with each other, directly or not.
     groups: Vec<Vec<usize>>,
-    /// What has changed during the current kernel event.
+    /// The changes during the current kernel event.
     changes: Vec<(usize, Change)>,
     /// `None` if the scenario has too many hosts.
     names: Option<DifferingNames>,

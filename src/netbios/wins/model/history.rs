@@ -35,7 +35,7 @@ const STARTUP_GRACE: SimDuration = SimDuration::from_secs(1);
 /// The number of steps into which charts divide a run.
 const CHART_STEPS: u64 = 2000;
 
-/// What happened to the WINS servers of a run.
+/// The history of the WINS servers of a run.
 #[derive(Clone)]
 pub(crate) struct WinsHistory {
     /// The servers in host order. The parts of this history identify a server by its index here.
@@ -53,13 +53,13 @@ pub(crate) struct WinsHistory {
     timeline: ReplicationTimeline,
     /// The host whose queue has been sampled during the current kernel event, if any.
     sampled: Option<HostId>,
-    /// What traces need to know about the server on each host. Empty below [`Detail::Trace`].
+    /// The state of the server on each host, for traces. Empty below [`Detail::Trace`].
     traced: SortedMap<HostId, TracedServer>,
     /// `None` below [`Detail::Answers`].
     pub(crate) details: Option<Box<WinsDetails>>,
 }
 
-/// What happened to one WINS server.
+/// The history of one WINS server.
 #[derive(Clone)]
 pub(super) struct ServerHistory {
     /// The host that identifies the server; see [`WinsPlanExt::wins_servers`].
