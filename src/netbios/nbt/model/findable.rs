@@ -60,7 +60,10 @@ impl TimeUntilFound {
         let Some(name) = computer_name(nbt) else { return };
         if can_be_found(name, host, nbt, run.plan, run.world) {
             self.waits.finish(host, run.now);
-            self.awaited.remove(&(name, host));
+            // A host is awaited under its Workstation name until its Server service has started.
+            for suffix in [Suffix::WORKSTATION, Suffix::SERVER] {
+                self.awaited.remove(&(name.with_suffix(suffix), host));
+            }
         } else {
             self.awaited.insert((name, host));
         }
