@@ -237,7 +237,8 @@ fn only_a_server_that_has_come_back_alone_ends_a_failover() {
         run(PARTNERS, &format!("{lookups}fault = [{other}, {{ at = '30min', {own} }}]"))
     };
     let own_is_slow = with_faults("lasts = '40min', delay = { on = 'wa', by = '30s' }");
-    assert_eq!(figure(&own_is_slow, "failover.time").floor(), 1804.0);
+    // From the first lookup until wb resumes. The minute until the second lookup costs nothing.
+    assert_eq!(figure(&own_is_slow, "failover.time"), 1740.0);
     let own_was_slow = with_faults("lasts = '5min', delay = { on = 'wa', by = '30s' }");
     assert_eq!(lab::count(&own_was_slow, "failover.time"), 0);
     let both_return = with_faults("lasts = '30min', pause = 'wa'");

@@ -49,8 +49,11 @@ pub(crate) struct ClientFailover {
 struct WaitingClient {
     failover: ClientFailover,
     /// The servers that could not answer when they were last examined. A slow or lossy server is not
-    /// among them, so only its response ends the wait.
+    /// among them.
     unavailable: Vec<Ipv4Addr>,
+    /// The times at which servers came back while the client's own was merely slow or lossy. Only
+    /// the next response shows whether one of them has taken over.
+    back_since: SortedMap<Ipv4Addr, SimTime>,
 }
 
 impl ClientFailovers {
@@ -67,19 +70,23 @@ impl ClientFailovers {
         let clock = run.world.host(client).clock();
         let sent = clock.sim_time(SimTime(clock.monotonic(run.now).0.saturating_sub(waited.0)));
         let from = sent.min(run.now);
-        if !is_repeated || !self.waiting.contains_key(&client) {
+        if is_repeated && let Some(waiting) = self.waiting.get_mut(&client) {
+            waiting.back_since.remove(&server);
+        } else {
             let failover = ClientFailover { client, server, from, until: run.now, is_open: true };
             let unavailable = unavailable_servers(client, run);
-            self.waiting.insert(client, WaitingClient { failover, unavailable });
+            let back_since = SortedMap::new();
+            self.waiting.insert(client, WaitingClient { failover, unavailable, back_since });
         }
     }
 
     /// Records that `server` has responded to `client`.
     pub(super) fn on_response(&mut self, client: HostId, server: Ipv4Addr, now: SimTime) {
-        if let Some(WaitingClient { failover, .. }) = self.waiting.remove(&client)
+        if let Some(WaitingClient { failover, back_since, .. }) = self.waiting.remove(&client)
             && failover.server != server
         {
-            self.keep(ClientFailover { until: now, is_open: false, ..failover });
+            let until = back_since.get(&server).copied().unwrap_or(now);
+            self.keep(ClientFailover { until, is_open: false, ..failover });
         }
     }
 
@@ -94,16 +101,19 @@ impl ClientFailovers {
     /// Ends the waits of the clients of which a server has come back.
     pub(super) fn on_deadline(&mut self, run: &Recording<'_>) {
         let mut relieved = Vec::new();
-        for (&client, WaitingClient { failover, unavailable }) in &mut self.waiting {
+        for (&client, WaitingClient { failover, unavailable, back_since }) in &mut self.waiting {
             let mut back = std::mem::replace(unavailable, unavailable_servers(client, run));
-            back.retain(|&server| could_answer(server, client, run.now, run.world));
-            // If the client's own server is back, no other has to take over.
+            let servers = servers_of(client, run.world);
+            back.retain(|server| servers.contains(server) && !unavailable.contains(server));
             if back.contains(&failover.server) {
+                // The client's own server is back, so no other has to take over.
                 relieved.push((client, failover.server));
-            } else if let Some(&other) = back.first()
-                && unavailable.contains(&failover.server)
-            {
+            } else if !unavailable.contains(&failover.server) {
                 // A server that was merely slow may well answer the client's next request.
+                for server in back {
+                    back_since.insert(server, run.now);
+                }
+            } else if let Some(&other) = back.first() {
                 relieved.push((client, other));
             }
         }
