@@ -89,7 +89,7 @@ pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
                 last_s: need.worst.as_ref().map(|it| since(it.last_ns)),
                 lookup_after_s: need.after.took_ns.map(seconds),
                 lookup_before_s: need.before.took_ns.map(seconds),
-                cause: explanation(effect, &[need]) + &root_cause(&[need]),
+                cause: explanation(effect, &[need], false) + &root_cause(&[need]),
                 basis: basis(need),
                 observed_in: certainty::observed_in(need).map(String::from),
                 uncertain: !need.uncertain.is_empty(),

@@ -32,16 +32,20 @@ pub(super) fn affected_hosts(need: &NameNeed) -> String {
     }
 }
 
-pub(super) fn explanation(kind: ImpactKind, needs: &[&NameNeed]) -> String {
+/// Describes how the names of `needs` resolve since the change and, unless `is_brief`, before it.
+pub(super) fn explanation(kind: ImpactKind, needs: &[&NameNeed], is_brief: bool) -> String {
     let now = needs[0].worst.as_ref().map_or("", |worst| &worst.way);
     let found = needs.iter().filter(|it| it.before.missed < it.before.asked);
     let ways = found.map(|it| it.before.way.as_str());
-    let was = match unique_in_order(ways.filter(|way| !way.is_empty())).join(" or ") {
-        ways if ways.is_empty() && needs[0].before.is_misdirected => {
-            format!("was resolved by {} to an address other than the owner's", needs[0].before.way)
-        }
-        ways if ways.is_empty() => "not resolved before the change".into(),
-        ways => format!("was resolved by {ways}"),
+    let ways = unique_in_order(ways.filter(|way| !way.is_empty()));
+    let was = if is_brief {
+        String::new()
+    } else if !ways.is_empty() {
+        format!("was resolved by {}; ", ways.join(" or "))
+    } else if needs[0].before.is_misdirected {
+        format!("was resolved by {} to an address other than the owner's; ", needs[0].before.way)
+    } else {
+        "not resolved before the change; ".into()
     };
     match kind {
         ImpactKind::NotAsked => {
@@ -52,14 +56,14 @@ pub(super) fn explanation(kind: ImpactKind, needs: &[&NameNeed]) -> String {
         ImpactKind::Slower if needs[0].before.always_failed() => {
             "never resolved, and now takes longer to fail".into()
         }
-        ImpactKind::Slower if was.ends_with(&format!("by {now}")) => {
+        ImpactKind::Slower if ways == [now] => {
             format!("still resolved by {now}, but after a timeout")
         }
-        ImpactKind::Slower | ImpactKind::Elsewhere => format!("{was}; now by {now}"),
+        ImpactKind::Slower | ImpactKind::Elsewhere => format!("{was}now by {now}"),
         ImpactKind::NotFound if needs[0].is_of_domain && needs[0].skips_dns() => {
-            format!("{was}; now {now}, because the client does not use DNS to find a domain")
+            format!("{was}now {now}, because the client does not use DNS to find a domain")
         }
-        ImpactKind::NotFound | ImpactKind::Interrupted => format!("{was}; now {now}"),
+        ImpactKind::NotFound | ImpactKind::Interrupted => format!("{was}now {now}"),
     }
 }
 
@@ -91,7 +95,8 @@ pub(super) fn all(impact: &Impact, most: usize, is_brief: bool) -> Vec<Row> {
     for (kind, needs) in impact.findings() {
         let hosts = Vec::from_iter(needs.iter().map(|it| affected_hosts(it)));
         let code = needs[0].cause().filter(|_| has_cause(kind, is_brief)).map(|it| &it.code);
-        let (why, note) = (reason(kind, &needs, is_brief), certainty::note(needs[0], is_brief));
+        let (why, note) =
+            (explanation(kind, &needs, is_brief), certainty::note(needs[0], is_brief));
         let key = (kind, needs[0].is_of_domain, hosts, why, code, note);
         match *places.entry(key).or_insert(joined.len()) {
             place if place < joined.len() => joined[place].1.push(needs),
@@ -109,12 +114,6 @@ pub(super) fn all(impact: &Impact, most: usize, is_brief: bool) -> Vec<Row> {
 
 fn has_cause(kind: ImpactKind, is_brief: bool) -> bool {
     !is_brief || kind == ImpactKind::Elsewhere
-}
-
-/// Returns the [`explanation`] of `needs`, or only its part about the time after the change.
-fn reason(kind: ImpactKind, needs: &[&NameNeed], is_brief: bool) -> String {
-    let text = explanation(kind, needs);
-    text.split_once("; ").filter(|_| is_brief).map_or(&*text, |it| it.1).into()
 }
 
 fn cells(
@@ -152,7 +151,7 @@ fn cells(
         format!("{} ({})", time(now), time(before)),
         format!(
             "{}{} [{}]",
-            reason(kind, needs, is_brief),
+            explanation(kind, needs, is_brief),
             if has_cause(kind, is_brief) { root_cause(&names.concat()) } else { String::new() },
             certainty::note(needs[0], is_brief)
         ),

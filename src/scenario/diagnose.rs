@@ -151,18 +151,27 @@ impl Diagnostic {
     /// Marks the diagnostic as being about the unknown name `word`. Suggests the nearest of
     /// `known`, and lists all of them in a note headed `title`.
     pub fn suggest_among(self, word: &str, title: &str, known: &[impl AsRef<str>]) -> Diagnostic {
-        let known: Vec<&str> = known.iter().map(AsRef::as_ref).collect();
-        let all = format!("{title}: {}", known.join(", "));
-        self.suggest(nearest(word, known.into_iter())).note(all)
+        self.suggest_or(word, title, known, &format!("{title}: none"))
     }
 
-    /// Uses `note` in place of an empty list of suggestions.
-    ///
-    /// `suggest_among` adds a note that lists the known names. If that list is empty, this method
-    /// replaces the note. Otherwise, it does nothing.
-    pub fn if_none(mut self, note: &str) -> Diagnostic {
-        let was_empty = self.notes.pop_if(|last| last.ends_with(": ")).is_some();
-        if was_empty { self.note(note) } else { self }
+    /// Like [`Diagnostic::suggest_among`], with the note `if_none` in place of an empty list.
+    pub fn suggest_or(
+        self,
+        word: &str,
+        title: &str,
+        known: &[impl AsRef<str>],
+        if_none: &str,
+    ) -> Diagnostic {
+        self.suggest(nearest(word, known.iter().map(AsRef::as_ref))).list(title, known, if_none)
+    }
+
+    /// Lists `items` in a note headed `title`, or adds the note `if_none` if there are no items.
+    pub fn list(self, title: &str, items: &[impl AsRef<str>], if_none: &str) -> Diagnostic {
+        if items.is_empty() {
+            return self.note(if_none);
+        }
+        let items: Vec<&str> = items.iter().map(AsRef::as_ref).collect();
+        self.note(format!("{title}: {}", items.join(", ")))
     }
 
     /// Adds a line below the source.

@@ -9,7 +9,7 @@ use winstorm_base::{SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_report::data::micros;
 use winstorm_scenario::metrics::lookups::Harm;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};
-use winstorm_scenario::{FailedLookup, Plan, describe_hosts};
+use winstorm_scenario::{Describer, FailedLookup, Plan, describe_hosts};
 use winstorm_sim::HostId;
 
 /// The number of rows with one effect above which the hosts of each scenario entry share a row.
@@ -137,12 +137,15 @@ impl<'a> Lookups<'a> {
         let lookups = row.lookups.iter().map(|&it| &self.log[it]);
         let (until, last) = lookups.clone().max_by_key(|it| it.0).expect("a row has a lookup");
         let hosts = Vec::from_iter(row.hosts.iter().copied());
-        let (list, entry) =
-            (describe_hosts(self.plan, &hosts), &self.plan.group_of(hosts[0]).template);
-        let is_one_entry = hosts.iter().all(|&it| self.plan.group_of(it).template == *entry);
-        let who = match is_one_entry && list.ends_with("...") {
-            true => format!("{} of {entry}", hosts.len()),
-            false => list,
+        let entry = &self.plan.group_of(hosts[0]).template;
+        let is_in_entry = |host: &HostId| self.plan.group_of(*host).template == *entry;
+        let is_large_part_of_entry = hosts.len() > Describer::LISTED
+            && hosts.iter().all(is_in_entry)
+            && hosts.len() < self.plan.host_refs().filter(is_in_entry).count();
+        let who = if is_large_part_of_entry {
+            format!("{} of {entry}", hosts.len())
+        } else {
+            describe_hosts(self.plan, &hosts)
         };
         json!({
             "effect": effect,

@@ -437,9 +437,9 @@ pub(crate) fn checkpointed_key(
     if !added && !keys.iter().any(is) {
         let diagnostic = Diagnostic::new(node.span, format!("`{path}` is not checkpointed"));
         let name = &resource.name;
-        let diagnostic =
-            diagnostic.suggest_among(path.as_str(), &format!("checkpoints of `{name}`"), keys);
-        builder.out.add(diagnostic.if_none(&format!("resource `{name}` has no `checkpoints`")));
+        let title = format!("checkpoints of `{name}`");
+        let none = format!("resource `{name}` has no `checkpoints`");
+        builder.out.add(diagnostic.suggest_or(path.as_str(), &title, keys, &none));
         return None;
     }
     Some(Some(path.as_str().to_string()))

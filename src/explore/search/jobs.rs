@@ -17,6 +17,7 @@ use std::sync::Arc;
 use winstorm_base::{
     Digest, SimDuration, SimTime, SortedSet, escape_controls, sort_by_key, sorted_by_key,
 };
+use winstorm_scenario::metrics::failures::signature_of_abort;
 use winstorm_scenario::metrics::search::{
     AddedFault, Baseline, PointClass, Reproduction, SearchOutline, SearchResults,
 };
@@ -609,9 +610,7 @@ impl Search {
                     ..trial.reproduction(job, baseline, "internal error".into(), message)
                 };
                 results.failed_runs = 1;
-                results
-                    .findings
-                    .insert(message.replace(|it: char| it.is_ascii_digit(), ""), reproduction);
+                results.findings.insert(signature_of_abort(message), reproduction);
                 return Ok(results);
             }
         };

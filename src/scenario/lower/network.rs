@@ -229,7 +229,7 @@ impl PlanBuilder<'_> {
         let found = names.iter().position(|name| name == text);
         if found.is_none() {
             let diagnostic = Diagnostic::new(node.span, format!("unknown {what} `{text}`"));
-            self.out.add(diagnostic.suggest_among(text, &format!("{what}s"), names).if_none(none));
+            self.out.add(diagnostic.suggest_or(text, &format!("{what}s"), names, none));
         }
         found.map(|place| place as u32)
     }

@@ -204,8 +204,7 @@ impl PlanBuilder<'_> {
         let template = &self.plan.group_of(host).template;
         let write = format!("[host.\"{template}\".service.{program}]");
         let none = format!("install the service on every node that can run it: {write}");
-        self.out
-            .add(diagnostic.suggest_among(program, "services of this host", &known).if_none(&none));
+        self.out.add(diagnostic.suggest_or(program, "services of this host", &known, &none));
     }
 
     /// Reports the first of `hosts` that has neither a built-in nor a scenario-defined service
@@ -227,9 +226,7 @@ impl PlanBuilder<'_> {
                     group.template
                 );
                 let diagnostic = Diagnostic::new(span, message);
-                self.out.add(
-                    diagnostic.suggest_among(name, "services of this host", &known).if_none(&none),
-                );
+                self.out.add(diagnostic.suggest_or(name, "services of this host", &known, &none));
                 break;
             }
         }

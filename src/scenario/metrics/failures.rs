@@ -27,9 +27,7 @@ pub struct RowFailure {
 impl RowFailure {
     /// Creates the failure of a run that panicked or stalled. Its message is all that is known.
     pub(super) fn aborted(message: String) -> RowFailure {
-        let masked = mask_numbers(&message);
-        let signature =
-            masked.chars().filter(|c| !c.is_control()).take(SIGNATURE_LEN_MAX).collect();
+        let signature = signature_of_abort(&message);
         RowFailure { expectation: None, detail: message, signature }
     }
 }
@@ -61,6 +59,11 @@ impl Violation {
         }
         signature
     }
+}
+
+/// Returns the key by which runs that panicked or stalled with `message` are grouped.
+pub fn signature_of_abort(message: &str) -> String {
+    mask_numbers(message).chars().filter(|c| !c.is_control()).take(SIGNATURE_LEN_MAX).collect()
 }
 
 /// Returns a host's name without the number or letter that distinguishes it from its peers.

@@ -77,7 +77,7 @@ fn quorum_disk(
              are \"local\" and \"majority-node-set\"",
         );
         let none = "the cluster has no disks; add disk.quorum = { letter = \"Q\" }";
-        builder.out.add(diagnostic.note(format!("disks: {}", known.join(", "))).if_none(none));
+        builder.out.add(diagnostic.list("disks", &known, none));
         return None;
     };
     if !resource.depends_on.is_empty() {

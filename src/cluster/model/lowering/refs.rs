@@ -95,9 +95,12 @@ fn resolve_object(
         true => diagnostic.based_on(Basis::Scenario),
         false => diagnostic,
     };
-    let shown = listed(near, known.iter().copied(), LISTED);
-    let none = format!("no cluster in the scenario has a {what}");
-    builder.out.add(diagnostic.note(format!("{what}s: {shown}")).if_none(&none));
+    let note = if known.is_empty() {
+        format!("no cluster in the scenario has a {what}")
+    } else {
+        format!("{what}s: {}", listed(near, known.iter().copied(), LISTED))
+    };
+    builder.out.add(diagnostic.note(note));
     None
 }
 

@@ -239,7 +239,7 @@ fn disk_of(
             None => diagnostic.hint("specify the disk with `disk`"),
         };
         let none = "the cluster has no disks; add disk.data = { letter = \"F\" }";
-        builder.out.add(diagnostic.note(format!("disks: {}", known.join(", "))).if_none(none));
+        builder.out.add(diagnostic.list("disks", &known, none));
     }
     found
 }
@@ -371,8 +371,13 @@ fn read_dependencies(
                 let known = Vec::from_iter(near.filter(|key| **key != own.key));
                 let message = format!("group `{here}` has no resource `{text}`");
                 let diagnostic = Diagnostic::new(node.span, message);
-                let diagnostic = diagnostic.suggest_among(text, "resources in the group", &known);
-                builder.out.add(diagnostic.if_none("the group has no other resources"));
+                let none = "the group has no other resources";
+                builder.out.add(diagnostic.suggest_or(
+                    text,
+                    "resources in the group",
+                    &known,
+                    none,
+                ));
             }
         }
     }

@@ -116,11 +116,8 @@ fn require_wins(builder: &mut PlanBuilder<'_>, host: HostId, span: Span) -> bool
     let message = format!("host `{name}` does not run WINS");
     let servers: Vec<String> =
         builder.plan.wins_servers().map(|h| builder.plan.server_name(h)).collect();
-    let diagnostic =
-        Diagnostic::new(span, message).note(format!("WINS servers: {}", servers.join(", ")));
-    builder
-        .out
-        .add(diagnostic.if_none("the scenario has no WINS server; add `wins = true` to a host"));
+    let none = "the scenario has no WINS server; add `wins = true` to a host";
+    builder.out.add(Diagnostic::new(span, message).list("WINS servers", &servers, none));
     false
 }
 
