@@ -56,7 +56,7 @@ const STEPS: &[Step] = &[
     step("doc", Always, Foreground(doc)),
     step("features", Full, Foreground(layers::check_without_simulator)),
     step("windows", Full, Foreground(release::windows::check)),
-    step("test", Always, Foreground(|sh| Ok(cmd!(sh, "cargo test --no-fail-fast").run()?))),
+    step("test", Always, Foreground(test)),
     step("dhcp-clients", Always, Background(&["tests/dhcp/clients.sh"])),
     step("dhcp-precedence", Always, Background(&["tests/dhcp/precedence.py"])),
     step("faults", Always, Background(&["tests/faults/run.sh"])),
@@ -66,6 +66,7 @@ const STEPS: &[Step] = &[
     step("view", Always, Foreground(view)),
     step("tables", Always, Foreground(tables)),
     step("test-release", Always, Foreground(test_release)),
+    step("unit-release", Full, Foreground(unit_release)),
     step("benches", Full, Foreground(benches)),
     step("playground", Full, Foreground(web::check_playground)),
     step("growth", Full, Foreground(growth)),
@@ -234,9 +235,21 @@ fn tables(sh: &Shell) -> Result<()> {
     Ok(read.env("PYTHONPATH", target_dir(sh).join("tables")).run()?)
 }
 
-/// Runs all tests, including those that need outside programs or many seeds.
+/// Runs the README's second command, and the quick unit tests that it leaves out.
+fn test(sh: &Shell) -> Result<()> {
+    cmd!(sh, "cargo test --no-fail-fast").run()?;
+    cmd!(sh, "cargo test --lib -- --ignored --skip thousands_of").run()?;
+    Ok(cmd!(sh, "cargo test --package xtask").run()?)
+}
+
+/// Runs the unit tests with all their seeds, which compiles every crate once more.
+fn unit_release(sh: &Shell) -> Result<()> {
+    Ok(cmd!(sh, "cargo test {RELEASE_TESTS...} --lib -- --include-ignored").run()?)
+}
+
+/// Runs all integration tests, including those that need outside programs or many seeds.
 fn test_release(sh: &Shell) -> Result<()> {
-    let test = cmd!(sh, "cargo test {RELEASE_TESTS...} -- --include-ignored");
+    let test = cmd!(sh, "cargo test {RELEASE_TESTS...} --test '*' -- --include-ignored");
     Ok(test
         .args(["--skip", "needs_captures", "--skip", "on_request", "--skip", "growth::"])
         .run()?)
