@@ -70,11 +70,12 @@ impl ClientFailovers {
         let clock = run.world.host(client).clock();
         let sent = clock.sim_time(SimTime(clock.monotonic(run.now).0.saturating_sub(waited.0)));
         let from = sent.min(run.now);
+        let unavailable = unavailable_servers(client, run);
         if is_repeated && let Some(waiting) = self.waiting.get_mut(&client) {
-            waiting.back_since.remove(&server);
+            // A server that had come back may have failed again.
+            waiting.unavailable = unavailable;
         } else {
             let failover = ClientFailover { client, server, from, until: run.now, is_open: true };
-            let unavailable = unavailable_servers(client, run);
             let back_since = SortedMap::new();
             self.waiting.insert(client, WaitingClient { failover, unavailable, back_since });
         }
