@@ -364,13 +364,10 @@ impl Evaluator {
                 detail += "; another seed may reach it, so only `winstorm sweep` can decide";
             }
             let (name, kind) = (one.plan.name.clone(), one.plan.kind.keyword());
-            let mut violation =
-                (verdict == Verdict::Fail).then(|| one.violation(end, view, &detail));
-            if let (Some(violation), Some(excuse)) = (&mut violation, &condition.excuse) {
-                violation.excuse = excuse(view, violation.at);
-                if let Some(excuse) = &violation.excuse {
-                    detail += &format!(" ({excuse})");
-                }
+            let violation = (verdict == Verdict::Fail).then(|| one.violation(end, view, &detail));
+            // The verdict on an invariant quotes the violation, including its excuse.
+            if let Some(Violation { invariant: None, excuse: Some(excuse), .. }) = &violation {
+                detail += &format!(" ({excuse})");
             }
             let mut result =
                 ExpectationResult { name, kind, verdict, detail, caveats: Vec::new(), violation };
@@ -609,8 +606,9 @@ impl Expectation {
             let changed_by = changed_by.filter(|host| is_alone || condition.about.contains(host));
             let violation = Violation::at(at, description.unwrap_or(detail.into())).since(since);
             match offenders {
-                Some(Offenders { hosts, objects }) => {
-                    Violation { objects, ..violation.with_hosts(hosts).with_hosts(changed_by) }
+                Some(Offenders { hosts, objects, excuse }) => {
+                    let violation = violation.with_hosts(hosts).with_hosts(changed_by);
+                    Violation { objects, excuse, ..violation }
                 }
                 None => violation.with_hosts(changed_by).with_hosts(condition.about.clone()),
             }

@@ -53,8 +53,6 @@ pub struct Condition {
     /// Expectations ignore a shorter period in which it is true. Triggers cannot look ahead, and
     /// do not.
     pub must_last: SimDuration,
-    /// Returns the reason, if there is one, why a failure at the given time is no bug.
-    pub excuse: Option<Box<dyn Fn(&View<'_>, SimTime) -> Option<Excuse> + Send + Sync>>,
 }
 
 /// The hosts and objects because of which a condition has the value that it must not have.
@@ -64,12 +62,14 @@ pub struct Offenders {
     pub hosts: Vec<HostId>,
     /// The objects, spelled as in traces. If empty, [`Condition::objects`] apply.
     pub objects: Vec<String>,
+    /// The reason, if there is one, why their state is no bug.
+    pub excuse: Option<Excuse>,
 }
 
 impl Offenders {
     /// Creates offenders that are only hosts.
     pub fn hosts(hosts: impl IntoIterator<Item = HostId>) -> Offenders {
-        Offenders { hosts: hosts.into_iter().collect(), objects: Vec::new() }
+        Offenders { hosts: hosts.into_iter().collect(), ..Offenders::default() }
     }
 
     /// Adds an object.
@@ -281,7 +281,6 @@ impl Condition {
             final_state: None,
             first_violation: None,
             must_last: SimDuration::ZERO,
-            excuse: None,
         }
     }
 

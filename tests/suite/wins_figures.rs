@@ -216,3 +216,17 @@ fn harm_that_follows_from_a_documented_rule_is_labelled() {
         assert_contains(&result.expectations[0].detail, &[rule]);
     }
 }
+
+#[test]
+fn a_documented_rule_excuses_no_other_failure_of_the_same_name() {
+    let dropped = include_str!("wins_figures/controller-dropped.toml");
+    for (from, to) in [
+        ("step = [", "step = [{ at = '58d', shut_down = 'wins-a' },"),
+        (r#"["pdc", "bdc"]"#, "['wins-a']"),
+        (r#"["pdc", "bdc"]"#, "['bdc'], static = true"),
+    ] {
+        let result = run(&dropped.replace(from, to));
+        let violation = result.expectations[0].violation.as_ref().expect("the run fails");
+        assert_eq!(violation.excuse, None, "{to}");
+    }
+}

@@ -22,6 +22,7 @@ use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
+use winstorm_scenario::metrics::Excuse;
 use winstorm_scenario::parameters::EnumKind;
 use winstorm_scenario::serving::is_unreachable;
 use winstorm_scenario::{
@@ -291,22 +292,28 @@ fn record_condition(
     description: String,
     servers: Vec<HostId>,
     key: (NetbiosName, ScopeId),
-    addresses: Option<Vec<Ipv4Addr>>,
+    wanted: Option<WantedRecord>,
     fits: impl Fn(Option<&NameRecord>) -> bool + Clone + Send + Sync + 'static,
 ) -> Condition {
-    let (name, sought, put) = (key.0, key.clone(), addresses.is_some());
+    let (name, sought, put) = (key.0, key.clone(), wanted.is_some());
     let question = NameCondition::Record {
         servers: servers.clone(),
         name,
         scope: key.1.clone(),
         fits: Box::new(fits.clone()),
-        addresses: addresses.unwrap_or_default(),
+        addresses: wanted.as_ref().map_or(Vec::new(), |wanted| wanted.addresses.clone()),
     };
     let holds = move |at, view: &View<'_>| fits(record_at(at, &sought, view).as_deref());
     let (all, same, fits) = (servers.clone(), servers.clone(), holds.clone());
     let now = move |view: &View<'_>| Some(all.iter().all(|server| holds(*server, view)));
     let offender = move |view: &View<'_>| first_mismatch(&same, |server| fits(server, view));
     let example = offender.clone();
+    let offending_key = key.clone();
+    let offenders = move |view: &View<'_>| {
+        let Some(server) = offender(view) else { return Offenders::default() };
+        let excuse = wanted.as_ref().and_then(|wanted| wanted.excuse(server, &offending_key, view));
+        Offenders { excuse, ..Offenders::hosts(hosts_of(&[server], view.plan)) }
+    };
     let found = move |view: &View<'_>| Some(describe_record(example(view)?, &key, view));
     let about = hosts_of(&servers, &builder.plan);
     let causes = move |c: &RecordChanged| c.put == put && servers == [c.server] && c.name == name;
@@ -317,9 +324,38 @@ fn record_condition(
         Box::new(now),
         Box::new(found),
     )
-    .with_offenders(move |view| Offenders::hosts(hosts_of(offender(view).as_slice(), view.plan)))
+    .with_offenders(offenders)
     .with_fact(question)
     .echoes(move |step| step.facts.of::<RecordChanged>().any(&causes))
+}
+
+/// The record that `server_knows` asks for.
+struct WantedRecord {
+    state: RecordState,
+    /// Empty if any addresses will do.
+    addresses: Vec<Ipv4Addr>,
+}
+
+impl WantedRecord {
+    /// Returns the documented rule because of which `server` lacks this record now, if there is one.
+    fn excuse(
+        &self,
+        server: HostId,
+        key: &(NetbiosName, ScopeId),
+        view: &View<'_>,
+    ) -> Option<Excuse> {
+        if self.state != RecordState::Active || !all_run(&[server], view) {
+            return None;
+        }
+        let mut missing = self.addresses.clone();
+        if let Some(record) = record_at(server, key, view).filter(|record| record.is_active()) {
+            missing.retain(|&address| !record.has_address(address));
+            if missing.is_empty() {
+                return None;
+            }
+        }
+        view.history::<WinsHistory>()?.rule_effects.excuse(&key.0, &missing)
+    }
 }
 
 /// Builds a condition that holds if, for every server, the number that `count` returns is in the
@@ -384,7 +420,7 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     };
     let (addresses, owner) = (addresses.map(sorted), owner.map(|o| builder.plan.server_address(o)));
     let state = table.value("state").unwrap_or(RecordState::Active);
-    let listed = Some(addresses.clone().unwrap_or_default());
+    let wanted = Some(WantedRecord { state, addresses: addresses.clone().unwrap_or_default() });
     // Unspecified attributes match anything, and addresses may be in any order.
     let fits = move |record: &NameRecord| {
         record.state == state
@@ -394,15 +430,9 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
             && kind.is_none_or(|kind| record.kind == kind)
             && is_static.is_none_or(|is_static| record.is_static() == is_static)
     };
-    let condition =
-        record_condition(builder, description, servers, (name, scope), listed, move |record| {
-            record.is_some_and(&fits)
-        });
-    let excuse = move |view: &View<'_>, at| {
-        let effects = &view.history::<WinsHistory>()?.rule_effects;
-        effects.excuse(&name, at).filter(|_| state == RecordState::Active)
-    };
-    Some(Condition { excuse: Some(Box::new(excuse)), ..condition })
+    Some(record_condition(builder, description, servers, (name, scope), wanted, move |record| {
+        record.is_some_and(&fits)
+    }))
 }
 
 fn record_at<'a>(

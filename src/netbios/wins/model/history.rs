@@ -262,7 +262,7 @@ impl WinsHistory {
             WinsProtocolEvent::Record { name, .. } => {
                 self.note_change(index, Change::Name(*name), run);
                 let core = || Some(world.host(host).wins()?.core());
-                self.rule_effects.on_record(index, name, core, run.now);
+                self.rule_effects.on_record(index, name, core);
                 if self.convergence.databases.on_record(index, name, world) {
                     self.on_database_change(index, host, run);
                 }
@@ -287,7 +287,7 @@ impl WinsHistory {
         run: &mut Recording<'_>,
     ) {
         let core = || Some(run.world.host(host).wins()?.core());
-        self.rule_effects.record(index, seen, core, run.now);
+        self.rule_effects.record(index, seen, core);
         if self.servers.len() > 1
             && self.convergence.databases.on_observation(index, seen, run.world)
         {

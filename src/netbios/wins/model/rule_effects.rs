@@ -4,22 +4,14 @@
 
 use crate::wins::{Core, NameKind, Observation, RecordState, RequestKind};
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::Excuse;
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// The periods in which rules kept live hosts out of the records of names.
+/// The names out of whose records a rule is keeping live hosts.
 #[derive(Clone, Default)]
 pub(super) struct RuleEffects {
-    /// The latest effect on each name.
-    latest: SortedMap<NetbiosName, RuleEffect>,
-}
-
-#[derive(Clone)]
-struct RuleEffect {
-    harm: Harm,
-    from: SimTime,
-    until: Option<SimTime>,
+    current: SortedMap<NetbiosName, Harm>,
 }
 
 #[derive(Clone)]
@@ -40,7 +32,6 @@ impl RuleEffects {
         server: usize,
         seen: &Observation,
         core: impl FnOnce() -> Option<&'a Core>,
-        now: SimTime,
     ) {
         match *seen {
             Observation::State {
@@ -51,21 +42,19 @@ impl RuleEffects {
             } => {
                 let members = core().map_or(Vec::new(), |core| foreign_members(core, &name));
                 if !members.is_empty() {
-                    self.begin(name, Harm::MembersDropped { server, members }, now);
+                    self.current.insert(name, Harm::MembersDropped { server, members });
                 }
             }
             Observation::ChangedDuringChallenge { name } => {
-                self.begin(name, Harm::RegistrationRefused, now);
+                self.current.insert(name, Harm::RegistrationRefused);
             }
             Observation::Answered {
                 request: RequestKind::Registration | RequestKind::Refresh,
                 name,
                 positive: true,
             } => {
-                if let Some(effect) = self.latest.get_mut(&name)
-                    && matches!(effect.harm, Harm::RegistrationRefused)
-                {
-                    effect.until.get_or_insert(now);
+                if let Some(Harm::RegistrationRefused) = self.current.get(&name) {
+                    self.current.remove(&name);
                 }
             }
             _ => {}
@@ -79,35 +68,28 @@ impl RuleEffects {
         server: usize,
         name: &NetbiosName,
         core: impl FnOnce() -> Option<&'a Core>,
-        now: SimTime,
     ) {
-        if let Some(RuleEffect { harm, until: until @ None, .. }) = self.latest.get_mut(name)
-            && let Harm::MembersDropped { server: dropped_by, members } = harm
+        if let Some(Harm::MembersDropped { server: dropped_by, members }) = self.current.get(name)
             && *dropped_by == server
             && let Some(record) = core().and_then(|core| core.names.get(name, &ScopeId::none()))
             && record.is_active()
             && members.iter().all(|&member| record.has_address(member))
         {
-            *until = Some(now);
+            self.current.remove(name);
         }
     }
 
-    /// Returns the rule that kept a host out of the record of `name` at the time `at`, if one did.
-    pub(super) fn excuse(&self, name: &NetbiosName, at: SimTime) -> Option<Excuse> {
-        let RuleEffect { harm, from, until } = self.latest.get(name)?;
-        if at < *from || until.is_some_and(|until| until <= at) {
-            return None;
+    /// Returns the rule that keeps hosts out of the record of `name`, if one does. `missing` has their
+    /// addresses, or is empty if the record is missing as a whole.
+    pub(super) fn excuse(&self, name: &NetbiosName, missing: &[Ipv4Addr]) -> Option<Excuse> {
+        match self.current.get(name)? {
+            Harm::MembersDropped { members, .. } => {
+                let was_dropped =
+                    missing.is_empty() || missing.iter().any(|address| members.contains(address));
+                was_dropped.then_some(Excuse::Rule("scavenge/special-group"))
+            }
+            Harm::RegistrationRefused => Some(Excuse::Rule("challenge/frozen-record")),
         }
-        Some(Excuse::Rule(match harm {
-            Harm::MembersDropped { .. } => "scavenge/special-group",
-            Harm::RegistrationRefused => "challenge/frozen-record",
-        }))
-    }
-
-    fn begin(&mut self, name: NetbiosName, harm: Harm, now: SimTime) {
-        let ongoing = self.latest.get(&name).filter(|effect| effect.until.is_none());
-        let from = ongoing.map_or(now, |effect| effect.from);
-        self.latest.insert(name, RuleEffect { harm, from, until: None });
     }
 }
 
