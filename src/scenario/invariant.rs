@@ -96,6 +96,10 @@ struct InvariantRecord {
 }
 
 impl InvariantLog {
+    /// The reason why a period is inconclusive if a violation precedes it. The log has the start of
+    /// each violation, but not its end.
+    pub const EARLIER_VIOLATION: &str = "a violation began before this period, and may still last";
+
     /// Creates an empty log of the invariants that a run of `plan` checks, and their ledgers.
     pub fn new(plan: &Plan) -> (InvariantLog, Vec<Box<dyn History>>) {
         let requested = requested_by(plan);

@@ -14,8 +14,8 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::metrics::{Excuse, Violation};
 use winstorm_scenario::{
-    Bounds, Condition, ConditionEvaluation, CountRange, IntervalCondition, PlanBuilder, View,
-    amounts,
+    Bounds, Condition, ConditionEvaluation, CountRange, IntervalCondition, InvariantLog,
+    PlanBuilder, View, amounts,
 };
 
 /// The maximum number of lost registry changes that are described individually in the result of a
@@ -314,6 +314,8 @@ impl IntervalCheck for Violations {
     fn inconclusive_reason(&self, view: &View<'_>, within: Interval) -> Option<&'static str> {
         if self.decisive(view, within).is_some() {
             None
+        } else if !self.is_wanted && self.decisive(view, (SimTime::ZERO, within.0)).is_some() {
+            Some(InvariantLog::EARLIER_VIOLATION)
         } else if !observed(self.cluster, view).membership.was_formed {
             Some("the cluster was never formed")
         } else if !invariant::ALL.iter().any(|&own| view.invariants.has_checked(own)) {

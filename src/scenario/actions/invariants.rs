@@ -4,8 +4,8 @@ use crate::amounts;
 use crate::document::{Entry, Item, Toml};
 use crate::invariant::RequestedInvariants;
 use crate::{
-    Checking, Condition, ConditionEvaluation, IntervalCondition, Invariant, ObservesPackets,
-    PlanBuilder, View,
+    Checking, Condition, ConditionEvaluation, IntervalCondition, Invariant, InvariantLog,
+    ObservesPackets, PlanBuilder, View,
 };
 use winstorm_base::SimTime;
 
@@ -43,11 +43,8 @@ pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> O
     let (evaluated, checked, reported) = (rules.clone(), rules.clone(), rules.clone());
     let interval = IntervalCondition {
         evaluate: Box::new(move |view, within| evaluate(&evaluated, view, within)),
-        inconclusive_reason: Box::new(move |view, _| {
-            checked
-                .iter()
-                .all(|&rule| !view.invariants.has_checked(rule))
-                .then_some("nothing in the run put these invariants to the test")
+        inconclusive_reason: Box::new(move |view, within| {
+            inconclusive_reason(&checked, view.invariants, within)
         }),
         is_final: Box::new(|holds| !holds),
     };
@@ -70,6 +67,22 @@ fn evaluate(rules: &[Invariant], view: &View<'_>, within: (SimTime, SimTime)) ->
     }
     let during = amounts::during(within, view.planned_end());
     (true, format!("no violations{during}{}", view.invariants.describe_untested(rules)))
+}
+
+fn inconclusive_reason(
+    rules: &[Invariant],
+    log: &InvariantLog,
+    (from, until): (SimTime, SimTime),
+) -> Option<&'static str> {
+    if log.first_violation(rules, (from, until)).is_some() {
+        None
+    } else if log.first_violation(rules, (SimTime::ZERO, from)).is_some() {
+        Some(InvariantLog::EARLIER_VIOLATION)
+    } else if !rules.iter().any(|&rule| log.has_checked(rule)) {
+        Some("nothing in the run put these invariants to the test")
+    } else {
+        None
+    }
 }
 
 fn invariant_named(

@@ -117,6 +117,15 @@ fn two_owners_are_found_although_nothing_else_happens() {
 }
 
 #[test]
+fn a_period_that_begins_while_there_are_two_owners_does_not_pass() {
+    for condition in ["no_violation", "invariants_hold"] {
+        let expect = format!("expect=[{{ always = 'safe', from = '10min', {condition} = true }}]");
+        let case = Case::run("two-clusters", &[&expect]);
+        assert_eq!(lab::verdict(&case.result, "safe"), Verdict::Inconclusive, "{condition}");
+    }
+}
+
+#[test]
 fn a_node_that_halts_in_time_violates_nothing() {
     for duration in ["duration=90s", "duration=20min"] {
         assert_eq!(Case::run("halts-in-time", &[duration]).figure("cluster.violations"), 0.0);
