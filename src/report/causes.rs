@@ -35,8 +35,11 @@ pub(super) fn text(out: &mut String, why: &Explanation, is_detailed: bool, style
 
 /// Returns the statement that no investigator has found the cause, unless one has.
 pub(super) fn missing_mechanism(why: &Explanation) -> Option<&'static str> {
+    let violation = why.failure.violation.as_ref();
     if why.findings.has_mechanism() {
         None
+    } else if violation.is_some_and(|violation| violation.excuse.is_some()) {
+        Some("No mechanism found other than the one that the failure names.")
     } else if !why.findings.causes.is_empty() {
         Some("No mechanism found: a trial shows what the failure depends on, but not how.")
     } else if !why.brief.is_empty() {

@@ -320,3 +320,10 @@ fn a_lookup_that_never_succeeds_fails_over_the_whole_period() {
     let violation = result.expectations[0].violation.as_ref().expect("wb has one address");
     assert_eq!(violation.since.as_secs_f64(), 1200.0);
 }
+
+#[test]
+fn why_does_not_contradict_the_label_of_a_failure() {
+    let file = "src/cluster/tests/integration/data/cases/corrupt-update.toml";
+    let output = expect_code(0, &["why", file]);
+    assert_contains(&output.stdout, &["other than the one that the failure names"]);
+}
