@@ -285,8 +285,7 @@ fn all_run(servers: &[HostId], view: &View<'_>) -> bool {
 
 /// Builds a condition that holds if the record for `key` satisfies `fits` on every server.
 ///
-/// `addresses` is `None` if the record is expected to be absent. Otherwise it has the addresses
-/// that the condition lists, if any.
+/// `wanted` is `None` if the record is expected to be absent.
 fn record_condition(
     builder: &PlanBuilder<'_>,
     description: String,
