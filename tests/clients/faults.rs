@@ -202,7 +202,7 @@ impl Draw<'_> {
                     network = "heart";
                 }
                 let node = self.node();
-                let nodes = self.random.pick(&[&node, &node, "node-*"]);
+                let nodes = self.random.pick(&[node.as_str(), node.as_str(), "node-*"]);
                 let way = self.random.pick(&["both", "both", "in", "out"]);
                 format!("{{ network = '{network}', nodes = '{nodes}', way = '{way}' }}")
             }
