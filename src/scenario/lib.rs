@@ -150,8 +150,8 @@ pub use registry_file::{
 pub use schema::{SCHEMA_TITLE, schema};
 pub use service_description::{NameServer, ServiceDescription, ServiceRole};
 pub use setup::{
-    Cells, EntityKind, EntryDescription, ExplainSections, IdleService, KeywordMatch, ReadPass,
-    Reported, Setup, WorldBuilder,
+    Cells, DiskImpairment, EntityKind, EntryDescription, ExplainSections, IdleService,
+    KeywordMatch, ReadPass, Reported, Setup, WorldBuilder,
 };
 pub use source::FileSource;
 pub use source::ScenarioSource;

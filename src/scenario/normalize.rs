@@ -18,7 +18,9 @@ use crate::vary_ranges::expand_ranges;
 
 /// The keys of version 0.2 and their current names. A pair applies in every table that has the new
 /// key and not the old one.
-const RENAMED_KEYS: [(&str, &str); 8] = [
+const RENAMED_KEYS: [(&str, &str); 10] = [
+    ("disk_slow", "slow_disk"),
+    ("disk_full", "full_disk"),
     ("measure", "metric"),
     ("rules_hold", "invariants_hold"),
     ("planted", "injected_bugs"),

@@ -5,7 +5,8 @@
 //! this: it is an [`InstalledService`](super::InstalledService). Any other service needs a
 //! [`ServiceDescription`](super::ServiceDescription), which [`Setup::read`] adds to the plan.
 
-use super::document::{Span, Table};
+use super::Fault;
+use super::document::{Item, Span, Table};
 use super::grammar::ContributedKeys;
 use super::lower::PlanBuilder;
 use super::memory_use::MemoryUse;
@@ -14,6 +15,7 @@ use super::registry_file::RegistryValues;
 use super::target::HostTarget;
 use super::types::GroupRef;
 use super::world_plan::WorldPlan;
+use std::fmt;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
 use winstorm_sim::kernel::Kernel;
@@ -92,6 +94,21 @@ pub trait Setup: Sync {
         text: &str,
         span: Span,
     ) -> KeywordMatch<HostTarget> {
+        None
+    }
+
+    /// Returns `true` if `name` refers to a shared disk that this plugin has added to the plan.
+    fn has_shared_disk(&self, plan: &WorldPlan, name: &str) -> bool {
+        false
+    }
+
+    /// Builds the `slow_disk` or `full_disk` fault for the shared disks that `disks` names.
+    fn shared_disk_fault(
+        &self,
+        builder: &mut PlanBuilder<'_>,
+        disks: &Item,
+        impairment: DiskImpairment,
+    ) -> KeywordMatch<Fault> {
         None
     }
 
@@ -277,4 +294,26 @@ pub struct WorldBuilder<'a> {
     /// The names of all actors, for traces and digests. Code that adds an actor must add its name
     /// here.
     pub actor_names: &'a mut Vec<String>,
+}
+
+/// The effect of a `slow_disk` or `full_disk` fault.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum DiskImpairment {
+    /// Operations take longer.
+    Slow {
+        /// The ratio to the normal duration, at least 2.
+        factor: u32,
+    },
+    /// Existing data can be overwritten, but nothing can grow.
+    Full,
+}
+
+impl fmt::Display for DiskImpairment {
+    /// Formats the effect as a predicate, such as `is full`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            DiskImpairment::Slow { factor } => write!(f, "is {factor} times slower"),
+            DiskImpairment::Full => f.write_str("is full"),
+        }
+    }
 }

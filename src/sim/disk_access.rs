@@ -1,8 +1,7 @@
 //! The `World` methods that concern all the disks of a host: its own, and the shared disks that it
 //! has mounted.
 
-use super::disk::{Disk, DiskPlace, DiskWrite, PendingWrites, WriteLog};
-use super::host::Host;
+use super::disk::{DiskPlace, DiskWrite, PendingWrites, WriteLog};
 use super::host_state::HostId;
 use super::world::World;
 
@@ -12,7 +11,9 @@ impl World {
     pub fn watch_disks(&mut self) {
         let log = self.shared_mut::<WriteLog>().clone();
         for (h, host) in self.hosts.iter().enumerate() {
-            local_disks(host).for_each(|disk| disk.watch(DiskPlace::Local(h), &log));
+            if let Some(disk) = host.disk() {
+                disk.watch(DiskPlace::Local(h), &log);
+            }
         }
         for (number, attached) in self.buses.iter().enumerate() {
             for (index, (disk, _)) in attached.bus.platters().enumerate() {
@@ -41,11 +42,7 @@ impl World {
         let host = self.host(id);
         let bus = host.system().and_then(|system| system.bus);
         let shared = bus.iter().flat_map(|&(number, _)| self.buses[number].bus.platters());
-        let disks = local_disks(host).chain(shared.map(|(disk, _)| disk));
+        let disks = host.disk().into_iter().chain(shared.map(|(disk, _)| disk));
         disks.for_each(|disk| disk.set_pending_writes(outcome));
     }
-}
-
-fn local_disks(host: &Host) -> impl Iterator<Item = &Disk> {
-    host.hardware().map(|it| it.disk()).into_iter().chain(host.system().map(|it| it.disk()))
 }

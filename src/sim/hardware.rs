@@ -1,4 +1,4 @@
-//! Server hardware: a processor with queues, and a disk. Client hosts have neither.
+//! Hardware that plain clients lack: a processor with queues, and a local disk.
 
 use super::cpu::{Cpu, CpuConfig};
 use super::disk::{Disk, DiskParams};
@@ -10,7 +10,7 @@ use winstorm_base::{SuspendedRngStream, TimerId};
 pub struct HardwareSpec {
     /// The processor's service times and queue limits.
     pub cpu: CpuConfig,
-    /// The disk that services keep their databases on.
+    /// The local disk, unless the host has one already.
     pub disk: DiskParams,
     /// The timer settings for the server's TCP connections.
     pub tcp: TcpConfig,
@@ -24,34 +24,36 @@ pub struct QueuedPacket {
     pub(super) slot: Option<usize>,
 }
 
-/// The run-time state of a server's processor and disk.
+/// The run-time state of a server's processor.
 #[derive(Debug)]
 pub struct Hardware {
     pub(super) cpu: Cpu<QueuedPacket>,
     pub(super) cpu_timer: TimerId,
-    pub(super) disk: Disk,
-    pub(super) disk_rng: SuspendedRngStream,
 }
 
 impl Hardware {
-    /// Creates idle hardware. The disk draws its random numbers from the stream named
-    /// `{path}/disk`.
-    pub(super) fn new(spec: HardwareSpec, cpu_timer: TimerId, path: &str) -> Hardware {
-        Hardware {
-            cpu: Cpu::new(spec.cpu),
-            cpu_timer,
-            disk: Disk::new(spec.disk),
-            disk_rng: SuspendedRngStream::new(&format!("{path}/disk")),
-        }
+    /// Creates an idle processor.
+    pub(super) fn new(cpu: CpuConfig, cpu_timer: TimerId) -> Hardware {
+        Hardware { cpu: Cpu::new(cpu), cpu_timer }
     }
 
     /// Returns the processor and its queues.
     pub fn cpu(&self) -> &Cpu<QueuedPacket> {
         &self.cpu
     }
+}
 
-    /// Returns the server's local disk.
-    pub fn disk(&self) -> &Disk {
-        &self.disk
+/// The one local disk of a host, which holds its registry and the files of all its services.
+#[derive(Debug)]
+pub(super) struct LocalDisk {
+    pub(super) disk: Disk,
+    /// The source of the fate of unfinished writes when the host stops.
+    pub(super) rng: SuspendedRngStream,
+}
+
+impl LocalDisk {
+    /// Creates an empty disk that draws its random numbers from the stream named `stream`.
+    pub(super) fn new(params: DiskParams, stream: &str) -> Box<LocalDisk> {
+        Box::new(LocalDisk { disk: Disk::new(params), rng: SuspendedRngStream::new(stream) })
     }
 }

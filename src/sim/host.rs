@@ -4,7 +4,8 @@
 //! disk) are behind one optional pointer, and the TCP stack is behind another.
 
 use super::clock::Clock;
-use super::hardware::Hardware;
+use super::disk::Disk;
+use super::hardware::{Hardware, LocalDisk};
 use super::host_state::HostState;
 use super::service::Service;
 use super::sockets::StreamSockets;
@@ -47,6 +48,7 @@ pub struct Host {
     /// During a shutdown, the number of services still to be stopped.
     pub(super) to_stop: usize,
     pub(super) hardware: Option<Box<Hardware>>,
+    pub(super) local_disk: Option<Box<LocalDisk>>,
     pub(super) sockets: Option<Box<StreamSockets>>,
     /// The earliest deadline in `sockets`, or `SimTime::MAX`. Cached because it is needed after
     /// every event, and most events do not otherwise touch the TCP stack.
@@ -71,6 +73,7 @@ impl Host {
             started: 0,
             to_stop: 0,
             hardware: None,
+            local_disk: None,
             sockets: None,
             tcp_deadline: SimTime::MAX,
             system: None,
@@ -144,9 +147,14 @@ impl Host {
         self.services.iter().position(|slot| slot.service.as_deref().is_some_and(&matches))
     }
 
-    /// Returns the processor and disk, or `None` if the host is not a server.
+    /// Returns the processor, or `None` if the host is not a server.
     pub fn hardware(&self) -> Option<&Hardware> {
         self.hardware.as_deref()
+    }
+
+    /// Returns the local disk, or `None` if the host is neither a server nor has a registry.
+    pub fn disk(&self) -> Option<&Disk> {
+        self.local_disk.as_ref().map(|local| &local.disk)
     }
 
     /// Returns the registry and programs, or `None` if nothing is installed on the host.

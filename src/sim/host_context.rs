@@ -148,7 +148,7 @@ impl HostContext<'_> {
         self.world.hosts[self.h].system.as_mut().expect("the host has no registry")
     }
 
-    /// Returns the host's processor and disk, or `None` if the host is not a server.
+    /// Returns the host's processor, or `None` if the host is not a server.
     #[inline]
     pub fn hardware(&self) -> Option<&Hardware> {
         self.world.hosts[self.h].hardware.as_deref()
@@ -166,7 +166,7 @@ impl HostContext<'_> {
     ) -> Option<Drive<'a>> {
         match place {
             Some(place) => Some(Drive::Shared(&place.lease, &place.file)),
-            None => self.hardware().map(|hardware| Drive::Own(hardware.disk(), own)),
+            None => self.world.hosts[self.h].disk().map(|disk| Drive::Own(disk, own)),
         }
     }
 

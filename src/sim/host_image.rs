@@ -1,10 +1,10 @@
-//! Images of a host's local disks, and the restoration of a host from an image.
+//! Images of a host's local disk, and the restoration of a host from an image.
 //!
 //! An image is crash-consistent, like the snapshot of a virtual machine's disks: it has everything
 //! that the host had written, but nothing that the host held only in memory. Shared disks are not
 //! part of an image.
 
-use super::disk::DiskSnapshot;
+use super::disk::{Disk, DiskSnapshot};
 use super::host_event::DiskRestored;
 use super::host_state::{HostId, HostState};
 use super::kernel::Kernel;
@@ -12,11 +12,11 @@ use super::world::World;
 use std::any::Any;
 use winstorm_base::{Scheduler, SimTime, SortedMap};
 
-/// The contents of one host's local disks.
+/// The contents of one host's local disk.
 struct HostImage {
-    server_disk: Option<DiskSnapshot>,
-    /// The system disk, and the names of the registry hives on it.
-    system_disk: Option<(DiskSnapshot, Vec<String>)>,
+    disk: Option<DiskSnapshot>,
+    /// The names of the registry hives on the disk.
+    hives: Vec<String>,
     /// The result of [`Service::save_image`](super::Service::save_image) for each service.
     services: Vec<Option<Box<dyn Any>>>,
 }
@@ -26,13 +26,13 @@ struct HostImage {
 struct Images(SortedMap<(HostId, SimTime), HostImage>);
 
 impl World {
-    /// Takes an image of the local disks of a host, in any power state. This takes no simulated
+    /// Takes an image of the local disk of a host, in any power state. This takes no simulated
     /// time and does not affect the host.
     pub fn take_image(&mut self, id: HostId, sched: &Kernel) {
         let host = self.host(id);
         let image = HostImage {
-            server_disk: host.hardware().map(|hardware| hardware.disk.snapshot()),
-            system_disk: host.system().map(|it| (it.hives.disk.snapshot(), it.hives.names.clone())),
+            disk: host.disk().map(Disk::snapshot),
+            hives: host.system().map_or(Vec::new(), |system| system.hives.names.clone()),
             services: host.services().map(|service| service.save_image()).collect(),
         };
         self.shared_mut::<Images>().0.insert((id, sched.now()), image);
@@ -43,7 +43,7 @@ impl World {
         self.shared::<Images>().is_some_and(|images| images.0.contains_key(&(id, taken)))
     }
 
-    /// Returns the local disks of a host to the image from the time `taken`, and emits
+    /// Returns the local disk of a host to the image from the time `taken`, and emits
     /// [`DiskRestored`]. Does nothing if there is no such image.
     ///
     /// # Panics
@@ -53,13 +53,11 @@ impl World {
         assert_eq!(self.host(id).state, HostState::Off, "a running host cannot be restored");
         let Some(image) = self.shared_mut::<Images>().0.remove(&(id, taken)) else { return };
         let host = &mut self.hosts[id.0 as usize];
-        if let Some((hardware, files)) = host.hardware().zip(image.server_disk.as_ref()) {
-            hardware.disk.restore(files);
+        if let Some((disk, files)) = host.disk().zip(image.disk.as_ref()) {
+            disk.restore(files);
         }
-        if let Some((system, (files, hives))) = host.system.as_mut().zip(image.system_disk.as_ref())
-        {
-            system.hives.disk.restore(files);
-            system.hives.names.clone_from(hives);
+        if let Some(system) = &mut host.system {
+            system.hives.names.clone_from(&image.hives);
         }
         for (slot, saved) in host.services.iter_mut().zip(&image.services) {
             if let Some((service, saved)) = slot.service.as_mut().zip(saved.as_deref()) {

@@ -189,10 +189,9 @@ impl World {
         parked.into_iter().for_each(|packet| self.net.release(packet));
         // Apply the disk fault first: closing a database would write to the disk, which a crashed
         // host cannot do.
-        if let (Some(loss), Some(hardware)) = (how.disk_loss(), &mut host.hardware) {
-            self.rng_factory.draw(&mut hardware.disk_rng, |rng| {
-                hardware.disk.apply_loss(loss, sched.now(), rng)
-            });
+        if let (Some(loss), Some(local)) = (how.disk_loss(), &mut host.local_disk) {
+            self.rng_factory
+                .draw(&mut local.rng, |rng| local.disk.apply_loss(loss, sched.now(), rng));
         }
         self.update_unaddressed(h);
         self.call_all(h, sched, |service, cx| service.on_host_down(how, cx));
@@ -275,12 +274,12 @@ impl World {
         Ok(())
     }
 
-    /// Sets whether a server's disk is full. When space becomes available, services that stopped
+    /// Sets whether a host's disk is full. When space becomes available, services that stopped
     /// because of a full disk may restart.
     pub fn set_disk_full(&mut self, id: HostId, full: bool, sched: &mut Kernel) {
         let h = id.0 as usize;
-        if let Some(hardware) = &self.hosts[h].hardware {
-            hardware.disk.set_full(full);
+        if let Some(disk) = self.hosts[h].disk() {
+            disk.set_full(full);
         }
         if !full && self.hosts[h].state == HostState::On {
             self.call_all(h, sched, |service, cx| service.disk_has_room(cx));

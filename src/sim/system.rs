@@ -40,7 +40,7 @@ pub struct SystemSpec {
     pub registry: Registry,
     /// The scenario-defined services and programs.
     pub programs: Vec<ProgramSpec>,
-    /// The parameters of the system disk.
+    /// The local disk, unless the host has one already.
     pub disk: DiskParams,
 }
 
@@ -143,7 +143,6 @@ pub struct SystemPart {
     programs_by_name: Vec<usize>,
     /// The scheduled steps of the programs.
     pub(super) waiting: PendingProgramSteps,
-    pub(super) disk_rng: SuspendedRngStream,
     /// The number of the shared bus that the host is attached to, and the host's initiator ID on
     /// it.
     pub(super) bus: Option<(usize, Initiator)>,
@@ -166,7 +165,12 @@ pub(super) struct StoredRegistry {
 }
 
 impl SystemPart {
-    pub(super) fn new(spec: SystemSpec, interfaces: Vec<InterfaceId>, host: &str) -> SystemPart {
+    pub(super) fn new(
+        spec: SystemSpec,
+        interfaces: Vec<InterfaceId>,
+        disk: Disk,
+        host: &str,
+    ) -> SystemPart {
         let program = |spec: ProgramSpec| Program {
             rng: SuspendedRngStream::new(&format!("host/{host}/program/{}", spec.name)),
             written_keys: spec
@@ -182,13 +186,12 @@ impl SystemPart {
         SystemPart {
             bound: bound.map(|(_, &interface)| interface).collect(),
             interfaces,
-            hives: StoredRegistry::new(spec.registry, Disk::new(spec.disk)),
+            hives: StoredRegistry::new(spec.registry, disk),
             programs_by_name: sorted_by_key(0..spec.programs.len(), |&p| {
                 Vec::from_iter(program_key(&spec.programs[p].name))
             }),
             programs: spec.programs.into_iter().map(program).collect(),
             waiting: PendingProgramSteps::default(),
-            disk_rng: SuspendedRngStream::new(&format!("host/{host}/system-disk")),
             bus: None,
         }
     }
@@ -203,7 +206,7 @@ impl SystemPart {
         self.hives.stored()
     }
 
-    /// Returns the disk that holds the hives and the host's shared folders.
+    /// Returns the host's local disk, which holds the hives.
     pub fn disk(&self) -> &Disk {
         &self.hives.disk
     }

@@ -1,5 +1,6 @@
 //! The `World` methods that manage a host's installed system.
 
+use super::hardware::LocalDisk;
 use super::host_event::HostEventKind;
 use super::host_state::{HostId, StopKind};
 use super::kernel::Kernel;
@@ -30,8 +31,10 @@ impl World {
             self.net.set_interface_up(interface, false);
             interfaces.push(interface);
         }
-        let system = SystemPart::new(spec, interfaces, name);
-        self.hosts[id.0 as usize].system = Some(Box::new(system));
+        let host = &mut self.hosts[id.0 as usize];
+        let new_disk = || LocalDisk::new(spec.disk, &format!("host/{name}/system-disk"));
+        let disk = host.local_disk.get_or_insert_with(new_disk).disk.clone();
+        host.system = Some(Box::new(SystemPart::new(spec, interfaces, disk, name)));
         self.call_all(id.0 as usize, sched, |service, cx| service.set_up(cx));
         Ok(())
     }
@@ -85,11 +88,6 @@ impl World {
         system.waiting.list.clear();
         system.waiting.overdue.clear();
         system.hives.flush_at = SimTime::MAX;
-        if let Some(loss) = how.disk_loss() {
-            self.rng_factory.draw(&mut system.disk_rng, |rng| {
-                system.hives.disk.apply_loss(loss, sched.now(), rng)
-            });
-        }
         if how == StopKind::Wipe {
             system.hives.reinstall(sched.now());
         }

@@ -6,7 +6,7 @@
 
 use super::attached_bus::AttachedBus;
 use super::cpu::CpuWork;
-use super::hardware::{Hardware, HardwareSpec, QueuedPacket};
+use super::hardware::{Hardware, HardwareSpec, LocalDisk, QueuedPacket};
 use super::host::{Host, PARKED_MAX, ServiceSlot};
 use super::host_context::{Adapter, HostContext};
 use super::host_event::{HostEventKind, HostEvents, ObservedPacket, PacketStage};
@@ -180,14 +180,15 @@ impl World {
     /// Makes a host a server by giving it a processor, a disk and a TCP stack. Does nothing if the
     /// host is already a server.
     ///
-    /// The disk draws its random numbers from the stream named `{path}/disk`.
+    /// A new disk draws its random numbers from the stream named `{path}/disk`.
     pub fn add_hardware(&mut self, id: HostId, spec: HardwareSpec, path: &str, sched: &mut Kernel) {
         if self.hosts[id.0 as usize].hardware.is_some() {
             return;
         }
         let timer = sched.new_timer(ActorId(id.0), kind::CPU);
-        let hardware = Hardware::new(spec, timer, path);
-        self.hosts[id.0 as usize].hardware = Some(Box::new(hardware));
+        let host = &mut self.hosts[id.0 as usize];
+        host.hardware = Some(Box::new(Hardware::new(spec.cpu, timer)));
+        host.local_disk.get_or_insert_with(|| LocalDisk::new(spec.disk, &format!("{path}/disk")));
         self.add_streams(id, spec.tcp);
     }
 

@@ -32,8 +32,6 @@ pub(crate) const KINDS: &[&str] = &[
     "bus_reset",
     "cable_pulled",
     "disk_failed",
-    "disk_full",
-    "disk_slow",
     "dirty_volume",
     "monitor_dies",
 ];
@@ -102,8 +100,9 @@ pub(crate) fn applies(kind: &str, shape: &Shape) -> bool {
         "router_down" => shape.subnets > 1,
         "partition" => shape.has_clients || shape.nodes() > 1,
         "cut_network" | "monitor_dies" => shape.quorum.is_some(),
-        "bus_reset" | "cable_pulled" | "disk_failed" | "disk_full" | "disk_slow"
-        | "dirty_volume" => shape.quorum == Some(Quorum::Disk),
+        "bus_reset" | "cable_pulled" | "disk_failed" | "dirty_volume" => {
+            shape.quorum == Some(Quorum::Disk)
+        }
         _ => true,
     }
 }
@@ -194,6 +193,12 @@ impl Draw<'_> {
                 format!("{{ hosts = '{}', by = '{sign}{amount}h' }}", self.server())
             }
             "clock_drift" => format!("{{ hosts = '{}', by = '+{amount}0ppm' }}", self.server()),
+            "slow_disk" if shape.quorum == Some(Quorum::Disk) && self.random.one_in(2) => {
+                format!("{{ disk = '{disk}', factor = {amount} }}")
+            }
+            "full_disk" if shape.quorum == Some(Quorum::Disk) && self.random.one_in(2) => {
+                format!("'{disk}'")
+            }
             "slow_disk" => format!("{{ hosts = '{}', factor = {amount} }}", self.server()),
             "full_disk" => format!("'{}'", self.server()),
             "cut_network" => {
@@ -208,8 +213,7 @@ impl Draw<'_> {
             }
             "bus_reset" => "true".into(),
             "cable_pulled" => format!("'{}'", self.node()),
-            "disk_failed" | "disk_full" | "dirty_volume" => format!("'{disk}'"),
-            "disk_slow" => format!("{{ disk = '{disk}', factor = {amount} }}"),
+            "disk_failed" | "dirty_volume" => format!("'{disk}'"),
             "monitor_dies" => "'sql'".into(),
             _ => panic!("`{kind}` is not a kind of fault"),
         }

@@ -175,7 +175,7 @@ impl Rig {
 
     /// Returns the bytes used by the server's simulated disk.
     pub(crate) fn disk_bytes(&self) -> usize {
-        self.world.host(SERVER).hardware().expect("a server").disk().memory()
+        self.world.host(SERVER).disk().expect("a server").memory()
     }
 }
 

@@ -364,7 +364,7 @@ fn a_dirty_volume_is_checked_by_its_new_owner() {
 fn a_slow_disk_takes_its_time_for_a_checkpoint() {
     let change = set("00:10", "node-1", 7);
     let slow = "[[fault]]\nat = '00:09'\nlasts = '5min'\n\
-                disk_slow = { disk = 'quorum', factor = 500 }\n";
+                slow_disk = { disk = 'quorum', factor = 500 }\n";
     let at_once = |result: &RunResult| {
         timeline(result).contains(r"00:10:00.5") && timeline(result).contains("(Limit = 7)")
     };

@@ -80,7 +80,7 @@ fn move_of_the_quorum(fault: &str) -> [f64; 2] {
 #[test]
 fn a_shared_disk_that_is_slow_dirty_or_reset_holds_up_a_move() {
     for fault in [
-        "at = '19min'\ndisk_slow = { disk = 'quorum', factor = 500 }",
+        "at = '19min'\nslow_disk = { disk = 'quorum', factor = 500 }",
         "at = '19min'\ndirty_volume = 'quorum'",
         "at = '00:20:00.9'\nbus_reset = 'mars'",
     ] {

@@ -10,13 +10,13 @@ use super::lowering::refs::{
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::{ClusterHost, ClusterWorld};
 use crate::DiskId;
-use winstorm_base::{ActorId, Odds};
+use winstorm_base::{ActorId, Odds, SortedMap};
 use winstorm_scenario::document::Item;
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::{
-    ActionContext, Fault, HostTarget, Keyword, Occurrence, PlanBuilder, Selection, Undo, keyword,
-    off_already, table_keyword,
+    ActionContext, DiskImpairment, Fault, HostTarget, Keyword, Occurrence, PlanBuilder, Selection,
+    Undo, keyword, off_already,
 };
 use winstorm_sim::HostState;
 use winstorm_sim::net::{Impairment, RuleEffect, RuleScope};
@@ -81,29 +81,8 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         key("disk_failed", Refs("disk"), "Makes shared disks fail for every node."),
         "A shared disk, or the whole disk array, fails, and no node can access it.",
         |builder, entry| {
-            disks(builder, &entry.node, "failed", "fails", |disk, begins| {
-                Some(BusFault::DiskFailed { disk, failed: begins })
-            })
-        },
-    ),
-    keyword(
-        key("disk_full", Refs("disk"), "Fills shared disks so that further writes fail."),
-        "A shared disk runs out of free space. If it is the quorum disk, the whole cluster stops.",
-        |builder, entry| {
-            disks(builder, &entry.node, "full", "is full", |disk, begins| {
-                Some(BusFault::DiskFull { disk, full: begins })
-            })
-        },
-    ),
-    table_keyword(
-        key("disk_slow", Table(&SLOWER), "Slows down operations on shared disks."),
-        "The array is rebuilding after a disk was replaced, or a backup is reading all of its \
-         data.",
-        |builder, table| {
-            let factor = u32::try_from(table.count("factor")?).unwrap_or(u32::MAX);
-            let description = format!("takes {factor} times as long");
-            disks(builder, table.get("disk")?, "slow", &description, move |disk, begins| {
-                Some(BusFault::DiskSlow { disk, factor: if begins { factor } else { 1 } })
+            disks(builder, &entry.node, "failed", "fails", 1, |disk, strength| {
+                Some(BusFault::DiskFailed { disk, failed: strength.is_some() })
             })
         },
     ),
@@ -116,9 +95,10 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         "A volume was not dismounted cleanly. The next node that mounts it runs chkdsk first, \
          which can take hours, and the group stays unavailable until then.",
         |builder, entry| {
-            let fault = disks(builder, &entry.node, "dirty", "is marked dirty", |disk, begins| {
-                begins.then_some(BusFault::Media { disk, error: MediaError::Dirty })
-            })?;
+            let fault =
+                disks(builder, &entry.node, "dirty", "is marked dirty", 1, |disk, strength| {
+                    strength.is_some().then_some(BusFault::Media { disk, error: MediaError::Dirty })
+                })?;
             let description = format!("the volume of {}", fault.description);
             Some(Fault { description, ..fault }.instantaneous())
         },
@@ -158,18 +138,6 @@ static CUT: Spec = spec(
             "way",
             Keyword(&["both", "out", "in"]),
             "The direction in which packets are dropped, as seen from the node. Default: `both`.",
-        ),
-    ],
-);
-
-static SLOWER: Spec = spec(
-    "a slow shared disk",
-    &[
-        required_key("disk", Refs("disk"), "The shared disks to slow down."),
-        required_key(
-            "factor",
-            Number(2, 100_000),
-            "The factor by which each disk operation takes longer.",
         ),
     ],
 );
@@ -246,34 +214,61 @@ fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, context: &mut A
 #[derive(PartialEq, Eq)]
 pub(super) struct AffectedDisk(pub ClusterRef, pub DiskId);
 
+/// Builds a `slow_disk` or `full_disk` fault for the shared disks that `node` names.
+pub(super) fn impair_disks(
+    builder: &mut PlanBuilder<'_>,
+    node: &Item,
+    impairment: DiskImpairment,
+) -> Option<Fault> {
+    let description = impairment.to_string();
+    match impairment {
+        DiskImpairment::Slow { factor } => {
+            disks(builder, node, "slow", &description, factor, |disk, strength| {
+                Some(BusFault::DiskSlow { disk, factor: strength.unwrap_or(1) })
+            })
+        }
+        DiskImpairment::Full => disks(builder, node, "full", &description, 1, |disk, strength| {
+            Some(BusFault::DiskFull { disk, full: strength.is_some() })
+        }),
+    }
+}
+
+/// The strengths of the active faults of shared disks, by cluster index, disk and kind of fault.
+#[derive(Default)]
+struct ActiveDiskFaults(SortedMap<(usize, DiskId, &'static str), Vec<u32>>);
+
 /// Builds a fault that affects shared disks of one cluster.
 ///
-/// `fault` returns the change to apply to a disk, and is passed `true` when the fault begins and
-/// `false` when it ends. `kind` names the kind of fault, so that overlapping faults of the same
-/// kind can be counted.
+/// Faults of the same `kind` may overlap. Whenever one begins or ends, `fault` receives the greatest
+/// `strength` among those that are active, if any, and returns the change to apply to the disk.
 fn disks(
     builder: &mut PlanBuilder<'_>,
     node: &Item,
     kind: &'static str,
     description: &str,
-    fault: impl Fn(Signature, bool) -> Option<BusFault> + Copy + Send + Sync + 'static,
+    strength: u32,
+    fault: impl Fn(Signature, Option<u32>) -> Option<BusFault> + Copy + Send + Sync + 'static,
 ) -> Option<Fault> {
     let (cluster, disks) = all_named(builder, "disk", node, disk_named)?;
     let description = format!("{} {description}", describe_disks(builder, cluster, &disks));
-    // A shared disk belongs to no host, so its holds are counted at the first node.
-    let first = *builder.plan.cluster(cluster).hosts.first()?;
     let affected = disks.iter().map(|&disk| AffectedDisk(cluster, disk)).collect();
     let built = Fault::new(description, move |_, context| {
         let disks = disks.clone();
         let set_all = move |begins, context: &mut ActionContext<'_>| {
             for disk in &disks {
-                if !context.hold(first, kind, disk.0.into(), begins) {
-                    continue;
+                let all = &mut context.world.shared_mut::<ActiveDiskFaults>().0;
+                let active = all.entry((cluster.index(), *disk, kind)).or_default();
+                if begins {
+                    active.push(strength);
+                } else {
+                    let own = active.iter().position(|&other| other == strength);
+                    active.swap_remove(own.expect("a fault that ends has begun"));
                 }
+                let greatest = active.iter().copied().max();
                 // Look up the current signature, which may have changed since setup.
                 let bus = context.world.bus(cluster.index());
                 let disk = bus.signatures().nth(usize::from(disk.0));
-                if let Some(fault) = disk.and_then(|disk| fault(disk, begins)) {
+                if let Some(fault) = disk.and_then(|disk| fault(disk, greatest)) {
                     context.world.bus_fault(cluster.index(), &fault, context.sched);
                 }
             }

@@ -2,7 +2,7 @@
 //! installation in a world.
 
 use super::plan::{ClusterPlan, ClusterPlanExt};
-use super::{ClusterSpec, ClusterWorld, explain, grammar, invariant};
+use super::{ClusterSpec, ClusterWorld, explain, faults, grammar, invariant};
 use crate::ClusterProfile;
 use crate::model::lowering::refs::{cluster_named, dynamic_node_target};
 use crate::model::lowering::servers::{check_ineffective_cluster_settings, clustered_servers};
@@ -11,12 +11,12 @@ use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::nameserver::model::install_clustered_wins;
 use winstorm_netbios::wins::model::plan::wins_install;
-use winstorm_scenario::document::{Span, text_node};
+use winstorm_scenario::document::{Item, Span, text_node};
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{
-    Describer, EntityKind, ExplainSections, HostTarget, KeywordMatch, Plan, PlanBuilder, ReadPass,
-    Reported, Setup, WorldBuilder, WorldPlan,
+    Describer, DiskImpairment, EntityKind, ExplainSections, Fault, HostTarget, KeywordMatch, Plan,
+    PlanBuilder, ReadPass, Reported, Setup, WorldBuilder, WorldPlan,
 };
 use winstorm_sim::HostId;
 use winstorm_sim::shared::{BusFault, BusParams, BusQuirks, MediaError, SharedDiskSpec, Signature};
@@ -68,6 +68,22 @@ impl Setup for ClusterSetup {
         span: Span,
     ) -> KeywordMatch<HostTarget> {
         dynamic_node_target(builder, text, span)
+    }
+
+    fn has_shared_disk(&self, plan: &WorldPlan, name: &str) -> bool {
+        plan.clusters().iter().any(|cluster| {
+            let name = name.strip_prefix(&format!("{}/", cluster.name)).unwrap_or(name);
+            cluster.config.disks.iter().any(|disk| disk.name == name)
+        })
+    }
+
+    fn shared_disk_fault(
+        &self,
+        builder: &mut PlanBuilder<'_>,
+        disks: &Item,
+        impairment: DiskImpairment,
+    ) -> KeywordMatch<Fault> {
+        Some(faults::impair_disks(builder, disks, impairment).ok_or(Reported))
     }
 
     fn may_refer_to(&self, text: &str, kind: EntityKind) -> bool {

@@ -69,8 +69,8 @@ fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> CompositePart {
         |label: &str, keys| OfferedAction { label: label.into(), kind: EntryKind::Fault, keys };
     let mut actions = vec![
         fault("Fail", format!("disk_failed = {name}")),
-        fault("Fill up", format!("disk_full = {name}")),
-        fault("Slow down", format!("disk_slow = {{ disk = {name}, factor = {SLOW_FACTOR} }}")),
+        fault("Fill up", format!("full_disk = {{ disk = {name} }}")),
+        fault("Slow down", format!("slow_disk = {{ disk = {name}, factor = {SLOW_FACTOR} }}")),
     ];
     for node in cluster.hosts.iter().map(|&host| plan.name_of(host)) {
         let keys = format!("cable_pulled = {}", quoted(node));

@@ -6,7 +6,7 @@
 mod block;
 mod clock_drift;
 mod clock_jump;
-mod full_disk;
+mod disks;
 mod link_down;
 mod messages;
 mod outage;
@@ -16,13 +16,12 @@ mod pause;
 mod restore;
 mod router_down;
 mod service_crash;
-mod slow_disk;
 mod slow_host;
 mod switch_down;
 
 use crate::document::{Entry, Item, Table};
 use crate::grammar::Kind::*;
-use crate::grammar::{Kind, Spec, key, required_key, spec};
+use crate::grammar::{Key, Kind, Spec, key, required_key, spec};
 use crate::{
     Describer, Fault, HostTarget, Keyword, NODES_HELP, PlanBuilder, Undo, amounts, keyword,
     off_already, table_keyword, values,
@@ -45,8 +44,8 @@ pub(crate) static FAULTS: &[Keyword<Fault>] = &[
     packets::DUPLICATE,
     clock_jump::CLOCK_JUMP,
     clock_drift::CLOCK_DRIFT,
-    slow_disk::SLOW_DISK,
-    full_disk::FULL_DISK,
+    disks::SLOW_DISK,
+    disks::FULL_DISK,
     service_crash::SERVICE_CRASH,
     block::BLOCK,
     slow_host::SLOW_HOST,
@@ -57,26 +56,3 @@ pub(crate) static FAULTS: &[Keyword<Fault>] = &[
     messages::DUPLICATE_MESSAGE,
     messages::CORRUPT_MESSAGE,
 ];
-
-/// Returns the message and hint of a warning that a disk fault has no effect, because none of
-/// `hosts` ever writes to disk. Returns `None` if any of the hosts does write to disk.
-fn unused_disk_warning(
-    hosts: &HostTarget,
-    builder: &PlanBuilder<'_>,
-) -> Option<(String, &'static str)> {
-    if let Some(&host) = hosts.hosts.iter().find(|&&it| builder.plan.runs_program(it)) {
-        let name = builder.plan.name_of(host);
-        let message = format!("this fault has no effect on the external program of `{name}`");
-        return Some((
-            message,
-            "the files of a program are affected only by `power_cut`, `wipe` and `restore`",
-        ));
-    }
-    let is_idle =
-        |host| !builder.plan.has_registry(host) && !builder.plan.hosts[host.index()].has_server;
-    hosts.hosts.iter().copied().all(is_idle).then(|| {
-        let message =
-            "this fault has no effect because these hosts never write to a disk".to_string();
-        (message, "choose a server, or a host with a `registry` or a `service`")
-    })
-}

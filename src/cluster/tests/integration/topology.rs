@@ -42,7 +42,7 @@ at = '00:05'
 power_cut = 'old-1'
 [[fault]]
 at = '00:06'
-disk_full = 'old/quorum'
+full_disk = 'old/quorum'
 [[step]]
 at = '00:04'
 add_checkpoint = { resource = 'old-stock', key = 'Software\More' }

@@ -1,0 +1,158 @@
+//! The `slow_disk` and `full_disk` faults, for the local disks of hosts and for shared disks.
+
+use super::*;
+use crate::DiskImpairment;
+
+const SLOW: &str = "slow disk";
+const FULL: &str = "full disk";
+
+pub(super) const SLOW_DISK: Keyword<Fault> = table_keyword(
+    key(
+        "slow_disk",
+        Table(&SLOWER),
+        "Makes every operation on a local or shared disk take longer.",
+    ),
+    "A backup is running, a RAID array is rebuilding, or the disk is failing. Every write is many \
+     times slower, and so is every response that waits for a write.",
+    |builder, table| {
+        let factor = u32::try_from(table.count("factor")?).ok()?;
+        read_table(builder, table, DiskImpairment::Slow { factor })
+    },
+);
+
+pub(super) const FULL_DISK: Keyword<Fault> = keyword(
+    key(
+        "full_disk",
+        Either(FULL_KINDS),
+        "Makes every write fail that needs more space on a local or shared disk.",
+    ),
+    "Log files have used up the free space. A database that needs to grow stops working until an \
+     administrator frees some space.",
+    |builder, entry| match entry.node.table() {
+        Some(table) => read_table(builder, table, DiskImpairment::Full),
+        None => fill_by_name(builder, &entry.node),
+    },
+);
+
+const FULL_KINDS: &[Kind] = &[Hosts, Refs("disk"), Table(&FILLED)];
+
+const HOSTS: Key = key(
+    "hosts",
+    Hosts,
+    "The hosts whose local disks are affected. Specify either `hosts` or `disk`. Default: none.",
+);
+const DISK: Key = key(
+    "disk",
+    Refs("disk"),
+    "The shared disks that are affected. Specify either `hosts` or `disk`. Default: none.",
+);
+
+static FILLED: Spec = spec("a full disk", &[HOSTS, DISK]);
+
+static SLOWER: Spec = spec(
+    "a slow disk",
+    &[
+        HOSTS,
+        DISK,
+        required_key(
+            "factor",
+            Number(2, 100_000),
+            "The factor by which disk operations are slowed down. If several faults overlap, the \
+             largest factor applies.",
+        ),
+    ],
+);
+
+fn read_table(
+    builder: &mut PlanBuilder<'_>,
+    table: &Table,
+    impairment: DiskImpairment,
+) -> Option<Fault> {
+    match (table.get("hosts"), table.get("disk")) {
+        (Some(hosts), None) => on_local_disks(builder, hosts, impairment),
+        (None, Some(disks)) => on_shared_disks(builder, disks, impairment),
+        _ => {
+            let hint = "write `hosts` for local disks, or `disk` for the shared disks of a cluster";
+            builder.out.refuse(table.start(), "this fault needs either `hosts` or `disk`", hint);
+            None
+        }
+    }
+}
+
+/// Reads the short form of `full_disk`, whose first name shows whether it lists hosts or disks.
+fn fill_by_name(builder: &mut PlanBuilder<'_>, names: &Item) -> Option<Fault> {
+    let first = names.items().first().and_then(Item::text).unwrap_or_default().trim();
+    let plan = &builder.plan;
+    if !plan.plugins.setups().any(|setup| setup.has_shared_disk(plan, first)) {
+        return on_local_disks(builder, names, DiskImpairment::Full);
+    }
+    if plan.host(first).is_some() {
+        let hint = format!("write {{ hosts = \"{first}\" }} or {{ disk = \"{first}\" }}");
+        builder.out.refuse(names.span, format!("`{first}` is both a host and a shared disk"), hint);
+        return None;
+    }
+    on_shared_disks(builder, names, DiskImpairment::Full)
+}
+
+fn on_shared_disks(
+    builder: &mut PlanBuilder<'_>,
+    disks: &Item,
+    impairment: DiskImpairment,
+) -> Option<Fault> {
+    for setup in builder.plan.plugins.clone().setups() {
+        if let Some(fault) = setup.shared_disk_fault(builder, disks, impairment) {
+            return fault.ok();
+        }
+    }
+    builder.report_error(disks.span, "the scenario has no shared disks");
+    None
+}
+
+fn on_local_disks(
+    builder: &mut PlanBuilder<'_>,
+    hosts: &Item,
+    impairment: DiskImpairment,
+) -> Option<Fault> {
+    let hosts = builder.target(hosts)?;
+    let description = format!("the disk of {} {impairment}", builder.describer().target(&hosts));
+    let fault = Fault::for_each_host(hosts.clone(), description, move |host, begins, context| {
+        match impairment {
+            DiskImpairment::Slow { factor } => {
+                context.hold(host, SLOW, factor, begins);
+                if let Some(disk) = context.world.host(host).disk() {
+                    disk.set_slow(context.held(host, SLOW).next_back().unwrap_or(1));
+                }
+            }
+            DiskImpairment::Full => {
+                if context.hold(host, FULL, 0, begins) {
+                    context.world.set_disk_full(host, begins, context.sched);
+                }
+            }
+        }
+    });
+    builder.warn_no_effect_if(move |builder| unused_disk_warning(&hosts, builder));
+    Some(fault)
+}
+
+/// Returns the message and hint of a warning that a disk fault has no effect, because none of
+/// `hosts` ever writes to disk. Returns `None` if any of the hosts does write to disk.
+fn unused_disk_warning(
+    hosts: &HostTarget,
+    builder: &PlanBuilder<'_>,
+) -> Option<(String, &'static str)> {
+    if let Some(&host) = hosts.hosts.iter().find(|&&it| builder.plan.runs_program(it)) {
+        let name = builder.plan.name_of(host);
+        let message = format!("this fault has no effect on the external program of `{name}`");
+        return Some((
+            message,
+            "the files of a program are affected only by `power_cut`, `wipe` and `restore`",
+        ));
+    }
+    let is_idle =
+        |host| !builder.plan.has_registry(host) && !builder.plan.hosts[host.index()].has_server;
+    hosts.hosts.iter().copied().all(is_idle).then(|| {
+        let message =
+            "this fault has no effect because these hosts never write to a disk".to_string();
+        (message, "choose a server, or a host with a `registry` or a `service`")
+    })
+}
