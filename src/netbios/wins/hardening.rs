@@ -14,6 +14,11 @@
 //! The database also never holds a name that would *change in replication*
 //! ([`ReplicaRecord::preserves`]), whatever its source. A partner would store another name, which no
 //! access list and no challenge has examined.
+//!
+//! A server with a policy departs from two rules that harm running hosts. When its own members of a
+//! special group expire, it keeps those of other servers (`scavenge/special-group`). When a record
+//! changes during a challenge, it judges the registration by the new record
+//! (`challenge/frozen-record`).
 
 use super::core::{Core, Ctx};
 use super::guard::Creators;

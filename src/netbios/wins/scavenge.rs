@@ -15,7 +15,8 @@
 use super::core::{Core, Ctx};
 use super::io::{Observation, WinsEvent};
 use super::names::IndexKey;
-use super::record::{NameRecord, Owner, RecordState, VersionId};
+use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
+use super::registration::remove_expired_members;
 use std::collections::VecDeque;
 use winstorm_base::{Now, SimDuration, SimTime, SortedMap, TimerPhase, WallTime, earliest};
 use winstorm_wire::{NetbiosName, ScopeId};
@@ -76,6 +77,8 @@ pub(super) struct Scavenger {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Expiry {
     Release,
+    /// Remove this server's members from a special group, which stays active for those of others.
+    DropOwnMembers,
     Tombstone,
     Delete,
     Verify,
@@ -324,6 +327,20 @@ impl Pass {
                 self.released += 1;
                 ctx.core.put(record, ctx.out);
             }
+            Expiry::DropOwnMembers => {
+                let mut record = stored.into_owned();
+                let count = record.members.len();
+                remove_expired_members(&mut record, ctx.core.own, ctx.now.wall);
+                if record.members.len() < count {
+                    let Some(version) = ctx.core.assign_version(*name, ctx.out) else {
+                        return false;
+                    };
+                    record.version = version;
+                }
+                // The other members are their owners' to remove, by replication.
+                record.stamp = ctx.now.wall + ctx.core.profile.verification_interval;
+                ctx.core.put(record, ctx.out);
+            }
             Expiry::Tombstone => {
                 let mut record = stored.into_owned();
                 let Some(version) = ctx.core.assign_version(*name, ctx.out) else { return false };
@@ -346,6 +363,9 @@ impl Pass {
             (_, RecordState::Active) if stored.is_static() => Expiry::Leave,
             (false, RecordState::Active) => Expiry::Verify,
             _ if self.request.verify_only => Expiry::Leave,
+            (true, RecordState::Active) if keeps_foreign_members(core, stored) => {
+                Expiry::DropOwnMembers
+            }
             (true, RecordState::Active) => Expiry::Release,
             (true, RecordState::Released) => Expiry::Tombstone,
             (true, RecordState::Tombstone) if profile.own_tombstones_wait && !old_enough => {
@@ -356,6 +376,14 @@ impl Pass {
             (false, _) => Expiry::Leave,
         }
     }
+}
+
+/// Returns `true` if `record` is a special group that a hardened server keeps active, because hosts
+/// that refresh it at other servers may still be running.
+fn keeps_foreign_members(core: &Core, record: &NameRecord) -> bool {
+    core.guard.is_some()
+        && record.kind == NameKind::InternetGroup
+        && record.members.iter().any(|member| member.owner != core.own)
 }
 
 /// Deletes the static replicas in excess of the profile's `statics_dropped_above` limit, and

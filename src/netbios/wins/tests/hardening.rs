@@ -153,3 +153,37 @@ fn stored_dynamic_addresses_of_static_only_names_are_deleted_at_startup() {
     assert_eq!((blocked(&bench), bench.server.core.names.len()), (3, 1));
     assert_eq!(bench.query("ISATAP#20"), Some((true, vec![host(1)])));
 }
+
+#[test]
+fn a_controller_of_another_server_stays_listed_when_the_own_ones_expire() {
+    for (mut bench, stays) in [(Bench::new(w2k3()), false), (hardened(1), true)] {
+        bench.register(1, "D#1C", InternetGroup);
+        let mut merged = bench.get("D#1C").unwrap().clone();
+        merged.members.push(Member { address: host(2), owner: Owner(OTHER), stamp: merged.stamp });
+        bench.server.core.put(merged.clone(), &mut bench.out);
+        bench.wait(SimDuration::from_hours(60 * 24));
+        let active = bench.get("D#1C").filter(|record| record.is_active());
+        assert_eq!(active.is_some(), stays);
+        if let Some(record) = active {
+            assert_eq!(Vec::from_iter(record.addresses()), [host(2)]);
+            assert_eq!(record.version, merged.version.next(), "partners learn of it once");
+        }
+    }
+}
+
+#[test]
+fn a_replica_during_the_challenge_refuses_only_another_host() {
+    let refused = Reply::Negative(Rcode::Active);
+    for (mut bench, in_replica, reply) in [
+        (Bench::new(w2k3()), 2, refused),
+        (hardened(1), 2, Reply::Positive),
+        (hardened(1), 3, refused),
+    ] {
+        bench.register(1, "A", Unique);
+        assert_eq!(bench.register(2, "A", Unique), Reply::Wack);
+        let sent = bench.sent.len();
+        bench.seed("A", (Unique, Active, Dynamic), OTHER, &[host(in_replica)]);
+        bench.wait(SimDuration::from_secs(4));
+        assert_eq!(bench.reply_since(sent, host(2)), reply);
+    }
+}
