@@ -25,13 +25,13 @@
 
 use super::checkpoint_slots::{Activity, ListedCheckpoint, Slot, Slots};
 use super::context::{Context, Notice, Proposer};
-use crate::wire::{QuorumFileOperation, QuorumFileResult, errors};
+use crate::wire::{DbRequest, QuorumFileOperation, QuorumFileResult, errors};
 use crate::{
-    ClusterError, ClusterEvent, ClusterObservation, DbChange, Part, RegistryAction, RegistryReply,
+    ClusterError, ClusterEvent, ClusterObservation, Part, RegistryAction, RegistryReply,
     ResourceId, SaveCause, Ticket, Update,
 };
-use winstorm_base::{SimDuration, SimTime, SortedMap, hash_bytes};
-use winstorm_registry::{KeyPath, RegistryError};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, hash_bytes};
+use winstorm_registry::RegistryError;
 
 /// The retry interval for a save that failed while the resource is online. Retries continue until
 /// the write succeeds. The real value is not published.
@@ -55,15 +55,14 @@ struct AbandonedWrite {
 struct PendingAdd {
     asker: Proposer,
     listed: ListedCheckpoint,
-    changes: Vec<DbChange>,
-    online: bool,
-    bytes: Vec<u8>,
 }
 
 /// The registry checkpoints of one node.
 #[derive(Debug, Default)]
 pub(super) struct Checkpoints {
     slots: Slots,
+    /// The resources that are starting or running on this node, whose keys are therefore watched.
+    active: SortedSet<ResourceId>,
     /// The notice to raise for each resource once all its keys have been restored or saved.
     waits: SortedMap<ResourceId, Notice>,
     /// The keys that are being added, by the ticket number of their first read.
@@ -116,6 +115,7 @@ impl Checkpoints {
     /// Restores the resource's registry keys from their checkpoint files. Queues a
     /// `Notice::Restored` once every key has been processed.
     pub(crate) fn restore(&mut self, resource: ResourceId, cx: &mut Context<'_>) {
+        self.active.insert(resource);
         self.waits.insert(resource, Notice::Restored { resource });
         for at in self.slots.of(resource) {
             self.unwatch(at, cx);
@@ -139,6 +139,7 @@ impl Checkpoints {
     /// Stops watching the resource's keys, after a final save if `save` is set. Completes with a
     /// `Saved` notice.
     pub(crate) fn close(&mut self, resource: ResourceId, save: bool, cx: &mut Context<'_>) {
+        self.active.remove(&resource);
         self.waits.insert(resource, Notice::Saved { resource });
         for at in self.slots.of(resource) {
             self.unwatch(at, cx);
@@ -178,29 +179,19 @@ impl Checkpoints {
         }
     }
 
-    /// Adds a key to a resource's list by proposing `changes` to the database, then saves the key.
-    ///
-    /// If `online` is set, the key is also watched from now on. Completes with a `Proposed` notice
-    /// for `asker`.
-    pub(crate) fn add(
-        &mut self,
-        asker: Proposer,
-        listed: ListedCheckpoint,
-        changes: Vec<DbChange>,
-        online: bool,
-        cx: &mut Context<'_>,
-    ) {
+    /// Adds a key to a resource's list in the database, then saves the key. Completes with a `Proposed`
+    /// notice for `asker`.
+    pub(crate) fn add(&mut self, asker: Proposer, listed: ListedCheckpoint, cx: &mut Context<'_>) {
         let number = self.next_number();
         cx.registry(ticket(number), RegistryAction::Save(listed.key.clone()));
-        let bytes = Vec::new();
-        self.adding.insert(number, PendingAdd { asker, listed, changes, online, bytes });
+
+        self.adding.insert(number, PendingAdd { asker, listed });
     }
 
-    /// Returns the numbers and keys of the checkpoints that are being added to a resource.
-    pub(crate) fn pending(&self, resource: ResourceId) -> Vec<(u32, KeyPath)> {
-        let pending =
-            self.adding.values().map(|it| &it.listed).filter(|it| it.resource == resource);
-        pending.map(|it| (it.number, it.key.clone())).collect()
+    /// Returns the numbers of the checkpoints that are being added to a resource.
+    pub(crate) fn pending(&self, resource: ResourceId) -> Vec<u32> {
+        let all = self.adding.values().map(|adding| &adding.listed);
+        all.filter(|listed| listed.resource == resource).map(|listed| listed.number).collect()
     }
 
     /// Handles the outcome of the database update that `add` proposed.
@@ -214,13 +205,11 @@ impl Checkpoints {
         match (result, self.slots.find(&adding.listed)) {
             (Ok(()), Some(at)) => {
                 self.slot(at).asker = Some(adding.asker);
-                if adding.online {
+                // The resource may have started or stopped, and the key changed, since the request.
+                if self.active.contains(&adding.listed.resource) {
                     self.arm(at, cx);
-                    // The key may have changed since it was first read.
-                    self.save(at, SaveCause::Added, cx);
-                } else {
-                    self.write(at, adding.bytes, cx);
                 }
+                self.save(at, SaveCause::Added, cx);
             }
             (Ok(()), None) => answer(adding.asker, Err(errors::FILE_NOT_FOUND), cx),
             (Err(error), _) => answer(adding.asker, Err(error), cx),
@@ -257,9 +246,13 @@ impl Checkpoints {
     fn first_read(&mut self, number: u32, reply: RegistryReply, cx: &mut Context<'_>) {
         let adding = self.adding.get_mut(&number).expect("the caller found the entry");
         match reply {
-            RegistryReply::Saved(Ok(bytes)) => {
-                adding.bytes = bytes;
-                let update = Update::Database(adding.changes[..].into());
+            RegistryReply::Saved(Ok(_)) => {
+                let listed = &adding.listed;
+                let update = Update::Request(DbRequest::AddCheckpoint {
+                    resource: listed.resource,
+                    number: listed.number,
+                    key: listed.key.as_str().into(),
+                });
                 cx.notice(Notice::Propose { asker: Proposer::Checkpoints(number), update });
             }
             RegistryReply::Saved(Err(error)) => {
@@ -305,8 +298,9 @@ impl Checkpoints {
                 // The file was lost with its disk or folder. The node keeps its current key and
                 // logs nothing.
                 self.slot(at).activity = Activity::Idle;
+                let ListedCheckpoint { resource, number, .. } = self.slot(at).listed;
+                cx.observe(ClusterObservation::CheckpointMissing { resource, number });
                 self.begin_watch(at, cx);
-                let resource = self.slot(at).listed.resource;
                 self.complete_wait(resource, cx);
             }
             (Activity::Reading, _) => self.restored(at, None, cx),

@@ -85,7 +85,7 @@ impl CheckpointLab {
                     self.answers.push((request, result));
                 }
                 Notice::Propose { asker: Proposer::Checkpoints(number), update } => {
-                    assert_eq!(update, Update::Database([].into()));
+                    assert!(matches!(update, Update::Request(DbRequest::AddCheckpoint { .. })));
                     let next = self.listed.len() as u32 + 1;
                     self.listed.push(listed(next, "Software\\Added"));
                     self.load();
@@ -151,7 +151,7 @@ impl CheckpointLab {
                 self.files.insert(path, bytes);
                 QuorumFileResult::Done
             }
-            QuorumFileOperation::Delete | QuorumFileOperation::DeleteTree => {
+            QuorumFileOperation::Delete => {
                 self.files.remove(&path);
                 QuorumFileResult::Done
             }
@@ -265,7 +265,7 @@ fn the_four_conditions() {
     let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
     lab.set("Software\\Added", 1);
     lab.act(|it, cx| {
-        it.add(Proposer::Control(77), listed(1, "Software\\Added"), Vec::new(), false, cx);
+        it.add(Proposer::Control(77), listed(1, "Software\\Added"), cx);
     });
     lab.rest();
     assert_eq!((lab.saved_value(1), lab.answers.as_slice()), (Some(1), [(77, Ok(()))].as_slice()));
@@ -553,9 +553,7 @@ fn a_node_still_saving_a_deleted_checkpoint_deletes_its_file() {
 #[test]
 fn a_key_that_is_not_there_cannot_be_added() {
     let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
-    lab.act(|it, cx| {
-        it.add(Proposer::Control(1), listed(1, "Software\\None"), Vec::new(), true, cx)
-    });
+    lab.act(|it, cx| it.add(Proposer::Control(1), listed(1, "Software\\None"), cx));
     assert_eq!(lab.answers, [(1, Err(errors::FILE_NOT_FOUND))]);
 }
 
@@ -563,8 +561,11 @@ fn a_key_that_is_not_there_cannot_be_added() {
 fn adding(online: bool) -> CheckpointLab {
     let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
     lab.set("Software\\Added", 1);
+    if online {
+        lab.online();
+    }
     let added = listed(1, "Software\\Added");
-    lab.act(|it, cx| it.add(Proposer::Control(7), added, Vec::new(), online, cx));
+    lab.act(|it, cx| it.add(Proposer::Control(7), added, cx));
     assert_eq!((lab.disk.len(), lab.answers.len()), (1, 0));
     lab
 }

@@ -71,7 +71,7 @@ pub struct DiskConfig {
     pub letter: char,
 }
 
-/// The quorum model, which decides which nodes form the cluster.
+/// The quorum model: a choice of witness, and of a store for the quorum's files.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum QuorumKind {
     /// The node that holds this physical disk resource has quorum.
@@ -80,6 +80,25 @@ pub enum QuorumKind {
     Local,
     /// A majority of the nodes has quorum (Windows Server 2003).
     MajorityNodeSet,
+}
+
+/// The device that decides between partitions, apart from the nodes' votes.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) enum Witness {
+    #[default]
+    None,
+    /// The partition that can reserve this disk is the cluster.
+    Disk(DiskId),
+}
+
+/// The place of the quorum log, the hive checkpoints and the registry checkpoints.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum QuorumStore {
+    SharedDisk(DiskId),
+    /// The local disk of the only node.
+    OwnDisk,
+    /// A share on every node.
+    Replicas,
 }
 
 /// The configuration of a resource group.
@@ -279,6 +298,18 @@ impl ResourceConfig {
 }
 
 impl ClusterConfig {
+    pub(crate) fn witness(&self) -> Witness {
+        self.quorum_disk().map_or(Witness::None, Witness::Disk)
+    }
+
+    pub(crate) fn store(&self) -> QuorumStore {
+        match self.quorum_disk() {
+            Some(disk) => QuorumStore::SharedDisk(disk),
+            None if self.quorum == QuorumKind::MajorityNodeSet => QuorumStore::Replicas,
+            None => QuorumStore::OwnDisk,
+        }
+    }
+
     /// Returns the quorum's disk resource, or `None` if the quorum is not on a disk.
     #[inline]
     pub(crate) fn quorum_resource(&self) -> Option<&ResourceConfig> {

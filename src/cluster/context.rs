@@ -3,14 +3,13 @@
 //! The parts do not reference each other. A part queues a [`Notice`], and the node's state machine
 //! dispatches the notices in order until the queue is empty.
 
-use crate::wire::{QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
+use crate::wire::{Ballot, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use crate::{
-    ClusterConfig, ClusterError, ClusterEvent, ClusterObservation, ClusterOutput, DbChange, DiskId,
+    ClusterConfig, ClusterError, ClusterEvent, ClusterObservation, ClusterOutput, DiskId,
     FileLocation, FileOperation, GroupId, HaltReason, NodeId, NodeSet, RegistryAction,
     ResourceCall, ResourceId, ResourceState, ScsiCommand, Ticket, Update,
 };
 use std::collections::VecDeque;
-use std::sync::Arc;
 use winstorm_base::{Now, Outbox, SimTime, TimerPhase};
 use winstorm_registry::{HiveFile, KeyPath};
 
@@ -67,6 +66,10 @@ pub(super) enum Notice {
     Rpc { to: NodeId, kind: RpcKind, body: Vec<u8> },
     /// A message has arrived from the cluster service on the node `from`.
     RpcArrived { from: NodeId, kind: RpcKind, body: Vec<u8> },
+    /// Send a message of the election.
+    SendBallot { to: NodeId, ballot: Ballot },
+    /// A message of the election has arrived.
+    BallotArrived { from: NodeId, ballot: Ballot },
     /// The regroup needs to know which node holds the quorum. Arbitrate and reply with
     /// `Arbitrated`.
     Arbitrate,
@@ -118,9 +121,9 @@ pub(super) enum Notice {
     // From the global updates.
     /// Apply this update now. Every member applies the updates in the same order.
     Apply { sequence: u64, update: Update },
-    /// Write this change to the quorum log, if this node holds the quorum and logging is on.
-    /// Answered by `Logged`.
-    WriteLog { sequence: u64, changes: Arc<[DbChange]> },
+    /// This node holds the update lock for a database change. Validate the change, and write it to the
+    /// quorum log if logging is on. Answered by `Logged`.
+    WriteLog { sequence: u64, update: Update },
     /// The outcome of an update that this node proposed. If `result` is `Ok`, all members have
     /// applied the update. Otherwise, the update will never be applied.
     Proposed { asker: Proposer, result: Result<(), ClusterError> },

@@ -5,6 +5,7 @@
 //! has a reply carries a [`Ticket`], and the reply arrives, immediately or later, as an input with
 //! the same ticket. A reply to an unknown ticket, for example after a service restart, is ignored.
 
+use crate::wire::{ShareRequest, ShareResponse};
 use crate::{
     ClusterError, ClusterEvent, DbChange, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId,
 };
@@ -113,6 +114,13 @@ pub enum ClusterInput<'a> {
         /// The operation's result.
         result: FileResult,
     },
+    /// A quorum share responded to the latest [`ClusterOutput::Share`], or could not be reached.
+    Share {
+        /// The node that has the share.
+        node: NodeId,
+        /// The response.
+        response: Box<ShareResponse>,
+    },
     /// The registry replied to a request.
     Registry {
         /// The request's ticket.
@@ -159,6 +167,13 @@ pub enum ClusterOutput {
         /// The relative path with backslashes, such as `MSCS\quolog.log`.
         path: String,
         operation: FileOperation,
+    },
+    /// Send a request to a quorum share. An earlier request to that share then gets no response.
+    Share {
+        /// The node that has the share, which may be the sender.
+        node: NodeId,
+        /// The request.
+        request: Box<ShareRequest>,
     },
     /// Perform an operation on the node's registry.
     Registry {
@@ -244,12 +259,6 @@ pub enum FileLocation {
     Own,
     /// On a disk of the shared bus that this node has mounted.
     Disk(DiskId),
-    /// In the shared folder that holds the given node's copy of the quorum files in a majority node
-    /// set (KB 258750). The node may be the local one.
-    ///
-    /// The folder is reachable while the node's host is running and connected by a cluster network,
-    /// whether or not its cluster service runs. Otherwise operations fail.
-    Replica(NodeId),
 }
 
 /// An operation on a file.
@@ -267,17 +276,8 @@ pub enum FileOperation {
     Append(Vec<u8>),
     /// Delete the file if it exists.
     Delete,
-    /// Remove every file below this path.
-    DeleteTree,
     /// List the files whose paths begin with this path.
     List,
-    /// Open the file exclusively, creating it if necessary.
-    ///
-    /// The lock lasts until `Unlock`, or until this node's service ends, its host stops, or it
-    /// becomes unreachable from the file's host.
-    Lock,
-    /// Release the exclusive lock.
-    Unlock,
 }
 
 impl FileOperation {
@@ -297,8 +297,6 @@ pub enum FileResult {
     Content(Option<Vec<u8>>),
     /// The matching file names, sorted.
     Names(Vec<String>),
-    /// Another node has opened the file exclusively (error 32).
-    Locked,
     /// The disk is full (error 112).
     Full,
     /// The disk has failed or no longer belongs to this node.
@@ -476,6 +474,12 @@ pub enum HaltReason {
     LostArbitration,
     /// The node's reservation of the quorum disk was broken.
     LostQuorum,
+    /// The node became the quorum owner, but could not bring the quorum disk online.
+    QuorumOffline,
+    /// The node and those that it can reach are no majority of the voters.
+    LostMajority,
+    /// The node owned the quorum of a majority node set, and could not write a majority of the shares.
+    LostReplicas,
     /// A member told the node that it is no longer a member (error 5907).
     Poisoned,
     /// The node could not apply a global update.
@@ -646,6 +650,12 @@ pub enum ClusterObservation {
         /// The digest of the restored bytes, or `None` if the restore failed (event 1024).
         digest: Option<u64>,
     },
+    /// A checkpoint has no file, so the node keeps its own copy of the key.
+    CheckpointMissing {
+        resource: ResourceId,
+        /// The checkpoint's number in the resource's list.
+        number: u32,
+    },
     /// The node started or stopped watching a checkpoint's key.
     CheckpointWatched {
         resource: ResourceId,
@@ -660,6 +670,10 @@ pub enum ClusterObservation {
         /// Whether this node now holds the disk.
         held: bool,
     },
+    /// This node has taken the newest of the replicas on these nodes as the files of the quorum.
+    ReplicasRead(NodeSet),
+    /// The share of the given node has stored all files of the quorum.
+    ReplicaInstalled(NodeId),
     /// An arbitration for the quorum has begun.
     ArbitrationBegan {
         /// Whether this node is the challenger rather than the defender.

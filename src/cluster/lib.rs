@@ -9,6 +9,8 @@
 //! | part | purpose |
 //! | --- | --- |
 //! | `membership` | heartbeats, regroup and its stages, leave and poison messages; reliable messaging between nodes |
+//! | `votes` | the rule that decides which partition is the cluster |
+//! | `election` | the choice of the node that forms a cluster without a witness |
 //! | `disks` | the cluster disk driver: reservation renewal and mounts |
 //! | `quorum` | arbitration, the quorum log, hive checkpoints, and log replay by the forming node |
 //! | `global_update` | a single update order for all members, with recovery when the sender or locker fails |
@@ -33,6 +35,7 @@ mod config;
 mod context;
 mod database;
 mod disks;
+mod election;
 mod events;
 mod failover;
 mod global_update;
@@ -43,6 +46,7 @@ pub mod model;
 mod node;
 mod profile;
 mod quorum;
+mod votes;
 
 pub mod wire;
 

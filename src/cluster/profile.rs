@@ -31,14 +31,15 @@ pub(crate) enum BadLogPolicy {
 
 /// The rule that decides which partition survives when members are lost, in clusters with a quorum
 /// resource.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) enum SurvivalRule {
     /// The partition whose node wins the quorum survives (KB 309186). The shipped product works
     /// this way.
+    #[default]
     QuorumOwner,
-    /// The partition that contains a majority of the previous members survives (FTCS-28 1998). The
-    /// quorum resource is used only to decide between two nodes. This rule is intended for studies
-    /// of larger clusters.
+    /// The partition that contains a majority of the previous members survives (FTCS-28 1998). It
+    /// must also hold or win the quorum resource, which decides between two nodes. This rule is
+    /// intended for studies of larger clusters.
     PreviousMajority,
 }
 

@@ -148,6 +148,11 @@ impl HostContext<'_> {
         self.world.hosts[self.h].system.as_mut().expect("the host has no registry")
     }
 
+    /// Returns the host's local disk; see [`Host::disk`](super::Host::disk).
+    pub fn disk(&self) -> Option<&super::disk::Disk> {
+        self.world.hosts[self.h].disk()
+    }
+
     /// Returns the host's processor, or `None` if the host is not a server.
     #[inline]
     pub fn hardware(&self) -> Option<&Hardware> {
@@ -166,7 +171,7 @@ impl HostContext<'_> {
     ) -> Option<Drive<'a>> {
         match place {
             Some(place) => Some(Drive::Shared(&place.lease, &place.file)),
-            None => self.world.hosts[self.h].disk().map(|disk| Drive::Own(disk, own)),
+            None => self.disk().map(|disk| Drive::Own(disk, own)),
         }
     }
 

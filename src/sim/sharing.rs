@@ -1,14 +1,14 @@
-//! Resources that hosts share independently of their services: virtual addresses, shared folders
-//! and disks on a shared bus.
+//! Resources that hosts share independently of their services: virtual addresses, and disks
+//! on a shared bus.
 //!
 //! A shared bus is hardware, so the world updates it directly when a host's power state changes,
 //! without involving the host's services.
 
 use super::attached_bus::AttachedBus;
-use super::disk::{Disk, DiskLease};
+use super::disk::DiskLease;
 use super::host_context::HostContext;
 use super::host_event::{HostEventKind, LogEntry};
-use super::host_state::{HostId, HostState, StopKind};
+use super::host_state::{HostId, StopKind};
 use super::kernel::Kernel;
 use super::kind;
 use super::shared::{
@@ -229,35 +229,6 @@ impl HostContext<'_> {
         let (disk, file) = self.world.buses[number].file_of(path)?;
         let lease = self.on_bus(|bus, me, now| bus.lease(me, disk, now).ok())?;
         Some((lease, file))
-    }
-
-    /// Returns the disk that holds the shared folders of the host `there`, or `None` if that host
-    /// cannot be reached.
-    ///
-    /// `ways` lists the possible routes, each as a local adapter and an adapter of `there`. A
-    /// remote host can be reached if it is running and at least one route works in both directions.
-    pub fn folders_of(
-        &mut self,
-        there: HostId,
-        ways: impl IntoIterator<Item = (InterfaceId, InterfaceId)>,
-    ) -> Option<&Disk> {
-        let (now, place) = (self.sim_time(), there.0 as usize);
-        if place != self.h {
-            let net = &mut self.world.net;
-            let works = |(own, other)| {
-                net.is_interface_up(own)
-                    && net.is_interface_up(other)
-                    && net.broadcast_reaches(own, other, now)
-                    && net.broadcast_reaches(other, own, now)
-            };
-            if self.world.hosts[place].state != HostState::On || !ways.into_iter().any(works) {
-                return None;
-            }
-            if let Some(called) = &mut self.world.called_hosts {
-                called.push(there);
-            }
-        }
-        Some(self.world.hosts[place].system.as_ref()?.disk())
     }
 
     /// Returns `true` if `adapter` is up.

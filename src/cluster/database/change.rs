@@ -1,16 +1,17 @@
 //! Translates requests from administrators and programs into hive changes, or into the Windows
 //! error that rejects them.
 
+use super::guid;
 use super::layout::{self, checkpoint_name, set_value};
 use super::read::{list, number};
-use crate::wire::errors;
+use crate::wire::{DbRequest, errors};
 use crate::{
     ClusterConfig, ClusterError, Database, DbChange, DbData, GroupConfig, GroupId, NodeId,
     ResourceConfig, ResourceId,
 };
 use winstorm_base::{SortedMap, SortedSet};
 
-use winstorm_registry::{KeyPath, RegKey};
+use winstorm_registry::{KeyPath, RegKey, names_equal};
 
 /// The name of the registry value that stores the highest ID of any deleted group or resource, so
 /// that IDs are not reused. Windows has no such value, because it generates a new GUID for every
@@ -18,6 +19,68 @@ use winstorm_registry::{KeyPath, RegKey};
 const LAST_NUMBER: &str = "LastNumber";
 
 impl Database {
+    /// Returns the changes that carry out `request` on the current database.
+    ///
+    /// # Errors
+    ///
+    /// Returns the Windows error that refuses the request.
+    pub(crate) fn changes_for(&self, request: &DbRequest) -> Result<Vec<DbChange>, ClusterError> {
+        let parse = |key: &str| KeyPath::parse(key).map_err(|_| errors::INVALID_PARAMETER);
+        match request {
+            DbRequest::DeleteResource(resource) => self.delete_resource(*resource),
+            DbRequest::AddCheckpoint { resource, number, key } => {
+                self.add_checkpoint(*resource, *number, &parse(key)?)
+            }
+            DbRequest::DeleteCheckpoint { resource, key } => {
+                self.delete_checkpoint(*resource, &parse(key)?)
+            }
+            DbRequest::EvictNode(_) if self.nodes().len() == 1 => Err(errors::LAST_NODE),
+            DbRequest::EvictNode(node) => self.evict(*node),
+        }
+    }
+
+    /// Checks changes that their requester may have derived from an earlier state of the database.
+    ///
+    /// # Errors
+    ///
+    /// Returns error 5007 if they refer to a resource that does not exist, 5083 if they would undo the
+    /// creation or deletion of another resource, and 87 if the registry rejects them.
+    pub(crate) fn validate(&self, changes: &[DbChange]) -> Result<(), ClusterError> {
+        let resource_named = |name: &str| guid::resource(self.instance(), name);
+        let resource_at =
+            |key: &str| resource_named(key.strip_prefix("Resources\\")?.split('\\').next()?);
+        let exists = |id| self.resource_key(id).is_some();
+        // The changes that create a resource begin with its key.
+        let created = match changes.first() {
+            Some(DbChange::CreateKey(key)) => resource_at(key),
+            _ => None,
+        };
+        if created.is_some_and(|id| exists(id) || id.0 < self.next_unused_number("Resources", None))
+        {
+            return Err(errors::SEQUENCE_CHANGED);
+        }
+        let is_missing = |id| created != Some(id) && !exists(id);
+        for change in changes {
+            let DbChange::SetValue { key, name, data } = change else { continue };
+            if resource_at(key).is_some_and(is_missing) {
+                return Err(errors::RESOURCE_NOT_FOUND);
+            }
+            // A new resource's dependencies are in its group, so this list covers them too.
+            if let DbData::Texts(contents) = data
+                && created.is_some()
+                && names_equal(name, "Contains")
+            {
+                let group =
+                    key.strip_prefix("Groups\\").and_then(|guid| self.key("Groups")?.key(guid));
+                let others = contents.iter().take(contents.len().saturating_sub(1));
+                if !list(group.ok_or(errors::GROUP_NOT_FOUND)?, "Contains").eq(others) {
+                    return Err(errors::SEQUENCE_CHANGED);
+                }
+            }
+        }
+        self.accepts(changes).map_err(|_| errors::INVALID_PARAMETER)
+    }
+
     /// Returns the ID of a new, empty group and the changes that create it.
     pub fn create_group(&self, group: &GroupConfig) -> (GroupId, Vec<DbChange>) {
         let last = self.groups().last().map(|(id, _)| id.0);
@@ -153,28 +216,32 @@ impl Database {
         set_value(&format!("Groups\\{}", self.group_guid(group)), name, data)
     }
 
-    /// Returns the number of a new checkpoint for `key` and the changes that add it to the
-    /// resource. `pending` lists the numbers and keys of the resource's checkpoints that are still
-    /// being added.
+    /// Returns the lowest number that no checkpoint of `resource` has. `pending` lists the numbers of
+    /// those that are still being added.
+    pub fn free_checkpoint_number(&self, resource: ResourceId, pending: &[u32]) -> u32 {
+        let listed = self.checkpoints(resource).into_iter().map(|(number, _)| number);
+        let taken = SortedSet::from_iter(listed.chain(pending.iter().copied()));
+        (1..).find(|number| !taken.contains(number)).expect("some number is unused")
+    }
+
+    /// Returns the changes that list `key` as the checkpoint `number` of `resource`.
     ///
     /// # Errors
     ///
-    /// Returns error 5007 if the resource does not exist, or 183 if the key is already in its list.
+    /// Returns error 5007 if the resource does not exist, or 183 if its list has the key or number.
     pub fn add_checkpoint(
         &self,
         resource: ResourceId,
+        number: u32,
         key: &KeyPath,
-        pending: &[(u32, KeyPath)],
-    ) -> Result<(u32, Vec<DbChange>), ClusterError> {
+    ) -> Result<Vec<DbChange>, ClusterError> {
         self.resource_key(resource).ok_or(errors::RESOURCE_NOT_FOUND)?;
-        let listed = [&self.checkpoints(resource), pending].concat();
-        if listed.iter().any(|(_, other)| other == key) {
+        if self.checkpoints(resource).iter().any(|(taken, other)| *taken == number || other == key)
+        {
             return Err(errors::ALREADY_EXISTS);
         }
-        let taken = SortedSet::from_iter(listed.iter().map(|it| it.0));
-        let number = (1..).find(|number| !taken.contains(number)).expect("some number is unused");
         let data = DbData::Text(key.as_str().into());
-        Ok((number, vec![set_value(&self.reg_sync_path(resource), &checkpoint_name(number), data)]))
+        Ok(vec![set_value(&self.reg_sync_path(resource), &checkpoint_name(number), data)])
     }
 
     /// Returns the changes that remove `key` from the resource's checkpoints.

@@ -5,9 +5,10 @@
 
 use super::guid::{self, GuidKind};
 use super::layout::NONE;
+use crate::votes::Votes;
 use crate::{
     ClusterConfig, Database, DbChange, DiskId, Failback, GroupConfig, GroupId, NetworkId, NodeId,
-    NodeSet, ResourceConfig, ResourceId, ResourceKind, RestartAction,
+    NodeSet, ResourceConfig, ResourceId, ResourceKind, RestartAction, StartSwitches,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, sort_by_key};
@@ -33,6 +34,11 @@ impl Database {
     /// Returns the nodes of the cluster that have not been evicted.
     pub fn nodes(&self) -> NodeSet {
         self.subkeys("Nodes").filter_map(|(name, _)| node(name)).collect()
+    }
+
+    /// Returns the votes of a service that was started with `switches`.
+    pub(crate) fn votes(&self, config: &ClusterConfig, switches: StartSwitches) -> Votes {
+        Votes::new(config, switches.force_quorum.unwrap_or_else(|| self.nodes()))
     }
 
     /// Returns all groups, sorted by ID.

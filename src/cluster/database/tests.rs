@@ -121,7 +121,7 @@ fn only_properties_within_one_group_are_reloaded_alone() {
         set(ResourceId(0), "PersistentState"),
         set(ResourceId(99), "PersistentState"),
         database.set_group(group, "Contains", DbData::Texts(Vec::new())),
-        database.add_checkpoint(wins, &key("New"), &[]).unwrap().1.remove(0),
+        database.add_checkpoint(wins, 3, &key("New")).unwrap().remove(0),
     ] {
         assert_eq!(database.property_changes(&[state.clone(), other]), None);
     }
@@ -133,15 +133,15 @@ fn checkpoints_take_the_next_free_number() {
     let mut database = Database::initial(&config());
     let wins = ResourceId(4);
 
-    assert_eq!(database.add_checkpoint(wins, &key("SOFTWARE\\x"), &[]), Err(ClusterError(183)));
+    assert_eq!(database.add_checkpoint(wins, 3, &key("SOFTWARE\\x")), Err(ClusterError(183)));
     assert_eq!(database.delete_checkpoint(wins, &key("Software\\Y")), Err(ClusterError(2)));
-    assert_eq!(database.add_checkpoint(ResourceId(9), &key("A"), &[]), Err(ClusterError(5007)));
+    assert_eq!(database.add_checkpoint(ResourceId(9), 3, &key("A")), Err(ClusterError(5007)));
     let changes = database.delete_checkpoint(wins, &key(PARTNERS)).unwrap();
     assert!(matches!(&changes[..], [DbChange::DeleteValue { name, .. }] if name == "00000001"));
     database.apply(&changes).unwrap();
     for expected in [1, 3] {
-        let (number, changes) =
-            database.add_checkpoint(wins, &key(&format!("K{expected}")), &[]).unwrap();
+        let number = database.free_checkpoint_number(wins, &[]);
+        let changes = database.add_checkpoint(wins, number, &key(&format!("K{expected}"))).unwrap();
         assert_eq!(number, expected);
         database.apply(&changes).unwrap();
     }

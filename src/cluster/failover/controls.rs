@@ -2,6 +2,7 @@
 //!
 //! A request about a group or resource is executed by its owner. Any other node forwards it there.
 
+use super::coverage::Input;
 use super::group::Activity;
 use super::resource::{Hold, Resource};
 use super::timers::Timer;
@@ -48,16 +49,25 @@ impl Failover {
         let Some(known) = self.groups.get(&group) else {
             return origin.answer(Err(errors::GROUP_NOT_FOUND), cx);
         };
+        self.cover(group, Input::Request, cx);
         let owner = known.owner.filter(|_| !self.is_vacant(known));
         match (owner, origin) {
             (None, _) => origin.answer(Err(errors::GROUP_NOT_AVAILABLE), cx),
             (Some(owner), _) if owner == cx.me => {
+                if self.stop.is_some() {
+                    return origin.answer(Err(errors::SHUTTING_DOWN), cx);
+                }
+                if known.activity != Activity::Steady {
+                    return origin.answer(Err(ClusterError(cx.config.profile.moving_error)), cx);
+                }
+
                 if let Control::DeleteResource(resource) = *control {
                     return self.delete(origin, resource, cx);
                 }
                 if let Control::AddCheckpoint { resource, key } = control {
                     // The key must be saved from the owner's registry.
-                    let asker = Proposer::Failover(self.expect_answer(Purpose::Answer(origin)));
+                    let purpose = Purpose::AddCheckpoint(group, origin);
+                    let asker = Proposer::Failover(self.expect_answer(purpose));
                     let (resource, key) = (*resource, key.clone());
                     return cx.notice(Notice::AddCheckpoint { asker, resource, key });
                 }
@@ -112,12 +122,6 @@ impl Failover {
         control: &Control,
         cx: &mut Context<'_>,
     ) -> ControlOutcome {
-        if self.stop.is_some() {
-            return Err(errors::SHUTTING_DOWN);
-        }
-        if self.groups[&id].activity != Activity::Steady {
-            return Err(ClusterError(cx.config.profile.moving_error));
-        }
         match *control {
             Control::OnlineResource(resource) => self.online_resource(resource, cx),
             Control::OfflineResource(resource) | Control::FailResource(resource)

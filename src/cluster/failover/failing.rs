@@ -3,6 +3,7 @@
 //! Q242386).
 
 use super::Failover;
+use super::coverage::Input;
 use super::group::Activity;
 use super::resource::{Hold, Phase};
 use super::timers::Timer;
@@ -59,6 +60,7 @@ impl Failover {
             cx.log(ClusterEvent::GenericServiceFailed { resource: id });
         }
         cx.log(ClusterEvent::ResourceFailed { resource: id });
+        self.cover(self.resources[&id].config.group, Input::ResourceFailed, cx);
         self.clean_up_failed(id, cx);
         // A resource that was going offline needs no restart.
         if phase != Phase::Stopping {

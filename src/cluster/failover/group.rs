@@ -1,6 +1,7 @@
 //! The state of a group: the part that every member shares, and the part that only its owner uses.
 
 use super::progress::GroupProgress;
+use super::resource::Resource;
 use crate::{GroupConfig, Inaction, NodeId, NodeSet, OwnerChange, ResourceId};
 use std::collections::VecDeque;
 use winstorm_base::SimTime;
@@ -100,9 +101,11 @@ impl Group {
         self.possible_owners.contains(node)
     }
 
-    /// Returns `true` unless all resources must be offline, whatever the database says.
-    pub(super) fn allows_resources(&self) -> bool {
-        self.activity == Activity::Steady && !self.given_up
+    /// Returns `true` if `resource` should be online, as far as this group and the database decide.
+    pub(super) fn wants(&self, resource: &Resource) -> bool {
+        // Without the quorum resource there is no cluster, so only a move takes it offline.
+        let is_wanted = resource.is_quorum || !self.given_up && resource.is_wanted(&self.config);
+        self.activity == Activity::Steady && is_wanted
     }
 
     /// Returns `true` if `node` owns the group, as of the last update applied here.

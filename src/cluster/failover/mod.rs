@@ -19,6 +19,7 @@
 //! ([`ResourceEvent::Health`]), and all deadlines are kept in one ordered table ([`timers`]).
 
 mod controls;
+pub(crate) mod coverage;
 mod failing;
 mod group;
 mod moving;
@@ -35,8 +36,9 @@ use super::context::{Context, Notice};
 use crate::wire::{FailoverMessage, OwnerRow, OwnerTable, Wire, errors};
 use crate::{
     ClusterError, ClusterEvent, ClusterObservation, Control, Database, DiskId, FailureCause,
-    GroupId, NodeId, NodeSet, ResourceConfig, ResourceEvent, ResourceId, ResourceState, Update,
+    GroupId, NodeId, NodeSet, ResourceConfig, ResourceEvent, ResourceId, Update,
 };
+use coverage::Input;
 use group::{Activity, Group};
 use resource::{Phase, Resource};
 use timers::{Timer, Timers};
@@ -81,6 +83,8 @@ enum Purpose {
     Claim(GroupId),
     Handover(GroupId),
     Answer(Requester),
+    /// The addition of a checkpoint. The group stays here until the key has been saved.
+    AddCheckpoint(GroupId, Requester),
 }
 
 /// The origin of a control request.
@@ -219,12 +223,6 @@ impl Failover {
         })
     }
 
-    /// Returns the state of a resource on this node, or `None` if it does not exist. A resource in
-    /// another node's group is offline here.
-    pub(crate) fn state(&self, resource: ResourceId) -> Option<ResourceState> {
-        self.resources.get(&resource).map(Resource::state)
-    }
-
     /// Returns the node that owns a resource's group as far as this node knows, or `None` if the
     /// group is vacant or the resource is unknown.
     pub(crate) fn owner_of_resource(&self, resource: ResourceId) -> Option<NodeId> {
@@ -279,6 +277,7 @@ impl Failover {
         quorum_owner: Option<NodeId>,
         cx: &mut Context<'_>,
     ) {
+        self.cover_all_groups(Input::Regrouped, cx);
         self.members = members;
         self.quorum_owner = quorum_owner;
         self.paused = self.paused.intersection(members);
@@ -300,6 +299,7 @@ impl Failover {
     /// the node may fail back to it. Every member calls this method at the same point in the
     /// sequence of updates.
     pub(crate) fn node_up(&mut self, node: NodeId, cx: &mut Context<'_>) {
+        self.cover_all_groups(Input::NodeUp, cx);
         self.members.insert(node);
         self.paused.remove(node);
         self.stopping.remove(node);
@@ -330,7 +330,7 @@ impl Failover {
                 self.settle_vacancies(cx);
                 self.dirty.extend(self.groups.keys());
             }
-            Update::Database(_) | Update::NodeUp { .. } => {}
+            Update::Database(_) | Update::Request(_) | Update::NodeUp { .. } => {}
         }
         self.settle(cx);
     }
@@ -345,6 +345,10 @@ impl Failover {
     ) {
         match self.proposals.remove(&number) {
             Some(Purpose::Answer(origin)) => origin.answer(result, cx),
+            Some(Purpose::AddCheckpoint(group, origin)) => {
+                origin.answer(result, cx);
+                self.dirty.insert(group);
+            }
             Some(Purpose::Claim(group)) => self.claim_answered(group, cx),
             Some(Purpose::Handover(group)) => self.handover_answered(group, number, cx),
             None => {}

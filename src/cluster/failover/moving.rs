@@ -1,6 +1,7 @@
 //! Moving groups between nodes. A group is either handed over by its owner (move, failover,
 //! failback or graceful stop) or claimed after its owner has left.
 
+use super::coverage::Input;
 use super::group::{Activity, Group};
 use super::owners::failback_wait;
 use super::timers::Timer;
@@ -55,6 +56,7 @@ impl Failover {
     ) {
         // The group may have been deleted while the update was in flight.
         let Some(group) = self.groups.get(&id) else { return };
+        self.cover(id, Input::OwnerChanged, cx);
         if group.generation != generation {
             return;
         }
@@ -153,7 +155,9 @@ impl Failover {
                     _ => self.cancel_move(id),
                 }
             }
-            Activity::Leaving { to, reason } if idle => self.hand_over(id, to, reason, cx),
+            Activity::Leaving { to, reason } if idle && !self.awaits_first_save(id) => {
+                self.hand_over(id, to, reason, cx)
+            }
             Activity::Steady
             | Activity::Leaving { .. }
             | Activity::HandingOver { .. }
@@ -167,6 +171,14 @@ impl Failover {
             && !group.failback_due
             && self.stop.is_none()
             && group.can_run_on(me)
+    }
+
+    /// Returns `true` if a checkpoint is being added to a resource of the group. The quorum's own group
+    /// cannot wait for that, because the save needs the disk to be online somewhere.
+    fn awaits_first_save(&self, id: GroupId) -> bool {
+        let is_addition =
+            |purpose: &Purpose| matches!(purpose, Purpose::AddCheckpoint(group, _) if *group == id);
+        !self.groups[&id].holds_quorum && self.proposals.values().any(is_addition)
     }
 
     /// Cancels the move of a group that has no destination left.

@@ -45,7 +45,8 @@ impl Failover {
             }
         }
         for &resource in &changed {
-            if may_start && self.is_ready(resource) {
+            // A stopping node that receives the quorum needs it for the checkpoints of its other groups.
+            if (may_start || self.resources[&resource].is_quorum) && self.is_ready(resource) {
                 self.start(resource, cx);
             }
         }

@@ -1,5 +1,6 @@
 //! Stopping the service: gracefully, after the shutdown time limit, or immediately.
 
+use super::coverage::Input;
 use super::group::{Activity, Group};
 use super::resource::Phase;
 use super::timers::Timer;
@@ -18,6 +19,7 @@ impl Failover {
     /// During system shutdown there is a time limit, after which the remaining resources are forced
     /// to stop (Q252974).
     pub(crate) fn stop(&mut self, shutting_down: bool, cx: &mut Context<'_>) {
+        self.cover_all_groups(Input::Stop, cx);
         match &mut self.stop {
             Some(stop) => stop.shutting_down |= shutting_down,
             None => {
@@ -147,7 +149,8 @@ impl Failover {
             self.report_groups_given(cx);
         }
         let asked = self.proposals.values().filter_map(|proposal| match proposal {
-            Purpose::Answer(Requester::Local { request }) => Some(*request),
+            Purpose::Answer(Requester::Local { request })
+            | Purpose::AddCheckpoint(_, Requester::Local { request }) => Some(*request),
             _ => None,
         });
         for request in asked.chain(self.forwarded.keys().copied()) {

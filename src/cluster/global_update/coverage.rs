@@ -61,7 +61,7 @@ impl GlobalUpdates {
         match self.sending {
             _ if self.repairing => State::Repairing,
             Sending::Requested { .. } => State::Requested,
-            Sending::Logging(_) => State::Logging,
+            Sending::Validating(_) | Sending::Logging(_) => State::Logging,
             Sending::Spreading { .. } => State::Spreading,
             Sending::No if self.lock.holder.is_some() => State::Granted,
             Sending::No if self.asked.is_some() => State::Forwarded,

@@ -3,9 +3,9 @@
 //! One member is the *locker*. It grants the update lock, with the update's sequence number, to one
 //! *sender* at a time. The sender delivers the update to the locker first, applies it itself,
 //! delivers it to each other member in node order, and then releases the lock. Database changes are
-//! always sent by the node that holds the quorum, whichever node requested them. They are written
-//! to the quorum log before any node applies them (US6449734), and are refused if the log cannot be
-//! written.
+//! always sent by the node that holds the quorum, whichever node requested them. That node validates
+//! them while it holds the lock, so that no other update can come in between. They are written to the
+//! quorum log before any node applies them (US6449734), and are refused if the log cannot be written.
 //!
 //! When members leave, every survivor reports its last update, and the one it is sending, to the
 //! locker. If the old locker is gone, the lowest-numbered member takes over. The locker distributes
@@ -25,8 +25,9 @@ use crate::wire::{
     DecodeResult, RepairReport, RpcKind, SequencedUpdate, UpdateMessage, UpdateOrder, UpdateOrigin,
     Wire, errors,
 };
-use crate::{ClusterError, ClusterObservation, HaltReason, NodeId, NodeSet, Update};
+use crate::{ClusterError, ClusterObservation, DbChange, HaltReason, NodeId, NodeSet, Update};
 use std::collections::VecDeque;
+use std::sync::Arc;
 use winstorm_base::SortedMap;
 
 /// The maximum number of queued proposals on a node. Further ones are refused with error 170
@@ -48,6 +49,8 @@ enum Sending {
     No,
     /// The node has requested the lock from the locker.
     Requested { origin: UpdateOrigin, update: Update },
+    /// The node holds the lock, and checks the change against the database.
+    Validating(SequencedUpdate),
     /// The change is being written to the quorum log.
     Logging(SequencedUpdate),
     /// The update is being delivered to the members one at a time. `waiting_for` is the node whose
@@ -115,6 +118,8 @@ pub(super) struct GlobalUpdates {
     catching_up: NodeSet,
     /// The number of outstanding quorum log replies that are obsolete and must be ignored.
     stale_logs: u32,
+    /// The number of outstanding validations that are obsolete.
+    stale_validations: u32,
     quorum_owner: Option<NodeId>,
 }
 
@@ -200,7 +205,7 @@ impl GlobalUpdates {
         let Some(first) = self.proposals.front() else { return };
         let origin = UpdateOrigin { node: cx.me, start: self.start, number: first.number };
         let through = match first.update {
-            Update::Database(_) => self.quorum_owner,
+            Update::Database(_) | Update::Request(_) => self.quorum_owner,
             _ => Some(cx.me),
         };
         match through {
@@ -277,11 +282,43 @@ impl GlobalUpdates {
         }
         let what = SequencedUpdate { sequence, origin, update };
         match &what.update {
-            Update::Database(changes) => {
-                cx.notice(Notice::WriteLog { sequence, changes: changes.clone() });
-                self.sending = Sending::Logging(what);
+            // The quorum has moved while this node waited for the lock.
+            Update::Database(_) | Update::Request(_) if self.quorum_owner != Some(cx.me) => {
+                self.unlock(cx);
+                self.next_proposal(cx);
+            }
+            Update::Database(_) | Update::Request(_) => {
+                cx.notice(Notice::WriteLog { sequence, update: what.update.clone() });
+                self.sending = Sending::Validating(what);
             }
             _ => self.spread(what, cx),
+        }
+    }
+
+    /// Handles the validation of the update in a `WriteLog` notice. Returns the changes to log, or
+    /// `None` if the update is refused or a regroup has withdrawn it.
+    pub(crate) fn validated(
+        &mut self,
+        result: Result<Arc<[DbChange]>, ClusterError>,
+        cx: &mut Context<'_>,
+    ) -> Option<Arc<[DbChange]>> {
+        if self.stale_validations > 0 {
+            self.stale_validations -= 1;
+            return None;
+        }
+        let Sending::Validating(mut what) = std::mem::take(&mut self.sending) else {
+            unreachable!("only a regroup interrupts a validation")
+        };
+        match result {
+            Ok(changes) => {
+                what.update = Update::Database(changes.clone());
+                self.sending = Sending::Logging(what);
+                Some(changes)
+            }
+            Err(error) => {
+                self.finish_sending(what.origin, Err(error), cx);
+                None
+            }
         }
     }
 
@@ -385,7 +422,9 @@ impl GlobalUpdates {
         match &self.sending {
             Sending::No => false,
             Sending::Requested { origin: sending, .. } => *sending == origin,
-            Sending::Logging(what) | Sending::Spreading { what, .. } => what.origin == origin,
+            Sending::Validating(what)
+            | Sending::Logging(what)
+            | Sending::Spreading { what, .. } => what.origin == origin,
         }
     }
 

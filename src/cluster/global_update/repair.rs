@@ -31,6 +31,10 @@ impl GlobalUpdates {
             cx.config.profile.injected_bugs.no_locker_succession && was_locker != self.locker;
         let mut known: Vec<SequencedUpdate> = self.last.clone().into_iter().collect();
         match self.sending.clone() {
+            Sending::Validating(SequencedUpdate { origin, update, .. }) => {
+                self.stale_validations += 1;
+                self.sending = Sending::Requested { origin, update };
+            }
             Sending::Logging(SequencedUpdate { origin, update, .. }) => {
                 // The change may be in the log and nowhere else, so request the lock again. Replay
                 // keeps the later of two records with the same sequence number.

@@ -75,7 +75,10 @@ impl UpdateLab {
                     self.wires.entry((node, to)).or_default().push_back(body);
                 }
                 Notice::Apply { sequence, update } => self.applied[i].push((sequence, update)),
-                Notice::WriteLog { sequence, .. } => self.logging[i].push_back(sequence),
+                Notice::WriteLog { sequence, update: Update::Database(changes) } => {
+                    self.act(node, |gum, cx| assert!(gum.validated(Ok(changes), cx).is_some()));
+                    self.logging[i].push_back(sequence);
+                }
                 Notice::Proposed { asker: Proposer::Control(number), result } => match result {
                     Ok(()) => self.done[i].push(number),
                     Err(error) => self.refused.push(error.0),

@@ -62,7 +62,8 @@ impl Membership {
             ClusterBody::Join(_) => Input::Join,
             ClusterBody::Offer { .. } => Input::Offer,
             ClusterBody::Refusal { .. } => Input::Refusal,
-            ClusterBody::Unknown { .. } => return,
+            // Ballots count for the quorum.
+            ClusterBody::Ballot(_) | ClusterBody::Unknown { .. } => return,
         };
         cells.record(self.covered_state(), input);
     }

@@ -22,7 +22,8 @@ mod regroup;
 mod tests;
 
 use super::context::{Context, Notice};
-use crate::wire::{ClusterBody, ClusterHeader, KIND_JOIN, Packet, RpcKind, Wire, errors};
+use crate::votes::Votes;
+use crate::wire::{Ballot, ClusterBody, ClusterHeader, KIND_JOIN, Packet, RpcKind, Wire, errors};
 use crate::{ClusterObservation, HaltReason, NetworkConfig, NetworkId, NodeId, NodeSet};
 use channel::Channel;
 use join::{Joining, PendingJoin, Sponsoring};
@@ -67,8 +68,7 @@ pub(super) struct Membership {
     left: NodeSet,
     /// The members known to be gone, because they restarted or do not accept messages.
     dead: NodeSet,
-    /// The nodes that count in a majority node set, or `None` for all nodes.
-    voters: Option<NodeSet>,
+    votes: Votes,
     evicted: NodeSet,
     account: u32,
     joining: Option<Joining>,
@@ -143,10 +143,23 @@ impl Membership {
         self.quorum_owner = owner;
     }
 
-    /// Sets the nodes that count towards the majority in a majority node set cluster, or `None` to
-    /// count all nodes. The set comes from the `forcequorum` startup switch (KB 258078).
-    pub(crate) fn set_voters(&mut self, voters: Option<NodeSet>) {
-        self.voters = voters;
+    /// Returns the votes by which a regroup decides whether this node's partition continues.
+    pub(crate) fn votes(&self) -> Votes {
+        self.votes
+    }
+
+    /// Sets the votes, at startup and whenever the database has changed.
+    pub(crate) fn set_votes(&mut self, votes: Votes) {
+        self.votes = votes;
+    }
+
+    /// Sends a message of the election on all internal networks.
+    pub(crate) fn send_ballot(&self, to: NodeId, ballot: Ballot, cx: &mut Context<'_>) {
+        self.send_everywhere(to, ClusterBody::Ballot(ballot), cx);
+    }
+
+    pub(crate) fn evicted(&self) -> NodeSet {
+        self.evicted
     }
 
     /// Records that `node` was evicted and can no longer join (Q171451).
@@ -226,11 +239,13 @@ impl Membership {
         cx: &mut Context<'_>,
     ) {
         cx.out.cover(|cells| self.cover_datagram(bytes, cells));
-        if self.mode == Mode::Down {
-            return;
-        }
+
         // Any host can send any bytes to the cluster port.
         let Ok(Packet { header, body }) = Packet::decode(bytes) else { return };
+        // A candidate is neither joining nor a member.
+        if self.mode == Mode::Down && !matches!(body, ClusterBody::Ballot(_)) {
+            return;
+        }
         let sender = NodeId(header.from);
         let known = address(cx, sender, network) == Some(from) && is_internal(cx, network);
         if !known || header.to != cx.me.0 || sender == cx.me {
@@ -277,6 +292,9 @@ impl Membership {
                 if self.is_current(&header) && self.members.contains(sender) {
                     cx.notice(Notice::ShutdownAnnounced { node: sender });
                 }
+            }
+            ClusterBody::Ballot(ballot) => {
+                cx.notice(Notice::BallotArrived { from: sender, ballot })
             }
             ClusterBody::Probe(_) => self.on_probe(&header, network, cx),
             ClusterBody::Join(applicant) => self.on_join(&header, network, applicant, cx),
@@ -353,7 +371,7 @@ impl Membership {
             incarnation: self.incarnation,
             instance: self.instance,
             down: std::mem::take(&mut self.down),
-            voters: self.voters,
+            votes: self.votes,
             evicted: self.evicted,
             account: self.account,
             ..Membership::default()

@@ -20,12 +20,11 @@
 //! with a higher epoch, which supersedes the current one on every node.
 
 use super::{Membership, Mode, clique, index};
+use crate::config::Witness;
 use crate::context::{Context, Notice};
+use crate::votes::{Partition, Verdict};
 use crate::wire::{ClusterBody, ClusterHeader, Proposal, Regroup, RegroupStage, errors};
-use crate::{
-    ClusterEvent, ClusterObservation, HaltReason, NetworkId, NodeId, NodeSet, QuorumKind,
-    SurvivalRule,
-};
+use crate::{ClusterEvent, ClusterObservation, HaltReason, NetworkId, NodeId, NodeSet};
 use winstorm_base::{SimDuration, SimTime};
 
 /// The state of a regroup in progress.
@@ -74,14 +73,6 @@ enum Outcome {
     Enter(RegroupStage),
     Halt(HaltReason),
     Restart,
-}
-
-/// The result of applying the survival rules to a partition.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Verdict {
-    Survives,
-    Arbitrates,
-    Halts,
 }
 
 impl Membership {
@@ -294,7 +285,10 @@ impl Membership {
         };
         let set = NodeSet::from_bits(proposal.set);
         if set.is_empty() {
-            return Outcome::Halt(HaltReason::LostRegroup);
+            return Outcome::Halt(match self.votes.witness {
+                Witness::None => HaltReason::LostMajority,
+                Witness::Disk(_) => HaltReason::LostRegroup,
+            });
         }
         let too_long = waited >= timeout * 2 + profile.arbitration_max;
         if !set.contains(cx.me) {
@@ -331,41 +325,15 @@ impl Membership {
         let holder = holders.into_iter().find_map(NodeSet::lowest);
         let set = clique::largest(&both, open, holder.into_iter().collect());
         let by = cx.me.0;
-        let first = holder.or(set.lowest())?.0;
-        let (arbiter, owner) = match self.verdict(regroup, set, holder.is_some(), cx) {
-            Verdict::Halts => return Some(Proposal { by, ..Proposal::default() }),
-            Verdict::Arbitrates => (first, first),
-            // Every node of a majority can coordinate its replicas.
-            Verdict::Survives if cx.config.quorum == QuorumKind::MajorityNodeSet => (0, first),
-            Verdict::Survives => (0, holder.map_or(0, |owner| owner.0)),
+        let owner = holder.or(set.lowest())?.0;
+        let previous = regroup.previous.without(regroup.left);
+        let partition = Partition { nodes: set, previous, owns_witness: holder.is_some() };
+        let arbiter = match self.votes.decide(partition) {
+            Verdict::Stops => return Some(Proposal { by, ..Proposal::default() }),
+            Verdict::Arbitrates => owner,
+            Verdict::Continues => 0,
         };
         Some(Proposal { by, arbiter, owner, set: set.bits() })
-    }
-
-    fn verdict(
-        &self,
-        regroup: &RegroupState,
-        set: NodeSet,
-        holder: bool,
-        cx: &Context<'_>,
-    ) -> Verdict {
-        let lost = regroup.previous.without(set).without(regroup.left);
-        if cx.config.quorum == QuorumKind::MajorityNodeSet {
-            let all = cx.config.node_ids().collect::<NodeSet>().without(self.evicted);
-            let voters = self.voters.unwrap_or(all);
-            let majority = set.intersection(voters).len() > voters.len() / 2;
-            // A set that has lost no node cannot have split in two.
-            let whole = set.is_superset(regroup.previous);
-            return if majority || whole { Verdict::Survives } else { Verdict::Halts };
-        }
-        match cx.config.profile.survival {
-            // No node has vanished unannounced, and the quorum owner is in the set.
-            SurvivalRule::QuorumOwner if lost.is_empty() && holder => Verdict::Survives,
-            SurvivalRule::QuorumOwner => Verdict::Arbitrates,
-            SurvivalRule::PreviousMajority => {
-                majority_of_previous(regroup.previous.without(regroup.left), set)
-            }
-        }
     }
 
     /// Enters `stage` and performs its entry actions.
@@ -507,25 +475,5 @@ impl RegroupState {
 
     fn proposed_members(&self) -> NodeSet {
         NodeSet::from_bits(self.proposal.unwrap_or_default().set)
-    }
-}
-
-/// Decides whether the partition `set` survives, by counting how many of the `previous` members it
-/// contains. These are the rules described in FTCS-28 (1998).
-///
-/// A partition survives if it contains more than half of the previous members. With exactly half,
-/// it survives if it contains the lowest-numbered previous member. If there were only two members,
-/// a lone node must instead win the arbitration for the quorum.
-pub(super) fn majority_of_previous(previous: NodeSet, set: NodeSet) -> Verdict {
-    let stayed = set.intersection(previous);
-    let half = stayed.len() * 2 == previous.len();
-    let tie_breaker = previous.lowest().is_some_and(|node| set.contains(node));
-    let most = set.is_superset(previous) || stayed.len() * 2 > previous.len();
-    if most || (half && stayed.len() >= 2 && tie_breaker) {
-        Verdict::Survives
-    } else if previous.len() == 2 && stayed.len() == 1 {
-        Verdict::Arbitrates
-    } else {
-        Verdict::Halts
     }
 }

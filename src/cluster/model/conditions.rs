@@ -1,8 +1,8 @@
 //! The scenario conditions that can be asserted about clusters.
 
 use super::current::{
-    at_owner, crashed_resource, group_serves, group_state, is_service_exit, name_of, owner_host_of,
-    owner_impediment, resource, serves_on, state_of,
+    self, at_owner, crashed_resource, group_serves, group_state, is_service_exit, name_of,
+    owner_host_of, owner_impediment, resource, serves_on, state_of,
 };
 use super::explain::{describe_group, describe_resource, node_names};
 use super::grammar::CLUSTER_SELECTOR;
@@ -18,8 +18,7 @@ use super::questions::{ClusterCheck, Subject};
 use super::steps::checkpointed_key;
 use super::storage::own_path;
 use super::{ClusterHost, ClusterProtocolEvent, ClusterSite, ClusterWorld, ClusteredHost};
-use crate::quorum::replica_content;
-use crate::{ClusterObservation, GroupId, NodeId, QuorumKind, ResourceId, ResourceState};
+use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
 use winstorm_base::SortedSet;
 use winstorm_registry::{Caller, EVERYONE, KeyPath};
 use winstorm_scenario::document::{Item, Span, Table};
@@ -636,14 +635,6 @@ fn is_stored(site: &ClusterSite, file: &str, bytes: &[u8], world: &World) -> boo
     if let Some(disk) = spec.quorum_signature() {
         return site.bus(world).file_bytes(disk, file) == bytes;
     }
-    let mut copies = 0;
-    for system in spec.hosts.iter().filter_map(|&host| world.host(host).system()) {
-        let stored = system.disk().peek(&own_path(file));
-        let content = match spec.config.quorum {
-            QuorumKind::MajorityNodeSet => replica_content(&stored),
-            QuorumKind::Disk(_) | QuorumKind::Local => Some(stored),
-        };
-        copies += usize::from(content.is_some_and(|content| content == bytes));
-    }
-    copies > spec.hosts.len() / 2
+    let copies = current::nodes_whose_disk(site, world, |disk| disk.peek(&own_path(file)) == bytes);
+    current::votes(site, world).is_majority(copies)
 }

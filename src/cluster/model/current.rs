@@ -3,13 +3,17 @@
 //! During a run, resources are created, deleted, moved and renamed, and addresses change. The plan
 //! holds only the initial state, so these queries read the nodes' databases.
 
+use super::storage::own_path;
 use super::{ClusterHost, ClusterSite, ClusterWorld, ClusteredHost};
+use crate::votes::Votes;
 use crate::{
-    ClusterNode, GroupId, NodeId, ResourceConfig, ResourceId, ResourceKind, ResourceState,
+    CLUSDB, ClusterNode, Database, GroupId, NodeId, NodeSet, ResourceConfig, ResourceId,
+    ResourceKind, ResourceState,
 };
 use std::net::Ipv4Addr;
 use winstorm_scenario::adapters::is_severed_on;
 use winstorm_scenario::serving::is_unreachable;
+use winstorm_sim::disk::Disk;
 use winstorm_sim::{HostEventKind, HostId, HostState, ServiceControlEvent, World};
 
 /// Returns a host's cluster service, or `None` if it is not running.
@@ -29,6 +33,28 @@ pub fn member(site: &ClusterSite, world: &World) -> Option<HostId> {
 /// Returns the cluster service of the host that [`member`] returns.
 pub(super) fn member_service<'a>(site: &ClusterSite, world: &'a World) -> Option<&'a ClusterNode> {
     service(member(site, world)?, world)
+}
+
+/// Returns the votes according to a member, or else to the newest database on a node's disk.
+pub(super) fn votes(site: &ClusterSite, world: &World) -> Votes {
+    if let Some(service) = member_service(site, world) {
+        return service.votes();
+    }
+    let spec = site.spec();
+    let disks = spec.hosts.iter().filter_map(|&host| world.host(host).disk());
+    let stored = disks.filter_map(|disk| Database::load(&disk.peek(&own_path(CLUSDB))).ok());
+    let newest = stored.max_by_key(|database| database.sequence);
+    newest.unwrap_or_else(|| Database::initial(&spec.config)).votes(&spec.config, spec.switches)
+}
+
+/// Returns the nodes whose local disks pass `test`.
+pub(super) fn nodes_whose_disk(
+    site: &ClusterSite,
+    world: &World,
+    test: impl Fn(&Disk) -> bool,
+) -> NodeSet {
+    let disk_of = |node| world.host(site.host(node)?).disk();
+    site.spec().config.node_ids().filter(|&node| disk_of(node).is_some_and(&test)).collect()
 }
 
 /// Returns a resource's configuration from the database, or its initial configuration while no

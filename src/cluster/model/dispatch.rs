@@ -52,6 +52,7 @@ impl ClusterHost {
                 ClusterOutput::File { ticket, place, path, operation } => {
                     self.file(ticket, place, &path, operation, cx);
                 }
+                ClusterOutput::Share { node, request } => self.request_share(node, *request, cx),
                 ClusterOutput::Registry { ticket, action } => self.registry(ticket, action, cx),
                 ClusterOutput::Resource { resource, call } => self.call(resource, call, cx),
                 ClusterOutput::Log(event) => {
@@ -144,14 +145,6 @@ impl ClusterHost {
             ScheduledWork::Mounted(ticket, disk) => {
                 let result = self.mounted(disk, cx);
                 self.answers.push_back(ClusterInput::Scsi { ticket, result });
-            }
-            ScheduledWork::ReplicaAnswer { ticket, result, disk, losses } => {
-                if disk.counters().losses == losses {
-                    self.answers.push_back(ClusterInput::File { ticket, result });
-                } else {
-                    // The other node stopped before it could answer, and may have lost the write.
-                    self.time_out_share(ticket, cx);
-                }
             }
             ScheduledWork::Step { resource, call, online } => {
                 self.complete_call(resource, call, online, cx)

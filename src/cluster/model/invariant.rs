@@ -2,10 +2,8 @@
 
 use super::metrics::VIOLATIONS;
 use super::plan::{ClusterPlanExt, ClusterRef};
-use winstorm_base::ActorId;
 use winstorm_scenario::metrics::Violation;
 use winstorm_scenario::{Checking, Invariant, InvariantSet, View};
-use winstorm_sim::{HostId, World};
 
 pub(super) const SET: InvariantSet = InvariantSet {
     invariants: ALL,
@@ -17,6 +15,7 @@ pub(super) const SET: InvariantSet = InvariantSet {
 pub(super) const ALL: &[Invariant] = &[
     ONE_OWNER,
     ONE_HOLDER,
+    QUORUM_HELD,
     ONE_WRITER,
     UPDATE_ORDER,
     NOTHING_COMMITTED_LOST,
@@ -31,21 +30,18 @@ pub(super) const ALL: &[Invariant] = &[
     CHANGES_ARE_SAVED,
 ];
 
-/// The invariants that each node keeps by itself, whatever messages it receives.
-pub(super) const LOCAL: &[Invariant] = &[
-    RESTORED_WAS_SAVED,
-    RESTORED_BEFORE_START,
-    FAILED_RESTORE_CHANGES_NOTHING,
-    NOTHING_COMES_FROM_NOTHING,
-    CHANGES_ARE_SAVED,
-];
-
 pub(super) const ONE_OWNER: Invariant =
     Invariant { name: "one-owner", description: "a group's code never runs on two live nodes" };
 
 pub(super) const ONE_HOLDER: Invariant = Invariant {
     name: "one-holder",
     description: "the quorum disk is never held by two live nodes",
+};
+
+/// A move of the quorum disk and the detection of a failure take a limited time, which is allowed.
+pub(super) const QUORUM_HELD: Invariant = Invariant {
+    name: "quorum-held",
+    description: "no cluster keeps running without its quorum disk or a majority of its voters",
 };
 
 pub(super) const ONE_WRITER: Invariant = Invariant {
@@ -111,15 +107,6 @@ pub(super) const CHANGES_ARE_SAVED: Invariant = Invariant {
     name: "changes-are-saved",
     description: "every change to a watched key is saved once the save delay has passed",
 };
-
-/// The clause that names the event for which [`has_corrupted_message`] tests.
-pub(super) const CORRUPTION: &str = "a fault corrupted a message between the nodes";
-
-/// Returns `true` if a message from one of `nodes` was delivered with damage that no checksum
-/// detects. The cluster protocol trusts its transport, so only [`LOCAL`] invariants remain.
-pub(super) fn has_corrupted_message(nodes: &[HostId], world: &World) -> bool {
-    nodes.iter().any(|node| world.net.has_corrupted(ActorId(node.0), crate::PORT))
-}
 
 /// Returns the violations of the invariants of `cluster` so far, including the expected ones.
 pub(super) fn violations_in<'a>(

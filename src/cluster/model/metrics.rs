@@ -288,9 +288,6 @@ impl Measurement<'_> {
         if clauses.is_empty() {
             return;
         }
-        if invariant::has_corrupted_message(&self.plan.hosts, self.view.world) {
-            clauses.push(format!("nothing is promised, because {}", invariant::CORRUPTION));
-        }
         out.warnings.push(format!("cluster {}: {}", self.plan.name, clauses.join("; ")));
     }
 

@@ -28,6 +28,7 @@ mod resources;
 mod scenario;
 mod service;
 mod setup;
+mod shares;
 mod site;
 mod steps;
 mod storage;
@@ -72,6 +73,8 @@ pub static CLUSTER: Plugin = Plugin {
         state_machines: &[
             &crate::membership::coverage::MEMBERSHIP,
             &crate::global_update::coverage::GLOBAL_UPDATE,
+            &crate::quorum::coverage::QUORUM,
+            &crate::failover::coverage::FAILOVER,
         ],
         ..Instrumentation::EMPTY
     },

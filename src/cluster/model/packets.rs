@@ -1,10 +1,12 @@
 //! Text descriptions of the packets that cluster nodes exchange.
 
+use super::plan::ClusterPlanExt;
 use crate::PORT;
+use crate::config::QuorumStore;
 use crate::wire::{
-    ClusterBody, DbChange, FailoverMessage, FileMessage, JoinMessage, KIND_JOIN, NodeSet,
-    OFFER_BUSY, OFFER_READY, Packet, QuorumFileOperation, QuorumFileResult, RpcKind, Segment,
-    Update, UpdateMessage, Wire,
+    Ballot, ClusterBody, DbChange, DbRequest, FailoverMessage, FileMessage, JoinMessage, KIND_JOIN,
+    NodeSet, OFFER_BUSY, OFFER_READY, Packet, QuorumFileOperation, QuorumFileResult, RpcKind,
+    SHARE_PORT, Segment, Update, UpdateMessage, Wire,
 };
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
@@ -48,9 +50,18 @@ const KINDS: &[&str] = &[
     "file write",
     "file delete",
     "file response",
+    "vote request",
+    "vote",
+    "vote refused",
+    "withdrawal",
+    "share request",
+    "share response",
 ];
 
-fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
+fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
+    if header.has_port(SHARE_PORT) {
+        return describe_share_segment(plan, header, payload);
+    }
     let packet = header.has_port(PORT).then(|| Packet::decode(payload).ok())??;
     // Mix in the instance, to keep the transactions of different clusters apart.
     let transaction_id = |number: u64| u64::from(packet.header.instance) << 32 ^ number;
@@ -73,6 +84,7 @@ fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescr
         ClusterBody::ShutsDown { .. } => ("shutdown", "a shutdown notice".into()),
         ClusterBody::Probe(_) => ("probe", "a probe for a join sponsor".into()),
         ClusterBody::Offer { .. } => ("offer", "a sponsor's offer".into()),
+        ClusterBody::Ballot(ballot) => return Some(describe_ballot(ballot)),
         ClusterBody::Join(_) => ("join", "a join request".into()),
         ClusterBody::Refusal { error } => ("refusal", format!("a join refusal: {error}")),
         ClusterBody::Segment(it) if it.bytes.is_empty() => {
@@ -90,6 +102,35 @@ fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescr
         ClusterBody::Unknown { .. } => return None,
     };
     Some(PacketDescription::new(label, description))
+}
+
+fn describe_ballot(ballot: Ballot) -> PacketDescription {
+    let (label, description) = match ballot {
+        Ballot::Request { .. } => ("vote request", "a request for a vote to form the cluster"),
+        Ballot::Vote { .. } => ("vote", "a vote to form the cluster"),
+        Ballot::ClusterExists => ("vote refused", "a notice that a cluster exists"),
+        Ballot::Withdrawal { .. } => ("withdrawal", "a notice that it does not form the cluster"),
+    };
+    PacketDescription::new(label, description.to_string())
+}
+
+fn describe_share_segment(
+    plan: &Plan,
+    header: &PacketHeader,
+    payload: &[u8],
+) -> Option<PacketDescription> {
+    let mut clusters = plan.clusters().iter();
+    if payload.is_empty() || !clusters.any(|own| own.config.store() == QuorumStore::Replicas) {
+        return None;
+    }
+    let (label, message) = match header.destination.port() {
+        SHARE_PORT => ("share request", "a request to"),
+        _ => ("share response", "a response of"),
+    };
+    Some(PacketDescription::new(
+        label,
+        format!("{} bytes of {message} a quorum share", payload.len()),
+    ))
 }
 
 fn describe_call(segment: &Segment<'_>) -> Option<PacketDescription> {
@@ -185,6 +226,12 @@ fn describe_update(update: &Update) -> String {
     };
     match update {
         Update::Database(changes) => abbreviate_list(changes.iter().map(change)),
+        Update::Request(DbRequest::DeleteResource(_)) => "delete a resource".into(),
+        Update::Request(DbRequest::AddCheckpoint { key, .. }) => format!("checkpoint {key}"),
+        Update::Request(DbRequest::DeleteCheckpoint { key, .. }) => {
+            format!("remove the checkpoint of {key}")
+        }
+        Update::Request(DbRequest::EvictNode(node)) => format!("evict node {}", node.0),
         Update::NodePaused { node, paused: true } => format!("node {} is paused", node.0),
         Update::NodePaused { node, paused: false } => format!("node {} is resumed", node.0),
         Update::NodeUp { node, .. } => format!("node {} is up", node.0),
@@ -198,7 +245,7 @@ fn describe_file_message(message: FileMessage) -> PacketDescription {
             let does = match operation {
                 QuorumFileOperation::Read => "read",
                 QuorumFileOperation::Replace(_) | QuorumFileOperation::Overwrite(_) => "write",
-                QuorumFileOperation::Delete | QuorumFileOperation::DeleteTree => "delete",
+                QuorumFileOperation::Delete => "delete",
             };
             let description = format!("a request to {does} {path}");
             return PacketDescription::new(format!("file {does}"), description);
@@ -216,7 +263,12 @@ fn describe_file_message(message: FileMessage) -> PacketDescription {
 }
 
 /// Appends the fields of a packet. An RPC message is summarized in one field.
-fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
+fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
+    if header.has_port(SHARE_PORT) {
+        out.heading(0, "Quorum share (winstorm's own wire format, not SMB)")
+            .length("Length", payload.len());
+        return;
+    }
     let Ok(Packet { header, body }) = Packet::decode(payload) else { return };
     let nodes = |mask| {
         Vec::from_iter(NodeSet::from_bits(mask).iter().map(|it| it.0.to_string())).join(", ")
@@ -257,6 +309,9 @@ fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
             .heading(1, "Sponsor's offer")
             .code("State", *state, &[(OFFER_READY, "ready"), (OFFER_BUSY, "busy")])
             .field("Members", nodes(*members)),
+        ClusterBody::Ballot(ballot) => {
+            out.heading(1, "Election").field("Message", describe_ballot(*ballot).description)
+        }
         ClusterBody::Refusal { error } => out.heading(1, "Join refusal").field("Error", error),
         ClusterBody::Segment(it) => out
             .heading(1, "RPC segment")

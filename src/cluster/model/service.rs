@@ -7,13 +7,14 @@
 use super::events::{ClusterProtocolEvent, ENDED_WITH_ERROR};
 use super::key_watches::KeyWatches;
 use super::resources::{Dll, HeldAddress, Topic};
+use super::shares::ShareSession;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;
 use crate::database::HiveWriter;
 use crate::{
-    CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, FileResult,
-    GroupId, HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState,
-    StartSwitches, StoredHive, Ticket,
+    CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, GroupId,
+    HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches,
+    StoredHive, Ticket,
 };
 use std::any::Any;
 use std::collections::VecDeque;
@@ -26,8 +27,7 @@ use winstorm_base::{
 use winstorm_registry::{KeyPath, names_equal};
 use winstorm_scenario::serving::Hung;
 use winstorm_sim::cpu::CpuWork;
-use winstorm_sim::disk::Disk;
-use winstorm_sim::net::InterfaceId;
+use winstorm_sim::net::{InterfaceId, StreamEvent, TcpStreamId};
 use winstorm_sim::{
     HostContext, HostEventKind, HostNotice, HostState, Received, Service, ServiceProcess, StopKind,
 };
@@ -56,9 +56,6 @@ pub(super) enum ScheduledWork {
     Answer(ClusterInput<'static>),
     /// A volume mount is ready to be completed.
     Mounted(Ticket, DiskId),
-    /// A file operation on a replica of a majority node set is due to complete. `losses` is the loss
-    /// count of the replica's disk when the operation began.
-    ReplicaAnswer { ticket: Ticket, result: FileResult, disk: Disk, losses: u64 },
     /// A resource DLL finishes bringing the resource online (if `online` is set) or taking it
     /// offline. `call` is the sequence number of the DLL call that started the work. The work is
     /// ignored if the DLL has been called again since.
@@ -94,8 +91,13 @@ pub struct ClusterHost {
 
     /// Inputs to deliver to the service once it has finished handling the current one.
     pub(super) answers: VecDeque<ClusterInput<'static>>,
-    /// Scheduled work, ordered by time and then by insertion.
-    due: VecDeque<(SimTime, ScheduledWork)>,
+    /// Scheduled work, ordered by simulation time and then by insertion. Disks do not follow the host's
+    /// clock, whose rate can change while they work.
+    pub(super) due: VecDeque<(SimTime, ScheduledWork)>,
+    /// The time at which the first of `due` is expected, on the host's clock.
+    next_due: Option<SimTime>,
+    /// The connections to the quorum shares of other nodes.
+    pub(super) sessions: SortedMap<NodeId, ShareSession>,
     pub(super) watches: KeyWatches,
     pub(super) hive_writer: HiveWriter,
     pub(super) dlls: Vec<Dll>,
@@ -142,6 +144,8 @@ impl ClusterHost {
 
             answers: VecDeque::new(),
             due: VecDeque::new(),
+            next_due: None,
+            sessions: SortedMap::new(),
             watches: KeyWatches::default(),
             hive_writer: HiveWriter::default(),
             dlls: config.resources.iter().cloned().map(Dll::new).collect(),
@@ -259,14 +263,20 @@ impl ClusterHost {
         self.cards_of(self.node).get(usize::from(network.0)).copied().flatten()
     }
 
-    /// Schedules work for time `at`. The work is dropped if the service ends first.
+    /// Schedules work for the simulation time `at`. It is dropped if the service ends first.
     #[inline]
-    pub(super) fn later(&mut self, at: SimTime, what: ScheduledWork) {
+    pub(super) fn later(&mut self, at: SimTime, what: ScheduledWork, cx: &HostContext<'_>) {
         if self.due.back().is_none_or(|(last, _)| *last <= at) {
             self.due.push_back((at, what));
         } else {
             self.due.insert(self.due.partition_point(|(other, _)| *other <= at), (at, what));
         }
+        self.update_next_due(cx);
+    }
+
+    #[inline]
+    fn update_next_due(&mut self, cx: &HostContext<'_>) {
+        self.next_due = self.due.front().map(|&(at, _)| cx.deadline_at(at));
     }
 
     /// Fails or repairs this node's adapter on `network`.
@@ -409,6 +419,10 @@ impl ClusterHost {
         self.hung = false;
         self.answers.clear();
         self.due.clear();
+        self.next_due = None;
+        for session in std::mem::take(&mut self.sessions).into_values() {
+            session.close(cx);
+        }
         self.states.fill(ResourceState::Offline);
         self.online_counts.clear();
         if let Some(registry) = cx.registry_mut() {
@@ -420,7 +434,6 @@ impl ClusterHost {
         });
         let me = self.node;
         let site = self.site(cx);
-        site.locks.retain(|_, locker| *locker != me);
         (0..site.owners.len() as u16).for_each(|group| site.set_claim(GroupId(group), me, false));
         cx.emit_event(ClusterProtocolEvent::Down(why));
     }
@@ -465,17 +478,35 @@ impl Service for ClusterHost {
         None
     }
 
+    fn on_stream_event(
+        &mut self,
+        stream: TcpStreamId,
+        event: &StreamEvent,
+        cx: &mut HostContext<'_>,
+    ) {
+        self.on_session_event(stream, event, cx);
+        self.drain(cx);
+    }
+
     fn next_deadline(&self) -> Option<SimTime> {
         let machine = self.machine.as_ref().and_then(|machine| machine.next_deadline());
-        let due = self.due.front().map(|(at, _)| *at);
-        earliest(&[machine, due, self.start_at, self.stop_by])
+        let sessions = match self.sessions.is_empty() {
+            true => None,
+            false => self.sessions.values().filter_map(|session| session.deadline).min(),
+        };
+        earliest(&[machine, self.next_due, sessions, self.start_at, self.stop_by])
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
         let now = cx.now();
         let is_due = |at: Option<SimTime>| at.is_some_and(|at| at <= now.time);
-        while let Some((_, what)) = self.due.pop_front_if(|(at, _)| *at <= now.time) {
+        while let Some((_, what)) = self.due.pop_front_if(|(at, _)| *at <= cx.sim_time()) {
             self.on_due(what, cx);
+            self.drain(cx);
+        }
+        self.update_next_due(cx);
+        if !self.sessions.is_empty() {
+            self.time_out_sessions(cx);
             self.drain(cx);
         }
         if is_due(self.start_at) {
@@ -516,9 +547,6 @@ impl Service for ClusterHost {
     fn on_host_down(&mut self, _how: StopKind, cx: &mut HostContext<'_>) {
         self.on_process_exit(None, cx);
         (self.start_at, self.stop_by, self.has_crashed) = (None, None, false);
-        // Locks on this host's files end with the host.
-        let me = self.node;
-        self.site(cx).locks.retain(|(owner, _), _| *owner != me);
     }
 
     fn resumed(&mut self, cx: &mut HostContext<'_>) {

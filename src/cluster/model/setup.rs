@@ -3,12 +3,15 @@
 use super::events::KeyEvent;
 use super::registry::CALLER;
 use super::service::{CLUSTER_KEY, Card, ClusterHost};
+use super::shares::ShareServer;
 use super::site::{ClusterSite, ClusterSpec, Clusters, GroupChanges};
 use super::storage::own_path;
+use crate::config::QuorumStore;
 use crate::{CLUSDB, Database, NodeId, NodeSet};
 use std::sync::Arc;
-use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
+use winstorm_base::{ActorId, SimTime, SortedSet};
 use winstorm_sim::kernel::Kernel;
+use winstorm_sim::net::TcpConfig;
 use winstorm_sim::{BusSpec, World};
 
 /// Creates a cluster from powered-off hosts and returns its index. Events of the cluster's shared
@@ -37,6 +40,10 @@ pub(super) fn set_up(
     let spec = Arc::new(spec);
     let site = world.shared_mut::<Clusters>().0.len();
     for (&host, node) in spec.hosts.iter().zip(1..) {
+        if spec.config.store() == QuorumStore::Replicas {
+            world.add_streams(host, TcpConfig::W2K);
+            world.add_service(host, Box::<ShareServer>::default());
+        }
         let service = ClusterHost::new(site, NodeId(node), spec.clone(), cards.clone());
         world.add_service(host, Box::new(service));
         world
@@ -50,7 +57,6 @@ pub(super) fn set_up(
     }
     world.shared_mut::<Clusters>().0.push(ClusterSite {
         bus,
-        locks: SortedMap::new(),
         account: 0,
         owners: vec![None; spec.config.groups.len()],
         claimants: vec![NodeSet::EMPTY; spec.config.groups.len()],

@@ -39,9 +39,6 @@ pub struct ClusterSpec {
 pub struct ClusterSite {
     pub(super) spec: Arc<ClusterSpec>,
     pub(super) bus: usize,
-    /// The file locks held on the nodes' shared folders. The key is the node that stores the file
-    /// and the file's path, and the value is the node that holds the lock.
-    pub(super) locks: SortedMap<(NodeId, String), NodeId>,
     /// A counter that increases whenever the service account's password changes. Each cluster
     /// service uses the value from the time it started as its security token.
     pub(super) account: u32,

@@ -1,30 +1,20 @@
-//! The cluster service's disk access: SCSI commands, and files on the local disk, on shared disks
-//! and on other nodes' disks.
+//! The cluster service's disk access: SCSI commands, and files on the local disk and on shared disks.
 //!
 //! A command takes effect immediately, but its result is delivered only when the disk has finished.
-//! An operation on another node's disk fails if that node crashes or loses power in the meantime.
 
 use super::service::{ClusterHost, ScheduledWork};
 use crate::{
-    ClusterInput, DiskId, FileLocation, FileOperation, FileResult, NodeId, ScsiCommand, ScsiResult,
-    Ticket,
+    ClusterInput, DiskId, FileLocation, FileOperation, FileResult, ScsiCommand, ScsiResult, Ticket,
 };
 use redb::StorageBackend;
 use std::io;
-use winstorm_base::{SimDuration, SimTime, hash_bytes};
+use winstorm_base::{SimTime, hash_bytes};
 use winstorm_sim::HostContext;
 use winstorm_sim::disk::Disk;
 use winstorm_sim::shared::{
     BusAnswer, FileError, Flush, Initiator, MountError, MountRule, ResetScope, ScsiError,
     SharedBus, Signature,
 };
-
-/// The extra latency of a file operation over the network.
-const SHARE_TRIP: SimDuration = SimDuration::from_millis(2);
-/// The time after which a file operation on another node's share fails if that node does not
-/// respond. The redirector's `SESSTIMEOUT` is 45 s, but a dead connection is detected sooner, after
-/// five unanswered transmissions.
-const SHARE_TIMEOUT: SimDuration = SimDuration::from_secs(5);
 
 /// Returns the path on a node's local disk of a file under `%SystemRoot%\Cluster`.
 pub(super) fn own_path(path: &str) -> String {
@@ -50,10 +40,7 @@ impl ClusterHost {
         let done = cx.on_bus(|bus, me, now| command_disk(bus, (me, signature), command, now));
         if let Some((at, result)) = done {
             let answer = |result| ScheduledWork::Answer(ClusterInput::Scsi { ticket, result });
-            self.later(
-                cx.deadline_at(at),
-                result.map_or(ScheduledWork::Mounted(ticket, disk), answer),
-            );
+            self.later(at, result.map_or(ScheduledWork::Mounted(ticket, disk), answer), cx);
         }
     }
 
@@ -118,9 +105,6 @@ impl ClusterHost {
                 system.disk().settle(now);
                 done
             }
-            FileLocation::Replica(owner) => {
-                return self.on_replica(ticket, owner, path, operation, cx);
-            }
             FileLocation::Disk(disk) => {
                 let disk = self.signature(disk);
                 let done =
@@ -136,63 +120,12 @@ impl ClusterHost {
                 (result, done.at)
             }
         };
-        self.later(
-            cx.deadline_at(at),
-            ScheduledWork::Answer(ClusterInput::File { ticket, result }),
-        );
-    }
-
-    /// Performs a file operation on the copy of the quorum that the node `owner` stores. In a
-    /// majority node set, each node shares such a copy over the network (KB 258750).
-    fn on_replica(
-        &mut self,
-        ticket: Ticket,
-        owner: NodeId,
-        path: &str,
-        operation: FileOperation,
-        cx: &mut HostContext<'_>,
-    ) {
-        let (me, now) = (self.node, cx.sim_time());
-        let pairs = self.cards_of(me).iter().zip(self.cards_of(owner));
-        let ways = pairs.filter_map(|(own, other)| Some(((*own)?.0, (*other)?.0)));
-        let there = self.site(cx).host(owner);
-        let disk = there.and_then(|there| cx.folders_of(there, ways)).cloned();
-        let locks = &mut self.site(cx).locks;
-        let Some(disk) = disk else {
-            // A lock on an unreachable host is lost.
-            locks.retain(|(whose, _), by| *whose != owner || *by != me);
-            return self.time_out_share(ticket, cx);
-        };
-        let key = (owner, path.to_owned());
-        let (result, at) = match operation {
-            _ if locks.get(&key).is_some_and(|locker| *locker != me) => (FileResult::Locked, now),
-            FileOperation::Lock => {
-                locks.insert(key, me);
-                (FileResult::Done, now)
-            }
-            FileOperation::Unlock => {
-                locks.remove(&key);
-                (FileResult::Done, now)
-            }
-            operation => on_own_disk(&disk, path, operation, now),
-        };
-        let at = at + if owner == me { SimDuration::ZERO } else { SHARE_TRIP };
-        let losses = disk.counters().losses;
-        self.later(
-            cx.deadline_at(at),
-            ScheduledWork::ReplicaAnswer { ticket, result, disk, losses },
-        );
-    }
-
-    /// Fails a file operation on another node's share after [`SHARE_TIMEOUT`].
-    pub(super) fn time_out_share(&mut self, ticket: Ticket, cx: &mut HostContext<'_>) {
-        let answer = ClusterInput::File { ticket, result: FileResult::Failed };
-        self.later(cx.deadline_at(cx.sim_time() + SHARE_TIMEOUT), ScheduledWork::Answer(answer));
+        self.later(at, ScheduledWork::Answer(ClusterInput::File { ticket, result }), cx);
     }
 }
 
 /// Performs an operation on a node's local file, and returns its result and completion time.
-fn on_own_disk(
+pub(super) fn on_own_disk(
     disk: &Disk,
     path: &str,
     operation: FileOperation,
@@ -208,8 +141,6 @@ fn on_own_disk(
 
 fn try_own_disk(disk: &Disk, path: &str, operation: FileOperation) -> io::Result<FileResult> {
     match operation {
-        // No other node opens a node's local files, so locking is a no-op.
-        FileOperation::Lock | FileOperation::Unlock => {}
         FileOperation::Read => return disk.read_file(path).map(FileResult::Content),
         FileOperation::Replace(bytes) => disk.replace_file(path, &bytes)?,
         FileOperation::ReplaceHive(hive) => disk.replace_content(path, hive)?,
@@ -225,9 +156,6 @@ fn try_own_disk(disk: &Disk, path: &str, operation: FileOperation) -> io::Result
             file.sync_data()?;
         }
         FileOperation::Delete => disk.remove_file(path),
-        FileOperation::DeleteTree => {
-            disk.names(path).iter().for_each(|name| disk.remove_file(name))
-        }
         FileOperation::List => {
             let cut = own_path("").len();
             return Ok(FileResult::Names(
@@ -266,25 +194,7 @@ fn on_shared_disk(
             done(bus.append(node, disk, path, &bytes, Flush::Through, now))
         }
         FileOperation::Delete => done(bus.delete(node, disk, path, now)),
-        FileOperation::DeleteTree => {
-            let listed = bus.list(node, disk, path, now);
-            let Ok(names) = listed.result else {
-                return BusAnswer { at: listed.at, result: Err(FileError::NotMounted) };
-            };
-            let mut last = BusAnswer { at: listed.at, result: Ok(()) };
-            for name in names {
-                last = bus.delete(node, disk, &name, now);
-                if !matches!(last.result, Ok(()) | Err(FileError::NotFound)) {
-                    break;
-                }
-            }
-            done(last)
-        }
         FileOperation::List => bus.list(node, disk, path, now).map(FileResult::Names),
-        // The node that holds the disk has exclusive access to its files.
-        FileOperation::Lock | FileOperation::Unlock => {
-            BusAnswer { at: now, result: Ok(FileResult::Done) }
-        }
     }
 }
 

@@ -7,8 +7,8 @@ use super::Service;
 use crate::checkpoint_slots::ListedCheckpoint;
 use crate::context::{Context, Proposer};
 use crate::database::set_value;
-use crate::wire::{CheckpointMessage, RpcKind, Wire, errors};
-use crate::{ClusterError, Control, DbData, QuorumKind, ResourceId, ResourceState, Update};
+use crate::wire::{CheckpointMessage, DbRequest, RpcKind, Wire, errors};
+use crate::{ClusterError, Control, DbChange, DbData, QuorumKind, ResourceId, Update};
 use std::sync::Arc;
 use winstorm_registry::KeyPath;
 
@@ -18,24 +18,23 @@ impl Service {
             return cx.answer(request, Err(errors::SERVICE_NOT_ACTIVE));
         }
         let members = self.membership.members();
-        let changes = match control {
+        let update = match control {
             Control::DeleteCheckpoint { resource, key } => {
-                self.database.delete_checkpoint(*resource, key).map(Arc::from)
+                Update::Request(DbRequest::DeleteCheckpoint {
+                    resource: *resource,
+                    key: key.as_str().into(),
+                })
             }
             Control::DeleteResource(id) if cx.config.quorum == QuorumKind::Disk(*id) => {
-                Err(errors::INVALID_ON_QUORUM)
+                return cx.answer(request, Err(errors::INVALID_ON_QUORUM));
             }
             Control::CreateResource(changes) | Control::ChangeDatabase(changes) => {
-                Ok(changes.clone())
+                Update::Database(changes.clone())
             }
-            Control::SetQuorumLogMax(bytes) => {
-                Ok([set_value("Quorum", "MaxQuorumLogSize", DbData::Number(*bytes))].into())
-            }
-            // Only the last member may be evicted while it is up.
-            Control::EvictNode(node) if members.contains(*node) && members.len() > 1 => {
-                Err(errors::CANT_EVICT_ACTIVE_NODE)
-            }
-            Control::EvictNode(node) => self.database.evict(*node).map(Arc::from),
+            Control::SetQuorumLogMax(bytes) => Update::Database(
+                [set_value("Quorum", "MaxQuorumLogSize", DbData::Number(*bytes))].into(),
+            ),
+            Control::EvictNode(node) => Update::Request(DbRequest::EvictNode(*node)),
             Control::RecoverCheckpoints => {
                 for to in members.except(cx.me).iter() {
                     cx.send(to, RpcKind::Checkpoint, &CheckpointMessage::Recover);
@@ -47,29 +46,24 @@ impl Service {
             }
             other => return self.failover.control(request, other, cx),
         };
-        match changes {
-            // A change that fails here would halt every node that tried to apply it.
-            Ok(changes) if self.database.accepts(&changes).is_err() => {
-                cx.answer(request, Err(errors::INVALID_PARAMETER))
-            }
-            Ok(changes) => {
-                self.updates.propose(Proposer::Control(request), Update::Database(changes), cx)
-            }
-            Err(error) => cx.answer(request, Err(error)),
-        }
+        self.updates.propose(Proposer::Control(request), update, cx);
     }
 
-    /// Proposes a global update that deletes a resource owned by this node. The failover manager
-    /// has already confirmed that the resource is offline and released.
-    pub(super) fn delete_resource(
-        &mut self,
-        asker: Proposer,
-        resource: ResourceId,
-        cx: &mut Context<'_>,
-    ) {
-        match self.database.delete_resource(resource) {
-            Ok(changes) => self.updates.propose(asker, Update::Database(changes.into()), cx),
-            Err(error) => self.proposed(asker, Err(error), cx),
+    /// Returns the changes of a database update, or the error that refuses it. This node holds the
+    /// update lock, so every member will apply the changes to the database that is checked here.
+    pub(super) fn validate(&self, update: Update) -> Result<Arc<[DbChange]>, ClusterError> {
+        match update {
+            Update::Database(changes) => self.database.validate(&changes).map(|()| changes),
+            Update::Request(request) => {
+                let changes = self.database.changes_for(&request)?;
+                match request {
+                    DbRequest::EvictNode(node) if self.membership.members().contains(node) => {
+                        Err(errors::CANT_EVICT_ACTIVE_NODE)
+                    }
+                    _ => Ok(changes.into()),
+                }
+            }
+            _ => unreachable!("only changes to the database are logged"),
         }
     }
 
@@ -113,14 +107,10 @@ impl Service {
         cx: &mut Context<'_>,
     ) {
         let pending = self.checkpoints.pending(resource);
-        let (number, changes) = match self.database.add_checkpoint(resource, key, &pending) {
-            Ok(added) => added,
-            Err(error) => return self.proposed(asker, Err(error), cx),
-        };
+        let number = self.database.free_checkpoint_number(resource, &pending);
         let file = self.database.checkpoint_file(resource, number);
         let listed = ListedCheckpoint { resource, number, key: key.clone(), file };
-        let online = self.failover.state(resource) == Some(ResourceState::Online);
-        self.checkpoints.add(asker, listed, changes, online, cx);
+        self.checkpoints.add(asker, listed, cx);
     }
 
     /// Handles another node's request to recreate the checkpoints of all resources.

@@ -40,8 +40,12 @@ impl Service {
 
     /// Makes the components reread the database.
     pub(super) fn reload(&mut self, cx: &mut Context<'_>) {
-        if let Some(bytes) = self.database.quorum_log_max() {
-            self.quorum.set_log_max(bytes);
+        self.quorum.load(&self.database, cx);
+        let votes = self.database.votes(cx.config, self.switches);
+        if votes != self.membership.votes() {
+            self.membership.set_votes(votes);
+            // The next start counts the voters in this file.
+            self.write_database(cx);
         }
         let nodes = self.database.nodes();
         for node in cx.config.node_ids().filter(|&node| !nodes.contains(node)) {

@@ -19,15 +19,17 @@ mod startup;
 use super::checkpoint::Checkpoints;
 use super::context::{Buffers, Context, Notice};
 use super::disks::DiskDriver;
+use super::election::Election;
 use super::failover::Failover;
 use super::global_update::GlobalUpdates;
 use super::membership::Membership;
 use super::quorum::Quorum;
-use crate::wire::{RpcKind, Snapshot, Wire, errors};
+use super::votes::Votes;
+use crate::wire::{DbRequest, RpcKind, Snapshot, Wire, errors};
 use crate::{
     ClusterConfig, ClusterError, ClusterEvent, ClusterInput, ClusterOutput, Database, DbChange,
     GroupId, HaltReason, NodeId, NodeSet, Part, ResourceConfig, ResourceId, StartSwitches,
-    StoredHive,
+    StoredHive, Update,
 };
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -71,6 +73,7 @@ pub struct ClusterNode {
 #[derive(Debug, Default)]
 struct Service {
     membership: Membership,
+    election: Election,
     disks: DiskDriver,
     quorum: Quorum,
     updates: GlobalUpdates,
@@ -103,6 +106,8 @@ struct Service {
     /// Whether the pending release of the quorum disk is orderly, or `None` if no release is
     /// pending. A release waits while a regroup is running.
     deferred_quorum_release: Option<bool>,
+    /// The time at which this node halts if it is still the quorum owner without holding the disk.
+    quorum_disk_due: Option<SimTime>,
 }
 
 /// Construction and accessors.
@@ -164,6 +169,21 @@ impl ClusterNode {
     /// Returns `true` if `node` is paused, as far as this node knows.
     pub fn is_paused(&self, node: NodeId) -> bool {
         self.service.failover.is_paused(node)
+    }
+
+    /// Returns the switches with which the service was started.
+    pub(crate) fn switches(&self) -> StartSwitches {
+        self.service.switches
+    }
+
+    /// Returns the nodes that this member knows to be evicted.
+    pub(crate) fn evicted(&self) -> NodeSet {
+        self.service.membership.evicted()
+    }
+
+    /// Returns the votes as this node knows them.
+    pub(crate) fn votes(&self) -> Votes {
+        self.service.membership.votes()
     }
 
     /// Returns this node's copy of the cluster database.
@@ -265,7 +285,9 @@ impl Service {
     /// Returns the earliest deadline of the components other than membership and the disk driver.
     fn find_threads_deadline(&self) -> Option<SimTime> {
         let (quorum, failover) = (self.quorum.next_deadline(), self.failover.next_deadline());
-        earliest(&[quorum, failover, self.checkpoints.next_deadline(), self.flush])
+        let (checkpoints, election) =
+            (self.checkpoints.next_deadline(), self.election.next_deadline());
+        earliest(&[quorum, failover, checkpoints, election, self.flush, self.quorum_disk_due])
     }
 
     fn on_deadline(&mut self, cx: &mut Context<'_>) {
@@ -279,6 +301,12 @@ impl Service {
         }
         if !due(self.threads_deadline) && !self.has_notices(cx) {
             return;
+        }
+        if due(self.quorum_disk_due) {
+            return self.halt(HaltReason::QuorumOffline, cx);
+        }
+        if due(self.election.next_deadline()) {
+            self.election.on_deadline(self.membership.votes(), self.membership.members(), cx);
         }
         if due(self.quorum.next_deadline()) {
             self.quorum.on_deadline(&self.database, &mut self.disks, cx);
@@ -323,7 +351,7 @@ impl Service {
         self.quorum.start(switches);
         self.phase = Phase::Joining;
         self.membership.set_account(switches.account);
-        self.membership.set_voters(switches.force_quorum);
+        self.membership.set_votes(self.database.votes(cx.config, switches));
         self.membership.join(cx);
     }
 
@@ -343,6 +371,9 @@ impl Service {
             ClusterInput::Scsi { .. } => {}
             ClusterInput::File { ticket, result } if ticket.part == Part::Quorum => {
                 self.quorum.file(ticket, result, &self.database, cx);
+            }
+            ClusterInput::Share { node, response } => {
+                self.quorum.share(node, *response, &self.database, cx)
             }
             ClusterInput::Registry { ticket, reply } if ticket.part == Part::Checkpoints => {
                 self.checkpoints.registry(ticket, reply, cx);
@@ -446,6 +477,7 @@ impl Service {
                 self.release_deferred_quorum(cx);
             }
             let Some(notice) = cx.notices.pop_front() else {
+                self.watch_quorum_disk(cx);
                 self.threads_deadline = self.find_threads_deadline();
                 return;
             };
@@ -453,6 +485,9 @@ impl Service {
                 cx.notices.clear();
                 return;
             }
+            cx.out.cover(|cells| {
+                self.quorum.cover_notice(&notice, cx.config.quorum_disk(), cx.me, cells)
+            });
             self.notice(notice, cx);
         }
         panic!("the components of the cluster service notify each other endlessly");
@@ -464,6 +499,11 @@ impl Service {
             Notice::RpcArrived { from, kind, body } => {
                 self.rpc(from, kind, &body, cx);
                 cx.buffers.put_back(body);
+            }
+            Notice::SendBallot { to, ballot } => self.membership.send_ballot(to, ballot, cx),
+            Notice::BallotArrived { from, ballot } => {
+                let in_cluster = self.is_member() || self.phase == Phase::Forming;
+                self.election.receive(from, ballot, self.membership.votes(), in_cluster, cx);
             }
             Notice::Arbitrate => {
                 let (members, epoch) = (self.membership.partition(), self.membership.epoch());
@@ -523,9 +563,11 @@ impl Service {
                 self.checkpoints.file_done(ticket, result, cx);
             }
             Notice::Apply { sequence, update } => self.apply(sequence, update, cx),
-            Notice::WriteLog { sequence, changes } => {
-                self.held_logs.push_back((sequence, changes));
-                self.write_held_logs(cx);
+            Notice::WriteLog { sequence, update } => {
+                if let Some(changes) = self.updates.validated(self.validate(update), cx) {
+                    self.held_logs.push_back((sequence, changes));
+                    self.write_held_logs(cx);
+                }
             }
             Notice::Proposed { asker, result } => self.proposed(asker, result, cx),
             Notice::Propose { asker, update } => self.updates.propose(asker, update, cx),
@@ -541,7 +583,11 @@ impl Service {
             Notice::AllOffline => self.quorum.close(&self.database, cx),
             Notice::GroupMoved { group, to } => self.group_moved(group, to, cx),
             Notice::DeleteResource { asker, resource } => {
-                self.delete_resource(asker, resource, cx);
+                self.updates.propose(
+                    asker,
+                    Update::Request(DbRequest::DeleteResource(resource)),
+                    cx,
+                );
             }
             Notice::AddCheckpoint { asker, resource, key } => {
                 self.add_checkpoint(asker, resource, &key, cx);

@@ -6,6 +6,18 @@ use crate::wire::errors;
 use crate::{DiskId, GroupId, NodeId, QuorumKind};
 
 impl Service {
+    /// Limits the time for which this node is the quorum owner without holding the disk, as during a
+    /// move of the disk. Nothing keeps another node from forming a second cluster in that time.
+    pub(super) fn watch_quorum_disk(&mut self, cx: &Context<'_>) {
+        let must_hold = self.quorum.owner() == Some(cx.me) && !self.switches.fix_quorum;
+        if must_hold && cx.config.quorum_disk().is_some_and(|disk| !self.disks.is_held(disk)) {
+            // The limit leaves room for a regroup and its arbitration.
+            self.quorum_disk_due.get_or_insert(cx.now.time + cx.config.profile.arbitration_max * 2);
+        } else {
+            self.quorum_disk_due = None;
+        }
+    }
+
     /// Informs the components of the new quorum owner, which may be this node or `None`.
     pub(super) fn set_quorum_owner(&mut self, owner: Option<NodeId>, cx: &mut Context<'_>) {
         self.quorum_released &= owner == Some(cx.me);

@@ -1,7 +1,10 @@
 //! How a node enters a cluster by joining or forming it.
 
 use super::{Phase, Service};
+use crate::config::Witness;
 use crate::context::Context;
+use crate::election::WAIT_FOR_VOTERS;
+use crate::votes::{Partition, Verdict};
 use crate::wire::{Snapshot, Wire};
 use crate::{ClusterObservation, Database, HaltReason, NodeId, NodeSet};
 use winstorm_registry::HiveFile;
@@ -17,7 +20,21 @@ impl Service {
             return self.formed(0, &self.database.snapshot(), cx);
         }
         self.phase = Phase::Arbitrating;
-        self.quorum.arbitrate(NodeSet::only(cx.me), 0, &mut self.disks, cx);
+        let (votes, alone) = (self.membership.votes(), NodeSet::only(cx.me));
+        match votes.decide(Partition::starting(alone)) {
+            Verdict::Continues => self.arbitrated(true, cx),
+            Verdict::Arbitrates => self.quorum.arbitrate(alone, 0, &mut self.disks, cx),
+            Verdict::Stops if votes.voters.contains(cx.me) => self.election.stand(votes, cx),
+            Verdict::Stops => self.arbitrated(false, cx),
+        }
+    }
+
+    /// Returns `true` if this node, which could not form a cluster, may try to join or form again.
+    fn may_try_again(&self, cx: &Context<'_>) -> bool {
+        match self.membership.votes().witness {
+            Witness::Disk(_) => self.starts < cx.config.profile.start_tries,
+            Witness::None => cx.now.time.since(cx.started) < WAIT_FOR_VOTERS,
+        }
     }
 
     pub(super) fn arbitrated(&mut self, won: bool, cx: &mut Context<'_>) {
@@ -27,7 +44,7 @@ impl Service {
                 self.quorum.form(&self.database, &mut self.disks, cx);
             }
             // The winner is now forming a cluster, so try to join it.
-            Phase::Arbitrating if self.starts < cx.config.profile.start_tries => {
+            Phase::Arbitrating if self.may_try_again(cx) => {
                 self.starts += 1;
                 self.phase = Phase::Joining;
                 self.membership.join(cx);
@@ -77,11 +94,12 @@ impl Service {
             Some((snapshot, database))
         });
         let Some((snapshot, mut database)) = loaded else {
-            // The snapshot was corrupted in transit. Send no answer, so that the join starts over.
+            // The sponsor's database is unusable. Send no answer, so that the join starts over.
             return;
         };
         database.sequence = sequence;
         self.database = database;
+        self.membership.set_votes(self.database.votes(cx.config, self.switches));
         self.snapshot = Some(snapshot);
         self.load_hive(cx);
         self.membership.on_snapshot_loaded(sequence, cx);

@@ -175,14 +175,11 @@ impl Files {
     }
 
     /// Handles the completion of a file operation that was performed on this node.
-    ///
-    /// Pass `true` for `again` if this node is giving up the quorum. If the operation failed and
-    /// this node requested it, it is then retried with the next quorum owner.
     pub(super) fn ended(
         &mut self,
         purpose: FileRequester,
         outcome: FileResult,
-        again: bool,
+
         cx: &mut Context<'_>,
     ) {
         let result = match outcome {
@@ -190,16 +187,21 @@ impl Files {
             FileResult::Content(None) => QuorumFileResult::Missing,
             FileResult::Content(Some(bytes)) => QuorumFileResult::Content(bytes),
             FileResult::Full => QuorumFileResult::Full,
-            FileResult::Failed | FileResult::Locked | FileResult::Names(_) => {
-                QuorumFileResult::Failed
-            }
+            FileResult::Failed | FileResult::Names(_) => QuorumFileResult::Failed,
         };
         match purpose {
-            FileRequester::Local(number) if again && result == QuorumFileResult::Failed => {
-                self.retry_later(number, cx.now.time);
-            }
             FileRequester::Local(number) => self.finish(number, result, cx),
             FileRequester::Remote(node, number) => answer(node, number, result, cx),
+        }
+    }
+
+    /// Has a request repeated with the next quorum owner, because this node has closed the volume.
+    pub(super) fn abandoned(&mut self, requester: FileRequester, cx: &mut Context<'_>) {
+        match requester {
+            FileRequester::Local(number) => self.retry_later(number, cx.now.time),
+            FileRequester::Remote(node, number) => {
+                cx.send(node, RpcKind::QuorumFile, &FileMessage::NotHere { number })
+            }
         }
     }
 
@@ -236,7 +238,6 @@ fn to_file_operation(operation: &QuorumFileOperation) -> FileOperation {
         QuorumFileOperation::Replace(bytes) => FileOperation::Replace(bytes.clone()),
         QuorumFileOperation::Overwrite(bytes) => FileOperation::Overwrite(bytes.clone()),
         QuorumFileOperation::Delete => FileOperation::Delete,
-        QuorumFileOperation::DeleteTree => FileOperation::DeleteTree,
     }
 }
 

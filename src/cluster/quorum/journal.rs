@@ -254,10 +254,9 @@ impl QuorumJournal {
 
     /// Resets the journal after this node has lost the quorum.
     ///
-    /// This node no longer needs to log its pending changes, so each of them is reported as
-    /// successfully logged.
+    /// The pending changes are refused, because they may not have reached the disk.
     pub(super) fn forget(&mut self, cx: &mut Context<'_>) {
-        report(self.activity.take().and_then(Activity::into_change), Ok(()), cx);
+        report(self.activity.take().and_then(Activity::into_change), Err(errors::NOT_ONLINE), cx);
         self.jobs.drain(..).for_each(|job| complete(job, cx));
         *self = QuorumJournal {
             logging_wanted: self.logging_wanted,
@@ -516,7 +515,7 @@ impl QuorumJournal {
 /// Raises the notice that the requester of `job` waits for, without writing anything.
 fn complete(job: Job, cx: &mut Context<'_>) {
     match job {
-        Job::Change(change) => report(Some(change), Ok(()), cx),
+        Job::Change(change) => report(Some(change), Err(errors::NOT_ONLINE), cx),
         Job::Close => cx.notice(Notice::QuorumClosed),
         Job::Release { disk, .. } => cx.notice(Notice::GiveDisk { disk, orderly: true }),
         Job::Checkpoint(_) | Job::Off | Job::Owner | Job::Regroup => {}

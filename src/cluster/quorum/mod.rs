@@ -8,40 +8,41 @@
 //! | [`journal`] | appends, checkpoints and switching logging on or off, on the quorum owner |
 //! | [`opening`] | reading and recovering the quorum's contents |
 //! | [`files`] | access to quorum files from any node |
-//! | [`volume`] | file operations in flight; replicas of a majority node set |
-//! | [`votes`] | deciding which node may form a majority node set |
+//! | [`volume`] | file operations in flight, on a disk or on replicas |
+//! | [`replicas`], [`share`] | the store of a majority node set: its owner's side and each node's side |
 //!
 //! Guarantee: as long as the quorum survives, the forming node recovers every change that was
 //! logged before it was applied, no matter when power fails. The exception is a profile that
 //! enables a rule by which its Windows version loses changes.
 
 mod arbitration;
+pub(crate) mod coverage;
 mod files;
 mod journal;
 mod log;
 mod opening;
+mod replicas;
+pub(crate) mod share;
 #[cfg(test)]
 mod tests;
 mod volume;
-mod votes;
 
 use super::context::{Context, Notice};
 use super::disks::DiskDriver;
-use crate::wire::{QuorumFileOperation, errors};
+use crate::config::{QuorumStore, Witness};
+use crate::wire::{QuorumFileOperation, ShareResponse, errors};
 use crate::{
-    Database, DbChange, DiskId, FileLocation, FileOperation, FileResult, NetworkId, NetworkRole,
-    NodeId, NodeSet, QuorumKind, ScsiResult, StartSwitches, Ticket,
+    ClusterEvent, Database, DbChange, DiskId, FileLocation, FileOperation, FileResult, HaltReason,
+    NetworkId, NetworkRole, NodeId, NodeSet, ScsiResult, StartSwitches, Ticket,
 };
 use arbitration::{Arbitration, Strategy};
 use files::Files;
 use journal::{JournalContext, QuorumJournal, SequencedChange};
 pub(super) use log::LOG;
 use opening::{OpeningPhase, QuorumOpening};
+use replicas::Replicas;
 use std::sync::Arc;
-#[cfg(feature = "model")]
-pub(super) use volume::replica_content;
-use volume::{FilePurpose, QuorumVolume, TICKETS_MAX};
-use votes::Votes;
+use volume::{FilePurpose, Finished, QuorumVolume};
 use winstorm_base::{SimDuration, SimTime, earliest};
 
 /// The quorum component of one node's cluster service.
@@ -64,13 +65,11 @@ pub(super) struct Quorum {
     /// Whether this node has closed the log while still holding the disk.
     is_closed: bool,
     arbitration: Arbitration,
-    votes: Votes,
     opening: Option<QuorumOpening>,
     volume: QuorumVolume,
     journal: QuorumJournal,
     files: Files,
-    /// Whether this node is releasing the quorum disk. Disk operations are expected to fail during
-    /// that time.
+    /// Whether this node is releasing the quorum disk, and accepts no more file requests.
     is_leaving: bool,
     /// The networks on which this node's adapter has failed.
     failed_networks: Vec<NetworkId>,
@@ -95,23 +94,18 @@ impl Quorum {
         cx: &mut Context<'_>,
     ) {
         self.arbitrated_in_epoch = epoch;
-        let Some(disk) = cx.config.quorum_disk().filter(|_| !self.switches.fix_quorum) else {
-            if cx.config.quorum == QuorumKind::MajorityNodeSet && !self.switches.fix_quorum {
-                return self.votes.begin(self.voters(cx), cx);
-            }
-            return cx.notice(Notice::Arbitrated { won: true });
+        let Witness::Disk(disk) = cx.config.witness() else {
+            unreachable!("only a cluster with a witness arbitrates")
         };
+        if self.switches.fix_quorum {
+            return cx.notice(Notice::Arbitrated { won: true });
+        }
         let strategy = if disks.is_held(disk) {
             self.defence(members, cx)
         } else {
             Strategy::Challenge { wait: self.challenge_wait(cx) }
         };
         self.arbitration.begin(strategy, disk, disks, cx);
-    }
-
-    /// Returns the nodes that make up the majority node set.
-    fn voters(&self, cx: &Context<'_>) -> NodeSet {
-        self.switches.force_quorum.unwrap_or_else(|| cx.config.node_ids().collect())
     }
 
     fn challenge_wait(&self, cx: &Context<'_>) -> SimDuration {
@@ -181,11 +175,14 @@ impl Quorum {
         self.owner = Some(cx.me);
         self.journal.logging_wanted = self.wants_logging(database, cx);
         self.opening = Some(QuorumOpening::new(true));
-        if cx.config.quorum_disk().is_some() {
-            return disks.take_quorum(cx);
+        match cx.config.store() {
+            QuorumStore::SharedDisk(_) => disks.take_quorum(cx),
+            QuorumStore::OwnDisk => {
+                self.volume.open_disk(FileLocation::Own);
+                self.mounted(database, cx);
+            }
+            QuorumStore::Replicas => self.open_replicas(database, cx),
         }
-        self.open_volume(cx);
-        self.mounted(database, cx);
     }
 
     /// Returns the node that owns the quorum resource, as far as this node knows.
@@ -194,7 +191,7 @@ impl Quorum {
     }
 
     /// Sets the maximum size of the quorum log in bytes (`SetClusterQuorumResource`).
-    pub(crate) fn set_log_max(&mut self, bytes: u32) {
+    fn set_log_max(&mut self, bytes: u32) {
         self.journal.max = Some(bytes);
     }
 
@@ -238,19 +235,22 @@ impl Quorum {
             self.on_acquired();
         }
         self.opening.get_or_insert_with(|| QuorumOpening::new(false));
-        self.volume.open(FileLocation::Disk(disk));
+        self.volume.open_disk(FileLocation::Disk(disk));
         self.mounted(database, cx);
     }
 
     /// Handles a disk that failed to come online on this node.
+    ///
+    /// If it is the quorum disk, the service ends. The driver has released the disk, so nothing would
+    /// keep another node from forming a second cluster.
     pub(crate) fn disk_failed(&mut self, disk: DiskId, cx: &mut Context<'_>) {
-        let is_quorum = cx.config.quorum_disk() == Some(disk);
-        if is_quorum && let Some(opening) = self.opening.take() {
-            if opening.forms {
-                cx.notice(Notice::CannotForm { error: errors::ONLINE_FAILED });
-            } else {
-                self.close_volume(cx);
-            }
+        if cx.config.quorum_disk() != Some(disk) || self.switches.fix_quorum {
+            return;
+        }
+        if self.opening.take().is_some_and(|opening| opening.forms) {
+            cx.notice(Notice::CannotForm { error: errors::ONLINE_FAILED });
+        } else {
+            cx.notice(Notice::Halt(HaltReason::QuorumOffline));
         }
     }
 
@@ -294,8 +294,10 @@ impl Quorum {
     ) {
         self.journal.epoch = epoch;
         let gone = self.members.without(members);
-        if !self.members.is_empty() && !self.members.is_superset(members) {
-            self.volume.repeat_epoch(cx);
+        if let Some(replicas) = self.volume.replicas() {
+            for node in members.without(self.members).iter() {
+                replicas.node_joined(node, cx);
+            }
         }
         self.members = members;
         self.in_cluster = true;
@@ -307,30 +309,26 @@ impl Quorum {
                 self.owner = None;
             }
         }
-        self.coordinate_node_set(database, cx);
+        let must_open =
+            self.owner == Some(cx.me) && !self.volume.is_open() && !self.switches.fix_quorum;
+        // Replicas need no arbitration and no mount, so their new owner opens them at once.
+        if must_open && cx.config.store() == QuorumStore::Replicas {
+            self.opening = Some(QuorumOpening::new(false));
+            self.open_replicas(database, cx);
+        }
         let wanted = self.wants_logging(database, cx);
         self.journal.nodes_changed(wanted, !gone.is_empty(), cx);
         self.run_journal(database, cx);
     }
 
-    /// Opens the majority node set if a regroup has just made this node the quorum owner. If the
-    /// set is already open, requests the votes of all its nodes again.
-    ///
-    /// Called whenever the membership changes.
-    fn coordinate_node_set(&mut self, database: &Database, cx: &mut Context<'_>) {
-        if cx.config.quorum != QuorumKind::MajorityNodeSet
-            || self.owner != Some(cx.me)
-            || self.switches.fix_quorum
-        {
-            return;
+    /// Rereads the settings of the quorum after the database has changed.
+    pub(crate) fn load(&mut self, database: &Database, cx: &Context<'_>) {
+        if let Some(bytes) = database.quorum_log_max() {
+            self.set_log_max(bytes);
         }
-        if self.volume.is_open() {
-            return self.votes.hold(self.voters(cx), cx);
+        if let Some(replicas) = self.volume.replicas() {
+            replicas.reconfigure(database.nodes(), database.votes(cx.config, self.switches));
         }
-        self.journal.logging_wanted = self.wants_logging(database, cx);
-        self.opening = Some(QuorumOpening::new(false));
-        self.open_volume(cx);
-        self.mounted(database, cx);
     }
 
     fn is_alone(&self, cx: &Context<'_>) -> bool {
@@ -360,8 +358,8 @@ impl Quorum {
             self.journal.change(change, cx);
             return self.run_journal(database, cx);
         }
-        // The next quorum owner has the change too, unless there is no other member.
-        if self.is_closed && self.is_alone(cx) && !is_off {
+        // The other members have the change only in memory, which is not enough while a node is down.
+        if !is_off && (self.journal.logging_wanted || self.is_closed && self.is_alone(cx)) {
             return cx.notice(Notice::Logged { sequence, result: Err(errors::NOT_ONLINE) });
         }
         self.journal.skip_change(change, database);
@@ -439,17 +437,26 @@ impl Quorum {
         database: &Database,
         cx: &mut Context<'_>,
     ) {
-        if ticket.number > TICKETS_MAX {
-            return self.votes.ended(ticket, result, self.members, cx);
+        if let Some(purpose) = self.volume.take_purpose(ticket) {
+            self.file_done(purpose, result, database, cx);
         }
-        if result == FileResult::Failed {
-            self.votes.renew_soon(cx);
+    }
+
+    /// Handles the response of a node's quorum share.
+    pub(crate) fn share(
+        &mut self,
+        node: NodeId,
+        response: ShareResponse,
+        database: &Database,
+        cx: &mut Context<'_>,
+    ) {
+        if let Some(replicas) = self.volume.replicas() {
+            replicas.on_response(node, response, cx);
         }
-        for (purpose, outcome) in self.volume.ended(ticket, result, cx) {
-            if outcome == FileResult::Failed && self.in_cluster {
-                self.votes.failed(self.members, cx);
-            }
-            self.file_done(purpose, outcome, database, cx);
+        while let Some(Finished { purpose, result }) =
+            self.volume.replicas().and_then(Replicas::pop_confirmed)
+        {
+            self.file_done(purpose, result, database, cx);
         }
     }
 
@@ -463,8 +470,14 @@ impl Quorum {
         match purpose {
             FilePurpose::Nothing => {}
             FilePurpose::Opening => self.continue_opening(outcome, database, cx),
+            // Reporting the failure would start a resource without its checkpoint. The next quorum
+            // owner repeats the request instead.
+            FilePurpose::File(_) if outcome == FileResult::Failed => {
+                cx.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
+                cx.notice(Notice::Halt(HaltReason::Inconsistent));
+            }
             FilePurpose::File(requester) => {
-                self.files.ended(requester, outcome, self.is_leaving, cx);
+                self.files.ended(requester, outcome, cx);
                 self.dispatch_file_requests(cx);
             }
             FilePurpose::Journal => {
@@ -488,7 +501,9 @@ impl Quorum {
             self.arbitration.on_deadline(disk, disks, cx);
             self.arbitrated(was_running, disk, disks, cx);
         }
-        self.votes.on_deadline(cx);
+        if let Some(replicas) = self.volume.replicas() {
+            replicas.on_deadline(cx);
+        }
         self.journal.on_deadline(cx);
         self.files.on_deadline(cx);
         self.dispatch_file_requests(cx);
@@ -500,22 +515,16 @@ impl Quorum {
     pub(crate) fn next_deadline(&self) -> Option<SimTime> {
         earliest(&[
             self.arbitration.next_deadline(),
-            self.votes.next_deadline(),
+            self.volume.next_deadline(),
             self.journal.next_deadline(),
             self.files.next_deadline(),
         ])
     }
 
-    /// Opens a quorum that is not a shared disk and therefore needs no mount.
-    fn open_volume(&mut self, cx: &mut Context<'_>) {
-        match cx.config.quorum {
-            QuorumKind::MajorityNodeSet => {
-                let voters = self.voters(cx);
-                self.votes.hold(voters, cx);
-                self.volume.open_replicas(voters, cx);
-            }
-            QuorumKind::Local | QuorumKind::Disk(_) => self.volume.open(FileLocation::Own),
-        }
+    fn open_replicas(&mut self, database: &Database, cx: &mut Context<'_>) {
+        let votes = database.votes(cx.config, self.switches);
+        self.volume.open_replicas(Replicas::open(database.nodes(), votes, cx));
+        self.mounted(database, cx);
     }
 
     /// Starts listing the files on the newly available volume.
@@ -530,7 +539,7 @@ impl Quorum {
         }
         if let Some(opening) = &mut self.opening {
             opening.phase = OpeningPhase::Listing;
-            self.volume.begin(FilePurpose::Opening, r"MSCS\", FileOperation::List, cx);
+            self.volume.begin(FilePurpose::Opening, share::FOLDER, FileOperation::List, cx);
         }
     }
 
@@ -538,7 +547,7 @@ impl Quorum {
     fn close_volume(&mut self, cx: &mut Context<'_>) {
         for purpose in self.volume.close() {
             if let FilePurpose::File(requester) = purpose {
-                self.files.ended(requester, FileResult::Failed, true, cx);
+                self.files.abandoned(requester, cx);
             }
         }
         if self.owner == Some(cx.me) {
@@ -546,7 +555,6 @@ impl Quorum {
             self.held_in_epoch = self.held_in_epoch.max(self.journal.epoch);
         }
         self.journal.forget(cx);
-        self.votes.release(cx);
         self.opening = None;
         self.is_leaving = false;
         self.files.owner_gone(cx.me);

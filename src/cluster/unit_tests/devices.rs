@@ -1,6 +1,7 @@
 //! Fake hardware for test nodes: a bus with disks, files that can be torn, full or damaged, and a
 //! registry. Nodes are numbered from 0.
 
+use crate::wire::{ShareRequest, ShareResponse};
 use crate::*;
 use winstorm_base::SortedMap;
 use winstorm_registry::{
@@ -35,15 +36,12 @@ pub(crate) struct Storage {
     pub broken: bool,
     /// The hosts whose shares are unreachable.
     pub unreachable: Vec<usize>,
-    /// The exclusively opened files, with the node that holds each.
-    locks: SortedMap<String, usize>,
 }
 
 impl Storage {
     /// Handles a power cut on a node. Its reservations remain.
     pub(crate) fn node_gone(&mut self, node: usize) {
         self.mounted.retain(|_, owner| *owner != node);
-        self.locks.retain(|_, by| *by != node);
     }
 
     pub(crate) fn command(
@@ -99,34 +97,24 @@ impl Storage {
                     || self.broken;
                 if fenced { FileResult::Failed } else { self.file("", path, operation) }
             }
-            FileLocation::Replica(NodeId(there)) => match usize::from(there) - 1 {
-                there if there != node && self.unreachable.contains(&there) => FileResult::Failed,
-                there => self.replica(node, there, path, operation),
-            },
             FileLocation::Own => self.file(&format!("{node}:"), path, operation),
         }
     }
 
-    fn replica(
+    /// Serves a request of `node` to the share of the node `there`.
+    pub(crate) fn share(
         &mut self,
         node: usize,
         there: usize,
-        path: &str,
-        operation: &FileOperation,
-    ) -> FileResult {
-        let prefix = format!("{there}:");
-        let lock = format!("{prefix}{path}");
-        match operation {
-            FileOperation::Lock => match *self.locks.entry(lock).or_insert(node) == node {
-                true => FileResult::Done,
-                false => FileResult::Failed,
-            },
-            FileOperation::Unlock => {
-                self.locks.retain(|name, by| *name != lock || *by != node);
-                FileResult::Done
-            }
-            operation => self.file(&prefix, path, operation),
+        request: ShareRequest,
+    ) -> ShareResponse {
+        if there != node && self.unreachable.contains(&there) {
+            return ShareResponse::Failed;
         }
+        quorum::share::serve(request, &mut |path, operation| match self.cut {
+            Some((0, _)) => FileResult::Failed,
+            _ => self.file(&format!("{there}:"), path, &operation),
+        })
     }
 
     fn file(&mut self, prefix: &str, path: &str, operation: &FileOperation) -> FileResult {
@@ -139,12 +127,7 @@ impl Storage {
                 let names = names.map(|name| name[prefix.len()..].to_owned());
                 return FileResult::Names(names.collect());
             }
-            FileOperation::Lock | FileOperation::Unlock => return FileResult::Done,
             FileOperation::Delete => None,
-            FileOperation::DeleteTree => {
-                self.files.retain(|name, _| !name.starts_with(&path));
-                return FileResult::Done;
-            }
             FileOperation::Replace(bytes) | FileOperation::Overwrite(bytes) => Some(bytes.clone()),
             FileOperation::ReplaceHive(hive) => Some(hive.bytes()),
             FileOperation::Append(bytes) => {

@@ -75,6 +75,7 @@ errors! {
     5083 SEQUENCE_CHANGED "the database changed during the operation"
     5893 OTHER_CLUSTER "the node belongs to another cluster"
     5908 GROUP_MOVING "the group is already being moved"
+    5939 LAST_NODE "the last node of a cluster cannot be evicted"
 }
 
 impl fmt::Display for ClusterError {

@@ -30,12 +30,9 @@ pub enum QuorumFileOperation {
     Overwrite(Vec<u8>),
     /// Deletes the file.
     Delete,
-    /// Deletes every file under the path.
-    DeleteTree,
 }
 layout!(enum QuorumFileOperation {
     1 => Read, 2 => Replace(bytes as Rest), 3 => Overwrite(bytes as Rest), 4 => Delete,
-    5 => DeleteTree,
 });
 
 /// The result of a [`QuorumFileOperation`].

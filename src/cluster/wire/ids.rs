@@ -30,6 +30,7 @@ pub struct NodeSet(u64);
 
 layout!(struct NodeId { 0 });
 layout!(struct GroupId { 0 });
+layout!(struct ResourceId { 0 });
 layout!(struct NodeSet { 0 });
 
 /// `None` is encoded as zero, which is not a valid node number.

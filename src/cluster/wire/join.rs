@@ -1,8 +1,9 @@
 //! Reliable messages with which the membership layer admits a node, sent with kind
-//! [`super::KIND_JOIN`].
+//! [`super::KIND_JOIN`], and the datagrams with which starting nodes elect the one that forms.
 
 use super::layout::*;
-use super::{ClusterError, NodeId};
+use super::{ClusterError, NodeId, NodeSet};
+use winstorm_base::SimTime;
 
 /// A message between a joining node, its sponsor and the existing members.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -77,3 +78,24 @@ pub struct Snapshot {
     pub quorum_owner: Option<NodeId>,
 }
 layout!(struct Snapshot { hive as Counted, updates as Counted, failover as Counted, quorum_owner });
+
+/// A message of the election among starting nodes. All times are on the candidate's clock.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[expect(missing_docs, reason = "each variant describes its fields")]
+pub enum Ballot {
+    /// Asks for a vote at the time `sent`. The candidate's database lists these `voters`.
+    Request { sent: SimTime, voters: NodeSet },
+    /// Grants the request that was sent at the time `requested`.
+    Vote { requested: SimTime },
+    /// The candidate should join instead.
+    ClusterExists,
+    /// Returns the votes that were requested up to the time `sent`.
+    Withdrawal { sent: SimTime },
+}
+
+layout!(enum Ballot {
+    1 => Request { sent, voters },
+    2 => Vote { requested },
+    3 => ClusterExists,
+    4 => Withdrawal { sent },
+});

@@ -41,6 +41,9 @@ pub enum ClusterWireError {
     /// A heartbeat's padding is not zero.
     #[error("the padding of a heartbeat is not zero")]
     Padding,
+    /// The message was damaged on its way.
+    #[error("the checksum is wrong")]
+    Checksum,
     /// An enum or `bool` field has an unknown code.
     #[error("unknown code {0}")]
     Unknown(u8),

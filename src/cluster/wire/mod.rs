@@ -7,14 +7,15 @@
 //! | offset | size | field |
 //! | --- | --- | --- |
 //! | 0 | 4 | `WSMC` |
-//! | 4 | 1 | layout version: 1 |
-//! | 5 | 1 | type: 1 heartbeat, 2 regroup, 3 poison, 4 leave, 5 probe, 6 offer, 7 join, 8 refusal, 9 segment, 10 shutdown |
+//! | 4 | 1 | layout version: 2 |
+//! | 5 | 1 | type: 1 heartbeat, 2 regroup, 3 poison, 4 leave, 5 probe, 6 offer, 7 join, 8 refusal, 9 segment, 10 shutdown, 11 ballot |
 //! | 6 | 1 | source node |
 //! | 7 | 1 | destination node |
 //! | 8 | 4 | cluster instance; datagrams from other clusters are ignored |
 //! | 12 | 8 | sender's incarnation, which changes each time its service starts |
 //! | 20 | 8 | receiver's incarnation as known to the sender; zero if unknown |
 //! | 28 | | body |
+//! | last | 4 | CRC-32 of all that precedes it, except a heartbeat's padding |
 //!
 //! | type | body (sizes in bytes) |
 //! | --- | --- |
@@ -26,8 +27,9 @@
 //! | offer | state 1 (1 ready, 2 busy), members 8 |
 //! | refusal | Windows error 4 |
 //! | segment | see [`Segment`] |
+//! | ballot | see [`Ballot`] |
 //!
-//! A datagram that is too short or too long is an error; a datagram of unknown type is preserved.
+//! A datagram that is too short, too long or damaged is an error; one of unknown type is preserved.
 //! Segments carry the reliable messages listed in [`RpcKind`].
 
 pub mod errors;
@@ -39,6 +41,7 @@ mod join;
 mod layout;
 mod regroup;
 mod segment;
+mod share;
 mod update;
 
 pub use errors::ClusterError;
@@ -46,19 +49,22 @@ pub use failover::{FailoverMessage, OwnerRequest, OwnerRow, OwnerTable, OwnerTas
 pub use files::{CheckpointMessage, FileMessage, QuorumFileOperation, QuorumFileResult};
 pub use global_update::{RepairReport, SequencedUpdate, UpdateMessage, UpdateOrder, UpdateOrigin};
 pub use ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
-pub use join::{JoinMessage, Snapshot};
+pub use join::{Ballot, JoinMessage, Snapshot};
 pub use layout::{ClusterReader, ClusterWireError, DecodeResult, Wire};
 pub use regroup::{Proposal, Regroup, RegroupStage};
 pub(crate) use segment::FRAGMENT_MAX;
 pub use segment::Segment;
-pub use update::{DbChange, DbData, OwnerChange, Update};
+pub use share::{
+    FileChange, SHARE_PORT, ShareFile, ShareRequest, ShareResponse, Stamp, frame, take_frame,
+};
+pub use update::{DbChange, DbData, DbRequest, OwnerChange, Update};
 
 use layout::*;
 
 /// The first four bytes of every cluster datagram.
 pub const MAGIC: [u8; 4] = *b"WSMC";
 /// The version of the datagram layout that this module implements.
-pub const VERSION: u8 = 1;
+pub const VERSION: u8 = 2;
 /// The length of the header in bytes.
 pub const HEADER_LEN: usize = 28;
 /// The length of a heartbeat in bytes. With 28 bytes of IPv4 and UDP headers, it matches the 134
@@ -166,6 +172,8 @@ pub enum ClusterBody<'a> {
     },
     /// A fragment of a reliable message, or an acknowledgement.
     Segment(Segment<'a>),
+    /// A message of the election among starting nodes.
+    Ballot(Ballot),
     /// A datagram of unrecognised type.
     Unknown {
         /// The datagram's type code, which matches none of the known types.
@@ -187,14 +195,19 @@ layout!(enum ClusterBody<'a> {
     8 => Refusal { error },
     9 => Segment(segment),
     10 => ShutsDown { epoch },
+    11 => Ballot(ballot),
     else Unknown
 });
 
 /// Zero padding after the heartbeat's epoch and member fields.
-const PADDING: &[u8] = &[0; HEARTBEAT_LEN - HEADER_LEN - 16];
+const PADDING: &[u8] = &[0; HEARTBEAT_LEN - HEADER_LEN - 16 - CHECKSUM_LEN];
+
+/// The length of the checksum that ends a datagram, in bytes.
+const CHECKSUM_LEN: usize = 4;
 
 impl<'a> Wire<'a> for Packet<'a> {
     fn encode(&self, out: &mut Vec<u8>) {
+        let begin = out.len();
         // Appending the fields in few pieces saves most of the capacity checks.
         let ClusterHeader { from, to, instance, incarnation, to_incarnation } = self.header;
         let start = [MAGIC, [VERSION, self.body.code(), from, to], instance.to_le_bytes()];
@@ -203,13 +216,20 @@ impl<'a> Wire<'a> for Packet<'a> {
             [incarnation.to_le_bytes(), to_incarnation.to_le_bytes()].as_flattened(),
         );
         self.body.encode_fields(out);
+        let checksum = crc32fast::hash(&out[begin..]);
         if let ClusterBody::Heartbeat { .. } = self.body {
             out.extend_from_slice(PADDING);
         }
+        checksum.encode(out);
     }
 
     #[inline]
     fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
+        let datagram = reader.rest();
+        let Some((content, checksum)) = datagram.split_last_chunk::<CHECKSUM_LEN>() else {
+            return Err(ClusterWireError::Truncated(datagram.len()));
+        };
+        let reader = &mut ClusterReader::new(content);
         if reader.array::<4>()? != MAGIC {
             return Err(ClusterWireError::Magic);
         }
@@ -221,8 +241,15 @@ impl<'a> Wire<'a> for Packet<'a> {
         let (instance, incarnation, to_incarnation) = (reader.u32()?, reader.u64()?, reader.u64()?);
         let header = ClusterHeader { from, to, instance, incarnation, to_incarnation };
         let body = ClusterBody::read_fields(code, reader)?;
+        let covered = &content[..content.len() - reader.remaining()];
         if matches!(body, ClusterBody::Heartbeat { .. }) && reader.take(PADDING.len())? != PADDING {
             return Err(ClusterWireError::Padding);
+        }
+        if reader.remaining() > 0 {
+            return Err(ClusterWireError::TooLong(reader.remaining()));
+        }
+        if crc32fast::hash(covered).to_le_bytes() != *checksum {
+            return Err(ClusterWireError::Checksum);
         }
         Ok(Packet { header, body })
     }

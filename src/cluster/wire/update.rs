@@ -1,7 +1,7 @@
 //! Global updates, which every member applies in the same order, and their binary encoding.
 
 use super::layout::*;
-use super::{GroupId, NodeId};
+use super::{GroupId, NodeId, ResourceId};
 use std::sync::Arc;
 use winstorm_base::hash_bytes;
 
@@ -11,6 +11,9 @@ pub enum Update {
     /// Changes to the cluster database, applied atomically. While any node is down, they are
     /// written to the quorum log before being applied.
     Database(Arc<[DbChange]>),
+    /// A request whose changes depend on the database. The quorum owner turns it into
+    /// [`Update::Database`] while it holds the update lock, so no member ever applies this variant.
+    Request(DbRequest),
     /// A node was paused or resumed.
     NodePaused {
         node: NodeId,
@@ -36,6 +39,20 @@ pub enum Update {
         generation: u32,
         reason: OwnerChange,
     },
+}
+
+/// An administrator's request to change the configuration. Keys are relative to HKLM.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[expect(missing_docs, reason = "each variant describes its fields")]
+pub enum DbRequest {
+    /// Deletes the resource and all references to it.
+    DeleteResource(ResourceId),
+    /// Lists `key` as the checkpoint `number` of `resource`.
+    AddCheckpoint { resource: ResourceId, number: u32, key: String },
+    /// Removes `key` from the checkpoints of `resource`.
+    DeleteCheckpoint { resource: ResourceId, key: String },
+    /// Removes the node, and with it its vote.
+    EvictNode(NodeId),
 }
 
 /// The reason why a group changes its owner.
@@ -89,6 +106,14 @@ layout!(enum Update {
     2 => NodePaused { node, paused },
     3 => NodeUp { node, after },
     4 => GroupOwner { group, node, generation, reason },
+    5 => Request(request),
+});
+
+layout!(enum DbRequest {
+    1 => DeleteResource(resource),
+    2 => AddCheckpoint { resource, number, key },
+    3 => DeleteCheckpoint { resource, key },
+    4 => EvictNode(node),
 });
 layout!(enum OwnerChange { 0 => Moved, 1 => FailedOver, 2 => Claimed, });
 layout!(enum DbChange {

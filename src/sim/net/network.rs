@@ -1026,12 +1026,6 @@ impl Network {
     pub fn rule(&self, rule: RuleId) -> (&Rule, RuleCounters) {
         self.rules.get(rule)
     }
-
-    /// Returns `true` if a rule has corrupted a message from `sender` to `port` in a way that no
-    /// checksum detects.
-    pub fn has_corrupted(&self, sender: ActorId, port: u16) -> bool {
-        self.rules.flipped.contains(&(sender, port))
-    }
 }
 
 /// Observation and statistics.

@@ -168,8 +168,6 @@ pub(super) struct Rules {
     unfinished: RuleIndex,
     /// The sum of the `acted` counters of all rules.
     acted: u64,
-    /// The sender and the destination port of each message that was delivered with an inverted bit.
-    pub(super) flipped: SortedSet<(ActorId, u16)>,
     /// Whether any rule is currently active.
     any_active: bool,
     /// Whether an active rule impairs the packets that a particular host receives.
@@ -362,7 +360,6 @@ impl Rules {
                 MessageEffect::Duplicate => fate.duplicate = true,
                 MessageEffect::FlipBit if payload.is_empty() => continue,
                 MessageEffect::FlipBit => {
-                    self.flipped.insert((ends.0, header.destination.port()));
                     flipped.push(rng.below(8 * payload.len() as u64) as usize)
                 }
             }

@@ -141,7 +141,7 @@ impl Failover {
             let id = group.resources[rank];
             changed.push(id);
             let resource = self.resources.get_mut(&id).expect("the resource exists");
-            let is_wanted = group.allows_resources() && resource.is_wanted(&group.config);
+            let is_wanted = group.wants(resource);
             let it = &mut resource.progress;
             it.is_runnable = is_wanted && it.hold == Hold::Free && it.unavailable_needs == 0;
             let is_available = it.is_runnable && it.phase == Phase::Online;
@@ -186,8 +186,7 @@ impl Failover {
         for id in &group.resources {
             let resource = &self.resources[id];
             let it = &resource.progress;
-            let is_runnable = group.allows_resources()
-                && resource.is_wanted(&group.config)
+            let is_runnable = group.wants(resource)
                 && it.hold == Hold::Free
                 && resource.needs.iter().all(|on| available.contains(on));
             assert_eq!(it.is_runnable, is_runnable, "{id:?}");

@@ -132,7 +132,7 @@ fn a_halted_node_terminates_everything_and_remembers_nothing() {
     assert_eq!(lab.owner(G), None);
     let failover = &lab.nodes[&A].failover;
     assert!(failover.groups.is_empty() && failover.next_deadline().is_none());
-    assert_eq!(failover.state(TOP), None);
-    assert_eq!(lab.nodes[&B].failover.state(TOP), Some(ResourceState::Offline));
+    assert!(failover.resources.is_empty());
+    assert_eq!(lab.nodes[&B].failover.resources[&TOP].state(), ResourceState::Offline);
     assert_eq!(lab.nodes[&B].failover.owner_of_resource(TOP), Some(NodeId(1)));
 }

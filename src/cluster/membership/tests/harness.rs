@@ -161,7 +161,11 @@ impl MembershipLab {
         node.halted = None;
         node.refused = None;
         node.generation += 1;
-        self.act(NodeId(n), |membership, cx| membership.join(cx));
+        self.act(NodeId(n), |membership, cx| {
+            membership
+                .set_votes(crate::votes::Votes::new(cx.config, cx.config.node_ids().collect()));
+            membership.join(cx);
+        });
     }
 
     /// Crashes the host of node `n`.

@@ -1,8 +1,8 @@
 //! Tests of specific regroup cases: pruning, a second failure, pauses, leaves, majorities and
 //! detection times.
 
-use super::super::regroup::{Verdict, majority_of_previous};
 use super::harness::*;
+use crate::votes::Votes;
 use crate::{ClusterProfile, HaltReason, NetworkRole, NodeId, QuorumKind, SurvivalRule};
 
 fn four(seed: u64) -> MembershipLab {
@@ -139,7 +139,7 @@ fn a_majority_node_set_lives_with_more_than_half() {
     lab.split(&[1, 2], &[3, 4, 5]);
     lab.run(secs(60));
     assert_eq!(lab.alive(), set(&[3, 4, 5]));
-    assert_eq!(lab.node(1).halted, Some(HaltReason::LostRegroup));
+    assert_eq!(lab.node(1).halted, Some(HaltReason::LostMajority));
     // Two nodes out of four are too few, on either side.
     let mut lab = node_set(4);
     lab.split(&[1, 2], &[3, 4]);
@@ -148,7 +148,9 @@ fn a_majority_node_set_lives_with_more_than_half() {
     // With `forcequorum`, only the listed nodes count.
     let mut lab = node_set(4);
     for n in 1..=4 {
-        lab.act(NodeId(n), |membership, _| membership.set_voters(Some(set(&[1, 2, 3]))));
+        lab.act(NodeId(n), |membership, cx| {
+            membership.set_votes(Votes::new(cx.config, set(&[1, 2, 3])))
+        });
     }
     lab.split(&[1, 2], &[3, 4]);
     lab.run(secs(60));
@@ -158,13 +160,6 @@ fn a_majority_node_set_lives_with_more_than_half() {
 // cluster rule: member/survival
 #[test]
 fn the_rules_of_the_research_system() {
-    let rule = |previous: &[u8], now: &[u8]| majority_of_previous(set(previous), set(now));
-    assert_eq!(rule(&[1, 2], &[1, 2]), Verdict::Survives);
-    assert_eq!(rule(&[1, 2], &[1]), Verdict::Arbitrates);
-    assert_eq!(rule(&[1, 2, 3], &[2, 3]), Verdict::Survives);
-    assert_eq!(rule(&[1, 2, 3], &[2]), Verdict::Halts);
-    assert_eq!(rule(&[1, 2, 3, 4], &[1, 4]), Verdict::Survives);
-    assert_eq!(rule(&[1, 2, 3, 4], &[2, 4]), Verdict::Halts);
     let mut lab = MembershipLab::new(4, 1, ClusterProfile::w2k(3), 1)
         .setup(|config| config.profile.survival = SurvivalRule::PreviousMajority)
         .assembled();

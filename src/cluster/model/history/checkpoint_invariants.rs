@@ -10,10 +10,12 @@ use super::inspector::{
     CheckContext, Checks, ClusterInspector, Quirk, SeenCheckpoint, removal_detection_time,
 };
 use crate::checkpoint::RETRY;
+use crate::config::QuorumStore;
 use crate::model::events::KeyEvent;
 use crate::model::invariant;
 use crate::{ClusterObservation, ClusterProfile, NodeId, ResourceId, ResourceState};
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
+use winstorm_scenario::metrics::Excuse;
 
 /// The maximum number of saved digests kept per key.
 const SAVES_MAX: usize = 4096;
@@ -37,6 +39,8 @@ struct TrackedFile {
     /// The resource's next owner must restore this content. If the saving node died during another
     /// write, the content of that write is also acceptable.
     final_save: Option<(NodeId, u64)>,
+    /// The reason why the last completed write may be gone, if there is one.
+    excuse: Option<Excuse>,
 }
 
 /// A condition on a checkpoint that must hold before a resource's code starts.
@@ -95,6 +99,28 @@ impl CheckpointChecker {
     /// Forgets what the checkpoint files contain, because a fault has replaced them with old ones.
     pub(super) fn forget_files(&mut self) {
         self.files.clear();
+    }
+
+    /// Records that the writes so far may have been lost for the given reason.
+    pub(super) fn excuse_files(&mut self, excuse: Excuse) {
+        for file in self.files.values_mut() {
+            file.excuse = Some(excuse.clone());
+        }
+    }
+
+    /// Checks a checkpoint whose file a node did not find. A step can delete a file on a disk, but not
+    /// one that has replicas.
+    fn missing(&mut self, cx: &mut CheckContext, resource: ResourceId, number: u32) {
+        let file = self.files.entry((resource, number)).or_default();
+        file.final_save = None;
+        if file.completed.take().is_some() && cx.plan.config.store() == QuorumStore::Replicas {
+            let name = cx.cluster.resource(cx.node, resource);
+            let action =
+                format!("finds no file for checkpoint {number} of {name}, which was saved");
+            let mut violation = cx.blame(invariant::NEWEST_IS_RESTORED, &action).with_object(name);
+            violation.excuse = file.excuse.clone();
+            cx.report(violation, None);
+        }
     }
 
     /// Processes an entry in a node's event log.
@@ -236,6 +262,7 @@ impl CheckpointChecker {
                 self.postpone_saves(cx, until);
                 let file = self.files.entry((resource, number)).or_default();
                 file.completed = Some(digest);
+                file.excuse = None;
                 file.final_save = file.closed.then_some((node, digest));
                 if let Some(open) = file.open.get_mut(&node) {
                     let upto = open.iter().position(|of| *of == digest).map_or(0, |at| at + 1);
@@ -251,6 +278,15 @@ impl CheckpointChecker {
                 if let Some(digest) = digest {
                     self.restored(cx, resource, number, digest);
                 }
+            }
+            ClusterObservation::CheckpointMissing { resource, number } => {
+                self.missing(cx, resource, number)
+            }
+            ClusterObservation::Reloaded(None) if cluster.holds_quorum(node) => {
+                // The number of a removed checkpoint can be used again.
+                self.files.retain(|&(resource, number), _| {
+                    cluster.checkpoint(node, resource, number).is_some()
+                });
             }
             ClusterObservation::CheckpointWatched { resource, number, watched } => {
                 let file = self.files.entry((resource, number)).or_default();
@@ -297,8 +333,10 @@ impl CheckpointChecker {
         let CheckContext { node, cluster, .. } = *cx;
         let what = || format!("checkpoint {number} of {}", cluster.resource(node, resource));
         let checkpoint = cluster.checkpoint(node, resource, number);
+        let excuse = self.files.get(&(resource, number)).and_then(|file| file.excuse.clone());
         let report = |cx: &mut CheckContext, invariant, action: String, quirk| {
             let mut violation = cx.blame(invariant, &action);
+            violation.excuse.clone_from(&excuse);
             violation.objects.extend(checkpoint.as_ref().map(|own| cluster.key(node, own.key)));
             cx.report(violation.with_object(cluster.resource(node, resource)), quirk);
         };

@@ -16,6 +16,9 @@ pub(crate) fn describe_halt(why: HaltReason) -> &'static str {
         HaltReason::Pruned => "other nodes cannot communicate with this node",
         HaltReason::LostArbitration => "the node lost the quorum arbitration",
         HaltReason::LostQuorum => "the node lost its reservation of the quorum disk",
+        HaltReason::QuorumOffline => "the node owns the quorum disk but cannot bring it online",
+        HaltReason::LostMajority => "the node is in contact with no majority of the voters",
+        HaltReason::LostReplicas => "the node cannot write to a majority of the quorum shares",
         HaltReason::Poisoned => {
             "the other members no longer consider this node a member (error 5907)"
         }

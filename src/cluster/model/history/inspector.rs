@@ -1,16 +1,18 @@
 //! The queries that the cluster invariants make of the world in addition to the events they
 //! receive. The interface is small, so that tests can implement it without a world.
 
-use crate::model::current::name_of;
+use crate::config::Witness;
+use crate::model::current::{name_of, nodes_whose_disk, votes};
 use crate::model::plan::ClusterPlan;
 use crate::model::storage::own_path;
-use crate::model::{ClusterSite, ClusteredHost, invariant};
+use crate::model::{ClusterSite, ClusteredHost};
+use crate::quorum::share::FOLDER;
+use crate::votes::Votes;
 use crate::{ClusterNode, ClusterProfile, Database, GroupId, NodeId, NodeSet, ResourceId};
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_registry::{KeyPath, Registry};
 use winstorm_scenario::metrics::{Excuse, Violation};
 use winstorm_scenario::{HostHistory, Invariant, Plan};
-use winstorm_sim::disk::Disk;
 use winstorm_sim::{Host, HostState, World};
 
 /// A registry checkpoint as listed in a node's cluster database.
@@ -44,6 +46,8 @@ pub(super) trait ClusterInspector {
     fn local_sequence(&self, node: NodeId) -> Option<u64>;
     /// Returns `true` if a node considers itself a member and the quorum owner.
     fn holds_quorum(&self, node: NodeId) -> bool;
+    /// Returns the nodes that have not been evicted, according to a node's database.
+    fn nodes(&self, node: NodeId) -> NodeSet;
     /// Returns the resources in a node's database.
     fn resources(&self, node: NodeId) -> Vec<ResourceId>;
     /// Returns the checkpoints in a node's database, including those of deleted resources.
@@ -62,8 +66,11 @@ pub(super) trait ClusterInspector {
     fn files(&self, node: NodeId) -> Vec<String>;
     /// Returns the time at which a node's local disks were last wiped or restored from an image.
     fn lost_disks_at(&self, node: NodeId) -> Option<SimTime>;
-    /// See [`invariant::has_corrupted_message`].
-    fn has_corrupted_message(&self) -> bool;
+    /// Returns `true` if a node is a member of a cluster whose members are no majority of the voters, or
+    /// if it is the quorum owner and `holds_disk` is not set. The switch `fixquorum` exempts the node.
+    fn lacks_quorum(&self, node: NodeId, holds_disk: bool) -> bool;
+    /// Returns `true` if `nodes` are a majority of the voters that `node` knows.
+    fn is_majority(&self, node: NodeId, nodes: NodeSet) -> bool;
     /// Returns a node's display name.
     fn node(&self, node: NodeId) -> &str;
     /// Returns a resource's display name according to a node's database.
@@ -127,10 +134,6 @@ impl<'a> CheckContext<'a> {
     /// Reports a violation. Unless it has an excuse already, it gets `quirk` as one.
     pub(super) fn report(&mut self, mut violation: Violation, quirk: Quirk) {
         violation.excuse = violation.excuse.or(quirk.map(Excuse::Defect));
-        let is_local = invariant::LOCAL.iter().any(|&local| violation.is_of(local));
-        if violation.excuse.is_none() && !is_local && self.cluster.has_corrupted_message() {
-            violation.excuse = Some(Excuse::NothingPromised(invariant::CORRUPTION.into()));
-        }
         self.out.violated(violation);
     }
 }
@@ -174,13 +177,8 @@ impl ClusterStateView<'_> {
         })
     }
 
-    /// Returns the local disks on which `node` finds the quorum's files if there is no quorum disk.
-    fn replicas(&self, node: NodeId) -> Vec<&Disk> {
-        let all: NodeSet = self.plan.config.node_ids().collect();
-        let members = self.service(node).map_or(all, ClusterNode::members);
-        // A minority is a cluster only if its quorum was forced, and then it uses its own replicas.
-        let stores = if members.len() > all.len() / 2 { all } else { members };
-        stores.iter().filter_map(|store| Some(self.host(store)?.system()?.disk())).collect()
+    fn votes(&self, node: NodeId) -> Votes {
+        self.service(node).map_or_else(|| votes(self.site, self.world), ClusterNode::votes)
     }
 
     pub(super) fn registry(&self, node: NodeId) -> Option<&Registry> {
@@ -219,6 +217,11 @@ impl ClusterInspector for ClusterStateView<'_> {
         service.is_some_and(|service| service.is_member() && service.quorum_owner() == Some(node))
     }
 
+    fn nodes(&self, node: NodeId) -> NodeSet {
+        let all: NodeSet = self.plan.config.node_ids().collect();
+        all.without(self.service(node).map_or(NodeSet::EMPTY, ClusterNode::evicted))
+    }
+
     fn resources(&self, node: NodeId) -> Vec<ResourceId> {
         let service = self.service(node);
         let known = service.map(|service| service.database().resources(service.config()));
@@ -253,21 +256,21 @@ impl ClusterInspector for ClusterStateView<'_> {
             let names = self.site.bus(self.world).file_names(disk, file);
             return Some(names.iter().any(|name| name == file));
         }
-        let (replicas, path) = (self.replicas(node), own_path(file));
-        match replicas.iter().filter(|disk| disk.exists(&path)).count() {
-            0 => Some(false),
-            copies if copies > replicas.len() / 2 => Some(true),
-            _ => None,
+        let copies = nodes_whose_disk(self.site, self.world, |disk| disk.exists(&own_path(file)));
+        let votes = self.votes(node);
+        match copies.intersection(votes.voters) {
+            NodeSet::EMPTY => Some(false),
+            copies => votes.is_majority(copies).then_some(true),
         }
     }
 
     fn files(&self, node: NodeId) -> Vec<String> {
-        const FOLDER: &str = "MSCS\\";
         let mut names = match self.site.spec().quorum_signature() {
             Some(disk) => self.site.bus(self.world).file_names(disk, FOLDER),
             None => {
-                let (replicas, root) = (self.replicas(node), own_path(""));
-                let paths = replicas.iter().flat_map(|disk| disk.names(&own_path(FOLDER)));
+                let root = own_path("");
+                let disks = self.plan.hosts.iter().filter_map(|&host| self.world.host(host).disk());
+                let paths = disks.flat_map(|disk| disk.names(&own_path(FOLDER)));
                 let names: SortedSet<String> =
                     paths.map(|path| path[root.len()..].into()).collect();
                 names.into_iter().filter(|name| self.has_file(node, name) == Some(true)).collect()
@@ -281,8 +284,25 @@ impl ClusterInspector for ClusterStateView<'_> {
         self.hosts.latest_disk_loss(self.site.host(node)?)
     }
 
-    fn has_corrupted_message(&self) -> bool {
-        invariant::has_corrupted_message(&self.plan.hosts, self.world)
+    fn lacks_quorum(&self, node: NodeId, holds_disk: bool) -> bool {
+        let Some(service) = self.service(node) else { return false };
+        if !service.is_member() || service.switches().fix_quorum {
+            return false;
+        }
+        match service.votes().witness {
+            Witness::Disk(_) => self.holds_quorum(node) && !holds_disk,
+            Witness::None => {
+                // The nodes that have elected this one may still be joining.
+                let all = self.plan.config.node_ids();
+                let starting =
+                    all.filter(|&other| self.service(other).is_some_and(|own| !own.is_member()));
+                !self.is_majority(node, service.members().union(starting.collect()))
+            }
+        }
+    }
+
+    fn is_majority(&self, node: NodeId, nodes: NodeSet) -> bool {
+        self.votes(node).is_majority(nodes)
     }
 
     fn node(&self, node: NodeId) -> &str {

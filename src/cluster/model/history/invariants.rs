@@ -12,6 +12,7 @@ use super::checkpoint_invariants::CheckpointChecker;
 use super::describe::describe_overwrite;
 use super::inspector::{CheckContext, Checks, Quirk, removal_detection_time};
 use super::trace::QUORUM;
+use crate::config::QuorumStore;
 use crate::model::events::ClusterProtocolEvent;
 use crate::model::invariant;
 use crate::model::plan::ClusterPlan;
@@ -36,8 +37,13 @@ const DAMAGED_LOG: [u16; 3] = [1015, 1016, 1019];
 struct Commit {
     digest: u64,
     at: SimTime,
-    /// The members at that time, which all stored the change.
-    members: NodeSet,
+}
+
+/// The latest occasion on which the files of the quorum may have been lost with their disks.
+#[derive(Clone, Debug)]
+struct LostStore {
+    at: SimTime,
+    excuse: Excuse,
 }
 
 /// The time by which a node that was removed from the cluster must have stopped running a group.
@@ -123,6 +129,11 @@ pub(super) struct Invariants {
     /// Whether any node has challenged for or defended the quorum since all nodes last agreed on
     /// the membership. A violation is attributed to unsafe arbitration only while this is `true`.
     disputed: bool,
+    /// The nodes that run without quorum, each with the time by which it must have halted.
+    without_quorum: SortedMap<NodeId, SimTime>,
+    /// The time at which each node's quorum share last received all files.
+    installed: SortedMap<NodeId, SimTime>,
+    lost_store: Option<LostStore>,
     watchers: SortedMap<(ResourceId, u32), NodeSet>,
     checkpoints: CheckpointChecker,
 }
@@ -171,13 +182,61 @@ impl Invariants {
             }
             _ if event.protocol_event::<DiskRestored>().is_some() => {
                 self.restored.insert(node);
-                // Without a quorum disk, the log and the checkpoints are on the nodes' own disks.
-                if plan.config.quorum_disk().is_none() {
+                // With a local quorum, the log and the checkpoints are on the restored disk.
+                if plan.config.store() == QuorumStore::OwnDisk {
                     self.committed.clear();
                     self.checkpoints.forget_files();
                 }
             }
             _ => {}
+        }
+        if let Some(ClusterProtocolEvent::Observed(
+            ClusterObservation::Members(_)
+            | ClusterObservation::DiskHeld { .. }
+            | ClusterObservation::GroupTaken(_),
+        )) = event.protocol_event()
+        {
+            self.watch_quorum(cx);
+        }
+    }
+
+    /// Starts or ends the time that a node has to regain quorum or halt.
+    fn watch_quorum(&mut self, cx: &mut CheckContext) {
+        cx.out.checked(invariant::QUORUM_HELD);
+        if cx.cluster.lacks_quorum(cx.node, self.holders.contains(cx.node)) {
+            self.without_quorum.entry(cx.node).or_insert_with(|| allow_time_to_regain_quorum(cx));
+        } else {
+            self.without_quorum.remove(&cx.node);
+        }
+    }
+
+    /// Checks a node whose time to regain quorum has passed.
+    fn check_quorum(&mut self, cx: &mut CheckContext) {
+        if !cx.cluster.is_up(cx.node, cx.at) {
+            return self.watch_quorum(cx);
+        }
+        if cx.cluster.lacks_quorum(cx.node, self.holders.contains(cx.node)) {
+            let violation =
+                cx.blame(invariant::QUORUM_HELD, "keeps running the cluster without quorum");
+            cx.report(violation.with_object(QUORUM), None);
+        }
+    }
+
+    /// Handles a new quorum owner that has read the replicas of `nodes`. If they are a majority only with
+    /// replicas that were wiped or restored, and have not been filled since, it may have missed anything.
+    fn replicas_read(&mut self, cx: &CheckContext, nodes: NodeSet) {
+        let is_intact =
+            |node: &NodeId| cx.cluster.lost_disks_at(*node) <= self.installed.get(node).copied();
+        let intact: NodeSet = nodes.iter().filter(is_intact).collect();
+        if !cx.cluster.is_majority(cx.node, intact) {
+            let names =
+                Vec::from_iter(nodes.without(intact).iter().map(|node| cx.cluster.node(node)));
+            let event = format!(
+                "the quorum was read from nodes that had been wiped or restored: {}",
+                names.join(", ")
+            );
+            self.checkpoints.excuse_files(Excuse::NothingPromised(event.clone()));
+            self.lost_store = Some(LostStore { at: cx.at, excuse: Excuse::NothingPromised(event) });
         }
     }
 
@@ -187,6 +246,9 @@ impl Invariants {
         let due = self.release_deadlines.partition_point(|deadline| deadline.until <= at);
         for deadline in Vec::from_iter(self.release_deadlines.drain(..due)) {
             self.check_release(&mut checks.of(deadline.removed), deadline);
+        }
+        for (node, _) in Vec::from_iter(self.without_quorum.extract_if(.., |_, due| *due <= at)) {
+            self.check_quorum(&mut checks.of(node));
         }
         self.checkpoints.overdue(checks);
         for reuse in Vec::from_iter(self.reused.extract_if(.., |reuse| reuse.check_at <= at)) {
@@ -226,6 +288,7 @@ impl Invariants {
         }
         self.holders.remove(node);
         self.in_cluster.remove(node);
+        self.without_quorum.remove(&node);
         self.resets.remove(&node);
         self.reused.retain(|reuse| reuse.node != node);
         self.watchers.values_mut().for_each(|nodes| nodes.remove(node));
@@ -331,12 +394,13 @@ impl Invariants {
             ClusterObservation::Committed { sequence, digest, .. }
                 if self.logged.get(&sequence).is_some_and(|logged| *logged) =>
             {
-                let members = self.members.get(&node).copied().unwrap_or_default();
-                self.committed.insert(sequence, Commit { digest, at: cx.at, members });
+                self.committed.insert(sequence, Commit { digest, at: cx.at });
                 while self.committed.len() > UPDATES_MAX {
                     self.committed.pop_first();
                 }
             }
+            ClusterObservation::ReplicasRead(nodes) => self.replicas_read(cx, nodes),
+            ClusterObservation::ReplicaInstalled(share) => _ = self.installed.insert(share, cx.at),
             ClusterObservation::ReplayBegan { sequence } => {
                 self.replayed.insert(node, (sequence, SortedMap::new()));
             }
@@ -435,7 +499,7 @@ impl Invariants {
                 self.reused.push(SequenceReuse { since: at, check_at, node, sequence });
             }
             self.updates.insert(sequence, digest);
-            self.logged.insert(sequence, members.len() < plan.config.nodes.len());
+            self.logged.insert(sequence, !members.is_superset(cluster.nodes(node)));
         }
         let first = if is_new { digest } else { *self.updates.entry(sequence).or_insert(digest) };
         if first != digest && cluster.is_up(node, at) {
@@ -508,17 +572,14 @@ impl Invariants {
         let commit = self.committed[&sequence];
         let violation = cx.blame(invariant::NOTHING_COMMITTED_LOST, action);
         let mut violation = violation.with_object(update_name(sequence)).since(commit.at);
-        // Without a quorum disk, the only copies are on the nodes' own disks.
-        let is_wiped = |node| cx.cluster.lost_disks_at(node).is_some_and(|at| at >= commit.at);
-        if cx.plan.config.quorum_disk().is_none() && commit.members.iter().all(is_wiped) {
-            let names = Vec::from_iter(commit.members.iter().map(|node| cx.cluster.node(node)));
-            let event = format!("every node that had the update was wiped: {}", names.join(", "));
-            violation.excuse = Some(Excuse::NothingPromised(event));
-            violation = violation.with_hosts(commit.members.iter().map(|node| cx.plan.host(node)));
-        }
+        violation.excuse = self.excuse_for(commit);
         // With this switch, no log was written.
         let unlogged = cx.plan.switches.no_quorum_logging.then_some("Q258078");
         cx.report(violation, unlogged.or(quirk));
+    }
+
+    fn excuse_for(&self, commit: Commit) -> Option<Excuse> {
+        self.lost_store.as_ref().filter(|lost| lost.at >= commit.at).map(|lost| lost.excuse.clone())
     }
 
     /// Runs the final checks at the end of the run.
@@ -534,6 +595,14 @@ impl Invariants {
 /// Sets and returns the deadline by which a node that should not be running has found out.
 fn allow_time_to_halt(cx: &mut CheckContext) -> SimTime {
     let deadline = cx.at + removal_detection_time(cx.profile());
+    cx.out.set_deadline(deadline);
+    deadline
+}
+
+/// Sets and returns the deadline for a node without quorum. It may first wait for a move of the quorum
+/// disk, and then go through a regroup.
+fn allow_time_to_regain_quorum(cx: &mut CheckContext) -> SimTime {
+    let deadline = cx.at + removal_detection_time(cx.profile()) * 2;
     cx.out.set_deadline(deadline);
     deadline
 }

@@ -36,6 +36,7 @@ group.stock.resource.stock = { type = "generic-service", service = "Stock" }
 
 #[derive(Default)]
 struct Fake {
+    quorum_owner: Option<NodeId>,
     paused: Vec<NodeId>,
     running: Vec<(NodeId, ResourceId)>,
     sequence: u64,
@@ -96,8 +97,14 @@ impl ClusterInspector for Fake {
     fn lost_disks_at(&self, _: NodeId) -> Option<SimTime> {
         None
     }
-    fn has_corrupted_message(&self) -> bool {
-        false
+    fn nodes(&self, _: NodeId) -> NodeSet {
+        [A, B, C].into_iter().collect()
+    }
+    fn lacks_quorum(&self, node: NodeId, holds_disk: bool) -> bool {
+        self.quorum_owner == Some(node) && !holds_disk
+    }
+    fn is_majority(&self, _: NodeId, nodes: NodeSet) -> bool {
+        nodes.len() > 1
     }
 }
 
@@ -790,4 +797,25 @@ fn a_disk_that_is_full_may_be_tried_again_later() {
     history.at += SimDuration::from_secs(3);
     history.members(A, [A]);
     assert_eq!(history.violated(), ["changes-are-saved"]);
+}
+
+#[test]
+fn a_quorum_owner_without_the_disk_must_regain_it_or_halt() {
+    let held = |held| ClusterObservation::DiskHeld { disk: crate::DiskId(0), held };
+    for (regains, halts, violations) in [(false, false, 1), (true, false, 0), (false, true, 0)] {
+        let mut history = History::w2k();
+        history.cluster.quorum_owner = Some(A);
+        history.seen(A, held(false));
+        if regains {
+            history.seen(A, held(true));
+        }
+        if halts {
+            history.down(&[A]);
+        }
+        history.at += SimDuration::from_mins(2);
+        history.members(B, [A, B, C]);
+        let found =
+            history.found.violations.iter().filter(|found| found.is_of(invariant::QUORUM_HELD));
+        assert_eq!(found.count(), violations);
+    }
 }

@@ -11,7 +11,6 @@ use crate::model::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use crate::model::storage::own_path;
 use crate::model::topology::{checkpointed_keys, display_name};
 use crate::model::{ClusterSite, ClusterWorld};
-use crate::quorum::replica_content;
 use crate::{Database, QuorumKind};
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -56,16 +55,10 @@ pub(super) fn file_bytes(view: &HostView<'_>, site: &ClusterSite, file: &str) ->
 }
 
 /// Decodes the checkpoint file of `key`. The error is `missing` or `damaged`.
-pub(super) fn decode(
-    site: &ClusterSite,
-    key: &KeyPath,
-    bytes: &[u8],
-) -> Result<RegKey, &'static str> {
-    let bytes = match site.spec().config.quorum {
-        _ if bytes.is_empty() => return Err("missing"),
-        QuorumKind::MajorityNodeSet => &replica_content(bytes).ok_or("damaged")?[..],
-        QuorumKind::Disk(_) | QuorumKind::Local => bytes,
-    };
+pub(super) fn decode(key: &KeyPath, bytes: &[u8]) -> Result<RegKey, &'static str> {
+    if bytes.is_empty() {
+        return Err("missing");
+    }
     let mut registry = Registry::new();
     let how = RestoreOptions { checks: Checks::All, ..RestoreOptions::new(CALLER) };
     registry
@@ -181,7 +174,7 @@ impl KeyReader {
         }
         let mut entries = SortedMap::new();
         for (file, bytes) in self.files.iter().zip(known.insert(now.collect())) {
-            let content = decode(site, &self.key, bytes).map(|key| values(&key));
+            let content = decode(&self.key, bytes).map(|key| values(&key));
             for (name, state) in content.unwrap_or_else(|why| note(&format!("the file is {why}"))) {
                 let name = if self.files.len() > 1 {
                     format!("{name} of {}", file.resource)

@@ -69,7 +69,7 @@ fn checkpoint_files(view: &HostView<'_>, out: &mut StateTables) {
     let host = std::mem::replace(&mut out.host, holder);
     for (resource, number, key) in database.all_checkpoints() {
         let bytes = file_bytes(view, site, &database.checkpoint_file(resource, number));
-        let content = decode(site, &key, &bytes).map_or_else(String::from, |it| describe_key(&it));
+        let content = decode(&key, &bytes).map_or_else(String::from, |it| describe_key(&it));
         out.row(FILES, &[&name_of(resource, site, view.world), &key, &content]);
     }
     out.host = host;

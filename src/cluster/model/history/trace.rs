@@ -143,6 +143,20 @@ impl ObservedCluster {
                 let subjects = updates.map(|n| format!("update {n}")).collect();
                 (Decision, format!("becomes the locker after the regroup: {has}"), subjects)
             }
+            ClusterObservation::ReplicasRead(shares) => (
+                Decision,
+                format!("takes the newest quorum files among {}", nodes(shares)),
+                vec![QUORUM.into()],
+            ),
+            ClusterObservation::ReplicaInstalled(share) => (
+                Change,
+                format!("has copied all quorum files to {}", now.node(share)),
+                vec![QUORUM.into()],
+            ),
+            ClusterObservation::CheckpointMissing { resource, number } => {
+                let name = now.resource(node, resource);
+                (Decision, format!("finds no file for checkpoint {number} of {name}"), vec![name])
+            }
             ClusterObservation::Members(members) => {
                 (Change, format!("continues with members {}", nodes(members)), Vec::new())
             }

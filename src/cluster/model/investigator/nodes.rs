@@ -3,10 +3,13 @@
 use super::case::Case;
 use crate::model::ClusterProtocolEvent::{Down, Up};
 use crate::model::ClusteredHost;
+use crate::model::current;
 use crate::model::events::ENDED_WITH_ERROR;
 use crate::model::history::{NodeEvent, NodeEventKind, describe_halt};
 use crate::model::service::SERVICE;
-use crate::{ClusterObservation, HaltReason, NetworkRole, NodeId, PORT, QuorumKind};
+use crate::votes::{Partition, Verdict};
+use crate::wire::SHARE_PORT;
+use crate::{ClusterObservation, HaltReason, NetworkRole, NodeId, NodeSet, PORT};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::document::quoted_key;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
@@ -88,6 +91,9 @@ impl Case<'_, '_> {
             );
             return self.event(node, "cluster.no-adapter", summary);
         }
+        if self.no_majority(node, &format!("{name} cannot form the cluster")).is_some() {
+            return Some(());
+        }
         let started = since.clone().rfind(|it| it.kind == NodeEventKind::Service(Up));
         self.late_start(node, booted.at, started.map(|it| it.at))
     }
@@ -154,8 +160,6 @@ impl Case<'_, '_> {
     fn halt(&mut self, event: NodeEvent, why: HaltReason) -> Option<()> {
         let (NodeEvent { node, at, .. }, config) = (event, &self.plan.config);
         let halted = format!("The cluster service on {} halted at {at}", self.name(node));
-        let running = Vec::from_iter(config.node_ids().filter(|&node| self.is_on(node)));
-        let (all, majority) = (config.nodes.len(), config.nodes.len() / 2 + 1);
         if let Some(defect) = event.defect.filter(|_| why != HaltReason::Evicted) {
             let summary = format!("{halted}, because the quorum disk {}.", defect.description());
             return self.event(node, "cluster.quorum-disk", summary);
@@ -174,14 +178,11 @@ impl Case<'_, '_> {
             );
             return self.event(node, "cluster.join-denied", summary);
         }
-        if config.quorum == QuorumKind::MajorityNodeSet && running.len() < majority {
-            let summary = format!(
-                "{halted}: a majority node set needs {majority} of its {all} nodes, and the number \
-                 of running nodes is {}.",
-                running.len()
-            );
-            let force = self.key("force_quorum", "[]", self.list(running));
-            return self.report(node, Setting, "cluster.no-majority", summary, [force]);
+        if self.no_majority(node, &halted).is_some() {
+            return Some(());
+        }
+        if why == HaltReason::LostReplicas {
+            return self.lost_replicas(node, at, &halted);
         }
         let since = SimTime(at.0.saturating_sub(BEFORE_HALT.0));
         let outcome = format!("halted its cluster service at {at}");
@@ -201,6 +202,48 @@ impl Case<'_, '_> {
             .filter_map(|it| Some(format!("; `{}` is {}", it.path.rsplit('.').next()?, it.value)));
         let summary = format!("{halted}: {}{}.", describe_halt(why), String::from_iter(set));
         self.report(node, Event, "cluster.service-halted", summary, timers)
+    }
+
+    /// Reports that too few voters run, if that is so. `outcome` is a sentence without a period.
+    fn no_majority(&mut self, node: NodeId, outcome: &str) -> Option<()> {
+        let votes = current::votes(self.site, self.world);
+        // A service that has halted is restarted by Windows, but one that was stopped is not.
+        let was_stopped = |voter| {
+            let mut events = self.history.on(voter).map(|event| event.kind);
+            let last = events.rfind(|kind| matches!(kind, NodeEventKind::Service(Up | Down(_))));
+            last == Some(NodeEventKind::Service(Down(None)))
+        };
+        let running: NodeSet =
+            votes.voters.iter().filter(|&voter| self.is_on(voter) && !was_stopped(voter)).collect();
+        if votes.decide(Partition::starting(running)) != Verdict::Stops {
+            return None;
+        }
+        let summary = format!(
+            "{outcome}: a majority node set needs {} of its {} nodes, and the number of running \
+             nodes is {}.",
+            votes.majority(),
+            votes.voters.len(),
+            running.len()
+        );
+        let force = self.key("force_quorum", "[]", self.list(Vec::from_iter(running.iter())));
+        self.report(node, Setting, "cluster.no-majority", summary, [force])
+    }
+
+    /// Explains why the quorum owner `node` could not write to enough shares by the time `until`.
+    fn lost_replicas(&mut self, node: NodeId, until: SimTime, outcome: &str) -> Option<()> {
+        let summary = format!("{outcome}: {}.", describe_halt(HaltReason::LostReplicas));
+        let (from, port) = (self.plan.host(node), Port::Tcp(SHARE_PORT));
+        let since = SimTime(until.0.saturating_sub(BEFORE_HALT.0));
+        for peer in self.plan.config.node_ids().filter(|&peer| peer != node) {
+            let &to = self.plan.config.node(peer)?.addresses.iter().flatten().next()?;
+            if self.is_on(peer)
+                && let Some(cause) = self.inquiry.ask(&Unreachable { from, to, port, since, until })
+            {
+                cause.summary = format!("{summary} {}", cause.summary);
+                return Some(());
+            }
+        }
+        self.event(node, "cluster.service-halted", summary)
     }
 
     /// Reports that `node` could not exchange heartbeats with a running node in the given period,

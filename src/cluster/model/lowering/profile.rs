@@ -5,6 +5,7 @@ use super::draft::Draft;
 use crate::ClusterProfile;
 use crate::model::explain::version_name;
 use crate::model::keywords::PARAMETERS;
+use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{HostProfile, PlanBuilder, values};
 
@@ -12,7 +13,23 @@ pub(super) fn cluster_profile(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'
     let text = draft.table.text("profile").and_then(named);
     let profile = text.or_else(|| profile_of_nodes(builder, draft));
     draft.plan.config.profile = profile.unwrap_or_else(|| ClusterProfile::nt40(6));
+    warn_of_later_nodes(builder, draft);
     cluster_parameters(builder, draft);
+}
+
+/// Warns if the cluster's `profile` applies the rules of an old version to nodes of a newer one.
+fn warn_of_later_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
+    let Some(chosen) = draft.table.get("profile") else { return };
+    let mut hosts = draft.plan.hosts.iter().copied();
+    let is_later = |host: &_| matches!(builder.plan.group_of(*host).profile, HostProfile::Later(_));
+    let Some(host) = hosts.find(is_later) else { return };
+    let message = format!(
+        "`{}` runs Server 2008 or later, but its cluster follows the rules of {}",
+        builder.plan.name_of(host),
+        version_name(draft.plan.config.profile.version)
+    );
+    let note = "later clusters are not simulated; their quorum, timers and checkpoints differ";
+    builder.out.warn(Diagnostic::new(chosen.span, message).note(note));
 }
 
 /// Returns the profile of the first node, and checks that all nodes have the same version.

@@ -348,7 +348,7 @@ impl ClusterHost {
     fn done_after(&mut self, resource: ResourceId, time: SimDuration, cx: &HostContext<'_>) {
         let dll = &self.dlls[usize::from(resource.0)];
         let (call, online) = (dll.call, dll.phase == DllPhase::Starting);
-        self.later(cx.time() + time, ScheduledWork::Step { resource, call, online });
+        self.later(cx.sim_time() + time, ScheduledWork::Step { resource, call, online }, cx);
     }
 
     /// Finishes bringing `resource` online or taking it offline. Does nothing if `call` is no

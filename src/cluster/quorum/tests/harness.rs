@@ -67,6 +67,11 @@ pub(crate) enum Event {
         ticket: Ticket,
         result: FileResult,
     },
+    Share {
+        life: u32,
+        from: NodeId,
+        response: wire::ShareResponse,
+    },
     Rpc {
         from: NodeId,
         body: Vec<u8>,
@@ -116,13 +121,19 @@ impl Harness for QuorumHarness {
                 lab.after(millis(takes), (node, Event::Scsi { life: current, ticket, result }));
             }
             (what, Some(until)) => lab.at(until, (node, what)),
-            (Event::Scsi { life, .. } | Event::File { life, .. }, _) if life != current => {}
+            (
+                Event::Scsi { life, .. } | Event::File { life, .. } | Event::Share { life, .. },
+                _,
+            ) if life != current => {}
             (Event::Scsi { ticket, result, .. }, _) => lab.act(node, |it, cx| match ticket.part {
                 Part::Disks => it.disks.scsi(ticket, result, cx),
                 _ => it.quorum.scsi(ticket, result, &mut it.disks, cx),
             }),
             (Event::File { ticket, result, .. }, _) => {
                 lab.act(node, |it, cx| it.quorum.file(ticket, result, &it.database, cx));
+            }
+            (Event::Share { from, response, .. }, _) => {
+                lab.act(node, |own, cx| own.quorum.share(from, response, &own.database, cx))
             }
             (Event::Rpc { from, body }, _) => {
                 lab.act(node, |it, cx| it.quorum.rpc(from, &body, cx));
@@ -225,6 +236,14 @@ impl QuorumLab {
                     let delay = SimDuration::from_micros(self.chance.between(200, 3000));
                     self.after(delay, (node, Event::Command { ticket, disk, command }));
                 }
+                ClusterOutput::Share { node: from, request } => {
+                    let response = self.storage.share(node, usize::from(from.0) - 1, *request);
+                    if matches!(self.storage.cut, Some((0, _))) {
+                        return self.blackout();
+                    }
+                    let life = self.nodes[node].generation;
+                    self.after(millis(2), (node, Event::Share { life, from, response }));
+                }
                 ClusterOutput::File { ticket, place, path, operation } => {
                     let writes = self.storage.writes;
                     let result = self.storage.operate(node, place, &path, &operation);
@@ -302,9 +321,11 @@ impl QuorumLab {
     /// Boots a node, arbitrates and forms a cluster. Returns the error code if forming fails.
     pub(crate) fn form(&mut self, node: usize, switches: StartSwitches) -> Result<(), u32> {
         self.boot(node, switches);
-        self.arbitrate(node);
-        if !self.wins(node, secs(40)) {
-            return Err(0);
+        if self.config.quorum_disk().is_some() {
+            self.arbitrate(node);
+            if !self.wins(node, secs(40)) {
+                return Err(0);
+            }
         }
         self.act(node, |it, cx| it.quorum.form(&it.database, &mut it.disks, cx));
         let ended =

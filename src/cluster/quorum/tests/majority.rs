@@ -1,11 +1,9 @@
-//! Tests of a majority node set: voting, and recovery from any majority of the replicas.
+//! Tests of the store of a majority node set: fencing, and recovery from any majority of the replicas.
 
 use super::harness::*;
 use super::power::Cluster;
 use crate::context::Notice;
 use crate::{ClusterProfile, HaltReason, NodeId, NodeSet, QuorumKind, StartSwitches};
-
-use winstorm_base::{SimDuration, seeds};
 
 fn cluster(nodes: u8, seed: u64) -> Cluster {
     let mut profile = ClusterProfile::w2k3(1);
@@ -20,71 +18,41 @@ fn cluster(nodes: u8, seed: u64) -> Cluster {
 fn half_of_the_nodes_form_nothing_unless_they_are_forced_to() {
     let mut four = cluster(4, 1);
     four.lab.storage.unreachable = vec![2, 3];
-    assert_eq!(four.form(0, SWITCHES), Err(0), "two of four are no majority");
+    assert_eq!(four.form(0, SWITCHES), Err(1), "two of four are no majority");
     four.lab.blackout();
     let force_quorum = Some([NodeId(1), NodeId(2)].into_iter().collect());
     assert_eq!(four.form(0, StartSwitches { force_quorum, ..SWITCHES }), Ok(()));
     four.lab.blackout();
     four.lab.storage.unreachable = vec![3];
     assert_eq!(four.form(0, SWITCHES), Ok(()), "three are");
-    // No other node can form a cluster while that one runs.
-    assert_eq!(four.lab.form(1, SWITCHES), Err(0));
-    assert!(four.lab.nodes[0].up);
-    // Once its coordinator is gone, another node can.
-    four.lab.crash(0);
-    assert_eq!(four.lab.form(1, SWITCHES), Ok(()));
 }
 
-/// A node that formed the cluster by locking a majority of the shared folders must halt when it can
-/// no longer reach a majority. Otherwise a second node could form a cluster too, and no regroup
-/// would detect it.
+fn has_halted(cluster: &Cluster, node: usize) -> bool {
+    let lost = Notice::Halt(HaltReason::LostReplicas);
+    cluster.lab.nodes[node].notices.iter().any(|(_, notice)| *notice == lost)
+}
+
 #[test]
-fn node_formed_with_folders_alone_stops_when_it_reaches_too_few() {
+fn an_owner_that_reaches_too_few_shares_confirms_nothing_and_halts() {
     let mut three = cluster(3, 1);
     three.lab.storage.unreachable = vec![1];
     assert_eq!(three.form(0, SWITCHES), Ok(()));
     three.lab.run(secs(90));
-    let halted = |three: &Cluster| {
-        let lost = Notice::Halt(HaltReason::LostQuorum);
-        three.lab.nodes[0].notices.iter().any(|(_, notice)| *notice == lost)
-    };
-    assert!(!halted(&three), "two of three are enough");
-    three.lab.storage.unreachable = vec![1, 2];
-    three.lab.run(secs(90));
-    assert!(halted(&three));
-
-    // A failed write reveals the loss immediately, before another node can have won.
-    let mut three = cluster(3, 2);
-    three.lab.storage.unreachable = vec![1];
-    assert_eq!(three.form(0, SWITCHES), Ok(()));
-    three.lab.run(secs(31));
+    assert!(three.commit(20).is_ok() && !has_halted(&three, 0), "two of three are enough");
     three.lab.storage.unreachable = vec![1, 2];
     assert!(three.commit(20).is_err());
-    three.lab.run(secs(2));
-    assert!(halted(&three), "not only after the next round");
+    three.lab.run(secs(30));
+    assert!(has_halted(&three, 0));
 }
 
 #[test]
-fn of_two_that_form_at_once_one_wins_at_most() {
-    let mut won = 0;
-    for seed in seeds(200) {
-        let mut five = cluster(5, seed);
-        let mut rng = stream(seed, "two");
-        five.lab.storage.unreachable = (0..5).filter(|_| rng.below(5) == 0).collect();
-        for node in 0..3 {
-            five.lab.boot(node, SWITCHES);
-            five.lab.arbitrate(node);
-            five.lab.run(rng.duration(SimDuration::ZERO, millis(4)));
-        }
-        five.lab.run(secs(60));
-        let winners = five.lab.nodes.iter().filter(|node| {
-            node.notices.iter().any(|(_, n)| *n == Notice::Arbitrated { won: true })
-        });
-        let winners = winners.count();
-        assert!(winners <= 1, "seed {seed}");
-        won += winners;
-    }
-    assert!(won as u64 > seeds(200).end / 10, "{won}");
+fn a_former_owner_cannot_write_after_its_successor() {
+    let mut three = cluster(3, 1);
+    assert_eq!(three.form(0, SWITCHES), Ok(()));
+    three.lab.storage.unreachable = vec![0];
+    assert_eq!(three.lab.form(1, SWITCHES), Ok(()));
+    assert!(three.commit(20).is_err());
+    assert!(has_halted(&three, 0) && !has_halted(&three, 1));
 }
 
 /// Cuts the power to all three nodes at each write in turn, including writes to replicas. Checks

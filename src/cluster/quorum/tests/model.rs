@@ -220,7 +220,7 @@ fn files_are_reached_from_every_node_wherever_the_quorum_is() {
     assert_eq!(cluster.owner, 1);
     assert_eq!(done(&mut cluster, 2, ticket), content);
     // The request is made while no node owns the quorum.
-    let ticket = ask(&mut cluster, 1, 4, QuorumFileOperation::DeleteTree);
+    let ticket = ask(&mut cluster, 1, 4, QuorumFileOperation::Delete);
     assert!(cluster.move_to(2));
     assert_eq!(done(&mut cluster, 1, ticket), Some(QuorumFileResult::Done));
     let ticket = ask(&mut cluster, 1, 5, QuorumFileOperation::Read);

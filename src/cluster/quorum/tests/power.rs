@@ -733,8 +733,8 @@ fn unlisted_files_are_deleted_by_the_next_quorum_owner() {
         assert!(cluster.join(1));
         let database = &cluster.lab.nodes[0].database;
         let key = KeyPath::parse("Software\\Stock").expect("a key");
-        let (number, changes) =
-            database.add_checkpoint(ResourceId(1), &key, &[]).expect("it is new");
+        let number = database.free_checkpoint_number(ResourceId(1), &[]);
+        let changes = database.add_checkpoint(ResourceId(1), number, &key).expect("it is new");
         let names = [number, number + 1].map(|n| database.checkpoint_file(ResourceId(1), n));
         cluster.commit_these(&changes).expect("there is room");
         let [listed, unlisted] = names.map(|name| name.to_ascii_lowercase());
