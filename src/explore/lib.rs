@@ -65,7 +65,7 @@ pub use investigation::Investigation;
 pub use name_history::NameHistory;
 pub use pool::{catch_panic, in_order, on_threads, threads};
 pub use run::{RunOptions, first_difference, run, run_keeping_world};
-pub use search::{Search, SearchError, SearchOptions};
+pub use search::{Search, SearchError, SearchOptions, is_documented};
 pub use shrink::{
     ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, flattened, shrink,
 };

@@ -357,17 +357,14 @@ fn causes_of(
         failures.take(1 + (REPLAY_EVENTS / result.events.max(1)) as usize)
     {
         let cause = |(signature, summary)| FailureCause { expectation, signature, summary };
-        all.extend(cause_of(&diagnosis)?.map(cause));
+        all.extend(diagnosis.causes().map(|found| summarize(&found.causes))?.map(cause));
     }
     Ok(all)
 }
 
-/// Returns the signature by which a failure is grouped and the summary of its causes, if any is found.
-pub(super) fn cause_of(
-    diagnosis: &Diagnosis<'_>,
-) -> Result<Option<(String, String)>, DiagnosisError> {
-    let causes = diagnosis.causes()?.causes;
+/// Returns the signature and the description of `causes`, or `None` if there are none.
+pub(super) fn summarize(causes: &[Cause]) -> Option<(String, String)> {
     let each = |text: fn(&Cause) -> String| Vec::from_iter(causes.iter().map(text));
-    let signature = each(|it| format!("{} at {}", it.code, role_of(&it.host))).join(", ");
-    Ok((!causes.is_empty()).then(|| (signature, each(|it| it.summary.clone()).join(" "))))
+    let signature = each(|cause| format!("{} at {}", cause.code, role_of(&cause.host))).join(", ");
+    (!causes.is_empty()).then(|| (signature, each(|cause| cause.summary.clone()).join(" ")))
 }

@@ -59,8 +59,8 @@ pub use overview::charts;
 pub use page::{data, page};
 pub use perfetto::PerfettoWriter;
 pub use search::{
-    EarlyFailure, ReproductionFile, SearchExtras, SearchReport, search_files, search_json,
-    search_text,
+    EarlyFailure, OutcomeKind, ReproductionFile, SearchExtras, SearchReport, search_files,
+    search_json, search_text,
 };
 pub use share::{
     Block, BlockClaim, BlockList, BlockStore, MergeGuard, SavedSearch, ShareError, SharedSweep,

@@ -139,6 +139,9 @@ impl Instrumentation {
 
 /// The means by which a plugin presents its metrics, events, packets and state to people.
 pub struct Reporting {
+    /// The codes of the causes that are documented behavior of the simulated product. A search lists the
+    /// failures with such a cause apart from bugs.
+    pub documented_causes: &'static [&'static str],
     /// The importance of the plugin's metrics in reports. Each rank applies to the metrics whose
     /// names start with the prefix paired with it.
     pub ranks: &'static [(&'static str, Rank)],
@@ -171,6 +174,7 @@ impl Reporting {
     /// A value that reports nothing. Use it with struct update syntax to fill in the fields that a
     /// plugin does not need.
     pub const EMPTY: Reporting = Reporting {
+        documented_causes: &[],
         ranks: &[],
         charts: &[],
         events: Vec::new,

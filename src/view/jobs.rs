@@ -14,7 +14,7 @@ use winstorm_explore::{
     Search, SearchError, SearchOptions, ShrinkError, ShrinkOptions, SweepOptions, TriedChange,
     begin_sweep, in_order,
 };
-use winstorm_report::SearchReport;
+use winstorm_report::{OutcomeKind, SearchReport};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, SweepPlan};
 
@@ -128,8 +128,11 @@ pub(crate) fn search(
                 .details(file.reproduction)
                 .into_iter()
                 .map(|(label, text)| format!("{label}: {text}"));
-            let (kind, verdict) =
-                if file.is_impact { ("Impact", None) } else { ("Finding", Some(Verdict::Fail)) };
+            let (kind, verdict) = match file.kind {
+                OutcomeKind::Finding => ("Finding", Some(Verdict::Fail)),
+                OutcomeKind::Documented => ("Documented", None),
+                OutcomeKind::Impact => ("Impact", None),
+            };
             let title = format!("{kind}: {}", file.reproduction.violated);
             send_item(client, &title, verdict, details.collect(), json!({ "text": text }));
         }

@@ -11,7 +11,7 @@ use winstorm_registry::KeyPath;
 use winstorm_scenario::Plan;
 use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::{
-    CompositePart, EntryKind, HostComposite, OfferedAction, Topology,
+    CompositePart, EntryKind, Equipment, HostComposite, OfferedAction, Topology,
 };
 
 /// The factor by which the offered fault slows down a disk.
@@ -27,6 +27,7 @@ pub(super) fn topology(plan: &Plan) -> Topology {
         let disks = (0..cluster.config.disks.len() as u16).map(|it| disk(plan, id, DiskId(it)));
         let groups =
             (0..cluster.config.groups.len() as u16).map(|it| group(plan, cluster, GroupId(it)));
+        topology.equipment.extend(equipment(plan, cluster));
         topology.composites.push(HostComposite {
             kind: "cluster",
             name: cluster.name.clone(),
@@ -39,6 +40,33 @@ pub(super) fn topology(plan: &Plan) -> Topology {
         });
     }
     topology
+}
+
+/// Returns the shared disks of `cluster`, the nodes' cables to them, and its networks.
+fn equipment(plan: &Plan, cluster: &ClusterPlan) -> Vec<Equipment> {
+    let mut all = Vec::new();
+    let mut add = |kind, name: &str, fault| {
+        all.push(Equipment { kind, name: display_name(plan, cluster, name.into()), fault })
+    };
+    for disk in &cluster.config.disks {
+        add(
+            "shared disk",
+            &disk.name,
+            format!("disk_failed = {}", reference(plan, cluster, &disk.name)),
+        );
+    }
+    for &host in cluster.hosts.iter().filter(|_| !cluster.config.disks.is_empty()) {
+        let node = plan.name_of(host);
+        add("disk cable", node, format!("cable_pulled = {}", quoted(node)));
+    }
+    for network in &cluster.config.networks {
+        add(
+            "cluster network",
+            &network.name,
+            format!("cut_network = {}", reference(plan, cluster, &network.name)),
+        );
+    }
+    all
 }
 
 /// Returns the keys that a cluster checkpoints initially or after an `add_checkpoint` step, without

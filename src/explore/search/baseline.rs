@@ -18,6 +18,7 @@ use winstorm_scenario::metrics::search::{AddedFault, Reproduction};
 use winstorm_scenario::{DrawnActions, FaultPlan, FaultSchedule, Loader, Plan, SweepPlan, Trigger};
 
 const FAULT: &str = "fault";
+const STEP: &str = "step";
 const ALL_INVARIANTS: &str = r#"{ always = "all invariants hold", invariants_hold = true }"#;
 
 /// An error that prevents a search from starting or continuing.
@@ -165,8 +166,18 @@ impl Document {
         })
     }
 
+    /// Returns the step with this index as an inline table, without its label.
+    pub(super) fn step_entry(&self, index: usize) -> String {
+        let mut step = self.scenario.children_of(STEP)[index].clone();
+        step.unset(&["label"]);
+        inline(&step)
+    }
+
     /// Returns the text of the scenario with the faults `added`.
     pub(super) fn text(&self, added: &[AddedFault]) -> String {
+        if added.iter().any(|added| added.is_step) {
+            return toml_of(&self.with_faults(added));
+        }
         let faults = self.parts.0.iter().chain(added.iter().map(|it| &it.entry));
         let faults = Vec::from_iter(faults.map(String::as_str)).join(", ");
         format!("{FAULT} = [{faults}]\n{}", self.parts.1)
@@ -181,7 +192,9 @@ impl Document {
     /// Returns the scenario with the faults `added`.
     pub(super) fn with_faults(&self, added: &[AddedFault]) -> ScenarioNode {
         let mut scenario = self.scenario.clone();
-        added.iter().for_each(|added| append(&mut scenario, FAULT, &added.entry));
+        for added in added {
+            append(&mut scenario, if added.is_step { STEP } else { FAULT }, &added.entry);
+        }
         scenario
     }
 

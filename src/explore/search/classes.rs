@@ -28,6 +28,10 @@ pub(super) enum ClassKey {
     /// A power cut during a write of the given kind, with the given outcome.
     OtherWrite(Actor, &'static str, &'static str),
     LongOutage(Part),
+    /// A brief failure just after an entry in the timeline.
+    Interruption(Part),
+    /// The repetition of the step with this index.
+    RepeatedStep(usize),
     Lost(Actor, Option<&'static str>),
     /// The failure of a part as a message of this kind is about to pass.
     Down(Part, Option<&'static str>),
@@ -165,7 +169,7 @@ impl ClassKey {
             ClassKey::LostWrite(..) => 2,
             ClassKey::AfterSend(..) => 3,
             ClassKey::OtherWrite(..) => 4,
-            ClassKey::LongOutage(_) => 5,
+            ClassKey::LongOutage(_) | ClassKey::Interruption(_) | ClassKey::RepeatedStep(_) => 5,
             ClassKey::Lost(..) | ClassKey::Down(..) => 6,
         }
     }
@@ -193,6 +197,11 @@ impl ClassKey {
             ClassKey::LostWrite(actor, kind) => {
                 (PointKind::DuringWrite, write(actor, kind, "lost"))
             }
+            ClassKey::Interruption(part) => (PointKind::Interruption, part.failure(plan).1),
+            ClassKey::RepeatedStep(index) => (
+                PointKind::RepeatedStep,
+                format!("twice: {}", plan.steps[index].action.description),
+            ),
             ClassKey::LongOutage(part) => (PointKind::LongOutage, part.failure(plan).1),
             ClassKey::AfterSend(actor, kind) => (PointKind::AfterSend, after_send(actor, kind)),
             ClassKey::OtherWrite(actor, kind, writes) => {

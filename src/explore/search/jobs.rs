@@ -2,16 +2,16 @@
 
 use super::baseline::{Document, SearchError, guarded, polling};
 use super::classes::{ChosenClass, ClassKey, Classes, EXHAUSTIVE_MAX, bisecting};
-use super::outages::{add_long_outages, add_single_points, round_down};
+use super::outages::{add_long_outages, add_repeated_steps, add_single_points, round_down};
 use super::point::{Part, Point, PointFault};
 use super::recorder::{Recorder, Scope};
-use super::verdict::{has_changed_course, is_bug};
+use super::verdict::{has_changed_course, is_bug, is_documented};
 use crate::diagnosis::{Diagnosis, DiagnosisError};
 use crate::firing::{Firings, NEVER_OCCURRED};
 use crate::pool::catch_panic;
 use crate::run::run_watched;
 use crate::shrink::{comment, pretty_toml_of};
-use crate::sweep::cause_of;
+use crate::sweep::summarize;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_base::{
@@ -90,6 +90,15 @@ struct Trial {
     outcome: Result<RunResult, String>,
 }
 
+/// A failure that the added faults do not excuse.
+struct Finding {
+    /// The key that failures with the same cause share.
+    signature: String,
+    reproduction: Reproduction,
+    /// Whether the simulated product is known to fail in this way.
+    is_documented: bool,
+}
+
 impl Search {
     /// Runs the scenario and derives the jobs. `stopped` is polled to decide whether to give up.
     ///
@@ -154,6 +163,7 @@ impl Search {
             first.get_or_insert((lookups.items.get(lookups.items.len() / 4).copied(), last_boot));
             let BaselineRun { plan, instants, .. } = &search.baselines[index];
             add_long_outages(plan, instants, outage, &mut own);
+            add_repeated_steps(plan, &mut own);
             if !options.only_single_points {
                 classes.extend(own.choose().into_iter().map(|class| (index, class)));
             }
@@ -214,12 +224,8 @@ impl Search {
         if let (PointFault::Outage(part, None), Ok(failed), Some((_, reference))) =
             (first.fault, &trial.outcome, &self.reference)
         {
-            results.single_points.push(SinglePoint::between(
-                job,
-                part.named(&trial.plan),
-                reference,
-                failed,
-            ));
+            let (kind, name) = part.named(&trial.plan);
+            results.single_points.push(SinglePoint::between(job, (kind, &name), reference, failed));
         }
         results.tried.insert(class, 1);
         results.merge(self.judge(job, baseline, &trial, stopped)?);
@@ -236,7 +242,11 @@ impl Search {
         let (class, point) = self.jobs[job as usize];
         let BaselineRun { document, plan, .. } =
             &self.baselines[self.outline.classes[class].baseline];
-        pretty_toml_of(&document.with_faults(&[point.added_fault(plan, self.options.outage)]))
+        pretty_toml_of(&document.with_faults(&[point.added_fault(
+            document,
+            plan,
+            self.options.outage,
+        )]))
     }
 
     /// Returns the other files that the scenario reads.
@@ -278,7 +288,8 @@ impl Search {
         stopped: Stopped<'_>,
     ) -> Result<Recorder, SearchError> {
         let plan = Arc::new(document.load(&[])?);
-        let mut recorder = Recorder::new(plan.clone(), self.options.is_exhaustive, scope);
+        let mut recorder =
+            Recorder::new(plan.clone(), self.options.is_exhaustive, self.options.outage, scope);
         let result = guarded(stopped, |it| {
             run_watched(&plan, polling(it), Firings::new(), Some(&mut recorder))
         })?;
@@ -316,7 +327,7 @@ impl Search {
                 plan: plan.clone(),
                 outcome: Ok(result.clone()),
             };
-            let (_, reproduction) = trial.finding(0, index, failure, stopped)?;
+            let Finding { reproduction, .. } = trial.finding(0, index, failure, stopped)?;
             let folder = plan.files[0].parent().unwrap_or(Path::new(""));
             let mut same =
                 |file: &Path| file.strip_prefix(folder).unwrap_or(file).display().to_string();
@@ -506,17 +517,22 @@ impl Search {
     ) -> Result<Trial, SearchError> {
         let (BaselineRun { document, plan, .. }, outage) =
             (&self.baselines[index], self.options.outage);
-        let faults = Vec::from_iter(points.iter().map(|it| it.added_fault(plan, outage)));
+        let faults = Vec::from_iter(points.iter().map(|it| it.added_fault(document, plan, outage)));
         let entries = (plan.faults.len() as u32..).map(FaultRef).map(EntryRef::Fault);
-        let fired =
-            entries.zip(points).filter_map(|(entry, it)| Some((entry, it.firing()?))).collect();
+        let fault_points =
+            points.iter().filter(|point| !matches!(point.fault, PointFault::RepeatedStep(_)));
+        let fired = entries
+            .zip(fault_points)
+            .filter_map(|(entry, it)| Some((entry, it.firing()?)))
+            .collect();
         let mut plan = document.load(&faults)?;
         if let [Point { at, fault: PointFault::Outage(_, None) }] = *points {
             plan = self.with_impact(plan, at);
         }
         let plan = Arc::new(plan);
         let after = Scope::After(points[0].begins() + SimDuration(1));
-        let monitor = recorder.map(|it| it.insert(Recorder::new(plan.clone(), false, after)) as _);
+        let monitor =
+            recorder.map(|it| it.insert(Recorder::new(plan.clone(), false, outage, after)) as _);
         let outcome = guarded(stopped, |it| run_watched(&plan, polling(it), fired, monitor))?;
         let healed = points.iter().map(|it| it.healed(outage)).fold(SimTime::ZERO, SimTime::max);
         Ok(Trial { faults, healed, plan, outcome })
@@ -543,8 +559,11 @@ impl Search {
         if !self.options.is_exhaustive {
             // The activity that the baseline lacks is the system's response to the first fault.
             let (known, mut classes) = (&self.baselines[baseline].instants, SortedSet::new());
-            seconds.retain(|(key, point)| {
-                known.binary_search(&point.at).is_err() && classes.insert(*key)
+            // Each event is a different moment for an interruption, so those of the recovery all stay.
+            let recovery_ends = first.begins() + self.options.outage;
+            seconds.retain(|(key, point)| match key {
+                ClassKey::Interruption(_) => point.at < recovery_ends,
+                _ => known.binary_search(&point.at).is_err() && classes.insert(*key),
             });
             // Different jobs start with different classes, so that together they cover all of them.
             let count = seconds.len();
@@ -618,9 +637,20 @@ impl Search {
         let reached = reached(&trial.plan, result).filter(|it| self.outline.unreached.contains(it));
         results.reached.extend(reached.map(|title| (title, 1)));
         let failures = self.new_failures(baseline, trial, result);
-        if let Some(bug) = first_of(failures.iter().filter(|it| it.1).map(|it| it.0), result) {
-            results.failed_runs = 1;
-            results.findings.extend([trial.finding(job, baseline, bug, stopped)?]);
+        let mut suspects = Vec::from_iter(failures.iter().filter(|it| it.1).map(|it| it.0));
+        // A documented failure must not hide a bug in the same run.
+        while let Some(first) = first_of(suspects.iter().copied(), result) {
+            let Finding { signature, reproduction, is_documented } =
+                trial.finding(job, baseline, first, stopped)?;
+            if !is_documented {
+                results.failed_runs = 1;
+                results.findings.insert(signature, reproduction);
+                return Ok(results);
+            }
+            results.documented.entry(signature).or_insert(reproduction);
+            suspects.retain(|&other| other != first);
+        }
+        if !results.documented.is_empty() {
             return Ok(results);
         }
         results.impact_runs = u64::from(!failures.is_empty());
@@ -665,29 +695,33 @@ impl Trial {
         all.filter(|&it| it != index && it < self.plan.expects.len()).collect()
     }
 
-    /// Investigates the failure at `index`, and returns the signature of its cause with the reproduction.
+    /// Investigates the failure at `index`.
     fn finding(
         &self,
         job: u64,
         baseline: usize,
         index: usize,
         stopped: Stopped<'_>,
-    ) -> Result<(String, Reproduction), SearchError> {
+    ) -> Result<Finding, SearchError> {
         let result = self.outcome.as_ref().expect("only a finished run has failures");
         let failure = &result.expectations[index];
         let diagnosis = Diagnosis::new(&self.plan, result, failure, stopped)
             .expect("a failure has a violation");
-        let cause = match catch_panic(|| cause_of(&diagnosis)) {
+        let causes = match catch_panic(|| diagnosis.causes()) {
             Ok(Err(DiagnosisError::Stopped)) => return Err(SearchError::Stopped),
+            Ok(Ok(findings)) => findings.causes,
             // The failure is a finding even if its cause cannot be determined.
-            investigated => investigated.ok().and_then(Result::ok).flatten(),
+            _ => Vec::new(),
         };
-        let invariant = failure.violation.as_ref().and_then(|it| it.invariant).map(String::from);
+        let violation = failure.violation.as_ref().expect("a failure has a violation");
+        let is_documented = is_documented(violation, &causes, &self.plan);
+        let invariant = violation.invariant.map(String::from);
         let violated = invariant.clone().unwrap_or_else(|| failure.title());
-        let (signature, cause) = cause.unzip();
+        let (signature, cause) = summarize(&causes).unzip();
         let key = invariant.or(signature).unwrap_or_else(|| failure.title());
         let reproduction = self.reproduction(job, baseline, violated, &failure.describe());
-        Ok((key, Reproduction { cause, excused: self.others(index), ..reproduction }))
+        let reproduction = Reproduction { cause, excused: self.others(index), ..reproduction };
+        Ok(Finding { signature: key, reproduction, is_documented })
     }
 }
 

@@ -15,3 +15,4 @@ mod verdict;
 
 pub use baseline::SearchError;
 pub use jobs::{Search, SearchOptions};
+pub use verdict::is_documented;

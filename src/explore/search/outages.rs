@@ -1,9 +1,9 @@
-//! The points that follow from the plan alone: the permanent and the long outages of its parts.
+//! The points that follow from the plan alone: outages of its parts, and repetitions of its steps.
 
 use super::classes::{Actor, Circumstance, ClassKey, Classes};
-use super::point::{Part, Point, PointFault};
+use super::point::{Part, Point, PointFault, equipment};
 use winstorm_base::{SimDuration, SimTime, SortedSet, unique_in_order};
-use winstorm_scenario::{Plan, RelaysRequests, ServiceRole};
+use winstorm_scenario::{PerformsLookups, Plan, RelaysRequests, ServiceRole};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{Carrier, LinkId, RouterId};
 
@@ -45,7 +45,7 @@ pub(super) fn can_fail(carrier: Carrier, plan: &Plan) -> bool {
     !matches!(carrier, Carrier::Router(router) if plan.routers[router.index()].implied)
 }
 
-/// Returns the servers, routers, links, switches and power supplies of `plan`, each with the part that
+/// Returns the servers, routers, links and other hardware of `plan`, each with the part that
 /// stands for its class. All the hosts that are an [`Actor::Peer`] share one class.
 fn parts(plan: &Plan) -> Vec<(Part, Part)> {
     let (mut all, mut first_peer) = (Vec::new(), None);
@@ -57,7 +57,8 @@ fn parts(plan: &Plan) -> Vec<(Part, Part)> {
     let links = (0..plan.links.len() as u32).map(LinkId).map(Carrier::Link);
     let carriers = routers.chain(links).filter(|&it| can_fail(it, plan)).map(Part::Carrier);
     let domains = (0..plan.failure_domains.iter().count()).map(Part::Domain);
-    all.extend(carriers.chain(domains).map(|part| (part, part)));
+    let equipment = (0..equipment(plan).len()).map(Part::Equipment);
+    all.extend(carriers.chain(domains).chain(equipment).map(|part| (part, part)));
     all
 }
 
@@ -102,6 +103,19 @@ pub(super) fn add_long_outages(
             if plan.hosts[host.index()].has_server || plan.has_registry(host) {
                 add(Part::Disk(host), Part::Disk(like), short);
             }
+        }
+    }
+}
+
+/// Adds a repetition of each step, as if two administrators had had the same idea.
+pub(super) fn add_repeated_steps(plan: &Plan, classes: &mut Classes) {
+    for (index, step) in plan.steps.iter().enumerate() {
+        if step.trigger.is_none() && !step.action.facts.has::<PerformsLookups>() {
+            classes.add(
+                ClassKey::RepeatedStep(index),
+                Point { at: step.at, fault: PointFault::RepeatedStep(index) },
+                &[],
+            );
         }
     }
 }

@@ -1,9 +1,11 @@
 //! A point: one fault at one moment of a run, and its form as a scenario entry.
 
+use super::baseline::Document;
 use crate::firing::Firing;
 use crate::shrink::exactly;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::document::quoted;
+use winstorm_scenario::metrics::Equipment;
 use winstorm_scenario::metrics::search::AddedFault;
 use winstorm_scenario::{Boots, FailureDomain, Plan, amounts, ordinal};
 use winstorm_sim::HostId;
@@ -39,6 +41,8 @@ pub(super) enum PointFault {
     Down(Carrier, Message),
     /// The part fails, for the given time or else for good.
     Outage(Part, Option<SimDuration>),
+    /// The step with this index is performed a second time.
+    RepeatedStep(usize),
 }
 
 /// A message, identified as a trigger identifies it.
@@ -66,6 +70,10 @@ pub(super) enum Part {
     Carrier(Carrier),
     /// The switch or power supply at this position in the plan's failure domains.
     Domain(usize),
+    /// The processor of a server, which is paused.
+    Processor(HostId),
+    /// The hardware at this position in [`equipment`].
+    Equipment(usize),
 }
 
 impl Point {
@@ -80,7 +88,7 @@ impl Point {
     /// Returns how long the fault lasts if a short outage lasts `outage`, or `None` if it never ends.
     fn lasts(&self, outage: SimDuration) -> Option<SimDuration> {
         match self.fault {
-            PointFault::Lost(_) => Some(SimDuration::ZERO),
+            PointFault::Lost(_) | PointFault::RepeatedStep(_) => Some(SimDuration::ZERO),
             PointFault::Outage(_, lasts) => lasts,
             _ => Some(outage),
         }
@@ -98,7 +106,7 @@ impl Point {
     /// Returns the outcome of the fault's trigger, if it has one, which saves a rehearsal.
     pub(super) fn firing(&self) -> Option<Firing> {
         let preceding = match self.fault {
-            PointFault::Outage(..) => return None,
+            PointFault::Outage(..) | PointFault::RepeatedStep(_) => return None,
             PointFault::Lost(message) => message.preceding.into(),
             _ => 0,
         };
@@ -106,7 +114,12 @@ impl Point {
     }
 
     /// Returns the scenario entry and the description of the fault.
-    pub(super) fn added_fault(&self, plan: &Plan, outage: SimDuration) -> AddedFault {
+    pub(super) fn added_fault(
+        &self,
+        document: &Document,
+        plan: &Plan,
+        outage: SimDuration,
+    ) -> AddedFault {
         let cut = |host, writes: &str| {
             format!("power_cut = {{ hosts = {}, writes = {writes:?} }}", quoted(plan.name_of(host)))
         };
@@ -115,6 +128,18 @@ impl Point {
         };
         let time = amounts::clock(self.begins());
         let (mut keys, mut description) = match self.fault {
+            PointFault::RepeatedStep(index) => {
+                let description = format!(
+                    "the step at {time} is performed twice: {}",
+                    plan.steps[index].action.description
+                );
+                return AddedFault {
+                    description,
+                    at_ns: self.at.0,
+                    entry: document.step_entry(index),
+                    is_step: true,
+                };
+            }
             PointFault::AfterSend(host, message) => {
                 let (name, what) = (plan.name_of(host), message.noun());
                 let text = format!("{name} loses power at {time}, just after sending its {what}");
@@ -160,7 +185,12 @@ impl Point {
                 description += " (until the end of the run)";
             }
         }
-        AddedFault { description, at_ns: self.begins().0, entry: format!("{{ {keys} }}") }
+        AddedFault {
+            description,
+            at_ns: self.begins().0,
+            entry: format!("{{ {keys} }}"),
+            is_step: false,
+        }
     }
 }
 
@@ -185,18 +215,24 @@ impl Message {
 
 impl Part {
     /// Returns the kind of the part, such as `router`, and its name.
-    pub(super) fn named(self, plan: &Plan) -> (&'static str, &str) {
+    pub(super) fn named(self, plan: &Plan) -> (&'static str, String) {
         match self {
             Part::Domain(index) => {
                 let domain = domain(plan, index);
-                (domain.kind.noun(), domain.name)
+                (domain.kind.noun(), domain.name.into())
             }
-            Part::Server(host) | Part::Cable(host) | Part::Disk(host) => {
-                ("server", plan.name_of(host))
+            Part::Server(host) | Part::Cable(host) | Part::Disk(host) | Part::Processor(host) => {
+                ("server", plan.name_of(host).into())
             }
-            Part::Carrier(Carrier::Link(link)) => ("link", &plan.links[link.0 as usize].name),
+            Part::Carrier(Carrier::Link(link)) => {
+                ("link", plan.links[link.0 as usize].name.clone())
+            }
             Part::Carrier(Carrier::Router(router)) => {
-                ("router", &plan.routers[router.index()].name)
+                ("router", plan.routers[router.index()].name.clone())
+            }
+            Part::Equipment(index) => {
+                let Equipment { kind, name, .. } = equipment(plan).swap_remove(index);
+                (kind, name)
             }
         }
     }
@@ -204,8 +240,12 @@ impl Part {
     /// Returns the key of the fault that takes the part out, and a clause that describes it.
     pub(super) fn failure(self, plan: &Plan) -> (String, String) {
         let (kind, name) = self.named(plan);
-        let value = quoted(name);
+        let value = quoted(&name);
         match self {
+            Part::Processor(_) => (format!("pause = {value}"), format!("{name} is paused")),
+            Part::Equipment(index) => {
+                (equipment(plan).swap_remove(index).fault, format!("{kind} {name} fails"))
+            }
             Part::Server(_) => (format!("power_cut = {value}"), format!("{name} loses power")),
             Part::Cable(_) => (
                 format!("loss = {{ on = {value}, odds = \"100%\" }}"),
@@ -220,6 +260,11 @@ impl Part {
             }
         }
     }
+}
+
+/// Returns the hardware that the plugins have added to `plan`, such as shared disks.
+pub(super) fn equipment(plan: &Plan) -> Vec<Equipment> {
+    plan.plugins.iter().flat_map(|plugin| (plugin.reporting.topology)(plan).equipment).collect()
 }
 
 fn domain(plan: &Plan, index: usize) -> FailureDomain<'_> {

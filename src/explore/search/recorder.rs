@@ -3,7 +3,7 @@
 use super::classes::{Actor, Circumstance, ClassKey, Classes, Sample};
 use super::lineage::Lineage;
 use super::outages::{actors, can_fail};
-use super::point::{INCOMPLETE, Message, Part, Point, PointFault};
+use super::point::{INCOMPLETE, Message, Part, Point, PointFault, equipment};
 use crate::observers::{EventMonitor, RunObservers};
 use crate::wire_watch::{SentMessage, WireEvent, WireWatch};
 use std::sync::Arc;
@@ -18,6 +18,10 @@ use winstorm_sim::{HostId, World, kind};
 /// The maximum number of instants with activity that are remembered of a baseline, and of
 /// candidates for a second fault. Later ones are ignored.
 const REMEMBERED_MAX: usize = 1 << 20;
+
+/// How long a cluster's disk, cable or network fails after an event. This is too short for the
+/// heartbeats to notice, and long enough to spoil the operation in progress.
+const GLITCH: SimDuration = SimDuration::from_secs(5);
 
 /// The points that a [`Recorder`] collects.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -65,6 +69,12 @@ struct Deriver {
     /// The time of the latest point of each link and router.
     carriers: SortedMap<Carrier, SimTime>,
     phase: u32,
+    /// The number of items of [`equipment`].
+    equipment: usize,
+    /// The duration of a pause.
+    outage: SimDuration,
+    /// The number of entries in the timeline so far, and the time of the latest.
+    noted: (usize, SimTime),
     /// The points of the current event.
     points: Vec<(ClassKey, Point, [Circumstance; 3])>,
 }
@@ -79,7 +89,12 @@ struct HostHistory {
 
 impl Recorder {
     /// Creates a recorder. If `is_exhaustive`, it keeps every point instead of a sample of each class.
-    pub(super) fn new(plan: Arc<Plan>, is_exhaustive: bool, scope: Scope) -> Recorder {
+    pub(super) fn new(
+        plan: Arc<Plan>,
+        is_exhaustive: bool,
+        outage: SimDuration,
+        scope: Scope,
+    ) -> Recorder {
         let kinds =
             plan.plugins.iter().flat_map(|it| it.reporting.packets.kinds).copied().collect();
         let (latest, in_flight, writes, hosts, carriers, phase, points) = Default::default();
@@ -87,6 +102,9 @@ impl Recorder {
         Recorder {
             wire: None,
             deriver: Deriver {
+                equipment: equipment(&plan).len(),
+                outage,
+                noted: (0, SimTime::MAX),
                 plan,
                 actors,
                 kinds,
@@ -145,6 +163,11 @@ impl EventMonitor for Recorder {
                 deriver.written(host, kind, &write, now);
             }
         });
+        deriver.timeline_has(
+            observers.timeline.notable.len(),
+            HostId(dispatched.event.target.0),
+            now,
+        );
         let (lookups, end) =
             (&observers.histories.lookups.counts, SimTime::ZERO + deriver.plan.duration);
         let points = deriver.points.drain(..).filter(|it| it.1.begins() + SimDuration(1) < end);
@@ -153,7 +176,11 @@ impl EventMonitor for Recorder {
             let wanted = points.filter(|it| takes_all || is_during_fault && it.0.is_about_writes());
             for (key, point, circumstances) in wanted {
                 self.classes.add(key, point, &circumstances);
-                if self.instants.last() < Some(&point.at) && self.instants.len() < REMEMBERED_MAX {
+                let is_activity = !matches!(key, ClassKey::Interruption(_));
+                if is_activity
+                    && self.instants.last() < Some(&point.at)
+                    && self.instants.len() < REMEMBERED_MAX
+                {
                     self.instants.push(point.at);
                 }
             }
@@ -182,6 +209,29 @@ impl EventMonitor for Recorder {
 }
 
 impl Deriver {
+    /// Adds the interruptions that follow an event on `host`, if it has added to the timeline. Most entries
+    /// mark the start of something, such as a takeover.
+    fn timeline_has(&mut self, entries: usize, host: HostId, now: SimTime) {
+        if entries == self.noted.0 {
+            return;
+        }
+        let (_, previous) = std::mem::replace(&mut self.noted, (entries, now));
+        if previous == now || self.actors.get(host.index()) != Some(&Actor::Server(host)) {
+            return;
+        }
+        let at = SimTime((now.0 + 1).next_multiple_of(SimDuration::from_millis(1).0));
+        let actor = Circumstance::Peer(Some(Actor::Server(host)));
+        let glitches = (0..self.equipment).map(|index| (Part::Equipment(index), GLITCH));
+        for (part, lasts) in glitches.chain([(Part::Processor(host), self.outage)]) {
+            let point = Point { at, fault: PointFault::Outage(part, Some(lasts)) };
+            self.points.push((
+                ClassKey::Interruption(part),
+                point,
+                [Circumstance::Phase(self.phase), actor, actor],
+            ));
+        }
+    }
+
     fn sent(&mut self, sent: &SentMessage, now: SimTime) {
         let (host, actor) = (sent.from, self.actors[sent.from.index()]);
         let kind = self.kinds.get(sent.kind(&self.plan).as_str()).copied();

@@ -1,7 +1,7 @@
 //! Decides whether a failure after an added fault is a bug, or merely the fault's impact.
 
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::metrics::{ExpectationResult, FaultSpan, RunResult};
+use winstorm_scenario::metrics::{Cause, ExpectationResult, FaultSpan, RunResult, Violation};
 use winstorm_scenario::{
     Condition, ConditionEvaluation, DependsOnHistory, ExpectKind, ExpectPlan, Plan, Selection,
 };
@@ -35,6 +35,16 @@ pub(super) fn is_bug(
     };
     let recovery = RECOVERY_TIME.min(SimDuration(plan.duration.0 / 4));
     healed < violation.at && violation.at.since(healed) >= allowed.max(recovery)
+}
+
+/// Returns `true` if the simulated product is known to behave as in `violation`, or promises nothing
+/// under its faults. `causes` are the results of its diagnosis.
+pub fn is_documented(violation: &Violation, causes: &[Cause], plan: &Plan) -> bool {
+    let is_listed = |cause: &Cause| {
+        plan.plugins.iter().any(|plugin| plugin.reporting.documented_causes.contains(&cause.code))
+    };
+    // An invariant already allows for documented behavior.
+    violation.excuse.is_some() || violation.invariant.is_none() && causes.iter().any(is_listed)
 }
 
 /// Returns whether the added faults of `trial` have changed the scenario's own faults or steps: the

@@ -1,8 +1,7 @@
 //! The JSON summary of a search, and the tables, the chart and the page in its output folder.
 
-use super::result::{PointCounts, ReproductionFile, SearchReport};
+use super::result::{OutcomeKind, PointCounts, ReproductionFile, SearchReport};
 use super::single_points::{self, COLUMNS};
-use super::text::IMPACT;
 use crate::chart::{Chart, Placement, RenderedChart, chart_files};
 use crate::coverage::{coverage_files, coverage_json};
 use crate::format::{capitalize, escape, grouped};
@@ -42,6 +41,7 @@ struct SearchSummary<'a> {
     derived_pairs: u64,
     tried_pairs: u64,
     findings: Vec<ReproductionJson<'a>>,
+    documented: Vec<ReproductionJson<'a>>,
     impact: Vec<ReproductionJson<'a>>,
     unreached: Vec<&'a String>,
     single_points_from_ns: u64,
@@ -139,8 +139,21 @@ fn summary<'a>(
         coverage: coverage_json(&results.coverage, &report.catalogue),
         derived_pairs: results.pairs,
         tried_pairs: results.pairs_tried,
-        findings: files.iter().filter(|it| !it.is_impact).map(reproduction).collect(),
-        impact: files.iter().filter(|it| it.is_impact).map(reproduction).collect(),
+        findings: files
+            .iter()
+            .filter(|file| file.kind == OutcomeKind::Finding)
+            .map(reproduction)
+            .collect(),
+        documented: files
+            .iter()
+            .filter(|file| file.kind == OutcomeKind::Documented)
+            .map(reproduction)
+            .collect(),
+        impact: files
+            .iter()
+            .filter(|file| file.kind == OutcomeKind::Impact)
+            .map(reproduction)
+            .collect(),
         unreached: report.unreached(),
         single_points_from_ns: outline.single_points_from_ns,
         assumes_lookups: outline.assumes_lookups,
@@ -188,10 +201,10 @@ fn page(report: &SearchReport, charts: &[RenderedChart<'_>]) -> String {
         Html::begin(Some(report.verdict()), report.title(), &report.facts(), report.missing());
     report.statements().iter().for_each(|it| page.paragraph("", &format!("{}.", capitalize(it))));
     let files = report.reproductions();
-    for group in files.chunk_by(|a, b| a.is_impact == b.is_impact) {
-        page.heading(if group[0].is_impact { "Impact" } else { "Findings" });
-        if group[0].is_impact {
-            page.paragraph("soft", &format!("{}.", capitalize(IMPACT)));
+    for group in files.chunk_by(|a, b| a.kind == b.kind) {
+        page.heading(&capitalize(group[0].kind.title()));
+        if let Some(explanation) = group[0].kind.explanation() {
+            page.paragraph("soft", &format!("{}.", capitalize(explanation)));
         }
         for file in group {
             let link = format!("<a href=\"{0}\">{0}</a>", escape(&file.name));

@@ -10,5 +10,5 @@ mod text;
 
 pub(crate) use files::SAVED_REPORT;
 pub use files::{search_files, search_json};
-pub use result::{ReproductionFile, SearchReport};
+pub use result::{OutcomeKind, ReproductionFile, SearchReport};
 pub use text::{EarlyFailure, SearchExtras, search_text};

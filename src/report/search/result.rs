@@ -36,13 +36,48 @@ pub struct SearchReport {
     runs_by_job: BTreeMap<u64, u64>,
 }
 
+/// The kinds of failure that a search tells apart.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum OutcomeKind {
+    /// A probable bug.
+    Finding,
+    /// A known weakness of the simulated product.
+    Documented,
+    /// A direct result of the added fault.
+    Impact,
+}
+
+impl OutcomeKind {
+    /// Returns the heading of the list, which is also the name of its folder.
+    pub(super) fn title(self) -> &'static str {
+        match self {
+            OutcomeKind::Finding => "findings",
+            OutcomeKind::Documented => "documented",
+            OutcomeKind::Impact => "impact",
+        }
+    }
+
+    /// Returns the clause that tells why the outcomes are not bugs.
+    pub(super) fn explanation(self) -> Option<&'static str> {
+        match self {
+            OutcomeKind::Finding => None,
+            OutcomeKind::Documented => {
+                Some("lasting harm that the real product is known to allow; these are not bugs")
+            }
+            OutcomeKind::Impact => Some(
+                "expectations that fail as a direct result of an added fault; these are not bugs",
+            ),
+        }
+    }
+}
+
 /// A finding or an impact, and the name of the scenario file that reproduces it.
 #[derive(Clone, Debug)]
 pub struct ReproductionFile<'a> {
     /// The first run with this outcome.
     pub reproduction: &'a Reproduction,
-    /// Whether the outcome is impact rather than a finding.
-    pub is_impact: bool,
+    /// The list in which the outcome belongs.
+    pub kind: OutcomeKind,
     /// The path of the file in the output folder, such as `findings/1-one-owner.toml`.
     pub name: String,
     /// The number of the run, counting from 1 and without the preparation. For a pair of faults, this
@@ -72,9 +107,11 @@ impl SearchReport {
 
     /// Adds the results of the job `job`. Jobs must be added in ascending order.
     pub fn add(&mut self, job: u64, results: SearchResults) {
-        let known = self.results.findings.len() + self.results.impact.len();
+        let count =
+            |all: &SearchResults| all.findings.len() + all.documented.len() + all.impact.len();
+        let known = count(&self.results);
         self.results.merge(results);
-        if self.results.findings.len() + self.results.impact.len() > known {
+        if count(&self.results) > known {
             self.runs_by_job.insert(job, self.results.runs);
         }
     }
@@ -104,18 +141,22 @@ impl SearchReport {
         }
     }
 
-    /// Returns the findings and then the impact, each in the order of discovery.
+    /// Returns the findings, the documented failures and the impact, each in the order of discovery.
     pub fn reproductions(&self) -> Vec<ReproductionFile<'_>> {
         let mut files = Vec::new();
-        for (is_impact, all) in [(false, &self.results.findings), (true, &self.results.impact)] {
-            let folder = if is_impact { "impact" } else { "findings" };
+        for (kind, all) in [
+            (OutcomeKind::Finding, &self.results.findings),
+            (OutcomeKind::Documented, &self.results.documented),
+            (OutcomeKind::Impact, &self.results.impact),
+        ] {
+            let folder = kind.title();
             for (number, reproduction) in (1..).zip(sorted_by_key(all.values(), |it| it.job)) {
                 let title = slug(&reproduction.violated);
                 let words = wrap(title.split('-'), "-", NAME_MAX).into_iter().next();
                 let title = String::from_iter(words.unwrap_or_default().chars().take(NAME_MAX));
                 let name = format!("{folder}/{number}-{}.toml", title.trim_end_matches('-'));
                 let run = self.runs_by_job.get(&reproduction.job).copied().unwrap_or_default();
-                files.push(ReproductionFile { reproduction, is_impact, name, run });
+                files.push(ReproductionFile { reproduction, kind, name, run });
             }
         }
         files
@@ -200,7 +241,11 @@ impl SearchReport {
             if is_permanent { "permanent failure" } else { "single fault" },
         );
         let mut first = match results.findings.len() as u64 {
-            0 if self.is_exhaustive() && counts.points > 1 && !is_permanent => {
+            0 if self.is_exhaustive()
+                && results.documented.is_empty()
+                && counts.points > 1
+                && !is_permanent =>
+            {
                 format!("all {all} are survived")
             }
             0 => format!("no bugs in {} of {all}", grouped(counts.tried)),
@@ -225,6 +270,10 @@ impl SearchReport {
                 "tried {tried} of {pairs} of faults that were derived from what the runs depended \
                  on; other pairs were not considered"
             ));
+        }
+        if !results.documented.is_empty() {
+            let failures = pluralize(results.documented.len() as u64, "documented failure");
+            statements.push(format!("added faults lead to {failures} of the real product"));
         }
         if !results.impact.is_empty() {
             let expectations = pluralize(results.impact.len() as u64, "expectation");
@@ -284,7 +333,7 @@ impl ReproductionFile<'_> {
     pub(super) fn commands(&self, folder: &Path) -> Vec<(&'static str, String)> {
         let file = [self.path(folder), format!("--failure={}", self.reproduction.violated)];
         let rerun = ("rerun", command_line("run", &file[..1]));
-        match (self.is_impact, self.reproduction.is_internal) {
+        match (self.kind != OutcomeKind::Finding, self.reproduction.is_internal) {
             (true, _) => vec![rerun, ("why", command_line("why", &file))],
             (false, true) => vec![rerun],
             (false, false) => {

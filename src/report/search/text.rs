@@ -1,7 +1,7 @@
 //! The terminal summary of a search: the verdict, the findings, the impact, the single points of
 //! failure, and what was covered.
 
-use super::result::{ReproductionFile, SearchReport};
+use super::result::{OutcomeKind, ReproductionFile, SearchReport};
 use super::single_points::{self, COLUMNS, NOT_MEASURED, part};
 use crate::command::{command_line, path_argument};
 use crate::coverage::{coverage_summary, coverage_text};
@@ -22,9 +22,6 @@ use winstorm_scenario::metrics::search::Reproduction;
 
 /// The number of findings, of impacts and of single points of failure in the short summary.
 const SHOWN_MAX: usize = 5;
-/// The heading of the impact section.
-pub(super) const IMPACT: &str =
-    "expectations that fail as a direct result of an added fault; these are not bugs";
 
 /// Information for the summary of a search that is not part of its results.
 #[derive(Clone, Default, Debug)]
@@ -109,13 +106,11 @@ pub fn search_text(report: &SearchReport, extras: &SearchExtras<'_>, style: Styl
                 .map(|it| format!("      {}\n", escape_controls(it))),
         );
     }
-    let (impact, findings): (Vec<_>, Vec<_>) =
-        report.reproductions().into_iter().partition(|it| it.is_impact);
-    for (title, all) in [("findings".into(), findings), (format!("impact: {IMPACT}"), impact)] {
-        if !all.is_empty() {
-            heading(&mut out, &hanging(&title, 0, style.width), style);
-            reproductions(&mut out, report, &all, extras, style);
-        }
+    for all in report.reproductions().chunk_by(|a, b| a.kind == b.kind) {
+        let mut title = all[0].kind.title().to_string();
+        title.extend(all[0].kind.explanation().map(|explanation| format!(": {explanation}")));
+        heading(&mut out, &hanging(&title, 0, style.width), style);
+        reproductions(&mut out, report, all, extras, style);
     }
     if !report.results.single_points.is_empty() {
         points(&mut out, report, verbose, style);
@@ -154,14 +149,14 @@ fn reproductions(
     for (number, file) in (1..).zip(all.iter().take(shown)) {
         *out +=
             &format!("  {:4}{}\n", format!("{number}."), hanging(&file.headline(), 6, style.width));
-        let is_brief = file.is_impact && !verbose;
+        let is_brief = file.kind == OutcomeKind::Impact && !verbose;
         for (label, text) in report.details(file.reproduction) {
             if !is_brief || label == "fault" {
                 detail(out, label, &hanging(&text, 13, style.width), style);
             }
         }
         let Some(folder) = extras.folder else { continue };
-        let lines = match verbose || number == 1 && !file.is_impact {
+        let lines = match verbose || number == 1 && file.kind == OutcomeKind::Finding {
             true => file.commands(folder),
             false => vec![("file", file.path(folder))],
         };

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::DiskImpairment;
+use crate::document::Span;
 
 const SLOW: &str = "slow disk";
 const FULL: &str = "full disk";
@@ -16,7 +17,7 @@ pub(super) const SLOW_DISK: Keyword<Fault> = table_keyword(
      times slower, and so is every response that waits for a write.",
     |builder, table| {
         let factor = u32::try_from(table.count("factor")?).ok()?;
-        read_table(builder, table, DiskImpairment::Slow { factor })
+        read_table(builder, table, table.start(), DiskImpairment::Slow { factor })
     },
 );
 
@@ -29,7 +30,7 @@ pub(super) const FULL_DISK: Keyword<Fault> = keyword(
     "Log files have used up the free space. A database that needs to grow stops working until an \
      administrator frees some space.",
     |builder, entry| match entry.node.table() {
-        Some(table) => read_table(builder, table, DiskImpairment::Full),
+        Some(table) => read_table(builder, table, entry.node.span, DiskImpairment::Full),
         None => fill_by_name(builder, &entry.node),
     },
 );
@@ -66,6 +67,7 @@ static SLOWER: Spec = spec(
 fn read_table(
     builder: &mut PlanBuilder<'_>,
     table: &Table,
+    span: Span,
     impairment: DiskImpairment,
 ) -> Option<Fault> {
     match (table.get("hosts"), table.get("disk")) {
@@ -73,7 +75,7 @@ fn read_table(
         (None, Some(disks)) => on_shared_disks(builder, disks, impairment),
         _ => {
             let hint = "write `hosts` for local disks, or `disk` for the shared disks of a cluster";
-            builder.out.refuse(table.start(), "this fault needs either `hosts` or `disk`", hint);
+            builder.out.refuse(span, "this fault needs either `hosts` or `disk`", hint);
             None
         }
     }

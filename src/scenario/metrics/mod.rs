@@ -46,7 +46,7 @@ pub use outcomes::{
 };
 pub use packet_fields::PacketFields;
 pub use picture::{
-    Activity, CompositePart, EntryKind, Excerpt, HostComposite, LaneMarker, LaneTone,
+    Activity, CompositePart, EntryKind, Equipment, Excerpt, HostComposite, LaneMarker, LaneTone,
     MessageDelivery, OfferedAction, Tally, TimeLane, Topology,
 };
 pub use readings::{Caption, Failover, Heading, Rank, Readings};

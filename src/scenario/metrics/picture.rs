@@ -111,6 +111,19 @@ pub struct Topology {
     pub flows: Vec<[(ActorId, String); 2]>,
     /// The entities that consist of several hosts, in the order of the plan.
     pub composites: Vec<HostComposite>,
+    /// The further hardware whose failure a search tries.
+    pub equipment: Vec<Equipment>,
+}
+
+/// Hardware that only its plugin knows, and that can fail and be repaired.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Equipment {
+    /// A noun for the hardware, such as `shared disk`.
+    pub kind: &'static str,
+    /// The name that follows the noun in reports.
+    pub name: String,
+    /// The key and value of the fault that takes it out, in TOML.
+    pub fault: String,
 }
 
 /// A cluster or a similar entity in a network diagram, as configured at the start of the run.

@@ -62,7 +62,7 @@ pub struct Baseline {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PointKind {
-    /// A server, router, link, switch or power supply is out until the end of the run.
+    /// A server or another part of the network is out until the end of the run.
     SinglePoint,
     /// A server loses power just after it has sent a message.
     AfterSend,
@@ -74,6 +74,10 @@ pub enum PointKind {
     NetworkDown,
     /// A server, router or link is out for a long time and is then repaired.
     LongOutage,
+    /// A server is paused, or a cluster's disk, cable or network fails briefly, just after an event.
+    Interruption,
+    /// A step of the scenario is performed twice at once.
+    RepeatedStep,
 }
 
 impl PointKind {
@@ -86,6 +90,8 @@ impl PointKind {
             PointKind::LostMessage => "lost message",
             PointKind::NetworkDown => "link or router down",
             PointKind::LongOutage => "long outage",
+            PointKind::Interruption => "pause or brief failure",
+            PointKind::RepeatedStep => "repeated step",
         }
     }
 }
@@ -112,8 +118,11 @@ pub struct AddedFault {
     pub description: String,
     /// The time at which the fault begins, in nanoseconds since the start of the run.
     pub at_ns: u64,
-    /// The `[[fault]]` entry, as an inline TOML table.
+    /// The `[[fault]]` or `[[step]]` entry, as an inline TOML table.
     pub entry: String,
+    /// Whether the entry is a step.
+    #[serde(default)]
+    pub is_step: bool,
 }
 
 /// The first run of a search that had a certain outcome, and the number of such runs.
@@ -163,6 +172,8 @@ pub struct SearchResults {
     /// The findings, by a signature of their cause. A finding is a violated invariant, an internal
     /// error, or a failed expectation that the added faults do not excuse.
     pub findings: BTreeMap<String, Reproduction>,
+    /// The failures that would be findings, but are documented behavior of the simulated product.
+    pub documented: BTreeMap<String, Reproduction>,
     /// The failures that count as impact, by the title of the expectation.
     pub impact: BTreeMap<String, Reproduction>,
     /// The number of runs that reached each of [`SearchOutline::unreached`], by title.
@@ -198,8 +209,11 @@ impl SearchResults {
         for (title, count) in other.reached {
             *self.reached.entry(title).or_default() += count;
         }
-        for (own, other) in [(&mut self.findings, other.findings), (&mut self.impact, other.impact)]
-        {
+        for (own, other) in [
+            (&mut self.findings, other.findings),
+            (&mut self.documented, other.documented),
+            (&mut self.impact, other.impact),
+        ] {
             for (key, reproduction) in other {
                 let merged = match own.remove(&key) {
                     Some(known) => known.merged_with(reproduction),

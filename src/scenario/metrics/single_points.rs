@@ -19,7 +19,7 @@ const LISTED_MAX: usize = 8;
 pub struct SinglePoint {
     /// The number of the search's job.
     pub job: u64,
-    /// The kind of part: `server`, `router`, `link`, `switch` or `power supply`.
+    /// The kind of part, such as `server`, `link`, `power supply` or `shared disk`.
     pub kind: String,
     /// The name of the part in the scenario.
     pub name: String,

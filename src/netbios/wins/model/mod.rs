@@ -58,6 +58,14 @@ pub static WINS: Plugin = Plugin {
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {
+        documented_causes: &[
+            "wins.burst-not-stored",
+            "wins.changed-during-challenge",
+            "wins.lost-in-restart",
+            "wins.merged-record-expired",
+            "wins.pulls-suspended",
+            "wins.records-swapped",
+        ],
         ranks: &[
             ("replication.", Rank::First(60)),
             ("databases.", Rank::First(70)),
