@@ -28,6 +28,7 @@ usage: cargo xtask ci [--full] [--only STEP,..] [--skip STEP,..] [--list]
        cargo xtask playground
        cargo xtask release [--profile NAME] [--max-events N]
        cargo xtask bench [COMMIT] [--only WORKLOAD,..]
+       cargo xtask harsh disk|majority|names FIRST_SEED COUNT
        cargo xtask measure [TOPIC [ARGUMENT..]]";
 
 /// The options of `cargo test` for optimized tests. The benchmarks are excluded because their peers
@@ -55,6 +56,11 @@ fn run() -> Result<()> {
         ["playground"] => web::build_playground(&sh, &target_dir(&sh).join("playground.html")),
         ["release", ref options @ ..] => release::run(&sh, options),
         ["bench", ref options @ ..] => bench::run(&sh, options),
+        ["harsh", family, first, count] => {
+            let test =
+                cmd!(sh, "cargo test --release --test harsh campaign -- --ignored --nocapture");
+            Ok(test.env("WINSTORM_HARSH", format!("{family} {first} {count}")).run()?)
+        }
         ["measure", ref args @ ..] => measure::run(&sh, args),
         ["help" | "--help" | "-h"] => {
             println!("{USAGE}");

@@ -1,0 +1,165 @@
+//! Runs a harsh scenario, decides whether its failures are explained, and shrinks it if not.
+
+use crate::exemptions;
+use crate::scenario::Scenario;
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_cluster::model::{ClusterWorld, current};
+use winstorm_explore::{Diagnosis, RunOptions, catch_panic, is_documented, run_keeping_world};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::{Excuse, ExpectationResult, RunResult, Verdict};
+use winstorm_sim::World;
+
+pub(crate) enum Outcome {
+    Passed,
+    /// The scenario failed for this accepted reason.
+    Exempt(String),
+    Failed(Failure),
+}
+
+pub(crate) struct Failure {
+    /// The violated invariant or demand, or `panic`.
+    pub kind: String,
+    pub detail: String,
+    /// Whether the failure is one of liveness rather than safety.
+    is_demand: bool,
+}
+
+pub(crate) fn judge(scenario: &mut Scenario) -> Outcome {
+    let failure = match run(scenario) {
+        Outcome::Failed(failure) => failure,
+        outcome => return outcome,
+    };
+    let mut milder = scenario.clone();
+    for exemption in exemptions::of(scenario.network.family) {
+        if !failure.is_demand && !exemption.invariants.contains(&failure.kind.as_str()) {
+            continue;
+        }
+        let count = milder.entries.len();
+        milder.entries.retain(|entry| !exemption.keywords.contains(&entry.keyword));
+        if milder.entries.len() < count && !matches!(run(&mut milder), Outcome::Failed(_)) {
+            return Outcome::Exempt(exemption.reason.into());
+        }
+    }
+    Outcome::Failed(failure)
+}
+
+/// Removes the entries that `failure` does not need, and returns the failure of what remains.
+///
+/// `winstorm shrink` cannot do this, because it would also remove the repairs.
+pub(crate) fn shrink(scenario: &mut Scenario, mut failure: Failure) -> Failure {
+    let mut chunk = scenario.entries.len();
+    while chunk > 1 {
+        chunk = chunk.min(scenario.entries.len()).div_ceil(2);
+        let mut start = 0;
+        while start < scenario.entries.len() {
+            let mut smaller = scenario.clone();
+            smaller.entries.drain(start..scenario.entries.len().min(start + chunk));
+            match judge(&mut smaller) {
+                Outcome::Failed(same) if same.kind == failure.kind => {
+                    (*scenario, failure) = (smaller, same)
+                }
+                _ => start += chunk,
+            }
+        }
+    }
+    failure
+}
+
+fn run(scenario: &mut Scenario) -> Outcome {
+    let finished = catch_panic(|| {
+        let plan = scenario.load();
+        let (result, world) = run_keeping_world("harsh", &plan, RunOptions::default())
+            .unwrap_or_else(|error| panic!("{error}"));
+        match late_entry(scenario, &plan, &result) {
+            Some(index) => {
+                scenario.entries.remove(index);
+                run(scenario)
+            }
+            None => evaluate(scenario, &plan, &result, &world),
+        }
+    });
+    finished.unwrap_or_else(|detail| {
+        Outcome::Failed(Failure { kind: "panic".into(), detail, is_demand: false })
+    })
+}
+
+/// Returns the index of an entry whose trigger fired so late that it disturbs the repairs.
+fn late_entry(scenario: &Scenario, plan: &Plan, result: &RunResult) -> Option<usize> {
+    let limit = SimTime::ZERO + SimDuration::from_secs(scenario.network.window + 1);
+    if let Some(late) =
+        result.faults.iter().find(|fault| fault.from > limit.since(SimTime::ZERO).as_secs_f64())
+    {
+        return plan.faults.iter().position(|fault| fault.label == late.name);
+    }
+    let random_steps = &result.step_times[..scenario.entries.len() - plan.faults.len()];
+    random_steps.iter().position(|&at| at > Some(limit)).map(|step| plan.faults.len() + step)
+}
+
+fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &World) -> Outcome {
+    let mut outcome = Outcome::Passed;
+    // The invariants come last, and say more than the demands.
+    for (index, expectation) in result.expectations.iter().enumerate().rev() {
+        let demand = scenario.demand(index);
+        let invariant = expectation.violation.as_ref().and_then(|violation| violation.invariant);
+        let kind = match (invariant, demand) {
+            (Some(invariant), _) if expectation.verdict == Verdict::Fail => invariant.to_string(),
+            (_, Some(demand)) if expectation.verdict != Verdict::Pass => format!("{demand:?}"),
+            _ => continue,
+        };
+        match explain(expectation, plan, result) {
+            Ok(reason) => outcome = Outcome::Exempt(reason),
+            Err(causes) => {
+                let detail = format!("{} {causes:?}", expectation.detail);
+                return Outcome::Failed(Failure { kind, detail, is_demand: demand.is_some() });
+            }
+        }
+    }
+    if !cluster_databases_agree(world) {
+        let detail = "two members have different databases after the same update".into();
+        return Outcome::Failed(Failure {
+            kind: "DatabasesEqual".into(),
+            detail,
+            is_demand: false,
+        });
+    }
+    outcome
+}
+
+/// Returns the reason why winstorm itself calls a failure documented, or else the codes of its causes.
+fn explain(
+    failure: &ExpectationResult,
+    plan: &Arc<Plan>,
+    result: &RunResult,
+) -> Result<String, Vec<&'static str>> {
+    let Some(violation) = &failure.violation else { return Err(Vec::new()) };
+    match &violation.excuse {
+        Some(Excuse::Defect(source) | Excuse::Rule(source)) => {
+            return Ok(format!("documented: {source}"));
+        }
+        Some(Excuse::NothingPromised(_)) => return Ok("too many disks were lost".into()),
+        None if violation.invariant.is_some() => return Err(Vec::new()),
+        None => {}
+    }
+    let diagnosis = Diagnosis::new(plan, result, failure, &|| false).expect("it has a violation");
+    let causes = diagnosis.causes().expect("the run repeats").causes;
+    let codes = Vec::from_iter(causes.iter().map(|cause| cause.code));
+    if is_documented(violation, &causes, plan) {
+        Ok(format!("documented: {}", codes.join(", ")))
+    } else {
+        Err(codes)
+    }
+}
+
+fn cluster_databases_agree(world: &World) -> bool {
+    let hosts = world.clusters().iter().flat_map(|cluster| &cluster.spec().hosts);
+    let members =
+        hosts.filter_map(|&host| current::service(host, world)).filter(|node| node.is_member());
+    let databases = Vec::from_iter(members.map(|node| node.database()));
+    // An update may be on its way when the run ends.
+    databases.iter().all(|one| {
+        databases
+            .iter()
+            .all(|other| one.sequence != other.sequence || one.digest() == other.digest())
+    })
+}

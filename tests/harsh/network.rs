@@ -1,0 +1,227 @@
+//! The networks of harsh scenarios, with the steps that repair them and the state that must follow.
+
+use crate::random::Random;
+
+/// The kinds of network.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Family {
+    /// A cluster with a quorum disk.
+    Disk,
+    /// A majority node set.
+    Majority,
+    /// WINS, DHCP and DNS servers, browsers and their clients.
+    Names,
+}
+
+/// A property that must hold after the repairs.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Demand {
+    OneCluster,
+    GroupsOnline,
+    UpdatesArrive,
+    KeysAreSaved,
+    NamesFound,
+    DatabasesEqual,
+    OneMasterBrowser,
+}
+
+/// A scenario without its faults and random steps. Times are in seconds.
+#[derive(Clone)]
+pub(crate) struct Network {
+    pub family: Family,
+    /// The hosts and their settings, in TOML.
+    pub text: String,
+    /// The cluster nodes, or the WINS servers.
+    pub servers: Vec<String>,
+    /// All other hosts.
+    pub others: Vec<String>,
+    /// The time by which all faults and random steps have begun.
+    pub window: u64,
+    /// The greatest duration of a fault.
+    pub longest_fault: u64,
+}
+
+/// The end of a scenario. Times are in seconds.
+pub(crate) struct Recovery {
+    /// The time and action of each step.
+    pub repairs: Vec<(u64, String)>,
+    /// The conditions that must hold from `checked_from` to `duration`.
+    pub demands: Vec<(Demand, String)>,
+    pub checked_from: u64,
+    pub duration: u64,
+}
+
+impl Family {
+    pub(crate) const ALL: [Family; 3] = [Family::Disk, Family::Majority, Family::Names];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Family::Disk => "disk",
+            Family::Majority => "majority",
+            Family::Names => "names",
+        }
+    }
+}
+
+impl Network {
+    pub(crate) fn draw(family: Family, random: &mut Random) -> Network {
+        match family {
+            Family::Disk | Family::Majority => cluster(family, random),
+            Family::Names => names(random),
+        }
+    }
+
+    /// Returns the repairs and demands. The nodes in `evicted` need not return.
+    pub(crate) fn recovery(&self, evicted: &[&String]) -> Recovery {
+        let healed = self.window + self.longest_fault;
+        if self.family == Family::Names {
+            return recovery_of_names(healed);
+        }
+        let nodes = Vec::from_iter(self.servers.iter().filter(|node| !evicted.contains(node)));
+        let mut repairs = vec![(healed + 40, "boot = '*'".to_string())];
+        // NT 4.0 does not restart a service that has halted.
+        for after in [70, 130, 190] {
+            repairs.push((healed + after, "start_cluster_service = 'node-*'".into()));
+        }
+        for group in ["cluster-group", "work", "side"] {
+            // A resource that has failed too often stays failed for an hour.
+            repairs.push((healed + 260, format!("online_group = '{group}'")));
+        }
+        let last = "value = 'Last', data = 1";
+        for action in [
+            format!("cluster_registry = {{ key = 'Final', {last} }}"),
+            format!(r"set_registry = {{ on = 'owner-of side', key = 'Software\Kept', {last} }}"),
+        ] {
+            repairs.push((healed + 300, action));
+        }
+        let demands = vec![
+            (Demand::OneCluster, format!("nodes_up.nodes = {nodes:?}")),
+            (Demand::OneCluster, "one_owner = true".into()),
+            (Demand::GroupsOnline, "group_online = 'work'".into()),
+            (Demand::GroupsOnline, "group_online = 'side'".into()),
+            (
+                Demand::UpdatesArrive,
+                format!(r"registry_value = {{ on = {nodes:?}, key = 'Cluster\Final', {last} }}"),
+            ),
+            (Demand::KeysAreSaved, "checkpoint_equals.resource = 'kept'".into()),
+        ];
+        Recovery { repairs, demands, checked_from: healed + 310, duration: healed + 320 }
+    }
+}
+
+fn cluster(family: Family, random: &mut Random) -> Network {
+    let (profile, count) = match family {
+        Family::Majority => ("w2k3", random.pick(&[2, 3, 3, 3, 4, 5])),
+        _ if random.one_in(8) => ("nt40", 2),
+        _ => (random.pick(&["w2k", "w2k3"]), random.between(2, 4)),
+    };
+    let (subnets, networks) =
+        random.pick(&[("['a']", "a = 'all'"), ("['a', 'b']", "b = 'internal', a = 'all'")]);
+    let (writes, stops_in) = (random.pick(&[3, 10, 40]), random.pick(&[1, 1, 12]));
+    let failback = random.pick(&["never", "immediate"]);
+    let mut text = format!(
+        r#"subnet = {{ a = '10.1.0.0/24', b = '10.2.0.0/24' }}
+host.node-1.switch = 'sw'
+[host.'node-{{1..{count}}}']
+on = {subnets}
+profile = '{profile}'
+boot = '0s..20s'
+boot_takes = '10s'
+registry = """
+REGEDIT4
+[HKEY_LOCAL_MACHINE\\Software\\App]
+[HKEY_LOCAL_MACHINE\\Software\\Two]
+[HKEY_LOCAL_MACHINE\\Software\\Three]
+[HKEY_LOCAL_MACHINE\\Software\\Kept]
+"""
+service.App = {{ stops_in = '{stops_in}s', writes = {{ key = 'Software\App', every = '{writes}s' }} }}
+service.Ledger = {{ automatic = true, cluster_aware = true, writes = {{ key = 'Ledger', every = '5s..40s' }} }}
+service.Two = {{}}
+service.Kept = {{}}
+service.Spare = {{}}
+[cluster.mars]
+nodes = 'node-*'
+address = '10.1.0.40'
+networks = {{ {networks} }}
+group.work.preferred = ['node-2']
+group.work.failback = '{failback}'
+group.work.resource.base = {{ type = 'ip-address', address = '10.1.0.51' }}
+group.work.resource.ip = {{ type = 'ip-address', address = '10.1.0.50' }}
+group.work.resource.name = {{ type = 'network-name', name = 'WORK', depends_on = 'ip' }}
+group.work.resource.app = {{ type = 'generic-service', service = 'App', checkpoints = ['Software\App'] }}
+group.side.resource.two = {{ type = 'generic-service', service = 'Two', checkpoints = ['Software\Two'] }}
+group.side.resource.kept = {{ type = 'generic-service', service = 'Kept', checkpoints = ['Software\Kept'] }}
+"#
+    );
+    text += match family {
+        Family::Majority => "quorum = 'majority-node-set'\n",
+        _ => {
+            "quorum = 'quorum'
+disk = { quorum = { letter = 'Q', chkdsk = '20s' }, data.letter = 'F' }
+group.work.resource.data.type = 'physical-disk'
+"
+        }
+    };
+    let servers = (1..=count).map(|number| format!("node-{number}")).collect();
+    let window = random.pick(&[100, 240, 240, 600]);
+    Network { family, text, servers, others: Vec::new(), window, longest_fault: 120 }
+}
+
+fn names(random: &mut Random) -> Network {
+    let mut text = String::from(
+        "subnet = { a = '10.1.0.0/24', b = '10.2.0.0/24' }
+router = { r1.on = ['a'], r2 = { on = ['b'], dhcp_relay = ['dhcp'] } }
+link.wan = { joins = ['r1', 'r2'], delay = '20ms' }
+host.dns = { on = 'b', profile = 'w2k3', dns_server.zones = [{ name = 'corp.example' }] }
+host.dhcp.on = 'a'
+host.dhcp.dhcp_server = { lease = '1h', wins = ['wins-1', 'wins-2'], node_type = 'H', scopes = [
+    { subnet = 'a', range = '10.1.0.100..10.1.0.150' },
+    { subnet = 'b', range = '10.2.0.100..10.2.0.150' },
+] }
+",
+    );
+    let servers = Vec::from_iter((1..=random.between(2, 3)).map(|n| format!("wins-{n}")));
+    for server in &servers {
+        let partners = Vec::from_iter(servers.iter().filter(|other| *other != server));
+        let (on, profile) = (random.pick(&["a", "b"]), random.pick(&["nt40", "w2k", "w2k3"]));
+        let commit = random.pick(&["strict", "lazy"]);
+        text += &format!(
+            "host.{server} = {{ on = '{on}', profile = '{profile}', wins = {{ partners = {partners:?}, \
+             pull_interval = '10min', renewal_interval = '1h', commit = '{commit}' }} }}\n"
+        );
+    }
+    let mut others = vec!["dhcp".to_string(), "dns".to_string()];
+    for (number, settings) in (1..).zip([
+        "profile = 'nt40', nbt = { servers = ['wins-1', 'wins-2'], domain = 'CORP', role = 'pdc' }",
+        "profile = 'nt40', nbt = { servers = ['wins-2', 'wins-1'], domain = 'CORP', role = 'bdc' }",
+        "profile = 'xp', dhcp = true, dns = { servers = ['dns'], domain = 'corp.example' }",
+        "profile = 'w98', dhcp = true, switch = 'sw'",
+    ]) {
+        let on = random.pick(&["a", "b"]);
+        text += &format!(
+            "host.pc-{number} = {{ on = '{on}', boot = '10s..60s', browser = true, {settings} }}\n"
+        );
+        others.push(format!("pc-{number}"));
+    }
+    text += "workload.day.lookups = { hosts = 'pc-*', names = ['pc-1', 'pc-3'], every = '5min' }\n";
+    let window = random.pick(&[600, 3600, 7200]);
+    Network { family: Family::Names, text, servers, others, window, longest_fault: 1800 }
+}
+
+fn recovery_of_names(healed: u64) -> Recovery {
+    let repairs = vec![
+        (healed + 60, "boot = '*'".into()),
+        (healed + 300, "start_wins = 'wins-*'".into()),
+        // Only a restart ends a name conflict, or brings back a name that a step has released.
+        (healed + 600, "shut_down = 'pc-*'".into()),
+        (healed + 900, "boot = 'pc-*'".into()),
+        (healed + 1200, "start_browser = 'pc-*'".into()),
+    ];
+    let demands = vec![
+        (Demand::NamesFound, "registered.hosts = 'pc-*'".into()),
+        (Demand::NamesFound, "lookup_success.at_least = '100%'".into()),
+        (Demand::DatabasesEqual, "databases_agree = true".into()),
+        (Demand::OneMasterBrowser, "master_browsers.count = 1".into()),
+    ];
+    Recovery { repairs, demands, checked_from: healed + 4 * 3600, duration: healed + 5 * 3600 }
+}
