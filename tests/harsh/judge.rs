@@ -18,7 +18,7 @@ pub(crate) enum Outcome {
 }
 
 pub(crate) struct Failure {
-    /// The violated invariant or demand, or `panic`.
+    /// The violated invariant, the demand and the codes of its causes, or `panic`.
     pub kind: String,
     pub detail: String,
     /// Whether the failure is one of liveness rather than safety.
@@ -110,7 +110,10 @@ fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &W
         match explain(expectation, plan, result) {
             Ok(reason) => outcome = Outcome::Exempt(reason),
             Err(causes) => {
-                let detail = format!("{} {causes:?}", expectation.detail);
+                let (kind, detail) = (
+                    [&[kind.as_str()], &causes[..]].concat().join("-"),
+                    expectation.detail.clone(),
+                );
                 return Outcome::Failed(Failure { kind, detail, is_demand: demand.is_some() });
             }
         }

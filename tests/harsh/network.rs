@@ -118,9 +118,12 @@ fn cluster(family: Family, random: &mut Random) -> Network {
     let (subnets, networks) =
         random.pick(&[("['a']", "a = 'all'"), ("['a', 'b']", "b = 'internal', a = 'all'")]);
     let (writes, stops_in) = (random.pick(&[3, 10, 40]), random.pick(&[1, 1, 12]));
+    // Slow disks and networks widen the windows of races.
+    let (sync, delay) = (random.pick(&[10, 100, 400]), random.pick(&[1, 20, 100]));
     let failback = random.pick(&["never", "immediate"]);
     let mut text = format!(
-        r#"subnet = {{ a = '10.1.0.0/24', b = '10.2.0.0/24' }}
+        r#"subnet.a = {{ network = '10.1.0.0/24', delay = '{delay}ms' }}
+subnet.b = {{ network = '10.2.0.0/24', delay = '{delay}ms' }}
 host.node-1.switch = 'sw'
 [host.'node-{{1..{count}}}']
 on = {subnets}
@@ -139,6 +142,8 @@ service.Ledger = {{ automatic = true, cluster_aware = true, writes = {{ key = 'L
 service.Two = {{}}
 service.Kept = {{}}
 service.Spare = {{}}
+service.Old = {{}}
+disk.sync = '{sync}ms'
 [cluster.mars]
 nodes = 'node-*'
 address = '10.1.0.40'
@@ -149,21 +154,23 @@ group.work.resource.base = {{ type = 'ip-address', address = '10.1.0.51' }}
 group.work.resource.ip = {{ type = 'ip-address', address = '10.1.0.50' }}
 group.work.resource.name = {{ type = 'network-name', name = 'WORK', depends_on = 'ip' }}
 group.work.resource.app = {{ type = 'generic-service', service = 'App', checkpoints = ['Software\App'] }}
+group.idle = {{ online_at_start = false, resource.old = {{ type = 'generic-service', service = 'Old' }} }}
 group.side.resource.two = {{ type = 'generic-service', service = 'Two', checkpoints = ['Software\Two'] }}
 group.side.resource.kept = {{ type = 'generic-service', service = 'Kept', checkpoints = ['Software\Kept'] }}
 "#
     );
-    text += match family {
-        Family::Majority => "quorum = 'majority-node-set'\n",
-        _ => {
+    text += &match family {
+        Family::Majority => "quorum = 'majority-node-set'\n".to_string(),
+        _ => format!(
             "quorum = 'quorum'
-disk = { quorum = { letter = 'Q', chkdsk = '20s' }, data.letter = 'F' }
+disk.quorum = {{ letter = 'Q', chkdsk = '20s', sync = '{sync}ms' }}
+disk.data.letter = 'F'
 group.work.resource.data.type = 'physical-disk'
 "
-        }
+        ),
     };
     let servers = (1..=count).map(|number| format!("node-{number}")).collect();
-    let window = random.pick(&[100, 240, 240, 600]);
+    let window = random.pick(&[120, 300, 600]);
     Network { family, text, servers, others: Vec::new(), window, longest_fault: 120 }
 }
 

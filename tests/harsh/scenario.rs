@@ -4,6 +4,7 @@ use crate::exemptions;
 use crate::network::{Demand, Family, Network, Recovery};
 use crate::random::Random;
 use crate::values::Values;
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 use winstorm_scenario::diagnose::Diagnostics;
@@ -11,7 +12,7 @@ use winstorm_scenario::grammar::Key;
 use winstorm_scenario::{Plan, Plugin};
 
 /// The greatest number of faults, and of random steps.
-const ENTRIES_MAX: u64 = 100;
+const ENTRIES_MAX: usize = 100;
 
 /// The names and contents of the files that steps import.
 pub(crate) const FILES: [(&str, &str); 2] = [
@@ -22,6 +23,22 @@ pub(crate) const FILES: [(&str, &str); 2] = [
 /// The faults that take no `lasts`.
 const INSTANTANEOUS: &[&str] =
     &["bus_reset", "clock_jump", "dirty_volume", "monitor_dies", "reboot"];
+
+/// The faults and steps that are drawn more often, because they move or disturb the quorum or the
+/// checkpoints.
+const FREQUENT: &[&str] = &[
+    "power_cut",
+    "partition",
+    "disk_failed",
+    "cable_pulled",
+    "slow_disk",
+    "move_group",
+    "stop_cluster_service",
+    "shut_down",
+    "add_checkpoint",
+    "remove_checkpoint",
+    "delete_resource",
+];
 
 #[derive(Clone)]
 pub(crate) struct Scenario {
@@ -47,12 +64,14 @@ impl Scenario {
         let random = &mut Random::new(seed, family.name());
         let network = Network::draw(family, random);
         let plugins = &plugins_of(family);
-        let values = &mut Values { network: &network, random, plugins };
+        let values = &mut Values { network: &network, random, plugins, recent: BTreeMap::new() };
         let faults = plugins.iter().flat_map(|own| own.keywords.faults).map(|fault| &fault.key);
         let steps = plugins.iter().flat_map(|own| own.keywords.steps).map(|step| &step.key);
-        let mut times = Vec::new();
-        let mut entries = draw_entries(faults.collect(), true, &mut times, values);
-        entries.extend(draw_entries(steps.collect(), false, &mut times, values));
+        let (faults, steps) = (choose(faults.collect(), values), choose(steps.collect(), values));
+        let (mut entries, steps): (Vec<_>, Vec<_>) =
+            draw_incidents(&faults, &steps, values).into_iter().partition(|entry| entry.is_fault);
+        entries.truncate(ENTRIES_MAX);
+        entries.extend(steps.into_iter().take(ENTRIES_MAX));
         Scenario { seed, network, entries }
     }
 
@@ -130,46 +149,65 @@ fn plugins_of(family: Family) -> Vec<&'static Plugin> {
     winstorm::plugins().iter().filter(applies).collect()
 }
 
-/// Draws faults or steps with the given `keys`. `times` collects their times in milliseconds.
-fn draw_entries(
-    mut keys: Vec<&'static Key>,
-    is_fault: bool,
-    times: &mut Vec<u64>,
+/// Chooses the kinds of fault or step that a scenario uses. A kind may be chosen several times.
+///
+/// A scenario that lacks most kinds tries the others in more depth (Groce and others, "Swarm
+/// Testing", 2012).
+fn choose(all: Vec<&'static Key>, values: &mut Values<'_>) -> Vec<&'static Key> {
+    let mut pool = Vec::new();
+    for key in all {
+        let weight = if exemptions::exist_for(key.name, values.network.family) {
+            // An exemption could hide a bug.
+            usize::from(values.random.one_in(16))
+        } else if FREQUENT.contains(&key.name) {
+            6
+        } else {
+            1
+        };
+        pool.extend(std::iter::repeat_n(key, weight));
+    }
+    (0..values.random.any_magnitude(3, 30)).map(|_| values.random.pick(&pool)).collect()
+}
+
+/// Draws bursts of faults and steps. Races need entries that follow each other closely, and a system
+/// that is running again when the next burst begins.
+fn draw_incidents(
+    faults: &[&'static Key],
+    steps: &[&'static Key],
     values: &mut Values<'_>,
 ) -> Vec<Entry> {
-    // A scenario that lacks most kinds tries the others in more depth (Groce and others, "Swarm
-    // Testing", 2012). Kinds with an exemption are rare, because they could hide a bug.
-    let (rarity, family) = (values.random.pick(&[1, 2, 4, 8]), values.network.family);
-    keys.retain(|key| {
-        values.random.one_in(if exemptions::exist_for(key.name, family) { 50 } else { rarity })
-    });
-    let count = if keys.is_empty() { 0 } else { values.random.any_magnitude(6, ENTRIES_MAX) };
     let window = values.network.window * 1000;
+    let (incidents, fault_tenths) =
+        (values.random.any_magnitude(4, 24), values.random.between(1, 8));
     let mut entries = Vec::new();
-    for _ in 0..count {
-        let key = values.random.pick(&keys);
-        // Races need entries that follow each other closely.
-        let at = match times.is_empty() || values.random.one_in(2) {
-            true => values.random.between(20_000, window),
-            false => window.min(values.random.pick(times) + values.random.any_magnitude(0, 20_000)),
+    for _ in 0..incidents {
+        let (start, spread) =
+            (values.random.between(30_000, window), values.random.any_magnitude(200, 30_000));
+        for _ in 0..values.random.between(2, 10) {
+            let is_fault = values.random.between(1, 10) <= fault_tenths;
+            let key = values.random.pick(if is_fault { faults } else { steps });
+            let mut timing =
+                format!("at = '{}ms'", window.min(start + values.random.between(0, spread)));
+            if is_fault && !INSTANTANEOUS.contains(&key.name) {
+                timing += &format!(", lasts = {}", values.duration());
+            }
+            // Each trigger costs a rehearsal of the run.
+            if values.random.one_in(16 * incidents) {
+                timing += &format!(", when = {}", values.trigger());
+            }
+            entries.push(Entry { is_fault, keyword: key.name, value: values.of(key), timing });
+        }
+        let at = window.min(start + spread + values.random.between(0, 30_000));
+        let restart = match values.network.family {
+            Family::Names => "start_wins",
+            _ => "start_cluster_service",
         };
-        times.push(at);
-        let mut timing = format!("at = '{at}ms'");
-        if is_fault && !INSTANTANEOUS.contains(&key.name) {
-            timing += &format!(", lasts = {}", values.duration());
+        for keyword in ["boot", restart] {
+            let (value, timing) =
+                (format!("{:?}", values.network.servers), format!("at = '{at}ms'"));
+            entries.push(Entry { is_fault: false, keyword, value, timing });
         }
-        // Each trigger costs a rehearsal of the run.
-        if values.random.one_in(2 * count) {
-            timing += &format!(", when = {}", values.trigger());
-        }
-        let entry = Entry { is_fault, keyword: key.name, value: values.of(key), timing };
-        // Two administrators have the same idea.
-        if !is_fault && values.random.one_in(5) {
-            entries.push(entry.clone());
-        }
-        entries.push(entry);
     }
-    entries.truncate(ENTRIES_MAX as usize);
     entries
 }
 

@@ -4,6 +4,7 @@
 
 use crate::network::{Family, Network};
 use crate::random::Random;
+use std::collections::BTreeMap;
 use winstorm_scenario::Plugin;
 use winstorm_scenario::grammar::{Key, Kind};
 
@@ -18,6 +19,8 @@ pub(crate) struct Values<'a> {
     pub random: &'a mut Random,
     /// The plugins whose messages and disk writes occur in the network.
     pub plugins: &'a [&'static Plugin],
+    /// The object of each kind that was last drawn. Entries collide more often if they share it.
+    pub recent: BTreeMap<&'static str, String>,
 }
 
 impl Values<'_> {
@@ -32,6 +35,12 @@ impl Values<'_> {
             }
             // One node has to stay, so that there is one of which to demand anything.
             "evict_node" => format!("'{}'", self.random.pick(&self.network.servers[1..])),
+            // Only the clients are restarted, which ends their claims to the names of others.
+            "register" => format!(
+                "{{ host = 'pc-{}', name = {} }}",
+                self.random.between(1, 4),
+                self.value("register", "name", &Kind::Name)
+            ),
             // No repair tells the other hosts the new address of a server, so only clients move.
             "roam" => format!(
                 "{{ host = 'pc-{}', to = {} }}",
@@ -117,12 +126,20 @@ impl Values<'_> {
         }
     }
 
-    fn reference(&mut self, what: &str) -> String {
+    fn reference(&mut self, what: &'static str) -> String {
+        if !self.recent.contains_key(what) || self.random.one_in(4) {
+            let drawn = self.any_object(what);
+            self.recent.insert(what, drawn);
+        }
+        self.recent[what].clone()
+    }
+
+    fn any_object(&mut self, what: &str) -> String {
         // The resources `base` and `kept` are left alone, so that no group ends up empty.
         self.word(match what {
             "cluster" => &["mars"],
             "group" => &["work", "side", "cluster-group"],
-            "resource" => &["app", "two", "two", "ip", "name", "data"],
+            "resource" => &["app", "app", "two", "two", "old", "old", "ip", "name", "data"],
             "disk" => &["quorum", "quorum", "data"],
             "link" => &["wan"],
             "router" => &["r1", "r2"],
@@ -160,10 +177,10 @@ impl Values<'_> {
     }
 
     fn hosts(&mut self, key: &str) -> String {
-        match self.random.between(0, 7) {
+        match self.random.between(0, 11) {
             0 => format!("{:?}", [self.host(key), self.host(key)]),
             1 => format!("{:?}", self.network.servers),
-            2 if self.network.family != Family::Names => {
+            2..=4 if self.network.family != Family::Names => {
                 self.word(&["quorum-owner", "owner-of work"])
             }
             _ => format!("'{}'", self.host(key)),

@@ -204,7 +204,7 @@ impl Invariants {
     fn watch_quorum(&mut self, cx: &mut CheckContext) {
         cx.out.checked(invariant::QUORUM_HELD);
         if cx.cluster.lacks_quorum(cx.node, self.holders.contains(cx.node)) {
-            self.without_quorum.entry(cx.node).or_insert_with(|| allow_time_to_regain_quorum(cx));
+            self.without_quorum.entry(cx.node).or_insert_with(|| allow_time_to_halt(cx));
         } else {
             self.without_quorum.remove(&cx.node);
         }
@@ -595,14 +595,6 @@ impl Invariants {
 /// Sets and returns the deadline by which a node that should not be running has found out.
 fn allow_time_to_halt(cx: &mut CheckContext) -> SimTime {
     let deadline = cx.at + removal_detection_time(cx.profile());
-    cx.out.set_deadline(deadline);
-    deadline
-}
-
-/// Sets and returns the deadline for a node without quorum. It may first wait for a move of the quorum
-/// disk, and then go through a regroup.
-fn allow_time_to_regain_quorum(cx: &mut CheckContext) -> SimTime {
-    let deadline = cx.at + removal_detection_time(cx.profile()) * 2;
     cx.out.set_deadline(deadline);
     deadline
 }

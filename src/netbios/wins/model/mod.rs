@@ -61,6 +61,7 @@ pub static WINS: Plugin = Plugin {
         documented_causes: &[
             "wins.burst-not-stored",
             "wins.changed-during-challenge",
+            "wins.changed-without-version",
             "wins.lost-in-restart",
             "wins.merged-record-expired",
             "wins.pulls-suspended",
