@@ -468,6 +468,8 @@ pub enum Control {
 pub enum HaltReason {
     /// The node's partition did not survive the regroup.
     LostRegroup,
+    /// The nodes could not agree on a membership in time.
+    RegroupTimedOut,
     /// The node was pruned because other nodes cannot communicate with it.
     Pruned,
     /// The node lost the arbitration for the quorum.

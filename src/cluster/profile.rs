@@ -318,6 +318,12 @@ pub(crate) struct ClusterInjectedBugs {
 }
 
 impl ClusterProfile {
+    /// Returns how long a node regroups before it gives up: the stages of two regroups, and one
+    /// arbitration. No real limit is published.
+    pub(crate) fn regroup_max(&self) -> SimDuration {
+        self.regroup_stage_timeout * 4 + self.arbitration_max
+    }
+
     /// Returns the delay after which Windows restarts a cluster service that halted, or `None` if
     /// it does not.
     ///

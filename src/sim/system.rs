@@ -305,6 +305,9 @@ impl StoredRegistry {
     /// Restores the original hive files after the disk has been replaced.
     pub(super) fn reinstall(&mut self, now: SimTime) {
         self.names.clear();
+        // A fault that keeps the disk full leaves room for the system itself.
+        let is_full = self.disk.is_full();
+        self.disk.set_full(false);
         for (name, file) in &self.installed {
             if !self.kept_elsewhere.iter().any(|own| names_equal(own, name)) {
                 self.names.push(name.clone());
@@ -312,6 +315,7 @@ impl StoredRegistry {
                 let _ = self.disk.replace_content(&hive_file(name), file.clone());
             }
         }
+        self.disk.set_full(is_full);
         self.disk.submit(now);
         self.disk.make_durable();
     }

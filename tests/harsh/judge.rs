@@ -1,6 +1,6 @@
 //! Runs a harsh scenario, decides whether its failures are explained, and shrinks it if not.
 
-use crate::exemptions;
+use crate::exemptions::{self, Exemption};
 use crate::scenario::Scenario;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
@@ -23,6 +23,7 @@ pub(crate) struct Failure {
     pub detail: String,
     /// Whether the failure is one of liveness rather than safety.
     is_demand: bool,
+    objects: Vec<String>,
 }
 
 pub(crate) fn judge(scenario: &mut Scenario) -> Outcome {
@@ -30,18 +31,26 @@ pub(crate) fn judge(scenario: &mut Scenario) -> Outcome {
         Outcome::Failed(failure) => failure,
         outcome => return outcome,
     };
-    let mut milder = scenario.clone();
     for exemption in exemptions::of(scenario.network.family) {
-        if !failure.is_demand && !exemption.invariants.contains(&failure.kind.as_str()) {
-            continue;
-        }
-        let count = milder.entries.len();
+        let mut milder = scenario.clone();
         milder.entries.retain(|entry| !exemption.keywords.contains(&entry.keyword));
-        if milder.entries.len() < count && !matches!(run(&mut milder), Outcome::Failed(_)) {
-            return Outcome::Exempt(exemption.reason.into());
+        if failure.falls_under(exemption) && milder.entries.len() < scenario.entries.len() {
+            let Outcome::Failed(remaining) = judge(&mut milder) else {
+                return Outcome::Exempt(exemption.reason.into());
+            };
+            *scenario = milder;
+            return Outcome::Failed(remaining);
         }
     }
     Outcome::Failed(failure)
+}
+
+impl Failure {
+    fn falls_under(&self, exemption: &Exemption) -> bool {
+        let is_about = |name| self.objects.iter().any(|object| object == name);
+        self.is_demand && exemption.name.is_none_or(is_about)
+            || exemption.invariants.contains(&self.kind.as_str())
+    }
 }
 
 /// Removes the entries that `failure` does not need, and returns the failure of what remains.
@@ -80,7 +89,12 @@ fn run(scenario: &mut Scenario) -> Outcome {
         }
     });
     finished.unwrap_or_else(|detail| {
-        Outcome::Failed(Failure { kind: "panic".into(), detail, is_demand: false })
+        Outcome::Failed(Failure {
+            kind: "panic".into(),
+            detail,
+            is_demand: false,
+            objects: Vec::new(),
+        })
     })
 }
 
@@ -110,11 +124,18 @@ fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &W
         match explain(expectation, plan, result) {
             Ok(reason) => outcome = Outcome::Exempt(reason),
             Err(causes) => {
+                let objects =
+                    expectation.violation.iter().flat_map(|own| own.objects.clone()).collect();
                 let (kind, detail) = (
                     [&[kind.as_str()], &causes[..]].concat().join("-"),
                     expectation.detail.clone(),
                 );
-                return Outcome::Failed(Failure { kind, detail, is_demand: demand.is_some() });
+                return Outcome::Failed(Failure {
+                    kind,
+                    detail,
+                    is_demand: demand.is_some(),
+                    objects,
+                });
             }
         }
     }
@@ -124,6 +145,7 @@ fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &W
             kind: "DatabasesEqual".into(),
             detail,
             is_demand: false,
+            objects: Vec::new(),
         });
     }
     outcome

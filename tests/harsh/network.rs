@@ -39,6 +39,8 @@ pub(crate) struct Network {
     pub window: u64,
     /// The greatest duration of a fault.
     pub longest_fault: u64,
+    /// The greatest factor of a slow disk. A greater one leaves a backlog that outlasts the repairs.
+    pub slowest: u64,
 }
 
 /// The end of a scenario. Times are in seconds.
@@ -171,7 +173,15 @@ group.work.resource.data.type = 'physical-disk'
     };
     let servers = (1..=count).map(|number| format!("node-{number}")).collect();
     let window = random.pick(&[120, 300, 600]);
-    Network { family, text, servers, others: Vec::new(), window, longest_fault: 120 }
+    Network {
+        family,
+        text,
+        servers,
+        others: Vec::new(),
+        window,
+        longest_fault: 120,
+        slowest: 3000 / sync,
+    }
 }
 
 fn names(random: &mut Random) -> Network {
@@ -212,7 +222,15 @@ host.dhcp.dhcp_server = { lease = '1h', wins = ['wins-1', 'wins-2'], node_type =
     }
     text += "workload.day.lookups = { hosts = 'pc-*', names = ['pc-1', 'pc-3'], every = '5min' }\n";
     let window = random.pick(&[600, 3600, 7200]);
-    Network { family: Family::Names, text, servers, others, window, longest_fault: 1800 }
+    Network {
+        family: Family::Names,
+        text,
+        servers,
+        others,
+        window,
+        longest_fault: 1800,
+        slowest: 500,
+    }
 }
 
 fn recovery_of_names(healed: u64) -> Recovery {

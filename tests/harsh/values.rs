@@ -94,7 +94,7 @@ impl Values<'_> {
                 _ => self.random.pick(&[445, 3343]).to_string(),
             },
             Kind::Number(low, _) if key == "factor" => {
-                self.random.any_magnitude(low, 500).to_string()
+                self.random.any_magnitude(low, self.network.slowest).to_string()
             }
             Kind::Number(low, high) => self.random.between(low, high.min(low + 4)).to_string(),
             Kind::Any => self.random.between(0, 2).to_string(),

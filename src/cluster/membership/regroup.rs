@@ -34,6 +34,8 @@ pub(super) struct RegroupState {
     pub stage: RegroupStage,
     /// The time at which the current stage was entered.
     since: SimTime,
+    /// The time since which this node has been regrouping, over all epochs, without a new membership.
+    unsettled_since: SimTime,
     pub next_tick: SimTime,
     /// The connectivity matrix: for each node, the nodes it receives from.
     rows: Vec<NodeSet>,
@@ -122,10 +124,12 @@ impl Membership {
         let now = cx.now.time;
         let nodes = cx.config.nodes.len();
         let won = if_me(self.arbitration == RegroupArbitration::Won);
+        let unsettled_since = self.regroup.as_ref().map_or(now, |earlier| earlier.unsettled_since);
         self.regroup = Some(Box::new(RegroupState {
             epoch,
             stage: RegroupStage::Activate,
             since: now,
+            unsettled_since,
             next_tick: now + cx.config.profile.regroup_tick,
             rows: vec![NodeSet::EMPTY; nodes],
             frozen: NodeSet::EMPTY,
@@ -235,6 +239,14 @@ impl Membership {
     /// Decides whether `regroup` stays in its current stage, moves on to the next stage, restarts,
     /// or halts this node.
     fn evaluate_stage(&mut self, regroup: &mut RegroupState, cx: &mut Context<'_>) -> Outcome {
+        // Another partition may have taken over this node's groups long ago. Only the owner of the
+        // witness would know.
+        let owns_witness = self.votes.witness != Witness::None && self.quorum_owner == Some(cx.me);
+        if !owns_witness
+            && cx.now.time.since(regroup.unsettled_since) >= cx.config.profile.regroup_max()
+        {
+            return Outcome::Halt(HaltReason::RegroupTimedOut);
+        }
         let waited = cx.now.time.since(regroup.since);
         let timeout = cx.config.profile.regroup_stage_timeout;
         match regroup.stage {
@@ -344,7 +356,10 @@ impl Membership {
         let epoch = regroup.epoch;
         let set = regroup.proposed_members();
         match stage {
-            RegroupStage::Cleanup1 => self.install(epoch, set, cx),
+            RegroupStage::Cleanup1 => {
+                regroup.unsettled_since = cx.now.time;
+                self.install(epoch, set, cx);
+            }
             RegroupStage::Cleanup2 => {
                 let left = self.noticed.without(set);
                 self.noticed = set;

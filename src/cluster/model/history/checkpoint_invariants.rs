@@ -111,6 +111,13 @@ impl CheckpointChecker {
     /// Checks a checkpoint whose file a node did not find. A step can delete a file on a disk, but not
     /// one that has replicas.
     fn missing(&mut self, cx: &mut CheckContext, resource: ResourceId, number: u32) {
+        // The key is watched only from now on, so an edit during the search for the file was not seen.
+        if let Some(all) = self.starting.get_mut(&(cx.node, resource))
+            && let Some(StartPrecondition::Kept { digest, .. }) = all.get_mut(&number)
+            && let Some(checkpoint) = cx.cluster.checkpoint(cx.node, resource, number)
+        {
+            *digest = checkpoint.digest;
+        }
         let file = self.files.entry((resource, number)).or_default();
         file.final_save = None;
         if file.completed.take().is_some() && cx.plan.config.store() == QuorumStore::Replicas {

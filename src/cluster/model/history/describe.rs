@@ -13,6 +13,7 @@ use winstorm_sim::shared::Signature;
 pub(crate) fn describe_halt(why: HaltReason) -> &'static str {
     match why {
         HaltReason::LostRegroup => "the other nodes regrouped without this node",
+        HaltReason::RegroupTimedOut => "the nodes could not agree on their membership in time",
         HaltReason::Pruned => "other nodes cannot communicate with this node",
         HaltReason::LostArbitration => "the node lost the quorum arbitration",
         HaltReason::LostQuorum => "the node lost its reservation of the quorum disk",

@@ -325,9 +325,7 @@ impl ClusterInspector for ClusterStateView<'_> {
 
 /// Returns the longest time that a node needs to learn that it has been removed from the cluster.
 ///
-/// This is the sum of the heartbeat timeout, the stages of two regroups, and one arbitration.
+/// This is the sum of the heartbeat timeout and the limit of a regroup.
 pub(super) fn removal_detection_time(profile: &ClusterProfile) -> SimDuration {
-    profile.heartbeat * u64::from(profile.node_lost_after + 2)
-        + profile.regroup_stage_timeout * 4
-        + profile.arbitration_max
+    profile.heartbeat * u64::from(profile.node_lost_after + 2) + profile.regroup_max()
 }
