@@ -3,7 +3,7 @@
 //!
 //! The running cluster reads the database instead; see [`super::database`].
 
-use crate::{ClusterProfile, DiskId, GroupId, NetworkId, NodeId, ResourceId};
+use crate::{ClusterProfile, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 
@@ -245,6 +245,16 @@ pub struct ResourceConfig {
 pub(crate) const FAILOVER_THRESHOLD: u32 = 10;
 /// The default period over which failovers are counted (SDK, FailoverPeriod).
 pub(crate) const FAILOVER_PERIOD: SimDuration = SimDuration::from_hours(6);
+
+impl QuorumStore {
+    /// Returns `true` if a cluster of `nodes` logs its changes while it has these `members`.
+    ///
+    /// A quorum disk logs only while a node is down (Q217147). Replicas always do, because the
+    /// nodes that are left after a failure may be too few to write to them.
+    pub(crate) fn logs_changes(self, members: NodeSet, nodes: NodeSet) -> bool {
+        self == QuorumStore::Replicas || !members.is_superset(nodes)
+    }
+}
 
 impl NetworkConfig {
     /// Returns `true` if the network carries traffic between nodes.

@@ -676,6 +676,8 @@ pub enum ClusterObservation {
     ReplicasRead(NodeSet),
     /// The share of the given node has stored all files of the quorum.
     ReplicaInstalled(NodeId),
+    /// The time for a system shutdown has run out, and the remaining resources are terminated (Q252974).
+    ShutdownTimedOut,
     /// An arbitration for the quorum has begun.
     ArbitrationBegan {
         /// Whether this node is the challenger rather than the defender.

@@ -51,7 +51,7 @@ impl World {
             HostNotice::Run(name, _) => (name, |program| program.start()),
             HostNotice::Halt(name, StopKind::ShutDown) => (name, |program| program.stop()),
             HostNotice::Halt(name, _) => (name, |program| program.end(true)),
-            HostNotice::AddressDown { interface, .. } => return self.net.detach(*interface),
+            HostNotice::AddressDown { interface, .. } => return self.release_address(*interface),
             _ => return,
         };
         self.with_program(h, name, sched, act);

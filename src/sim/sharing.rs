@@ -192,8 +192,28 @@ impl World {
     }
 }
 
+/// The virtual addresses that another host has taken over, with the interfaces that still have them
+/// configured.
+#[derive(Default)]
+struct DisplacedAddresses(Vec<(Ipv4Addr, InterfaceId)>);
+
 /// Addresses.
 impl World {
+    /// Removes a virtual address. If it was taken from a host that still has it, that host answers ARP
+    /// requests for it again.
+    pub(super) fn release_address(&mut self, interface: InterfaceId) {
+        let (subnet, address, _) = self.net.interface(interface);
+        self.net.detach(interface);
+        let displaced = &mut self.shared_mut::<DisplacedAddresses>().0;
+        displaced.retain(|&(_, other)| other != interface);
+        if let Some(index) = displaced.iter().rposition(|&(other, _)| other == address) {
+            let (_, previous) = displaced.remove(index);
+            self.net
+                .move_interface(previous, subnet, address)
+                .expect("the address has just been freed");
+        }
+    }
+
     /// Returns `true` if the interface `holder` answers an ARP request sent from `adapter`.
     pub(super) fn answers_arp(
         &mut self,
@@ -261,6 +281,10 @@ impl HostContext<'_> {
         if let Some(holder) = self.world.net.interface_at(address) {
             if self.world.answers_arp(holder, adapter, now) {
                 return None;
+            }
+            let owner = self.world.net.interface(holder).2.0 as usize;
+            if holder != self.world.hosts[owner].interface {
+                self.world.shared_mut::<DisplacedAddresses>().0.push((address, holder));
             }
             self.world.net.detach(holder);
         }

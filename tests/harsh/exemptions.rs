@@ -61,7 +61,7 @@ const ALL: &[Exemption] = &[
         keywords: &["promote", "demote"],
         families: &[Family::Names],
         invariants: &[],
-        name: Some("CORP<1B>"),
+        name: None,
         reason: "a promotion during an outage left two primary domain controllers",
     },
     Exemption {

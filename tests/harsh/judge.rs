@@ -1,6 +1,7 @@
 //! Runs a harsh scenario, decides whether its failures are explained, and shrinks it if not.
 
 use crate::exemptions::{self, Exemption};
+use crate::network::Demand;
 use crate::scenario::Scenario;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
@@ -112,8 +113,11 @@ fn late_entry(scenario: &Scenario, plan: &Plan, result: &RunResult) -> Option<us
 
 fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &World) -> Outcome {
     let mut outcome = Outcome::Passed;
-    // The invariants come last, and say more than the demands.
-    for (index, expectation) in result.expectations.iter().enumerate().rev() {
+    // Violated invariants say more than the demands, so they come first.
+    let (demands, invariants): (Vec<_>, Vec<_>) =
+        (0..result.expectations.len()).partition(|&index| scenario.demand(index).is_some());
+    for index in invariants.into_iter().chain(demands) {
+        let expectation = &result.expectations[index];
         let demand = scenario.demand(index);
         let invariant = expectation.violation.as_ref().and_then(|violation| violation.invariant);
         let kind = match (invariant, demand) {
@@ -122,6 +126,8 @@ fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &W
             _ => continue,
         };
         match explain(expectation, plan, result) {
+            // The other demands on a cluster presuppose all its nodes.
+            Ok(reason) if demand == Some(Demand::OneCluster) => return Outcome::Exempt(reason),
             Ok(reason) => outcome = Outcome::Exempt(reason),
             Err(causes) => {
                 let objects =

@@ -31,6 +31,7 @@ mod expectations;
 mod failure_data;
 mod failure_domains;
 mod fault_effects;
+mod fault_targets;
 mod file_safety;
 mod forgiving_language;
 mod formats;

@@ -384,3 +384,30 @@ fn each_protocol_survives_a_search() {
         );
     }
 }
+
+#[test]
+fn documented_behavior_is_listed_apart_from_bugs() {
+    let tries_pairs = !cfg!(debug_assertions);
+    let options = SearchOptions { tries_pairs, ..DEFAULT };
+    let (search, results) = search(include_str!("data/search_noise.toml"), options);
+    assert!(results.findings.is_empty(), "{:#?}", results.findings);
+    assert!(!results.documented.is_empty());
+    assert_eq!(points(&search, PointKind::RepeatedStep), 1);
+}
+
+#[test]
+fn the_shared_equipment_of_a_cluster_is_failed() {
+    let text = read_file("src/cluster/tests/integration/data/cases/cable.toml");
+    let search = prepare(&text, &["fault=[]", "duration=10min"], DEFAULT).unwrap();
+    let classes = &search.outline().classes;
+    for (kind, part) in [
+        (PointKind::SinglePoint, "disk quorum"),
+        (PointKind::SinglePoint, "network office"),
+        (PointKind::Interruption, "disk quorum"),
+        (PointKind::Interruption, "cable"),
+        (PointKind::Interruption, "pause"),
+    ] {
+        let is_tried = classes.iter().any(|own| own.kind == kind && own.description.contains(part));
+        assert!(is_tried, "{kind:?} of {part}: {classes:#?}");
+    }
+}

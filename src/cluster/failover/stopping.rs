@@ -122,6 +122,7 @@ impl Failover {
         if self.stop.as_ref().is_none_or(|stop| stop.done) {
             return;
         }
+        cx.observe(ClusterObservation::ShutdownTimedOut);
         let ids: Vec<ResourceId> = self.resources.keys().copied().collect();
         for id in ids {
             self.force_stop(id, cx);

@@ -79,6 +79,7 @@ pub static CLUSTER: Plugin = Plugin {
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {
+        documented_causes: &["cluster.torn-database"],
         ranks: &[("cluster.", Rank::First(30))],
         charts: &[Caption {
             id: "owners-",

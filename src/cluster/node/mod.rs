@@ -522,6 +522,15 @@ impl Service {
                 cx.log(ClusterEvent::Fatal { error });
                 self.halt(HaltReason::CannotStart, cx);
             }
+            // An update that has its number may not have reached all components yet.
+            Notice::SnapshotWanted { .. }
+                if cx
+                    .notices
+                    .iter()
+                    .any(|other| !matches!(other, Notice::SnapshotWanted { .. })) =>
+            {
+                cx.notice(notice)
+            }
             Notice::SnapshotWanted { joiner } => {
                 let snapshot = Snapshot {
                     hive: self.database.save(),

@@ -335,11 +335,12 @@ impl Quorum {
         self.members == NodeSet::only(cx.me)
     }
 
-    /// Returns `true` if changes must be logged, which is the case while any node that has not been
-    /// evicted is down.
+    /// Returns `true` if changes must be logged.
     fn wants_logging(&self, database: &Database, cx: &Context<'_>) -> bool {
         let nodes = Some(database.nodes()).filter(|nodes| !nodes.is_empty());
-        !self.members.is_superset(nodes.unwrap_or_else(|| cx.config.node_ids().collect()))
+        cx.config
+            .store()
+            .logs_changes(self.members, nodes.unwrap_or_else(|| cx.config.node_ids().collect()))
     }
 
     /// Logs a change if this node owns the quorum and logging is on. The outcome is a `Logged`

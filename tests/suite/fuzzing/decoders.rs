@@ -159,4 +159,9 @@ pub(crate) fn cluster(data: &[u8], features: &mut Features) {
     read::<cluster::OwnerTable>(6, data, features);
     read::<cluster::FileMessage>(7, data, features);
     read::<cluster::CheckpointMessage>(8, data, features);
+    read::<cluster::ShareRequest>(9, data, features);
+    read::<cluster::ShareResponse>(10, data, features);
+    // Random bytes hardly ever end with their checksum.
+    let checked = [data, &crc32fast::hash(data).to_le_bytes()].concat();
+    read::<cluster::Packet>(11, &checked, features);
 }

@@ -13,12 +13,13 @@ const HEADER: ClusterHeader = ClusterHeader {
     to_incarnation: 0x2200_0000_0000_0000,
 };
 
-/// Returns a datagram of type `code`: the golden header followed by `body`.
+/// Returns a datagram of type `code`: the golden header, `body` and their checksum.
 pub(crate) fn golden(code: u8, body: &[u8]) -> Vec<u8> {
-    let mut bytes = b"WSMC\x01".to_vec();
+    let mut bytes = b"WSMC\x02".to_vec();
     bytes.extend_from_slice(&[code, 2, 3, 1, 2, 3, 4, 0x11, 0, 0, 0, 0, 0, 0, 0]);
     bytes.extend_from_slice(&[0, 0, 0, 0, 0, 0, 0, 0x22]);
     bytes.extend_from_slice(body);
+    bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
     bytes
 }
 
@@ -61,9 +62,14 @@ fn has_every_kind(name: &str, codes: &[u8], samples: &[Sample], code_at: usize) 
 
 fn datagrams() -> Vec<Sample> {
     let packet = |body| Packet { header: HEADER, body };
-    let of = |code: u8, body: &str| {
-        format!("57534d43 01 {code:02x} 02 03 01020304 1100000000000000 0000000000000022 {body}")
+    let padded = |code: u8, body: &str, padding: usize| {
+        let content = format!(
+            "57534d43 02 {code:02x} 02 03 01020304 1100000000000000 0000000000000022 {body}"
+        );
+        let checksum = crc32fast::hash(&parse_hex(&content)).swap_bytes();
+        format!("{content}\n{} {checksum:08x}", "00".repeat(padding))
     };
+    let of = |code, body| padded(code, body, 0);
     let applicant = Applicant { version_highest: 3, version_lowest: 2, account: 0x0100 };
     let regroup = Regroup {
         epoch: 9,
@@ -82,7 +88,7 @@ fn datagrams() -> Vec<Sample> {
     assert!(segment.is_last());
     let samples = samples! { Packet:
         packet(ClusterBody::Heartbeat { epoch: 5, members: 7 })
-            => of(1, "0500000000000000 0700000000000000") + &"00".repeat(62),
+            => padded(1, "0500000000000000 0700000000000000", 58),
         packet(ClusterBody::Regroup(regroup)) => of(2, "0900000000000000 03
             0700000000000000 0000000000000000 0200000000000000 0300000000000000 0200000000000000
             01 02 04 0300000000000000                           # the proposal
@@ -96,6 +102,7 @@ fn datagrams() -> Vec<Sample> {
         packet(ClusterBody::Segment(segment))
             => of(9, "0400000000000000 0300000000000000 0200000000000000 01 01 0300 616263"),
         packet(ClusterBody::ShutsDown { epoch: 5 }) => of(10, "0500000000000000"),
+        packet(ClusterBody::Ballot(Ballot::ClusterExists)) => of(11, "03"),
         packet(ClusterBody::Unknown { code: 77, bytes: b"later" }) => of(77, "6c61746572"),
     };
     has_every_kind("Body", ClusterBody::CODES, &samples, 5);
@@ -105,7 +112,14 @@ fn datagrams() -> Vec<Sample> {
         RpcKind::QuorumFile => "03",
         RpcKind::Checkpoint => "05",
     };
-    [samples, kinds].concat()
+    let ballots = samples! { every Ballot:
+        Ballot::Request { sent: SimTime(8), voters: NodeSet::from_bits(7) }
+            => "01 0800000000000000 0700000000000000",
+        Ballot::Vote { requested: SimTime(8) } => "02 0800000000000000",
+        Ballot::ClusterExists => "03",
+        Ballot::Withdrawal { sent: SimTime(8) } => "04 0800000000000000",
+    };
+    [samples, kinds, ballots].concat()
 }
 
 fn joins() -> Vec<Sample> {
@@ -158,6 +172,14 @@ fn updates() -> Vec<Sample> {
         Update::NodeUp { node: NODE, after: 8 } => "03 03 0800000000000000",
         Update::GroupOwner { group: GroupId(5), node: NODE, generation: 6, reason: OwnerChange::Claimed }
             => "04 0500 03 06000000 02",
+        Update::Request(DbRequest::EvictNode(NODE)) => "05 04 03",
+    };
+    let resource = ResourceId(5);
+    let requests = samples! { every DbRequest:
+        DbRequest::DeleteResource(resource) => "01 0500",
+        DbRequest::AddCheckpoint { resource, number: 2, key: "K".into() } => "02 0500 02000000 01000000 4b",
+        DbRequest::DeleteCheckpoint { resource, key: "K".into() } => "03 0500 01000000 4b",
+        DbRequest::EvictNode(NODE) => "04 03",
     };
     let reasons = samples! { every OwnerChange:
         OwnerChange::Moved => "00",
@@ -177,7 +199,7 @@ fn updates() -> Vec<Sample> {
         DbData::Texts(vec!["a".into(), String::new()]) => "03 02000000 01000000 61 00000000",
         DbData::Bytes(vec![0xFF, 0]) => "04 02000000 ff00",
     };
-    [messages, updates, reasons, changes, data].concat()
+    [messages, updates, requests, reasons, changes, data].concat()
 }
 
 fn failovers() -> Vec<Sample> {
@@ -216,7 +238,6 @@ fn files() -> Vec<Sample> {
         QuorumFileOperation::Replace(vec![8, 9]) => "02 0809",
         QuorumFileOperation::Overwrite(vec![8, 9]) => "03 0809",
         QuorumFileOperation::Delete => "04",
-        QuorumFileOperation::DeleteTree => "05",
     };
     let results = samples! { every QuorumFileResult:
         QuorumFileResult::Done => "01",
@@ -229,9 +250,33 @@ fn files() -> Vec<Sample> {
     [messages, operations, results, checkpoints].concat()
 }
 
+fn shares() -> Vec<Sample> {
+    let (base, stamp) = (Stamp::default(), Stamp { epoch: 2, version: 3 });
+    let file = || ShareFile { path: "F".into(), bytes: vec![9] };
+    let replica = "0200000000000000 0300000000000000 01000000 01000000 46 01000000 09";
+    let changes = samples! { every FileChange:
+        FileChange::Replace(file()) => "01 01000000 46 01000000 09",
+        FileChange::Append(file()) => "02 01000000 46 01000000 09",
+        FileChange::Delete("F".into()) => "03 01000000 46",
+    };
+    let requests = samples! { every ShareRequest:
+        ShareRequest::Claim { epoch: 2 } => "01 0200000000000000",
+        ShareRequest::Install { stamp, files: vec![file()] } => format!("02 {replica}"),
+        ShareRequest::Update { base, stamp, changes: vec![] }
+            => "03 0000000000000000 0000000000000000 0200000000000000 0300000000000000 00000000",
+    };
+    let responses = samples! { every ShareResponse:
+        ShareResponse::Claimed { stamp, files: vec![file()] } => format!("01 {replica}"),
+        ShareResponse::Stored => "02",
+        ShareResponse::Superseded { epoch: 2 } => "03 0200000000000000",
+        ShareResponse::Failed => "04",
+    };
+    [changes, requests, responses].concat()
+}
+
 /// Returns every sample, after checking each against its value.
 pub(crate) fn all() -> Vec<Sample> {
-    [datagrams(), joins(), updates(), failovers(), files()].concat()
+    [datagrams(), joins(), updates(), failovers(), files(), shares()].concat()
 }
 
 #[test]
@@ -255,21 +300,42 @@ fn no_enum_with_a_layout_is_without_samples() {
 fn what_is_no_datagram_is_refused() {
     let good = golden(8, &[1, 0, 0, 0]);
     for len in 0..good.len() {
-        assert_eq!(Packet::decode(&good[..len]), Err(ClusterWireError::Truncated(len)));
+        assert!(matches!(Packet::decode(&good[..len]), Err(ClusterWireError::Truncated(_))));
     }
     let long = golden(8, &[1, 0, 0, 0, 0]);
     assert_eq!(Packet::decode(&long), Err(ClusterWireError::TooLong(1)));
     let mut other = good.clone();
-    other[4] = 2;
-    assert_eq!(Packet::decode(&other), Err(ClusterWireError::Version(2)));
+    other[4] = 1;
+    assert_eq!(Packet::decode(&other), Err(ClusterWireError::Version(1)));
     other[0] = b'X';
     assert_eq!(Packet::decode(&other), Err(ClusterWireError::Magic));
-    let mut heartbeat = golden(1, &[0; HEARTBEAT_LEN - HEADER_LEN]);
-    heartbeat[HEARTBEAT_LEN - 1] = 1;
+    let mut heartbeat = golden(1, &[0; HEARTBEAT_LEN - HEADER_LEN - 4]);
+    heartbeat[HEARTBEAT_LEN - 5] = 1;
     assert_eq!(Packet::decode(&heartbeat), Err(ClusterWireError::Padding));
 }
 
 #[test]
 fn absurd_counts_are_refused_before_anything_is_allocated() {
     assert_eq!(Update::decode(&[1, 255, 255, 255, 255]), Err(ClusterWireError::TooMany(u32::MAX)));
+}
+
+#[test]
+fn no_flipped_bit_goes_unnoticed() {
+    let damaged = |bytes: Vec<u8>| {
+        (0..8 * bytes.len()).map(move |bit| {
+            let mut copy = bytes.clone();
+            copy[bit / 8] ^= 1 << (bit % 8);
+            copy
+        })
+    };
+    for sample in datagrams().into_iter().filter(|sample| sample.bytes.starts_with(&MAGIC)) {
+        for bytes in damaged(sample.bytes) {
+            assert!(Packet::decode(&bytes).is_err(), "{bytes:02x?}");
+        }
+    }
+    let request = ShareRequest::Claim { epoch: 2 };
+    for mut bytes in damaged(frame(&request)) {
+        assert!(!matches!(take_frame::<ShareRequest>(&mut bytes), Ok(Some(_))));
+    }
+    assert_eq!(take_frame(&mut frame(&request)), Ok(Some(request)));
 }

@@ -58,7 +58,7 @@ fn with_body(choice: u8, words: [u64; 3], regroup: Regroup, bytes: &[u8]) -> Clu
             })
         }
         9 => ClusterBody::ShutsDown { epoch: a },
-        _ => ClusterBody::Unknown { code: 11 + choice % 200, bytes },
+        _ => ClusterBody::Unknown { code: 12 + choice % 200, bytes },
     }
 }
 

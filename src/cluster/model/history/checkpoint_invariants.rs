@@ -83,6 +83,11 @@ pub(super) struct CheckpointChecker {
     exempt: SortedSet<(NodeId, ResourceId)>,
     /// The checkpoint files being written.
     writing: SortedSet<(NodeId, ResourceId, u32)>,
+    /// The sequence number of the database when a checkpoint was last removed.
+    last_removal: u64,
+    /// Whether a cluster has formed without that removal. The checkpoint is then listed again, but its
+    /// file may have gone to another key.
+    has_undone_removal: bool,
 }
 
 impl CheckpointChecker {
@@ -236,7 +241,9 @@ impl CheckpointChecker {
                 if !known {
                     let key = cluster.key(node, key);
                     let action = format!("restored {key} to a state that was never saved");
-                    let violation = cx.blame(invariant::RESTORED_WAS_SAVED, &action);
+                    let mut violation = cx.blame(invariant::RESTORED_WAS_SAVED, &action);
+                    violation.excuse =
+                        self.has_undone_removal.then_some(Excuse::Rule("log/all-up"));
                     cx.report(violation.with_object(key), torn_write_quirk(cx.profile()));
                 }
             }
@@ -289,11 +296,21 @@ impl CheckpointChecker {
             ClusterObservation::CheckpointMissing { resource, number } => {
                 self.missing(cx, resource, number)
             }
+            ClusterObservation::ShutdownTimedOut => self.owed.retain(|(of, _)| *of != node),
+            ClusterObservation::Formed => {
+                let is_undone = cluster.sequence(node).is_some_and(|has| has < self.last_removal);
+                self.has_undone_removal |= is_undone;
+            }
             ClusterObservation::Reloaded(None) if cluster.holds_quorum(node) => {
                 // The number of a removed checkpoint can be used again.
+                let known = self.files.len();
                 self.files.retain(|&(resource, number), _| {
                     cluster.checkpoint(node, resource, number).is_some()
                 });
+                if self.files.len() < known {
+                    self.last_removal =
+                        cluster.sequence(node).expect("the quorum owner is a member");
+                }
             }
             ClusterObservation::CheckpointWatched { resource, number, watched } => {
                 let file = self.files.entry((resource, number)).or_default();

@@ -499,7 +499,8 @@ impl Invariants {
                 self.reused.push(SequenceReuse { since: at, check_at, node, sequence });
             }
             self.updates.insert(sequence, digest);
-            self.logged.insert(sequence, !members.is_superset(cluster.nodes(node)));
+            self.logged
+                .insert(sequence, plan.config.store().logs_changes(members, cluster.nodes(node)));
         }
         let first = if is_new { digest } else { *self.updates.entry(sequence).or_insert(digest) };
         if first != digest && cluster.is_up(node, at) {

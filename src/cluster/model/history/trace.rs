@@ -164,6 +164,11 @@ impl ObservedCluster {
                 let why = "the heartbeat timeout has expired";
                 (Decision, format!("considers {} down: {why}", nodes(silent)), Vec::new())
             }
+            ClusterObservation::ShutdownTimedOut => (
+                Decision,
+                "terminates its resources: the time for the shutdown is over".into(),
+                Vec::new(),
+            ),
             ClusterObservation::RegroupBegan => (Change, "begins a regroup".into(), Vec::new()),
             ClusterObservation::GroupGiven(group) => {
                 let name = now.plan.config.groups.get(usize::from(group.0))?.name.clone();

@@ -30,9 +30,6 @@ enum Phase {
     Paused,
 }
 
-/// The events that report a disk that a node could not mount.
-const MOUNT_FAILED: [u16; 3] = [1034, 1035, 1066];
-
 /// The time that an outage spent in one phase.
 #[derive(Copy, Clone)]
 struct Spent {
@@ -173,10 +170,6 @@ impl Case<'_, '_> {
             }
         }
 
-        if self.unmounted_quorum(outage).is_some() {
-            return Some(());
-        }
-
         let Phases(phases) = self.phases(outage, &matters);
         let longest = phases.iter().max_by_key(|(phase, it)| {
             (matches!(phase, Phase::Declined(_)) && it.is_ongoing, it.time)
@@ -294,43 +287,6 @@ impl Case<'_, '_> {
     fn cut_off(&mut self, node: NodeId, at: SimTime, consequence: &str) -> Option<()> {
         self.inquiry.cut_off(self.plan.host(node), at, "cluster.owner-unreachable", consequence);
         Some(())
-    }
-
-    /// Reports that the winner of the quorum disk could not mount it, if the group has had no owner
-    /// since and that node is still the quorum's owner.
-    fn unmounted_quorum(&mut self, outage: Outage) -> Option<()> {
-        if outage.until.is_some() || self.site.owner(outage.group).is_some() {
-            return None;
-        }
-        let during = self.history.events().filter(|it| outage.contains(it.at));
-        let win =
-            during.clone().rfind(|it| it.is(ClusterObservation::ArbitrationEnded { won: true }))?;
-        let later = during.filter(|it| it.index > win.index && it.node == win.node);
-        let has_moved_on = |event: NodeEvent| {
-            event.is_departure()
-                || matches!(event.kind.observed(), Some(ClusterObservation::GroupTaken(_)))
-        };
-        let (failure, id) = later.clone().find_map(|event| match event.kind {
-            NodeEventKind::Logged(id) if MOUNT_FAILED.contains(&id) => Some((event, id)),
-            _ => None,
-        })?;
-        // The event does not name its disk, but a node releases the disk that it cannot mount.
-        let release =
-            ClusterObservation::DiskHeld { disk: self.plan.config.quorum_disk()?, held: false };
-        if later.clone().any(has_moved_on) || !later.clone().any(|event| event.is(release)) {
-            return None;
-        }
-        let because = failure
-            .defect
-            .map_or(String::new(), |defect| format!(", because the disk {}", defect.description()));
-        let summary = format!(
-            "{} {} won the quorum disk, but could not mount it at {} (event {id}){because}. The \
-             node remains a member, and has taken no group since.",
-            self.beginning(outage),
-            self.name(win.node),
-            failure.at
-        );
-        self.event(win.node, "cluster.quorum-not-mounted", summary)
     }
 
     /// Divides an outage into phases.

@@ -16,9 +16,13 @@ use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::{
     CrashedService, HostUnavailable, Port, Unreachable, amounts, unavailable_reason,
 };
+use winstorm_sim::StopKind;
 
 /// The events that report a damaged or missing quorum log or cluster database.
 const DAMAGED_FILES: [u16; 5] = [1015, 1016, 1019, 1057, 1148];
+/// The event that reports that a node cannot read its own copy of the database.
+const CLUSDB_UNREADABLE: u16 = 1057;
+
 /// The event that reports a join that was denied access.
 const JOIN_DENIED: u16 = 1079;
 /// How long before a halt the network is examined. This covers the failure detection, the regroup
@@ -163,6 +167,19 @@ impl Case<'_, '_> {
         if let Some(defect) = event.defect.filter(|_| why != HaltReason::Evicted) {
             let summary = format!("{halted}, because the quorum disk {}.", defect.description());
             return self.event(node, "cluster.quorum-disk", summary);
+        }
+        let is_abrupt_stop = |earlier: NodeEvent| {
+            matches!(earlier.kind, NodeEventKind::Stopped(StopKind::PowerCut | StopKind::Crash))
+        };
+        if !config.profile.database_atomic
+            && self.history.logged_with(event, &[CLUSDB_UNREADABLE])
+            && self.history.on(node).any(is_abrupt_stop)
+        {
+            let summary = format!(
+                "{halted}, because its copy of the database is damaged. This version overwrites the \
+                 file in place, so a crash or power cut can tear it (Q216064)."
+            );
+            return self.event(node, "cluster.torn-database", summary);
         }
         if self.history.logged_with(event, &DAMAGED_FILES) {
             let summary = format!(

@@ -8,13 +8,13 @@ use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{Cause, Excuse, RunResult, Verdict, Violation};
 
 /// A finished run of a scenario in `data/cases`.
-struct Case {
+pub(crate) struct Case {
     plan: Arc<Plan>,
-    result: RunResult,
+    pub result: RunResult,
 }
 
 impl Case {
-    fn run(name: &str, overrides: &[&str]) -> Case {
+    pub(crate) fn run(name: &str, overrides: &[&str]) -> Case {
         let path = format!("src/cluster/tests/integration/data/cases/{name}.toml");
         let overrides = Vec::from_iter(overrides.iter().map(ToString::to_string));
         let plan = Arc::new(lab::file_plan(path, &overrides));
@@ -22,7 +22,7 @@ impl Case {
         Case { plan, result }
     }
 
-    fn figure(&self, metric: &str) -> f64 {
+    pub(crate) fn figure(&self, metric: &str) -> f64 {
         lab::figure(&self.result, metric)
     }
 
@@ -32,14 +32,14 @@ impl Case {
     }
 
     /// Returns the first cause of the first failure.
-    fn cause(&self) -> Cause {
+    pub(crate) fn cause(&self) -> Cause {
         let failure = self.result.first_failure().expect("the run fails");
         let diagnosis = Diagnosis::new(&self.plan, &self.result, failure, &|| false).unwrap();
         let findings = diagnosis.causes().unwrap();
         findings.causes.first().unwrap_or_else(|| panic!("no cause: {findings:?}")).clone()
     }
 
-    fn assert_passes(&self) {
+    pub(crate) fn assert_passes(&self) {
         for expectation in &self.result.expectations {
             assert_eq!(expectation.verdict, Verdict::Pass, "{expectation:?}");
         }
@@ -102,8 +102,8 @@ fn an_edit_is_lost_at_the_takeover_even_if_there_is_no_checkpoint_file() {
 fn two_owners_are_found_although_nothing_else_happens() {
     for (name, overrides) in [
         ("quiet-split", &[][..]),
-        ("two-clusters", &["expect=[{ always = 'safe', no_violation = true }]"]),
-        ("two-clusters", &["expect=[{ always = 'safe', invariants_hold = true }]"]),
+        ("quiet-split", &["expect=[{ always = 'safe', no_violation = true }]"]),
+        ("quiet-split", &["expect=[{ always = 'safe', invariants_hold = true }]"]),
     ] {
         let case = Case::run(name, overrides);
         let violation = case.violation();
@@ -120,7 +120,7 @@ fn two_owners_are_found_although_nothing_else_happens() {
 fn a_period_that_begins_while_there_are_two_owners_does_not_pass() {
     for condition in ["no_violation", "invariants_hold"] {
         let expect = format!("expect=[{{ always = 'safe', from = '10min', {condition} = true }}]");
-        let case = Case::run("two-clusters", &[&expect]);
+        let case = Case::run("quiet-split", &[&expect]);
         assert_eq!(lab::verdict(&case.result, "safe"), Verdict::Inconclusive, "{condition}");
     }
 }
@@ -140,25 +140,24 @@ fn a_group_keeps_its_first_owner_when_a_second_one_halts() {
 }
 
 #[test]
-fn nothing_is_promised_after_wipes_of_all_copies_or_corrupted_messages() {
-    for (name, word) in [("all-copies-wiped", "wiped"), ("corrupt-update", "corrupted")] {
-        let case = Case::run(name, &[]);
-        let excuse = &case.violation().excuse;
-        assert!(matches!(excuse, Some(Excuse::NothingPromised(event)) if event.contains(word)));
-        assert_eq!(case.figure("cluster.quirk.Q217147"), 0.0);
-    }
+fn nothing_is_promised_after_wipes_of_all_copies() {
+    let case = Case::run("all-copies-wiped", &[]);
+    let excuse = &case.violation().excuse;
+    assert!(matches!(excuse, Some(Excuse::NothingPromised(event)) if event.contains("wiped")));
+    assert_eq!(case.figure("cluster.quirk.Q217147"), 0.0);
 }
 
 #[test]
-fn a_stalled_recovery_is_not_blamed_on_a_setting() {
-    for (name, code, start) in [
-        ("two-stops", "cluster.slow-restore", "At 00:00:40"),
-        ("stuck-cluster", "cluster.quorum-not-mounted", "At 00:02:00"),
-    ] {
-        let cause = Case::run(name, &[]).cause();
-        assert_eq!(cause.code, code);
-        assert!(cause.summary.starts_with(start) && cause.settings.is_empty(), "{cause:?}");
-    }
+fn a_stalled_restore_is_not_blamed_on_a_setting() {
+    let stall = [
+        "step=[{ at = '2min', move_group = { group = 'cluster-group', to = 'node-1' } }, \
+         { at = '2min', move_group = { group = 'work', to = 'node-3' } }, \
+         { at = '3min', move_group = { group = 'work', to = 'node-4' } }]",
+        "fault=[{ at = '3min', drop_message.kind = 'file read' }]",
+    ];
+    let cause = Case::run("two-stops", &stall).cause();
+    assert_eq!(cause.code, "cluster.slow-restore");
+    assert!(cause.summary.starts_with("At 00:03") && cause.settings.is_empty(), "{cause:?}");
 }
 
 /// NT 4.0 does not notice a dead adapter, and the heartbeats continue on the other network.

@@ -65,6 +65,7 @@ pub static WINS: Plugin = Plugin {
             "wins.lost-in-restart",
             "wins.merged-record-expired",
             "wins.pulls-suspended",
+            "wins.record-replaced",
             "wins.records-swapped",
         ],
         ranks: &[

@@ -1,5 +1,6 @@
 //! Tests of a hardened server: forged answers to challenges, and static-only names.
 
+use super::scripted_partners::w2k3;
 use super::*;
 use crate::wins::core::Ctx;
 use crate::wins::replication::apply::{admit_replica, apply, to_wire};

@@ -1,0 +1,134 @@
+//! Tests that the cluster survives the faults and requests that once broke it.
+
+use crate::history::Case;
+use crate::lab;
+
+const DOWNTIME: &str = "cluster.app.downtime";
+
+/// Returns the number of lines in the timeline that contain `text`.
+fn lines_with(case: &Case, text: &str) -> usize {
+    case.result.notable.iter().filter(|line| line.what.contains(text)).count()
+}
+
+// cluster rule: quorum/mount-fails
+#[test]
+fn a_node_that_cannot_mount_the_quorum_disk_halts_and_the_cluster_recovers() {
+    for name in ["two-clusters", "stuck-cluster"] {
+        let case = Case::run(name, &[]);
+        case.assert_passes();
+        assert_eq!(lines_with(&case, "cannot bring it online"), 1, "{name}");
+    }
+}
+
+#[test]
+fn overlapping_requests_are_refused_and_halt_no_node() {
+    for (name, error) in [("remove-twice", "error 2)"), ("add-while-deleting", "error 5007)")] {
+        let case = Case::run(name, &[]);
+        case.assert_passes();
+        assert_eq!((lines_with(&case, error), lines_with(&case, "halts")), (1, 0), "{name}");
+    }
+    Case::run("two-watchers", &[]).assert_passes();
+}
+
+#[test]
+fn a_step_that_cannot_be_carried_out_is_refused_with_its_reason() {
+    let create = "create_resource = { group = 'app', resource = 'new', type = 'file-share', share = 'S', \
+                  path = 'C:' }";
+    for (first, second, error) in [
+        ("stop_cluster_service = 'node-3'", "move_group = { group = 'app', to = 'node-3' }", 5050),
+        ("pause_node = 'node-3'", "evict_node = 'node-3'", 5009),
+        (create, create, 5083),
+    ] {
+        let at = if first == second { "5min" } else { "6min" };
+        let steps = format!("step=[{{ at = '5min', {first} }}, {{ at = '{at}', {second} }}]");
+        let case = Case::run("slow-disk", &["fault=[]", "duration=8min", &steps]);
+        assert_eq!(
+            (lines_with(&case, &format!("error {error})")), lines_with(&case, "halts")),
+            (1, 0),
+            "{second}"
+        );
+    }
+    let alone =
+        ["cluster.mars.nodes=node-1", "fault=[]", "step=[{ at = '5min', evict_node = 'node-1' }]"];
+    let case = Case::run("slow-disk", &alone);
+    assert_eq!((lines_with(&case, "error 5939)"), lines_with(&case, "halts")), (1, 0));
+}
+
+#[test]
+fn the_third_node_takes_over_within_seconds_of_two_clean_stops() {
+    let case = Case::run("two-stops", &[]);
+    case.assert_passes();
+    assert!(case.figure("cluster.work.downtime") < 60.0);
+}
+
+#[test]
+fn confirmed_data_survives_a_shutdown_and_the_renewal_of_all_replicas() {
+    Case::run("commit-at-shutdown", &[]).assert_passes();
+    Case::run("late-joiner", &[]).assert_passes();
+}
+
+#[test]
+fn a_disk_does_not_follow_the_clock_of_its_host() {
+    Case::run("drift-during-chkdsk", &[]).assert_passes();
+}
+
+#[test]
+fn a_corrupted_message_is_rejected() {
+    Case::run("corrupt-update", &[]).assert_passes();
+}
+
+// cluster rule: quorum/majority
+#[test]
+fn the_same_voters_decide_forming_and_surviving() {
+    Case::run("minority-forms", &[]).assert_passes();
+    let case = Case::run("evict", &[]);
+    case.assert_passes();
+    assert_eq!(lines_with(&case, "halts"), 0);
+    let restart = "fault=[{ at = '15min', lasts = '1min', power_cut = 'node-{1..2}' }, \
+                   { at = '15min', power_cut = 'node-3' }]";
+    Case::run("evict", &[restart]).assert_passes();
+    let cause =
+        Case::run("evict", &["fault=[{ at = '20min', power_cut = 'node-{2..3}' }]"]).cause();
+    assert!(cause.summary.contains("needs 2 of its 3 nodes"), "{cause:?}");
+}
+
+#[test]
+fn faults_of_disks_and_filters_reach_the_quorum_shares() {
+    let downtime = |fault: &str| {
+        let cut = "{ at = '10min', lasts = '5min', power_cut = 'owner-of app' }";
+        Case::run("slow-disk", &[&format!("fault=[{{ at = '5min', {fault} }}, {cut}]")])
+            .figure(DOWNTIME)
+    };
+    let usual = downtime("slow_disk = { hosts = 'node-*', factor = 2 }");
+    for fault in [
+        "slow_disk = { hosts = 'node-*', factor = 100000 }",
+        "full_disk = 'node-*'",
+        "block = { to = 'node-*', ports = [139, 445] }",
+    ] {
+        assert!(downtime(fault) > 10.0 * usual, "{fault}");
+    }
+}
+
+#[test]
+fn the_old_names_of_the_disk_faults_still_work() {
+    let digest = |fault: &str| {
+        Case::run("counter", &[&format!("fault=[{{ at = '5min', {fault} }}]")]).result.digest
+    };
+    assert_eq!(digest("disk_full = 'quorum'"), digest("full_disk.disk = 'quorum'"));
+    let slow = "{ disk = 'quorum', factor = 9 }";
+    assert_eq!(digest(&format!("disk_slow = {slow}")), digest(&format!("slow_disk = {slow}")));
+}
+
+#[test]
+fn later_nodes_under_an_old_profile_get_a_warning() {
+    for (profile, is_warned) in [("w2k3", false), ("w2025", true)] {
+        let plan = lab::plan(&format!(
+            "title = 'one node'
+             duration = '1min'
+             subnet.lan = '10.1.0.0/24'
+             host.n1 = {{ on = 'lan', profile = '{profile}' }}
+             cluster.c = {{ nodes = 'n1', networks.lan = 'all', quorum = 'local', profile = 'w2k3' }}"
+        ));
+        assert_eq!(format!("{:?}", plan.notes).contains("Server 2008 or later"), is_warned);
+    }
+}

@@ -1,0 +1,92 @@
+//! Applies every kind of fault to every kind of target. It must change the run, or winstorm must say
+//! that it does not.
+
+use std::sync::Arc;
+use winstorm_base::SortedSet;
+use winstorm_explore::{RunOptions, run};
+use winstorm_scenario::{EntryRef, FaultRef};
+use winstorm_test_support::sample;
+
+/// A network in which every target is busy from 3 to 6 minutes.
+const NETWORK: &str = include_str!("data/fault_targets.toml");
+
+const HOSTS: &[&str] =
+    &["client", "leased", "browser", "writer", "wins", "dhcp", "dns", "disk-1", "set-1", "off"];
+const DISKS: &[&str] = &["quorum", "data"];
+
+/// The value of each fault, in which `@` stands for the target, and its targets.
+const FAULTS: &[(&str, &str, &[&str])] = &[
+    ("crash", "@", HOSTS),
+    ("power_cut", "@", HOSTS),
+    ("pause", "@", HOSTS),
+    ("reboot", "@", HOSTS),
+    ("wipe", "@", HOSTS),
+    ("restore", "{ hosts = @, image = '1min' }", HOSTS),
+    ("partition", "[@, 'b']", HOSTS),
+    ("loss", "{ on = @, odds = '90%' }", HOSTS),
+    ("loss", "{ on = @, odds = '90%' }", &["a", "wan"]),
+    ("delay", "{ on = @, by = '1s' }", HOSTS),
+    ("duplicate", "{ on = @, odds = '90%' }", HOSTS),
+    ("block", "{ to = @, ports = [53, 67, 68, 137, 138, 445, 3343] }", HOSTS),
+    ("drop_message", "{ from = @ }", HOSTS),
+    ("delay_message", "{ from = @, by = '1s' }", HOSTS),
+    ("duplicate_message", "{ from = @ }", HOSTS),
+    ("corrupt_message", "{ from = @ }", HOSTS),
+    ("clock_jump", "{ hosts = @, by = '+30d' }", HOSTS),
+    ("clock_drift", "{ hosts = @, by = '+5000ppm' }", HOSTS),
+    ("slow_host", "{ hosts = @, factor = 100 }", HOSTS),
+    ("slow_disk", "{ hosts = @, factor = 100 }", HOSTS),
+    ("slow_disk", "{ disk = @, factor = 100 }", DISKS),
+    ("full_disk", "@", HOSTS),
+    ("full_disk", "@", DISKS),
+    ("service_crash", "{ on = @, service = 'App' }", HOSTS),
+    ("cable_pulled", "@", HOSTS),
+    ("disk_failed", "@", DISKS),
+    ("dirty_volume", "@", DISKS),
+    ("bus_reset", "@", &["mars", "venus"]),
+    ("cut_network", "@", &["mars/a", "venus/a"]),
+    ("monitor_dies", "@", &["mars/app", "venus/app", "data"]),
+    ("link_down", "@", &["wan"]),
+    ("router_down", "@", &["r1"]),
+    ("switch_down", "@", &["sw"]),
+];
+
+const INSTANTANEOUS: &[&str] =
+    &["bus_reset", "clock_jump", "dirty_volume", "monitor_dies", "reboot"];
+
+#[test]
+fn the_table_has_every_kind_of_fault() {
+    let declared = winstorm::plugins().keywords(|plugin| plugin.keywords.faults);
+    let listed = SortedSet::from_iter(FAULTS.iter().map(|(kind, ..)| *kind));
+    assert_eq!(listed, declared.map(|fault| fault.key.name).collect());
+}
+
+#[test]
+fn a_fault_has_an_effect_or_the_user_is_told() {
+    let usual_notes = crate::lab::plan(NETWORK).notes.len();
+    let mut silent = Vec::new();
+    for &(kind, value, targets) in sample(FAULTS) {
+        let mut accepted = 0;
+        for target in targets {
+            let lasts = if INSTANTANEOUS.contains(&kind) { "" } else { "lasts = '3min'" };
+            let value = value.replace('@', &format!("'{target}'"));
+            let text = format!("{NETWORK}[[fault]]\nat = '3min'\n{lasts}\n{kind} = {value}\n");
+            let no_files = |_: &str| Err(String::new());
+            let Ok(plan) = winstorm_scenario::load(&winstorm::plugins(), "", &text, &[], &no_files)
+            else {
+                continue;
+            };
+            accepted += 1;
+            let plan = Arc::new(plan);
+            let [with, without] = [None, Some(EntryRef::Fault(FaultRef(0)))].map(|without| {
+                run("", &plan, RunOptions { without, ..RunOptions::default() }).expect("it runs")
+            });
+            let is_told = plan.notes.len() > usual_notes || with.faults[0].had_no_effect;
+            if with.digest == without.digest && !is_told {
+                silent.push(format!("{kind} = {value}"));
+            }
+        }
+        assert!(accepted > 0, "the value of {kind} is wrong");
+    }
+    assert!(silent.is_empty(), "no effect, and no word of it: {silent:#?}");
+}
