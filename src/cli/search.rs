@@ -34,7 +34,8 @@ use winstorm_serve::folder_of;
 const BASELINE_FILE: &str = "findings/no-added-fault.toml";
 
 #[derive(Args, Debug)]
-#[command(after_help = "Exit codes: 0 nothing was found, or only impact; 1 a bug was found, an \
+#[command(after_help = "Exit codes: 0 nothing was found, or only impact and documented behavior; \
+                        1 a failure was found that the added faults do not excuse, an \
                         expectation was never reached, or the scenario already fails; 2 usage or \
                         scenario error; 3 not deterministic; 4 internal or system error; 5 nothing \
                         was found, but planned runs are missing; 130 or 143 interrupted.")]
@@ -48,8 +49,8 @@ pub(super) struct SearchArguments {
     /// Try every point at which a fault can occur, instead of a few of each class of similar points.
     #[arg(long)]
     exhaustive: bool,
-    /// Only try the permanent failure of each server, router, link, switch and power supply, and rank
-    /// them by what the clients lose.
+    /// Only try the permanent failure of each server, router, link, switch, power supply, shared
+    /// disk, disk cable and cluster network, and rank them by what the clients lose.
     #[arg(long, conflicts_with_all = ["depth", "outage"])]
     single_points: bool,
     /// How long a short outage lasts, in simulated time [default: 30s].

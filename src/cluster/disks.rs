@@ -397,7 +397,8 @@ impl DiskDriver {
             return;
         }
         self.reset_sent = Some(cx.now.time);
-        // This reset also breaks the reservation of the quorum disk, which a live owner needs time to restore.
+        // This reset also breaks the reservation of the quorum disk, which a live owner needs time
+        // to restore.
         if let Some(until) = cx.config.quorum_disk().and_then(|quorum| self.waits.get_mut(&quorum))
         {
             *until = cx.now.time + profile.data_disk_wait;

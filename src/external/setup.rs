@@ -60,7 +60,11 @@ impl Setup for ProgramSetup {
                 builder.plan.set_part_of_group(host, Arc::new(program));
             }
             replace_services(&mut builder.plan, host, entry);
-            let service = ServiceDescription { process_name: Some(SERVICE), ..Default::default() };
+            let service = ServiceDescription {
+                process_name: Some(SERVICE),
+                reads_date: true,
+                ..Default::default()
+            };
             builder.plan.add_service_to_group(host, service);
         }
     }

@@ -247,6 +247,8 @@ impl Checker<'_> {
                 );
                 self.out.add(Diagnostic::new(node.span, message));
             }
+            // Only the reader can tell which kind of object a list of names refers to.
+            [first @ Kind::Hosts, Kind::Refs(_)] => self.check(node, first, key, key_span),
             several if several.iter().any(|kind| self.accepts(node, kind)) => {}
             several => {
                 let error = Diagnostic::new(node.span, format!("invalid value for `{key}`"));

@@ -19,6 +19,8 @@ pub struct ServiceDescription {
     pub client_port: Option<u16>,
     /// Whether a run exports the host's registry even if the scenario sets no values in it.
     pub exports_registry: bool,
+    /// Whether the service may depend on the date or the time of day, so that `clock_jump` affects it.
+    pub reads_date: bool,
 }
 
 /// The part that a service plays in the lookups of other hosts.

@@ -369,7 +369,7 @@ impl Disk {
     }
 
     /// Returns `true` if [`Disk::set_full`] has filled the disk.
-    pub(crate) fn is_full(&self) -> bool {
+    pub fn is_full(&self) -> bool {
         self.state().full
     }
 

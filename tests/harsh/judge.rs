@@ -173,8 +173,12 @@ fn explain(
         None => {}
     }
     let diagnosis = Diagnosis::new(plan, result, failure, &|| false).expect("it has a violation");
-    let causes = diagnosis.causes().expect("the run repeats").causes;
+    let mut causes = diagnosis.causes().expect("the run repeats").causes;
     let codes = Vec::from_iter(causes.iter().map(|cause| cause.code));
+    // The repairs restart every service and group that the cluster has given up on.
+    causes.retain(|cause| {
+        !cause.code.starts_with("cluster.") || cause.code == "cluster.torn-database"
+    });
     if is_documented(violation, &causes, plan) {
         Ok(format!("documented: {}", codes.join(", ")))
     } else {

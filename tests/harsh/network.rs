@@ -140,7 +140,9 @@ REGEDIT4
 [HKEY_LOCAL_MACHINE\\Software\\Kept]
 """
 service.App = {{ stops_in = '{stops_in}s', writes = {{ key = 'Software\App', every = '{writes}s' }} }}
-service.Ledger = {{ automatic = true, cluster_aware = true, writes = {{ key = 'Ledger', every = '5s..40s' }} }}
+service.Ledger.automatic = true
+service.Ledger.cluster_aware = true
+service.Ledger.writes = {{ key = 'Ledger', every = '5s..40s' }}
 service.Two = {{}}
 service.Kept = {{}}
 service.Spare = {{}}

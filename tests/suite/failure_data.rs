@@ -192,27 +192,8 @@ fn a_result_of_a_trial_is_not_presented_as_a_mechanism() {
 
 #[test]
 fn an_excuse_is_shown_as_text_and_as_data() {
-    let scenario = r#"
-title = "updates are corrupted on the wire"
-duration = "5min"
-seed = 4
-subnet.lan = "10.1.0.0/24"
-fault = [{ at = "2min", lasts = "1min", corrupt_message.kind = "update" }]
-[host."node-{1..2}"]
-on = "lan"
-profile = "w2k3"
-boot = "30s"
-service.App = {}
-service.Ledger = { automatic = true, cluster_aware = true, writes = { key = "Ledger", every = "5s" } }
-[host.node-1]
-boot = "0s"
-[cluster.mars]
-nodes = "node-*"
-networks.lan = "all"
-quorum = "quorum"
-disk.quorum.letter = "Q"
-group.work.resource.app = { type = "generic-service", service = "App" }
-"#;
+    let scenario =
+        include_str!("../../src/cluster/tests/integration/data/cases/all-copies-wiped.toml");
     let (run, why) = (json_of(1, &["run"], scenario), json_of(0, &["why"], scenario));
     for failure in [&run["expectations"][0], &why["failure"]] {
         assert_eq!(failure["violation"]["excuse"]["kind"], "nothing-promised", "{failure}");

@@ -34,7 +34,9 @@ impl Database {
             DbRequest::DeleteCheckpoint { resource, key } => {
                 self.delete_checkpoint(*resource, &parse(key)?)
             }
-            DbRequest::EvictNode(_) if self.nodes().len() == 1 => Err(errors::LAST_NODE),
+            DbRequest::EvictNode(node) if self.nodes() == crate::NodeSet::only(*node) => {
+                Err(errors::LAST_NODE)
+            }
             DbRequest::EvictNode(node) => self.evict(*node),
         }
     }

@@ -76,7 +76,9 @@ impl UpdateLab {
                 }
                 Notice::Apply { sequence, update } => self.applied[i].push((sequence, update)),
                 Notice::WriteLog { sequence, update: Update::Database(changes) } => {
-                    self.act(node, |gum, cx| assert!(gum.validated(Ok(changes), cx).is_some()));
+                    self.turn(node, |harness, cx| {
+                        assert!(harness.nodes[i].validated(Ok(changes), cx).is_some())
+                    });
                     self.logging[i].push_back(sequence);
                 }
                 Notice::Proposed { asker: Proposer::Control(number), result } => match result {

@@ -390,21 +390,19 @@ fn create(builder: &PlanBuilder<'_>, to: Recipient, resources: Vec<ResourceConfi
     let group = describe_group(builder, to.cluster, group);
     Step::new(format!("{count} created in {group}: {first}..."), move |context| {
         let host = to.host(context.world);
-        let service = host.and_then(|host| service(host, context.world));
-        let created = service.and_then(|service| {
-            let database = service.database();
-            let mut created = database.create_resources(&resources, service.config()).ok()?;
-            for (id, changes) in &mut created {
-                // Set the persistent state together with the resource, so that the group's owner
-                // starts it as soon as it learns of it.
-                let online = DbData::Number(1);
-                changes.push(database.set_resource(*id, "PersistentState", online));
-            }
-            Some(created)
-        });
-        let Some(created) = created else {
-            return context.note("no effect: the node cannot create the resource");
+        let Some(service) = host.and_then(|host| service(host, context.world)) else {
+            return context.note("no effect: no node responds");
         };
+        let database = service.database();
+        let mut created = match database.create_resources(&resources, service.config()) {
+            Ok(created) => created,
+            Err(error) => return context.note(format!("refused: {error}")),
+        };
+        for (id, changes) in &mut created {
+            // Set the persistent state together with the resource, so that the group's owner
+            // starts it as soon as it learns of it.
+            changes.push(database.set_resource(*id, "PersistentState", DbData::Number(1)));
+        }
         for (_, changes) in created {
             request(host, &Control::CreateResource(changes.into()), context);
         }

@@ -79,7 +79,16 @@ pub static CLUSTER: Plugin = Plugin {
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {
-        documented_causes: &["cluster.torn-database"],
+        documented_causes: &[
+            "cluster.failover-threshold",
+            "cluster.group-not-affected",
+            "cluster.left-failed",
+            "cluster.never-restarted",
+            "cluster.no-adapter",
+            "cluster.no-other-node",
+            "cluster.not-restarted",
+            "cluster.torn-database",
+        ],
         ranks: &[("cluster.", Rank::First(30))],
         charts: &[Caption {
             id: "owners-",

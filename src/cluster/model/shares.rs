@@ -128,7 +128,10 @@ impl ClusterHost {
         request: ShareRequest,
         cx: &mut HostContext<'_>,
     ) {
-        let is_obsolete = |input: &ClusterInput<'_>| matches!(input, ClusterInput::Share { node: from, .. } if *from == node);
+        let is_obsolete = |input: &ClusterInput<'_>| match input {
+            ClusterInput::Share { node: from, .. } => *from == node,
+            _ => false,
+        };
         self.answers.retain(|answer| !is_obsolete(answer));
         if node == self.node {
             self.due.retain(

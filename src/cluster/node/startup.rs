@@ -60,9 +60,13 @@ impl Service {
         if self.phase != Phase::Forming {
             return;
         }
-        self.phase = Phase::Member;
         self.database = Database::from_snapshot(hive);
         self.load_hive(cx);
+        // A node that was evicted while it was down learns so only from the quorum log.
+        if !self.database.nodes().contains(cx.me) {
+            return self.halt(HaltReason::Evicted, cx);
+        }
+        self.phase = Phase::Member;
 
         self.membership.formed(epoch, cx);
         self.updates.formed(self.database.sequence, cx);

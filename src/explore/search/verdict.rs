@@ -1,7 +1,9 @@
 //! Decides whether a failure after an added fault is a bug, or merely the fault's impact.
 
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::metrics::{Cause, ExpectationResult, FaultSpan, RunResult, Violation};
+use winstorm_scenario::metrics::{
+    Cause, EventOrigin, ExpectationResult, FaultSpan, RunResult, Violation,
+};
 use winstorm_scenario::{
     Condition, ConditionEvaluation, DependsOnHistory, ExpectKind, ExpectPlan, Plan, Selection,
 };
@@ -48,8 +50,8 @@ pub fn is_documented(violation: &Violation, causes: &[Cause], plan: &Plan) -> bo
 }
 
 /// Returns whether the added faults of `trial` have changed the scenario's own faults or steps: the
-/// time at which a trigger fires, or the host that holds a role which a fault targets. The scenario's
-/// expectations then describe another course of events.
+/// time at which a trigger fires, the outcome of a step, or the host that holds a role which a fault
+/// targets. The scenario's expectations then describe another course of events.
 pub(super) fn has_changed_course(baseline: &RunResult, trial: &RunResult, plan: &Plan) -> bool {
     let targets_role = |label: &str| {
         let faults = plan.faults.iter().filter(|it| it.label == label);
@@ -60,5 +62,8 @@ pub(super) fn has_changed_course(baseline: &RunResult, trial: &RunResult, plan: 
             trial.faults.iter().filter(|it| it.name == usual.name && it.from == usual.from);
         same.any(|it| it.hit == usual.hit || !targets_role(&usual.name))
     };
-    trial.step_times != baseline.step_times || !baseline.faults.iter().all(recurs)
+    let mut steps = baseline.notable.iter().filter(|event| event.by == EventOrigin::Step);
+    trial.step_times != baseline.step_times
+        || !baseline.faults.iter().all(recurs)
+        || !steps.all(|step| trial.notable.contains(step))
 }

@@ -46,12 +46,19 @@ pub(super) fn effects(point: &SinglePoint, most: usize, listed: usize) -> Vec<St
     let losses = point.lookups.as_ref().map(|it| &it.losses);
     let names = losses.iter().flat_map(|it| &it.first).take(most).map(|it| name_loss(it, listed));
     let mut lines =
-        Vec::from_iter(names.chain(point.services.first.iter().take(most).map(service_loss)));
+        Vec::from_iter(point.services.first.iter().take(most).map(service_loss).chain(names));
     let omitted = losses.map_or(0, |it| it.count) + point.services.count - lines.len() as u64;
     if let Some(last) = lines.last_mut().filter(|_| omitted > 0) {
         *last += &format!(" (and {})", pluralize(omitted, "more effect"));
     }
     lines
+}
+
+/// Returns `true` if the points should be compared by the interruptions of services, such as cluster
+/// groups, because the scenario has no lookups of its own.
+pub(super) fn is_about_services(report: &SearchReport) -> bool {
+    report.outline.assumes_lookups
+        && report.results.single_points.iter().any(|point| point.services.count > 0)
 }
 
 /// Returns when and for how long the parts were taken out.
@@ -88,8 +95,7 @@ pub(super) fn chart(report: &SearchReport) -> Option<Chart> {
     let points = all.get(..all.len().clamp(1, BARS_MAX))?;
     let legend =
         [("cut off from a name", FAULT), ("interrupted", PALETTE[4]), ("only slower", PALETTE[5])];
-    // Without any lookups, the bars show the longest interruption of another service.
-    let has_lookups = points.iter().any(|it| it.lookups.is_some());
+    let has_lookups = !is_about_services(report) && points.iter().any(|it| it.lookups.is_some());
     let (unit, axis) = if has_lookups { ("hosts", "hosts") } else { ("s", "longest interruption") };
     let values = |point: &SinglePoint| match has_lookups {
         true => hosts(point).unwrap_or_default().map(|count| count as f64),
@@ -130,9 +136,9 @@ pub(super) fn chart(report: &SearchReport) -> Option<Chart> {
         }
         if sum == 0.0 {
             let label = match point.lookups {
+                _ if !has_lookups => "no interruption",
                 Some(_) => "no effect on lookups",
-                None if has_lookups => NOT_MEASURED,
-                None => "no interruption",
+                None => NOT_MEASURED,
             };
             text(&mut out, (left + 8.0, y), label, TEXT, Anchor::Start, SOFT);
         }
@@ -141,7 +147,7 @@ pub(super) fn chart(report: &SearchReport) -> Option<Chart> {
             name_effect(it, &pluralize(it.hosts, "host"), &pluralize(it.names.count, "name"))
         });
         let notes =
-            Vec::from_iter(losses.chain(point.services.first.iter().map(service_loss)).take(2));
+            Vec::from_iter(point.services.first.iter().map(service_loss).chain(losses).take(2));
         for (line, note) in notes.iter().enumerate() {
             let y = y + 18.0 * line as f64 - 9.0 * (notes.len() - 1) as f64;
             text(

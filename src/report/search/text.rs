@@ -176,10 +176,12 @@ fn points(out: &mut String, report: &SearchReport, verbose: bool, style: Style) 
         report.single_points().into_iter().partition(|it| it.is_harmful());
     let (shown, effects, listed) =
         if verbose { (harmful.len(), usize::MAX, 8) } else { (SHOWN_MAX, 2, 2) };
-    let rows = harmful.iter().take(shown);
-    let rows = rows
-        .map(|it| [single_points::cells(it), single_points::effects(it, effects, listed)].concat());
-    table(out, &COLUMNS, rows.collect(), style);
+    let columns = if single_points::is_about_services(report) { 1 } else { COLUMNS.len() };
+    let rows = harmful.iter().take(shown).map(|point| {
+        [&single_points::cells(point)[..columns], &single_points::effects(point, effects, listed)]
+            .concat()
+    });
+    table(out, &COLUMNS[..columns], rows.collect(), style);
     more(out, harmful.len(), shown, " with an effect");
     let mut lines = Vec::new();
     for (label, is_measured) in [("no effect on lookups in that time", true), (NOT_MEASURED, false)]

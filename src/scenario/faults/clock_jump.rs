@@ -7,13 +7,20 @@ use winstorm_base::Scheduler;
 
 pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
     key("clock_jump", Table(&JUMP), "Sets the clocks of hosts forward or back."),
-    "An administrator sets the clock manually, or the clock battery is dead. Timers of hours or \
-     days then expire immediately or much too late.",
+    "An administrator sets the clock manually, or the clock battery is dead. Records and \
+     leases then expire immediately or much too late.",
     |builder, table| {
         let hosts = builder.target(table.get("hosts")?);
         let by = table.parse("by", values::signed)?;
         let who = builder.describer().target(hosts.as_ref()?);
         let description = format!("the clock of {who} jumps by {}", amounts::signed(by));
+        let candidates = hosts.as_ref()?.hosts.clone();
+        builder.warn_no_effect_if(move |builder| {
+            let mut services = candidates.iter().flat_map(|&host| builder.plan.services_of(host));
+            let message = "this fault has no effect because nothing on these hosts reads the date";
+            let hint = "a jump moves no timer; use `clock_drift` for that";
+            services.all(|service| !service.reads_date).then(|| (message.into(), hint))
+        });
         let fault = Fault::for_each_host(hosts?, description, move |host, begins, context| {
             context.world.clock_jump(host, if begins { by } else { -by }, context.sched);
             context.world.events.emit(context.sched.now(), host, ClockChanged);

@@ -65,8 +65,11 @@ impl PlanBuilder<'_> {
             self.installing.clone_from(&hosts);
             // An entry with an error may have produced no hosts.
             if let Some(what) = self.read_keyword(keyword, entry).filter(|_| !hosts.is_empty()) {
-                let service =
-                    ServiceDescription { process_name: what.process_name, ..Default::default() };
+                let service = ServiceDescription {
+                    process_name: what.process_name,
+                    reads_date: true,
+                    ..Default::default()
+                };
                 let mut previous_group = None;
                 for &host in &hosts {
                     let own = &mut self.plan.hosts[host.index()];

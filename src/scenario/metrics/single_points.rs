@@ -120,8 +120,8 @@ impl SinglePoint {
         }
     }
 
-    /// Returns a key by which a worse failure is greater. Lost names count most, then services that
-    /// stay down, then interruptions, and then slow lookups. All elements are 0 if no effect was seen.
+    /// Returns a key by which a worse failure is greater. Services that stay down count most, then
+    /// lost names, then interruptions, and then slow lookups. All elements are 0 if no effect was seen.
     pub fn severity(&self) -> [u64; 7] {
         let count = |of: fn(&LookupLosses) -> u64| self.lookups.as_ref().map_or(0, of);
         let longest = |effect| {
@@ -130,9 +130,9 @@ impl SinglePoint {
         };
         let downtime = self.services.first.first().map_or(0, |it| it.duration_ns);
         [
+            self.services.first.iter().filter(|it| it.is_lower_bound).count() as u64,
             count(|it| it.hosts_cut_off),
             count(|it| it.names_lost),
-            self.services.first.iter().filter(|it| it.is_lower_bound).count() as u64,
             count(|it| it.hosts_interrupted),
             longest(NameEffect::Lost).max(longest(NameEffect::Interrupted)).max(downtime),
             count(|it| it.hosts_slowed),

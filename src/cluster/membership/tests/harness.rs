@@ -120,7 +120,9 @@ impl MembershipLab {
             snapshot: 200_000,
             ..MembershipHarness::default()
         };
-        Lab::with_harness(harness, cluster(nodes, networks, 0, profile), seed)
+        let mut config = cluster(nodes, networks, 1, profile);
+        config.resources.push(crate::unit_tests::lab::disk(0, 0));
+        Lab::with_harness(harness, config, seed)
     }
 
     pub(crate) fn node(&mut self, n: u8) -> &mut LabNode {

@@ -202,7 +202,10 @@ impl Invariants {
 
     /// Starts or ends the time that a node has to regain quorum or halt.
     fn watch_quorum(&mut self, cx: &mut CheckContext) {
-        cx.out.checked(invariant::QUORUM_HELD);
+        // A local quorum cannot be lost.
+        if cx.plan.config.store() != QuorumStore::OwnDisk {
+            cx.out.checked(invariant::QUORUM_HELD);
+        }
         if cx.cluster.lacks_quorum(cx.node, self.holders.contains(cx.node)) {
             self.without_quorum.entry(cx.node).or_insert_with(|| allow_time_to_halt(cx));
         } else {
@@ -229,6 +232,12 @@ impl Invariants {
             |node: &NodeId| cx.cluster.lost_disks_at(*node) <= self.installed.get(node).copied();
         let intact: NodeSet = nodes.iter().filter(is_intact).collect();
         if !cx.cluster.is_majority(cx.node, intact) {
+            // Whoever restores an image accepts the loss of the later changes.
+            if self.restored.is_superset(nodes.without(intact)) {
+                self.committed.clear();
+                self.checkpoints.forget_files();
+            }
+
             let names =
                 Vec::from_iter(nodes.without(intact).iter().map(|node| cx.cluster.node(node)));
             let event = format!(

@@ -77,9 +77,10 @@ pub(in crate::model) struct KeyTracker {
     abandoned: SortedSet<(NodeId, CheckpointId)>,
     /// The time at which each node last read a key for a save, by key number.
     read: SortedMap<(NodeId, u64), SimTime>,
-    /// The saves in progress, keyed by node and checkpoint. Each value holds the time at which the
-    /// registry key was read and the cause of the save.
-    saving: SortedMap<(NodeId, CheckpointId), (SimTime, SaveCause)>,
+    /// The saves in progress, keyed by node and checkpoint.
+    saving: SortedMap<(NodeId, CheckpointId), Save>,
+    /// The latest save that was in progress when a node stopped.
+    interrupted: SortedMap<(NodeId, CheckpointId), Save>,
     saved: SortedMap<CheckpointId, SimTime>,
     /// The number of saves of each checkpoint that were caused by a change to its key. The count is
     /// reset when the timeline reports a restore, or a save for any other reason.
@@ -97,6 +98,15 @@ pub(in crate::model) struct KeyTracker {
     pub recovery_points: Distribution,
     /// Timeline lines that have not been emitted yet, each with the key that it is about.
     pub(super) notes: Vec<(KeyPath, String)>,
+}
+
+/// A save of a checkpoint that has not been confirmed.
+#[derive(Copy, Clone, Debug)]
+struct Save {
+    /// The time at which the registry key was read.
+    read: SimTime,
+    cause: SaveCause,
+    digest: u64,
 }
 
 impl KeyTracker {
@@ -152,7 +162,7 @@ impl KeyTracker {
             (HostEventKind::Down(_), _) | (_, Some(&ClusterProtocolEvent::Down(_))) => {
                 self.abandoned.extend(self.watched.iter().filter(|(of, _)| *of == node));
                 self.watched.retain(|(of, _)| *of != node);
-                self.saving.retain(|(of, _), _| *of != node);
+                self.interrupted.extend(self.saving.extract_if(.., |(of, _), _| *of == node));
             }
             (HostEventKind::Registry, _) => self.changed_nodes.insert(node),
             (_, Some(&ClusterProtocolEvent::Key { key, event, .. })) => {
@@ -207,16 +217,18 @@ impl KeyTracker {
                     self.watched.remove(&of);
                 }
             }
-            ClusterObservation::CheckpointSaving { resource, number, cause, .. } => {
+            ClusterObservation::CheckpointSaving { resource, number, cause, digest } => {
                 let id = (resource, number);
                 // A checkpoint that is being added or deleted is not listed.
                 let Some(key) = self.listed.get(&id) else { return };
                 let read = self.read.get(&(node, key.digest())).copied().unwrap_or(now.at);
-                self.saving.insert((node, id), (read, cause));
+                self.saving.insert((node, id), Save { read, cause, digest });
             }
             ClusterObservation::CheckpointSaved { resource, number, .. } => {
                 let id = (resource, number);
-                let Some((read, cause)) = self.saving.remove(&(node, id)) else { return };
+                let Some(Save { read, cause, .. }) = self.saving.remove(&(node, id)) else {
+                    return;
+                };
                 let note = self.saved(node, id, (read, cause), now);
                 self.notes.extend(self.listed.get(&id).cloned().zip(note));
                 self.record_losses(node, id, Succession::Continued, now);
@@ -226,6 +238,15 @@ impl KeyTracker {
                 let Some(key) = self.listed.get(&id).cloned() else { return };
                 let name = name_of(resource, now.site, now.world);
                 let before = self.take_omitted_note(id);
+                // A save can reach the file although its node never learned so.
+                for (&(_, of), save) in self.saving.iter().chain(&self.interrupted) {
+                    if of == id
+                        && Some(save.digest) == digest
+                        && self.saved.get(&id) < Some(&save.read)
+                    {
+                        self.saved.insert(id, save.read);
+                    }
+                }
                 let text = match (digest, self.saved.get(&id)) {
                     (None, _) => format!(
                         "cannot restore {key} for {name} (event 1024); the local key is unchanged"

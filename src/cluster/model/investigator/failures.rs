@@ -184,7 +184,7 @@ impl Case<'_, '_> {
         id: ResourceId,
         why: GiveUpReason,
     ) -> Option<()> {
-        let (NodeEvent { node, at, .. }, group) = (event, event.group?);
+        let (node, group) = (event.node, event.group?);
         let restart = |value| self.resource_key(id, "restart", value, "affect-group");
         let (code, detail, suspect) = match why {
             GiveUpReason::NeverRestarted => {
@@ -216,9 +216,18 @@ impl Case<'_, '_> {
                 ("cluster.no-other-node", "", None)
             }
         };
-        let (name, resource, why) =
-            (self.name(node), self.resource_name(id), describe_give_up(why));
-        let summary = format!("{name} left {resource} failed at {at}: {why}{detail}.");
+        let summary = format!("{}{detail}.", self.describe_left_failed(event, id, why));
         self.report(node, Setting, code, summary, suspect)
+    }
+
+    /// Returns a sentence without a period that says why the cluster no longer restarts a resource.
+    pub(super) fn describe_left_failed(
+        &self,
+        event: NodeEvent,
+        id: ResourceId,
+        why: GiveUpReason,
+    ) -> String {
+        let (name, resource) = (self.name(event.node), self.resource_name(id));
+        format!("{name} left {resource} failed at {}: {}", event.at, describe_give_up(why))
     }
 }

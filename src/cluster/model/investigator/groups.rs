@@ -159,11 +159,18 @@ impl Case<'_, '_> {
             });
             if self.started_at(failure).is_some() {
                 let found = self.failure(failure);
-                // The restart policy matters only if another node might have fared better.
-                let policy = gave_up.filter(|(_, why)| {
-                    matches!(why, GiveUpReason::NeverRestarted | GiveUpReason::Restarts { .. })
-                });
-                return policy.and_then(|(event, why)| self.gave_up(event, id, why)).or(found);
+                return match gave_up {
+                    // The restart policy is to blame only if another node might have fared better.
+                    Some((
+                        event,
+                        why @ (GiveUpReason::NeverRestarted | GiveUpReason::Restarts { .. }),
+                    )) => self.gave_up(event, id, why).or(found),
+                    Some((event, why)) => {
+                        let summary = self.describe_left_failed(event, id, why) + ".";
+                        self.event(event.node, "cluster.left-failed", summary)
+                    }
+                    None => found,
+                };
             }
             if let Some((event, why)) = gave_up {
                 return self.gave_up(event, id, why);

@@ -83,7 +83,8 @@ impl Case<'_, '_> {
         let booted = history.on(node).rfind(|it| it.kind == NodeEventKind::Booted)?;
         let since = history.on(node).filter(|it| it.index > booted.index);
         if let Some(event) = since.clone().rfind(|it| it.ends_service()) {
-            return self.departure(event);
+            let found = self.departure(event);
+            return self.not_restarted(event).or(found);
         }
         if let Some(event) =
             since.clone().rfind(|it| it.kind == NodeEventKind::Logged(ENDED_WITH_ERROR.id))
@@ -100,6 +101,21 @@ impl Case<'_, '_> {
         }
         let started = since.clone().rfind(|it| it.kind == NodeEventKind::Service(Up));
         self.late_start(node, booted.at, started.map(|it| it.at))
+    }
+
+    /// Reports that Windows leaves a service stopped after the halt `end`, if that is so.
+    fn not_restarted(&mut self, end: NodeEvent) -> Option<()> {
+        let is_halt = matches!(end.kind, NodeEventKind::Service(Down(Some(_))));
+        let runs = current::service(self.plan.host(end.node), self.world).is_some();
+        if !is_halt || runs || self.site.spec().restarts_after.is_some() {
+            return None;
+        }
+        let summary = format!(
+            "NT 4.0 does not restart a cluster service that has halted, so {} stays out until \
+             an administrator starts the service.",
+            self.name(end.node)
+        );
+        self.event(end.node, "cluster.not-restarted", summary)
     }
 
     /// Explains why a node that booted at `booted` was not a member sooner.
@@ -248,7 +264,7 @@ impl Case<'_, '_> {
 
     /// Explains why the quorum owner `node` could not write to enough shares by the time `until`.
     fn lost_replicas(&mut self, node: NodeId, until: SimTime, outcome: &str) -> Option<()> {
-        let summary = format!("{outcome}: {}.", describe_halt(HaltReason::LostReplicas));
+        let mut summary = format!("{outcome}: {}.", describe_halt(HaltReason::LostReplicas));
         let (from, port) = (self.plan.host(node), Port::Tcp(SHARE_PORT));
         let since = SimTime(until.0.saturating_sub(BEFORE_HALT.0));
         for peer in self.plan.config.node_ids().filter(|&peer| peer != node) {
@@ -259,6 +275,14 @@ impl Case<'_, '_> {
                 cause.summary = format!("{summary} {}", cause.summary);
                 return Some(());
             }
+        }
+        let is_full = |peer: &NodeId| {
+            self.world.host(self.plan.host(*peer)).disk().is_some_and(|disk| disk.is_full())
+        };
+        let full =
+            Vec::from_iter(self.plan.config.node_ids().filter(is_full).map(|peer| self.name(peer)));
+        if !full.is_empty() {
+            summary += &format!(" The disk is full on {}.", full.join(", "));
         }
         self.event(node, "cluster.service-halted", summary)
     }

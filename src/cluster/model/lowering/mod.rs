@@ -84,9 +84,13 @@ pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
 /// NetBT is unbound from adapters on internal-only networks, as Microsoft advises, because clients
 /// could not reach those addresses (Q193890, Q258750).
 fn mark_nodes(builder: &mut PlanBuilder<'_>, cluster: &ClusterPlan) {
+    let mut kinds = cluster.config.resources.iter().map(|resource| &resource.kind);
+    let mut failbacks = cluster.config.groups.iter().map(|group| group.failback);
     let service = ServiceDescription {
         process_name: Some(crate::model::service::SERVICE),
         exports_registry: true,
+        reads_date: kinds.any(|kind| matches!(kind, crate::ResourceKind::Dhcp { .. }))
+            || failbacks.any(|failback| matches!(failback, crate::Failback::Window { .. })),
         ..ServiceDescription::default()
     };
     for &host in &cluster.hosts {

@@ -757,12 +757,14 @@ fn unlisted_files_are_deleted_by_the_next_quorum_owner() {
 /// are not logged during a release, and there is no other node to keep them.
 #[test]
 fn the_last_node_takes_no_change_while_it_gives_the_quorum_back() {
-    for (alone, stops, result) in [
-        (true, false, Err(errors::NOT_ONLINE.0)),
-        (true, true, Err(errors::NOT_ONLINE.0)),
-        (false, false, Ok(())),
+    for (nodes, alone, stops, result) in [
+        (3, true, false, Err(errors::NOT_ONLINE.0)),
+        (3, true, true, Err(errors::NOT_ONLINE.0)),
+        // A change needs the log only while a node is down.
+        (3, false, false, Err(errors::NOT_ONLINE.0)),
+        (2, false, false, Ok(())),
     ] {
-        let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3);
+        let mut cluster = Cluster::formed(nodes, ClusterProfile::w2k(4), 3);
         assert!(alone || cluster.join(1));
         cluster.commit(20).expect("there is room");
         cluster.lab.act(0, |it, cx| match stops {

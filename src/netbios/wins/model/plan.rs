@@ -251,6 +251,7 @@ pub const WINS_SERVICE: ServiceDescription = ServiceDescription {
     role: Some(ServiceRole::NameServer),
     client_port: Some(winstorm_wire::name_service::PORT),
     exports_registry: true,
+    reads_date: true,
 };
 
 /// Returns the default WINS configuration for a host profile.

@@ -176,7 +176,7 @@ fn a_controller_of_another_server_stays_listed_when_the_own_ones_expire() {
 fn a_replica_during_the_challenge_refuses_only_another_host() {
     let refused = Reply::Negative(Rcode::Active);
     for (mut bench, in_replica, reply) in [
-        (Bench::new(w2k3()), 2, refused),
+        (Bench::new(w2k3()), 2, refused.clone()),
         (hardened(1), 2, Reply::Positive),
         (hardened(1), 3, refused),
     ] {

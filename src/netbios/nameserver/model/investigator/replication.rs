@@ -361,6 +361,7 @@ impl<'a> Case<'a, '_> {
         let stored = self.record(to, name, &record.scope);
         let (kind, code, summary) = match stored {
             _ if self.removed_by_step(to, name) => return true,
+            _ if reuse.is_none() && self.lost_before_commit(from, to, record) => return true,
             _ if reuse.is_some() => {
                 let summary = format!(
                     "The version counter of {owner} restarted: {name} has version {version}, but \
@@ -406,5 +407,36 @@ impl<'a> Case<'a, '_> {
             }
         };
         self.report(reason(to, kind, code, summary))
+    }
+
+    /// Reports that `owner` lost `record` in a restart after `partner` had pulled it, if that is so.
+    fn lost_before_commit(&mut self, partner: HostId, owner: HostId, record: &NameRecord) -> bool {
+        let (Some(past), Some(wins)) = (self.past(owner), self.wins(owner)) else { return false };
+        let (Some(assigned), Some(stopped)) = (self.had_since(owner, record), past.stopped) else {
+            return false;
+        };
+        let (name, version) = (record.name, record.version);
+        let stored = self.record(owner, name, &record.scope);
+        let is_lost = wins.core().own == record.owner
+            && assigned <= stopped
+            && past.removals.get(&name).is_none_or(|removal| removal.at < assigned)
+            && stored.is_none_or(|own| own.owner == record.owner && own.version < version);
+        if !is_lost {
+            return false;
+        }
+        let (own, other) = (self.plan.server_name(owner), self.plan.server_name(partner));
+        let consequence =
+            format!("{other} has a replica of {name}, which {own} does not pull back.");
+        if self.wiped(owner, assigned, &consequence)
+            || self.restored(owner, (assigned, assigned), &consequence)
+        {
+            return true;
+        }
+        let summary = format!(
+            "{own} lost its record of {name} when WINS stopped at {}. {consequence}",
+            clock(stopped)
+        );
+        let strict = format!("{}=strict", self.wins_path(owner, "commit"));
+        self.report(reason(owner, Event, "wins.lost-in-restart", summary).suggest([strict]))
     }
 }
