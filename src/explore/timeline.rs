@@ -114,7 +114,7 @@ impl Timeline {
         let last = if fault.what.is_instantaneous { o.from } else { end };
         let hits_hosts = fault.what.hosts.is_some() || !o.hosts.is_empty();
         let hosts = || describe_hosts(&self.plan, &o.hosts);
-        let hit = match (hits_hosts, o.no_effect_reason) {
+        let hit = match (hits_hosts, o.why_no_effect()) {
             (false, why) => why.unwrap_or_default().into(),
             (true, None) if o.effective_from.is_some() => {
                 format!("{}, already off at first", hosts())
@@ -125,7 +125,7 @@ impl Timeline {
         let action = &fault.what.description;
         let is_chosen = fault.what.hosts.as_ref().is_some_and(|it| it.selection != Selection::All);
         // The description of a fault names its targets, but not the outcome of a choice among them.
-        let is_plain = o.no_effect_reason.is_none() && o.effective_from.is_none();
+        let is_plain = o.why_no_effect().is_none() && o.effective_from.is_none();
         let is_implied = hit.is_empty() || is_plain && !is_chosen && fault.what.hosts.is_some();
         // A default label repeats the scenario's syntax, whose words may also be names of hosts.
         let is_part = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
@@ -140,7 +140,7 @@ impl Timeline {
             hit,
             is_named_after_hosts,
             hosts: o.hosts.clone(),
-            had_no_effect: o.no_effect_reason.is_some(),
+            had_no_effect: o.why_no_effect().is_some(),
             effective_from: o.effective_from,
             ..FaultSpan::default()
         }

@@ -10,6 +10,7 @@ use super::world_plan::WorldPlan;
 use crate::metrics::PacketsHit;
 use std::ops::Range;
 use winstorm_base::{ActorId, SimDuration, SimTime};
+use winstorm_sim::disk::Disk;
 use winstorm_sim::net::{Carrier, Endpoint, Impairment, Rule, RuleEffect, RuleId, RuleScope};
 use winstorm_sim::net::{MessageEffect, MessageRule};
 use winstorm_sim::{HostId, World};
@@ -18,7 +19,7 @@ use winstorm_sim::{HostId, World};
 /// trip takes about as long as the shortest timeouts of the protocols.
 const HARMFUL_DELAY_MIN: SimDuration = SimDuration::from_millis(500);
 
-/// The values of a packet counter at the start of a fault occurrence and, once it is over, its end.
+/// The values of a counter at the start of a fault occurrence and, once it is over, its end.
 #[derive(Copy, Clone)]
 pub(super) struct CounterSpan {
     start: u64,
@@ -75,6 +76,8 @@ pub struct Occurrence {
     /// The count of packets that the affected hosts missed. Set only for faults that stop hosts
     /// from receiving packets.
     missed: Option<CounterSpan>,
+    /// The disks that the occurrence slows or fills, with the counts of their impaired operations.
+    disks: Vec<(Disk, CounterSpan)>,
     pub(super) undo: Undo,
     /// The fault's label, set when the occurrence begins.
     pub(super) label: String,
@@ -121,6 +124,7 @@ impl Occurrence {
             rules: Vec::new(),
             broken: Vec::new(),
             missed: None,
+            disks: Vec::new(),
             undo: Undo::NOTHING,
             label: String::new(),
         }
@@ -212,6 +216,9 @@ impl Occurrence {
         let (sent, missed) = (context.world.net.packets_sent(), self.missed_so_far(context.world));
         self.sent = self.sent.map(|span| CounterSpan { end: Some(sent), ..span });
         self.missed = self.missed.map(|span| CounterSpan { end: Some(missed), ..span });
+        for (disk, span) in &mut self.disks {
+            span.end = Some(disk.impaired_operations());
+        }
         let now = context.now();
         self.rules.iter().for_each(|&rule| context.world.net.end_rule(rule, now));
         if let Some(undo) = std::mem::take(&mut self.undo).0 {
@@ -253,6 +260,19 @@ impl Occurrence {
     /// fault ends are reported as stopped by this occurrence.
     pub fn silences_hosts(&mut self, world: &World) {
         self.missed = Some(CounterSpan::starting_at(self.missed_so_far(world)));
+    }
+
+    /// Declares that the occurrence acts only by delaying or refusing operations of disks such as `disk`.
+    pub fn impairs_disk(&mut self, disk: &Disk) {
+        self.disks.push((disk.clone(), CounterSpan::starting_at(disk.impaired_operations())));
+    }
+
+    /// Returns the reason why the occurrence has had no effect so far, or `None` if it may have had one.
+    pub fn why_no_effect(&self) -> Option<&'static str> {
+        let is_unused =
+            |(disk, span): &(Disk, CounterSpan)| span.increase(disk.impaired_operations()) == 0;
+        let spares_disks = !self.disks.is_empty() && self.disks.iter().all(is_unused);
+        self.no_effect_reason.or(spares_disks.then_some("no read or write was affected"))
     }
 
     fn missed_so_far(&self, world: &World) -> u64 {

@@ -121,6 +121,8 @@ pub struct DiskFile {
 struct DiskState {
     params: DiskParams,
     slow_factor: u64,
+    /// See [`Disk::impaired_operations`].
+    impaired: u64,
     full: bool,
     failed: bool,
     generation: u32,
@@ -383,6 +385,11 @@ impl Disk {
         self.state().failed = failed;
     }
 
+    /// Returns the number of operations that [`Disk::set_slow`] has delayed or [`Disk::set_full`] has refused.
+    pub fn impaired_operations(&self) -> u64 {
+        self.state().impaired
+    }
+
     /// Makes later operations take `factor` times as long; 1 is normal speed.
     pub fn set_slow(&self, factor: u32) {
         self.state().slow_factor = u64::from(factor.max(1));
@@ -466,7 +473,14 @@ impl DiskState {
         Ok(())
     }
 
-    fn has_room(&self, more: u64) -> bool {
+    /// Returns the time that an operation takes which normally takes `usual`.
+    fn slowed(&mut self, usual: SimDuration) -> SimDuration {
+        self.impaired += u64::from(self.slow_factor > 1 && !usual.is_zero());
+        usual * self.slow_factor
+    }
+
+    fn has_room(&mut self, more: u64) -> bool {
+        self.impaired += u64::from(self.full && more > 0);
         let used = || self.files.iter().map(|image| image.len).sum::<u64>();
         more == 0 || (!self.full && used() + more <= self.params.capacity)
     }
@@ -486,7 +500,8 @@ impl DiskState {
     fn count_reads(&mut self, reads: u64, bytes: usize) {
         self.counters.reads += reads;
         let cost = self.params.read + self.params.per_page * bytes as u64 / PAGE_BYTES as u64;
-        self.read_cost += cost * reads * self.slow_factor;
+        let cost = self.slowed(cost * reads);
+        self.read_cost += cost;
     }
 
     fn append_to_journal(&mut self, file: usize, change: DiskChange, cost: SimDuration) {
@@ -494,7 +509,7 @@ impl DiskState {
             DiskChange::Sync => self.counters.syncs += 1,
             _ => self.counters.writes += 1,
         }
-        let cost = cost * self.slow_factor;
+        let cost = self.slowed(cost);
         self.journal.push_back(DiskOperation { file, change, cost, times: None });
     }
 

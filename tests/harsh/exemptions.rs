@@ -3,15 +3,23 @@
 //! An exemption applies only if the failure disappears when the exempt entries are removed. Except
 //! for the invariants that it names, it never excuses a violated invariant or a panic.
 
-use crate::network::Family;
+use crate::network::{Demand, Family};
 
 pub(crate) struct Exemption {
     pub keywords: &'static [&'static str],
     families: &'static [Family],
     pub invariants: &'static [&'static str],
-    /// The only name about which a demand may fail, or `None` for any failed demand.
-    pub name: Option<&'static str>,
+    pub demands: Demands,
     pub reason: &'static str,
+}
+
+/// The demands that an exemption allows to fail.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) enum Demands {
+    All,
+    Only(Demand),
+    /// Those that fail because of this NetBIOS name.
+    About(&'static str),
 }
 
 const CLUSTERS: &[Family] = &[Family::Disk, Family::Majority];
@@ -26,49 +34,56 @@ const ALL: &[Exemption] = &[
             "saved-is-restored",
             "restored-was-saved",
         ],
-        name: None,
+        demands: Demands::All,
         reason: "a step destroyed a file or disk that only a backup brings back",
     },
     Exemption {
         keywords: &["change_password"],
         families: &[Family::Disk],
         invariants: &[],
-        name: None,
+        demands: Demands::All,
         reason: "before Server 2003, a new password keeps restarted nodes out (Q317232)",
     },
     Exemption {
         keywords: &["netbios_off", "set_wins_servers", "set_partners", "set_dhcp_options"],
         families: &[Family::Names],
         invariants: &[],
-        name: None,
+        demands: Demands::All,
         reason: "a step left hosts with settings that cannot work",
     },
     Exemption {
         keywords: &["add_static", "put_record", "claim", "delete_record", "delete_owner"],
         families: &[Family::Names],
         invariants: &[],
-        name: None,
+        demands: Demands::All,
         reason: "a step forged a record, or deleted it on one server only",
     },
     Exemption {
         keywords: &["corrupt_message"],
         families: &[Family::Names],
         invariants: &[],
-        name: None,
+        demands: Demands::All,
         reason: "NetBIOS, WINS, DHCP and DNS messages have no checksum of their own",
     },
     Exemption {
         keywords: &["promote", "demote"],
         families: &[Family::Names],
         invariants: &[],
-        name: None,
+        demands: Demands::All,
         reason: "a promotion during an outage left two primary domain controllers",
+    },
+    Exemption {
+        keywords: &["restore", "wipe"],
+        families: &[Family::Names],
+        invariants: &[],
+        demands: Demands::Only(Demand::DatabasesEqual),
+        reason: "a WINS server lost records or version IDs that its partners still have",
     },
     Exemption {
         keywords: &["roam"],
         families: &[Family::Names],
         invariants: &[],
-        name: Some("CORP<1C>"),
+        demands: Demands::About("CORP<1C>"),
         reason: "the removal of a controller's old address is not replicated (version/same/member-removed)",
     },
 ];
@@ -77,7 +92,8 @@ pub(crate) fn of(family: Family) -> impl Iterator<Item = &'static Exemption> {
     ALL.iter().filter(move |exemption| exemption.families.contains(&family))
 }
 
-/// Returns `true` if `keyword` has an exemption that is not limited to one name.
+/// Returns `true` if `keyword` has an exemption for all demands.
 pub(crate) fn exist_for(keyword: &str, family: Family) -> bool {
-    of(family).any(|exemption| exemption.name.is_none() && exemption.keywords.contains(&keyword))
+    of(family)
+        .any(|exemption| exemption.demands == Demands::All && exemption.keywords.contains(&keyword))
 }

@@ -1,6 +1,6 @@
 //! Runs a harsh scenario, decides whether its failures are explained, and shrinks it if not.
 
-use crate::exemptions::{self, Exemption};
+use crate::exemptions::{self, Demands, Exemption};
 use crate::network::Demand;
 use crate::scenario::Scenario;
 use std::sync::Arc;
@@ -22,8 +22,8 @@ pub(crate) struct Failure {
     /// The violated invariant, the demand and the codes of its causes, or `panic`.
     pub kind: String,
     pub detail: String,
-    /// Whether the failure is one of liveness rather than safety.
-    is_demand: bool,
+    /// The demand that failed, unless the failure is one of safety.
+    demand: Option<Demand>,
     objects: Vec<String>,
 }
 
@@ -49,8 +49,12 @@ pub(crate) fn judge(scenario: &mut Scenario) -> Outcome {
 impl Failure {
     fn falls_under(&self, exemption: &Exemption) -> bool {
         let is_about = |name| self.objects.iter().any(|object| object == name);
-        self.is_demand && exemption.name.is_none_or(is_about)
-            || exemption.invariants.contains(&self.kind.as_str())
+        let is_covered = match exemption.demands {
+            Demands::All => self.demand.is_some(),
+            Demands::Only(demand) => self.demand == Some(demand),
+            Demands::About(name) => self.demand.is_some() && is_about(name),
+        };
+        is_covered || exemption.invariants.contains(&self.kind.as_str())
     }
 }
 
@@ -90,12 +94,7 @@ fn run(scenario: &mut Scenario) -> Outcome {
         }
     });
     finished.unwrap_or_else(|detail| {
-        Outcome::Failed(Failure {
-            kind: "panic".into(),
-            detail,
-            is_demand: false,
-            objects: Vec::new(),
-        })
+        Outcome::Failed(Failure { kind: "panic".into(), detail, demand: None, objects: Vec::new() })
     })
 }
 
@@ -113,6 +112,7 @@ fn late_entry(scenario: &Scenario, plan: &Plan, result: &RunResult) -> Option<us
 
 fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &World) -> Outcome {
     let mut outcome = Outcome::Passed;
+    let mut was_disk_stolen = false;
     // Violated invariants say more than the demands, so they come first.
     let (demands, invariants): (Vec<_>, Vec<_>) =
         (0..result.expectations.len()).partition(|&index| scenario.demand(index).is_some());
@@ -125,6 +125,12 @@ fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &W
             (_, Some(demand)) if expectation.verdict != Verdict::Pass => format!("{demand:?}"),
             _ => continue,
         };
+        if demand == Some(Demand::OneOwner) && was_disk_stolen {
+            return Outcome::Exempt(
+                "a documented theft of the quorum disk left two clusters".into(),
+            );
+        }
+        was_disk_stolen |= invariant == Some("one-holder");
         match explain(expectation, plan, result) {
             // The other demands on a cluster presuppose all its nodes.
             Ok(reason) if demand == Some(Demand::OneCluster) => return Outcome::Exempt(reason),
@@ -136,12 +142,7 @@ fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &W
                     [&[kind.as_str()], &causes[..]].concat().join("-"),
                     expectation.detail.clone(),
                 );
-                return Outcome::Failed(Failure {
-                    kind,
-                    detail,
-                    is_demand: demand.is_some(),
-                    objects,
-                });
+                return Outcome::Failed(Failure { kind, detail, demand, objects });
             }
         }
     }
@@ -150,7 +151,7 @@ fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &W
         return Outcome::Failed(Failure {
             kind: "DatabasesEqual".into(),
             detail,
-            is_demand: false,
+            demand: None,
             objects: Vec::new(),
         });
     }

@@ -18,6 +18,7 @@ pub(crate) enum Family {
 pub(crate) enum Demand {
     OneCluster,
     GroupsOnline,
+    OneOwner,
     UpdatesArrive,
     KeysAreSaved,
     NamesFound,
@@ -98,7 +99,7 @@ impl Network {
         }
         let demands = vec![
             (Demand::OneCluster, format!("nodes_up.nodes = {nodes:?}")),
-            (Demand::OneCluster, "one_owner = true".into()),
+            (Demand::OneOwner, "one_owner = true".into()),
             (Demand::GroupsOnline, "group_online = 'work'".into()),
             (Demand::GroupsOnline, "group_online = 'side'".into()),
             (
@@ -121,7 +122,9 @@ fn cluster(family: Family, random: &mut Random) -> Network {
         random.pick(&[("['a']", "a = 'all'"), ("['a', 'b']", "b = 'internal', a = 'all'")]);
     let (writes, stops_in) = (random.pick(&[3, 10, 40]), random.pick(&[1, 1, 12]));
     // Slow disks and networks widen the windows of races.
-    let (sync, delay) = (random.pick(&[10, 100, 400]), random.pick(&[1, 20, 100]));
+    // A local disk that also holds a replica cannot keep up with the writers if it is slower.
+    let slow = if family == Family::Majority { 200 } else { 400 };
+    let (sync, delay) = (random.pick(&[10, 100, slow]), random.pick(&[1, 20, 100]));
     let failback = random.pick(&["never", "immediate"]);
     let mut text = format!(
         r#"subnet.a = {{ network = '10.1.0.0/24', delay = '{delay}ms' }}

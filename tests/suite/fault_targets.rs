@@ -3,12 +3,14 @@
 
 use std::sync::Arc;
 use winstorm_base::SortedSet;
-use winstorm_explore::{RunOptions, run};
-use winstorm_scenario::{EntryRef, FaultRef};
+use winstorm_explore::{RunOptions, run_keeping_world};
+use winstorm_scenario::metrics::RunResult;
+use winstorm_sim::{HostId, World};
 use winstorm_test_support::sample;
 
 /// A network in which every target is busy from 3 to 6 minutes.
 const NETWORK: &str = include_str!("data/fault_targets.toml");
+const HOST_COUNT: u32 = 15;
 
 const HOSTS: &[&str] =
     &["client", "leased", "browser", "writer", "wins", "dhcp", "dns", "disk-1", "set-1", "off"];
@@ -54,6 +56,19 @@ const FAULTS: &[(&str, &str, &[&str])] = &[
 const INSTANTANEOUS: &[&str] =
     &["bus_reset", "clock_jump", "dirty_volume", "monitor_dies", "reboot"];
 
+/// Returns numbers that change with anything that happens to a host or a disk. The digest of the run
+/// would not do, because it includes the beginning and the end of the fault itself.
+fn traces(result: &RunResult, world: &World) -> Vec<u64> {
+    let mut traces =
+        Vec::from_iter(world.bus(0).platters().map(|(disk, _)| disk.impaired_operations()));
+    traces.push(result.notable.len() as u64);
+    for (number, (_, digest)) in (0..HOST_COUNT).zip(&result.host_digests) {
+        traces.push(*digest);
+        traces.extend(world.host(HostId(number)).disk().map(|disk| disk.impaired_operations()));
+    }
+    traces
+}
+
 #[test]
 fn the_table_has_every_kind_of_fault() {
     let declared = winstorm::plugins().keywords(|plugin| plugin.keywords.faults);
@@ -63,7 +78,9 @@ fn the_table_has_every_kind_of_fault() {
 
 #[test]
 fn a_fault_has_an_effect_or_the_user_is_told() {
-    let usual_notes = crate::lab::plan(NETWORK).notes.len();
+    let usual = crate::lab::plan(NETWORK);
+    let (result, world) = run_keeping_world("", &usual, RunOptions::default()).expect("it runs");
+    let (usual_notes, usual_traces) = (usual.notes.len(), traces(&result, &world));
     let mut silent = Vec::new();
     for &(kind, value, targets) in sample(FAULTS) {
         let mut accepted = 0;
@@ -77,12 +94,14 @@ fn a_fault_has_an_effect_or_the_user_is_told() {
                 continue;
             };
             accepted += 1;
-            let plan = Arc::new(plan);
-            let [with, without] = [None, Some(EntryRef::Fault(FaultRef(0)))].map(|without| {
-                run("", &plan, RunOptions { without, ..RunOptions::default() }).expect("it runs")
-            });
-            let is_told = plan.notes.len() > usual_notes || with.faults[0].had_no_effect;
-            if with.digest == without.digest && !is_told {
+            let is_warned = plan.notes.len() > usual_notes;
+            let (result, world) =
+                run_keeping_world("", &Arc::new(plan), RunOptions::default()).expect("it runs");
+            let span = &result.faults[0];
+            let is_told = is_warned
+                || span.had_no_effect
+                || span.packets.is_some_and(|packets| packets.count == 0);
+            if traces(&result, &world) == usual_traces && !is_told {
                 silent.push(format!("{kind} = {value}"));
             }
         }

@@ -9,6 +9,7 @@ use crate::{
     ClusterConfig, ClusterError, Database, DbChange, DbData, GroupConfig, GroupId, NodeId,
     ResourceConfig, ResourceId,
 };
+use std::sync::Arc;
 use winstorm_base::{SortedMap, SortedSet};
 
 use winstorm_registry::{KeyPath, RegKey, names_equal};
@@ -41,46 +42,99 @@ impl Database {
         }
     }
 
-    /// Checks changes that their requester may have derived from an earlier state of the database.
+    /// Checks changes that their requester may have derived from an earlier state of the database, and
+    /// returns the changes to apply.
     ///
     /// # Errors
     ///
-    /// Returns error 5007 if they refer to a resource that does not exist, 5083 if they would undo the
-    /// creation or deletion of another resource, and 87 if the registry rejects them.
-    pub(crate) fn validate(&self, changes: &[DbChange]) -> Result<(), ClusterError> {
-        let resource_named = |name: &str| guid::resource(self.instance(), name);
-        let resource_at =
-            |key: &str| resource_named(key.strip_prefix("Resources\\")?.split('\\').next()?);
-        let exists = |id| self.resource_key(id).is_some();
+    /// Returns error 5007 if they refer to a resource that does not exist, 5010 if they create one whose
+    /// name is taken, 5 if they would add or remove a node, and 87 if the registry rejects them.
+    pub(crate) fn validate(
+        &self,
+        changes: Arc<[DbChange]>,
+    ) -> Result<Arc<[DbChange]>, ClusterError> {
         // The changes that create a resource begin with its key.
-        let created = match changes.first() {
-            Some(DbChange::CreateKey(key)) => resource_at(key),
-            _ => None,
-        };
-        if created.is_some_and(|id| exists(id) || id.0 < self.next_unused_number("Resources", None))
+        if let Some(DbChange::CreateKey(key)) = changes.first()
+            && let Some(id) = key
+                .strip_prefix("Resources\\")
+                .and_then(|name| guid::resource(self.instance(), name))
         {
-            return Err(errors::SEQUENCE_CHANGED);
+            return self.redo_creation(id, &changes);
         }
-        let is_missing = |id| created != Some(id) && !exists(id);
-        for change in changes {
-            let DbChange::SetValue { key, name, data } = change else { continue };
-            if resource_at(key).is_some_and(is_missing) {
+        for change in changes.iter() {
+            let (DbChange::CreateKey(key)
+            | DbChange::DeleteKey(key)
+            | DbChange::SetValue { key, .. }
+            | DbChange::DeleteValue { key, .. }) = change;
+            let mut names = key.split('\\').filter(|name| !name.is_empty());
+            let (top, object) = (names.next().unwrap_or_default(), names.next());
+            let is_missing =
+                || object.is_some_and(|name| self.key(top).and_then(|all| all.key(name)).is_none());
+            let deletes_object = matches!(change, DbChange::DeleteKey(_)) && names.next().is_none();
+            if names_equal(top, "Nodes") && (deletes_object || is_missing()) {
+                return Err(errors::ACCESS_DENIED);
+            }
+            let is_resource =
+                || object.and_then(|name| guid::resource(self.instance(), name)).is_some();
+            if names_equal(top, "Resources") && is_missing() && is_resource() {
                 return Err(errors::RESOURCE_NOT_FOUND);
             }
-            // A new resource's dependencies are in its group, so this list covers them too.
-            if let DbData::Texts(contents) = data
-                && created.is_some()
-                && names_equal(name, "Contains")
-            {
-                let group =
-                    key.strip_prefix("Groups\\").and_then(|guid| self.key("Groups")?.key(guid));
-                let others = contents.iter().take(contents.len().saturating_sub(1));
-                if !list(group.ok_or(errors::GROUP_NOT_FOUND)?, "Contains").eq(others) {
-                    return Err(errors::SEQUENCE_CHANGED);
+        }
+        self.accepts(&changes).map_err(|_| errors::INVALID_PARAMETER)?;
+        Ok(changes)
+    }
+
+    /// Adapts `changes`, which create the resource `proposed`, to the resources that have been created or
+    /// deleted since [`Database::create_resources`] returned them.
+    fn redo_creation(
+        &self,
+        proposed: ResourceId,
+        changes: &[DbChange],
+    ) -> Result<Arc<[DbChange]>, ClusterError> {
+        let (old, new) = (self.resource_guid(proposed), self.resource_guid(self.next_resource()));
+        let mut changes = changes.to_vec();
+        for change in &mut changes {
+            if let DbChange::CreateKey(key) | DbChange::SetValue { key, .. } = change {
+                *key = key.replace(&old, &new);
+            }
+            let DbChange::SetValue { key, name, data } = change else { continue };
+            match (name.as_str(), data) {
+                ("Name", DbData::Text(own)) if key.ends_with(&new) => {
+                    let mut taken = self
+                        .subkeys("Resources")
+                        .filter_map(|(_, other)| other.value("Name")?.as_text());
+                    if taken.any(|other| names_equal(other, own)) {
+                        return Err(errors::OBJECT_EXISTS);
+                    }
                 }
+                ("Dependencies", DbData::Texts(guids)) => {
+                    let exists = |guid: &String| {
+                        self.key("Resources").is_some_and(|all| all.key(guid).is_some())
+                    };
+                    if !guids.iter().all(exists) {
+                        return Err(errors::DEPENDENCY_NOT_FOUND);
+                    }
+                }
+                ("Contains", DbData::Texts(guids)) => {
+                    let group =
+                        key.strip_prefix("Groups\\").and_then(|guid| self.key("Groups")?.key(guid));
+                    *guids = list(group.ok_or(errors::GROUP_NOT_FOUND)?, "Contains")
+                        .map(Into::into)
+                        .collect();
+                    guids.push(new.clone());
+                }
+                _ => {}
             }
         }
-        self.accepts(changes).map_err(|_| errors::INVALID_PARAMETER)
+        self.accepts(&changes).map_err(|_| errors::INVALID_PARAMETER)?;
+        Ok(changes.into())
+    }
+
+    /// Returns the ID that the next new resource gets.
+    fn next_resource(&self) -> ResourceId {
+        let used =
+            self.subkeys("Resources").filter_map(|(name, _)| guid::resource(self.instance(), name));
+        ResourceId(self.next_unused_number("Resources", used.max().map(|id| id.0)))
     }
 
     /// Returns the ID of a new, empty group and the changes that create it.
@@ -121,8 +175,7 @@ impl Database {
         config: &ClusterConfig,
     ) -> Result<Vec<(ResourceId, Vec<DbChange>)>, ClusterError> {
         let mut contains: SortedMap<GroupId, Vec<String>> = SortedMap::new();
-        let last = self.resources(config).last().map(|(id, _)| id.0);
-        let first = self.next_unused_number("Resources", last);
+        let first = self.next_resource().0;
         let mut created = Vec::with_capacity(resources.len());
         for (number, resource) in (first..).zip(resources) {
             let group = self.group_key(resource.group).ok_or(errors::GROUP_NOT_FOUND)?;

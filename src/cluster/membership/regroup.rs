@@ -337,7 +337,13 @@ impl Membership {
         let holder = holders.into_iter().find_map(NodeSet::lowest);
         let set = clique::largest(&both, open, holder.into_iter().collect());
         let by = cx.me.0;
-        let owner = holder.or(set.lowest())?.0;
+        // The nodes take turns with the replicas, so that those that cannot reach them do not keep
+        // handing them to each other.
+        let next = match self.votes.witness {
+            Witness::None => set.iter().find(|&node| Some(node) > self.quorum_owner),
+            Witness::Disk(_) => None,
+        };
+        let owner = holder.or(next).or(set.lowest())?.0;
         let previous = regroup.previous.without(regroup.left);
         let partition = Partition { nodes: set, previous, owns_witness: holder.is_some() };
         let arbiter = match self.votes.decide(partition) {

@@ -43,7 +43,9 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         "A SCSI adapter resets the shared bus after an error. All disk reservations are cleared, \
          and each owner must reserve its disks again before another node does.",
         |builder, entry| {
-            let site = cluster_named(builder, Some(&entry.node), entry.key_span)?.index();
+            let cluster = cluster_named(builder, Some(&entry.node), entry.key_span)?;
+            warn_without_disks(builder, cluster);
+            let site = cluster.index();
             let description = format!("the bus of {} is reset", builder.plan.clusters()[site].name);
             let fault = Fault::new(description, move |_, context| {
                 let mut hosts = context.world.clusters()[site].spec().hosts.iter();
@@ -62,6 +64,7 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
          cannot access any shared disk.",
         |builder, entry| {
             let (cluster, nodes) = node_target(builder, &entry.node)?;
+            warn_without_disks(builder, cluster);
             let who = builder.describer().clause(&nodes, ["is", "are"]);
             let description = format!("{who} disconnected from the shared disks");
             let fault = Fault::new(description, move |hit, context| {
@@ -118,6 +121,8 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
                         node.kill_monitor(id, cx)
                     });
                     hit.hosts.push(host);
+                } else {
+                    hit.no_effect_reason = Some("no node owns the resource");
                 }
                 Undo::NOTHING
             });
@@ -214,6 +219,17 @@ fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, context: &mut A
 #[derive(PartialEq, Eq)]
 pub(super) struct AffectedDisk(pub ClusterRef, pub DiskId);
 
+const SLOW: &str = "slow";
+const FULL: &str = "full";
+
+fn warn_without_disks(builder: &mut PlanBuilder<'_>, cluster: ClusterRef) {
+    builder.warn_no_effect_if(move |builder| {
+        let plan = builder.plan.cluster(cluster);
+        let message = format!("this fault has no effect: `{}` has no shared disks", plan.name);
+        plan.disks.is_empty().then_some((message, "use `slow_disk` or `full_disk` for local disks"))
+    });
+}
+
 /// Builds a `slow_disk` or `full_disk` fault for the shared disks that `node` names.
 pub(super) fn impair_disks(
     builder: &mut PlanBuilder<'_>,
@@ -223,11 +239,11 @@ pub(super) fn impair_disks(
     let description = impairment.to_string();
     match impairment {
         DiskImpairment::Slow { factor } => {
-            disks(builder, node, "slow", &description, factor, |disk, strength| {
+            disks(builder, node, SLOW, &description, factor, |disk, strength| {
                 Some(BusFault::DiskSlow { disk, factor: strength.unwrap_or(1) })
             })
         }
-        DiskImpairment::Full => disks(builder, node, "full", &description, 1, |disk, strength| {
+        DiskImpairment::Full => disks(builder, node, FULL, &description, 1, |disk, strength| {
             Some(BusFault::DiskFull { disk, full: strength.is_some() })
         }),
     }
@@ -252,8 +268,16 @@ fn disks(
     let (cluster, disks) = all_named(builder, "disk", node, disk_named)?;
     let description = format!("{} {description}", describe_disks(builder, cluster, &disks));
     let affected = disks.iter().map(|&disk| AffectedDisk(cluster, disk)).collect();
-    let built = Fault::new(description, move |_, context| {
+    let built = Fault::new(description, move |hit, context| {
         let disks = disks.clone();
+        if [SLOW, FULL].contains(&kind) {
+            for disk in &disks {
+                let platter =
+                    context.world.bus(cluster.index()).platters().nth(usize::from(disk.0));
+                hit.impairs_disk(platter.expect("each disk is on the bus").0);
+            }
+        }
+
         let set_all = move |begins, context: &mut ActionContext<'_>| {
             for disk in &disks {
                 let all = &mut context.world.shared_mut::<ActiveDiskFaults>().0;

@@ -420,7 +420,7 @@ fn tamper(cluster: ClusterRef, description: String, find: FileLocator, edit: Fil
         let site = &context.world.clusters()[cluster.index()];
         let (place, paths) = find(site, context.world).unwrap_or_default();
         if paths.is_empty() {
-            context.note("no effect: the file does not exist");
+            context.note("no effect: no shared disk has the file");
         }
         let rewrite = |bus: &mut SharedBus, _| {
             // A cluster with a local quorum or a majority node set may have no shared disk.

@@ -86,6 +86,8 @@ pub struct ClusterHost {
     timer_phase: TimerPhase,
     /// The switches for the next start, if they differ from those of the specification.
     switches: Option<StartSwitches>,
+    /// Whether an administrator has asked the running service to stop.
+    is_stop_requested: bool,
     /// The time at which a shutdown continues without waiting for the service.
     stop_by: Option<SimTime>,
 
@@ -140,6 +142,7 @@ impl ClusterHost {
             start_at: None,
             timer_phase: TimerPhase::ZERO,
             switches: None,
+            is_stop_requested: false,
             stop_by: None,
 
             answers: VecDeque::new(),
@@ -325,6 +328,7 @@ impl ClusterHost {
             cx.emit(HostEventKind::Logged(ENDED_WITH_ERROR));
             return self.restart_later(cx);
         }
+        self.is_stop_requested = false;
         let switches = self.switches.take().unwrap_or(self.spec.switches);
         let switches = StartSwitches { account: self.site(cx).account, ..switches };
         let mut machine = Box::new(ClusterNode::new(self.spec.config.clone(), self.node));
@@ -350,6 +354,7 @@ impl ClusterHost {
     /// Stops the cluster service gracefully.
     pub(super) fn stop_service(&mut self, cx: &mut HostContext<'_>) {
         self.start_at = None;
+        self.is_stop_requested = true;
         self.input(ClusterInput::Stop { shutting_down: false }, cx);
         self.drain(cx);
     }
@@ -405,7 +410,7 @@ impl ClusterHost {
         self.on_process_exit(why, cx);
         if self.stop_by.take().is_some() {
             cx.stopped();
-        } else if why.is_some() {
+        } else if why.is_some() && !self.is_stop_requested {
             self.restart_later(cx);
         }
     }

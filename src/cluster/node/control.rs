@@ -53,7 +53,7 @@ impl Service {
     /// update lock, so every member will apply the changes to the database that is checked here.
     pub(super) fn validate(&self, update: Update) -> Result<Arc<[DbChange]>, ClusterError> {
         match update {
-            Update::Database(changes) => self.database.validate(&changes).map(|()| changes),
+            Update::Database(changes) => self.database.validate(changes),
             Update::Request(request) => {
                 let changes = self.database.changes_for(&request)?;
                 match request {

@@ -7,8 +7,10 @@
 //!                         └─ none ────▶ arbitrating ──▶ forming ┘      any: halt ──▶ halted
 //! ```
 //!
-//! A node always tries to join before it forms a cluster, and forming requires only the quorum
-//! (Q217147). A service that halts ends immediately: its resources are terminated and its disks
+//! A node always tries to join before it forms a cluster, and forming requires only the quorum disk
+//! (Q217147), or without one an [election](crate::election).
+//!
+//! A service that halts ends immediately: its resources are terminated and its disks
 //! released. It does not restart by itself.
 
 mod control;
@@ -533,6 +535,7 @@ impl Service {
             }
             Notice::SnapshotWanted { joiner } => {
                 let snapshot = Snapshot {
+                    forced_voters: self.switches.force_quorum.unwrap_or_default(),
                     hive: self.database.save(),
                     updates: self.updates.snapshot(),
                     failover: self.failover.snapshot(),

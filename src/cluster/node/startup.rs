@@ -103,6 +103,10 @@ impl Service {
         };
         database.sequence = sequence;
         self.database = database;
+        // All members must count the same voters.
+        self.switches.force_quorum =
+            Some(snapshot.forced_voters).filter(|voters| !voters.is_empty());
+        self.quorum.start(self.switches);
         self.membership.set_votes(self.database.votes(cx.config, self.switches));
         self.snapshot = Some(snapshot);
         self.load_hive(cx);

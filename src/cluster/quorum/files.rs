@@ -19,7 +19,7 @@ use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 const REQUESTS_MAX: usize = 4096;
 
 /// The time after which a request for a quorum file fails. This is long enough for an arbitration,
-/// a mount and a disk check to finish, or for the cluster to stop.
+/// a mount and a disk check to finish.
 const REQUEST_TIMEOUT: SimDuration = SimDuration::from_mins(10);
 
 /// The delay before retrying a request that reached a node that no longer owns the quorum.
@@ -179,7 +179,6 @@ impl Files {
         &mut self,
         purpose: FileRequester,
         outcome: FileResult,
-
         cx: &mut Context<'_>,
     ) {
         let result = match outcome {
@@ -213,6 +212,12 @@ impl Files {
             self.finish(*number, QuorumFileResult::Failed, cx);
         }
         self.end_retry_delays(now);
+    }
+
+    /// Returns `true` if a request to read a file has run out of time.
+    pub(super) fn has_overdue_read(&self, now: SimTime) -> bool {
+        let mut overdue = self.local.values().take_while(|request| request.until <= now);
+        overdue.any(|request| request.operation == QuorumFileOperation::Read)
     }
 
     /// Returns the time of the next timeout or retry.

@@ -322,12 +322,12 @@ impl Quorum {
     }
 
     /// Rereads the settings of the quorum after the database has changed.
-    pub(crate) fn load(&mut self, database: &Database, cx: &Context<'_>) {
+    pub(crate) fn load(&mut self, database: &Database, cx: &mut Context<'_>) {
         if let Some(bytes) = database.quorum_log_max() {
             self.set_log_max(bytes);
         }
         if let Some(replicas) = self.volume.replicas() {
-            replicas.reconfigure(database.nodes(), database.votes(cx.config, self.switches));
+            replicas.reconfigure(database.nodes(), database.votes(cx.config, self.switches), cx);
         }
     }
 
@@ -506,6 +506,10 @@ impl Quorum {
             replicas.on_deadline(cx);
         }
         self.journal.on_deadline(cx);
+        // A failed read would start a resource without its checkpoint.
+        if self.files.has_overdue_read(cx.now.time) && !self.switches.fix_quorum {
+            return cx.notice(Notice::Halt(HaltReason::Inconsistent));
+        }
         self.files.on_deadline(cx);
         self.dispatch_file_requests(cx);
         self.run_journal(database, cx);

@@ -172,7 +172,6 @@ pub(super) enum ReplayedLog {
 pub(super) fn load(
     bytes: Option<&[u8]>,
     replay: &Replay,
-
     switches: StartSwitches,
     cx: &mut Context<'_>,
 ) -> ReplayedLog {

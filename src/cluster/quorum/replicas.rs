@@ -9,6 +9,10 @@
 //!
 //! A share that has missed anything, or whose node joins, receives all files again. An owner that
 //! cannot reach a majority halts.
+//!
+//! A node's own database may lack the latest evictions, so each replica lists the remaining nodes, and
+//! a claim needs a majority of those in the newest one. Nodes are evicted one at a time, and the
+//! majorities before and after one eviction always overlap.
 
 use super::volume::{FilePurpose, Finished};
 use crate::context::{Context, Notice};
@@ -35,6 +39,9 @@ const CLAIMS_MAX: u32 = 16;
 
 /// The number of changes that wait for a slow share. Beyond that, it receives all files instead.
 const BACKLOG_MAX: usize = 256;
+
+/// The total size of the files in bytes. One message must hold them, and the simulated TCP buffers 4 MiB.
+const BYTES_MAX: usize = 4_000_000;
 
 /// The quorum owner's view of the replicas.
 #[derive(Debug, Default)]
@@ -114,9 +121,16 @@ impl Replicas {
     }
 
     /// Continues with the shares of `nodes`, after an eviction.
-    pub(super) fn reconfigure(&mut self, nodes: NodeSet, votes: Votes) {
+    pub(super) fn reconfigure(&mut self, nodes: NodeSet, votes: Votes, cx: &mut Context<'_>) {
         self.shares.retain(|&node, _| nodes.contains(node));
         self.votes = votes;
+        if let Some(Replica { stamp, .. }) =
+            self.copy.as_mut().filter(|copy| copy.stamp.nodes != nodes)
+        {
+            *stamp = Stamp { version: stamp.version + 1, nodes, ..*stamp };
+            // Any operation takes the new stamp to the shares.
+            self.begin(FilePurpose::Nothing, "", FileOperation::List, cx);
+        }
     }
 
     /// Sends all files to a node that has joined, because it may have lost its disk.
@@ -183,7 +197,12 @@ impl Replicas {
             ShareResponse::Claimed { stamp, files } => {
                 // The claim may have succeeded without this share.
                 if let Some(claim) = &mut self.claim {
-                    claim.add(node, stamp, files);
+                    if self.votes.voters.contains(node) {
+                        claim.add(node, stamp, files);
+                    } else {
+                        // Under forced quorum, the replicas of the other nodes are overwritten.
+                        claim.granted.insert(node);
+                    }
                     self.finish_claim(cx);
                 }
             }
@@ -228,6 +247,14 @@ impl Replicas {
     /// Ends the claim if enough shares have granted it.
     fn finish_claim(&mut self, cx: &mut Context<'_>) {
         let Some(claim) = &mut self.claim else { return };
+        let mut nodes: NodeSet = self.shares.keys().copied().collect();
+        if claim.newest.stamp != Stamp::default() {
+            nodes = nodes.intersection(claim.newest.stamp.nodes);
+        }
+        if !nodes.contains(cx.me) {
+            return cx.notice(Notice::Halt(HaltReason::Evicted));
+        }
+        self.votes.voters = self.votes.voters.intersection(nodes);
         let may_learn_more =
             claim.waits_until.is_some() && !claim.granted.is_superset(self.votes.voters);
         let counted =
@@ -243,7 +270,8 @@ impl Replicas {
             }
             Some(_) => {}
         }
-        self.copy.get_or_insert(std::mem::take(&mut claim.newest)).stamp.epoch = self.epoch;
+        let copy = self.copy.get_or_insert(std::mem::take(&mut claim.newest));
+        copy.stamp = Stamp { epoch: self.epoch, nodes, ..copy.stamp };
         self.claim = None;
         for operation in std::mem::take(&mut self.postponed) {
             self.perform(operation);
@@ -264,6 +292,12 @@ impl Replicas {
             FileOperation::List => {
                 result =
                     FileResult::Names(copy.files.values().map(|file| file.path.clone()).collect());
+                None
+            }
+            FileOperation::Replace(bytes) | FileOperation::Overwrite(bytes)
+                if copy.size_without(&path) + bytes.len() > BYTES_MAX =>
+            {
+                result = FileResult::Full;
                 None
             }
             FileOperation::Replace(bytes) | FileOperation::Overwrite(bytes) => {
@@ -326,6 +360,12 @@ impl Claim {
 }
 
 impl Replica {
+    /// Returns the total size of the files other than `path`, in bytes.
+    fn size_without(&self, path: &str) -> usize {
+        let others = self.files.values().filter(|file| !file.path.eq_ignore_ascii_case(path));
+        others.map(|file| file.bytes.len()).sum()
+    }
+
     fn apply(&mut self, change: FileChange) {
         self.stamp.version += 1;
         match change {

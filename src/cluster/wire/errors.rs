@@ -49,6 +49,7 @@ errors! {
     5004 NOT_ONLINE "the resource is not online"
     5007 RESOURCE_NOT_FOUND "the resource does not exist"
     5009 CANT_EVICT_ACTIVE_NODE "a node that is up cannot be evicted"
+    5010 OBJECT_EXISTS "the object already exists"
     5012 GROUP_NOT_AVAILABLE "the group currently has no owner"
     5013 GROUP_NOT_FOUND "the group does not exist"
     5015 NOT_POSSIBLE_OWNER "the node is not a possible owner"

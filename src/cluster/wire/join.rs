@@ -76,8 +76,12 @@ pub struct Snapshot {
     pub failover: Vec<u8>,
     /// The node that owns the quorum resource, if any.
     pub quorum_owner: Option<NodeId>,
+    /// The voters if quorum has been forced, or else no nodes.
+    pub forced_voters: NodeSet,
 }
-layout!(struct Snapshot { hive as Counted, updates as Counted, failover as Counted, quorum_owner });
+layout!(struct Snapshot {
+    hive as Counted, updates as Counted, failover as Counted, quorum_owner, forced_voters
+});
 
 /// A message of the election among starting nodes. All times are on the candidate's clock.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

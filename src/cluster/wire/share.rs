@@ -7,6 +7,7 @@
 //! frame = length:u32 (big-endian, of the rest)  crc32:u32  message
 //! ```
 
+use super::NodeSet;
 use super::layout::*;
 
 /// The TCP port of the quorum shares.
@@ -22,6 +23,8 @@ pub struct Stamp {
     pub epoch: u64,
     /// The number of changes to the files.
     pub version: u64,
+    /// The nodes that had not been evicted at that version.
+    pub nodes: NodeSet,
 }
 
 /// A file of a replica, or the bytes to append to one.
@@ -71,7 +74,7 @@ pub enum ShareResponse {
     Failed,
 }
 
-layout!(struct Stamp { epoch, version });
+layout!(struct Stamp { epoch, version, nodes });
 layout!(struct ShareFile { path, bytes as Counted });
 layout!(enum FileChange {
     1 => Replace(file),

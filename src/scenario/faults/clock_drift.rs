@@ -18,6 +18,7 @@ pub(super) const CLOCK_DRIFT: Keyword<Fault> = table_keyword(
                 "the drift of a fault must be a single value, not a range",
             );
         }
+        builder.warn_if_never_on("fault", hosts.as_ref()?.hosts.clone());
         let who = builder.describer().target(hosts.as_ref()?);
         let description = format!("the clock of {who} drifts by {}", amounts::ppm(low));
         Some(Fault::for_each_host(hosts?, description, move |host, begins, context| {

@@ -14,7 +14,8 @@ pub(super) const SLOW_DISK: Keyword<Fault> = table_keyword(
         "Makes every operation on a local or shared disk take longer.",
     ),
     "A backup is running, a RAID array is rebuilding, or the disk is failing. Every write is many \
-     times slower, and so is every response that waits for a write.",
+     times slower, and so is every response that waits for a write. An operation that has \
+     begun keeps its duration when the fault ends.",
     |builder, table| {
         let factor = u32::try_from(table.count("factor")?).ok()?;
         read_table(builder, table, table.start(), DiskImpairment::Slow { factor })
@@ -117,8 +118,13 @@ fn on_local_disks(
 ) -> Option<Fault> {
     let hosts = builder.target(hosts)?;
     let description = format!("the disk of {} {impairment}", builder.describer().target(&hosts));
-    let fault = Fault::for_each_host(hosts.clone(), description, move |host, begins, context| {
-        match impairment {
+    let fault = Fault::new(description, move |hit, context| {
+        for host in hit.hosts.clone() {
+            if let Some(disk) = context.world.host(host).disk() {
+                hit.impairs_disk(disk);
+            }
+        }
+        hit.for_each_host(context, move |host, begins, context| match impairment {
             DiskImpairment::Slow { factor } => {
                 context.hold(host, SLOW, factor, begins);
                 if let Some(disk) = context.world.host(host).disk() {
@@ -130,8 +136,9 @@ fn on_local_disks(
                     context.world.set_disk_full(host, begins, context.sched);
                 }
             }
-        }
+        })
     });
+    let fault = Fault { hosts: Some(hosts.clone()), ..fault };
     builder.warn_no_effect_if(move |builder| unused_disk_warning(&hosts, builder));
     Some(fault)
 }

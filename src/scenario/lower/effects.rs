@@ -23,12 +23,12 @@ impl PlanBuilder<'_> {
         self.no_effect_checks.push((self.current_span, Box::new(why)));
     }
 
-    /// Warns that the current step has no effect if the hosts that perform it are all off for the
+    /// Warns that the current `entry`, a step or fault, has no effect if its hosts are all off for the
     /// whole run. `by` lists those hosts.
-    pub(super) fn warn_if_never_on(&mut self, by: Vec<HostId>) {
+    pub(crate) fn warn_if_never_on(&mut self, entry: &'static str, by: Vec<HostId>) {
         self.warn_no_effect_if(move |builder| {
             let name = builder.plan.name_of(*by.first()?);
-            let message = format!("this step has no effect: `{name}` is never powered on");
+            let message = format!("this {entry} has no effect: `{name}` is never powered on");
             let hint = "boot the host in an earlier step, or name another host";
             by.iter().all(|host| builder.never_runs(*host)).then_some((message, hint))
         });

@@ -42,7 +42,7 @@ impl PlanBuilder<'_> {
                 continue;
             };
             let trigger = trigger.map(|it| (it, at));
-            self.warn_if_never_on(what.performed_by.clone());
+            self.warn_if_never_on("step", what.performed_by.clone());
             let is_free = |this: &Self, label: &str| !this.step_labels.contains_key(label);
             let unique = match is_free(self, &label) {
                 true => label,

@@ -141,7 +141,7 @@ impl Disk {
     /// Returns the completion time.
     pub(crate) fn occupy(&self, now: SimTime, time: SimDuration) -> SimTime {
         let mut state = self.state();
-        state.busy_until = state.busy_until.max(now) + time * state.slow_factor;
+        state.busy_until = state.busy_until.max(now) + state.slowed(time);
         state.busy_until
     }
 

@@ -103,7 +103,7 @@ impl SharedBus {
     }
 
     /// Returns each disk's platter, with the node that mounted its volume most recently.
-    pub(crate) fn platters(&self) -> impl Iterator<Item = (&crate::disk::Disk, Option<Initiator>)> {
+    pub fn platters(&self) -> impl Iterator<Item = (&crate::disk::Disk, Option<Initiator>)> {
         self.disks.iter().map(|disk| (&disk.platter, disk.last_mounter))
     }
 

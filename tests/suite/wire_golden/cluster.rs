@@ -135,8 +135,11 @@ fn joins() -> Vec<Sample> {
         JoinMessage::Unknown { code: 9, bytes: &[1] } => "09 01",
     };
     let snapshot = samples! { Snapshot:
-        Snapshot { hive: vec![1, 2, 3], updates: vec![], failover: vec![9], quorum_owner: Some(NODE) }
-            => "03000000 010203 00000000 01000000 09 03",
+        Snapshot {
+            hive: vec![1, 2, 3], updates: vec![], failover: vec![9], quorum_owner: Some(NODE),
+            forced_voters: NodeSet::only(NODE),
+        }
+            => "03000000 010203 00000000 01000000 09 03 0400000000000000",
     };
     let order = samples! { UpdateOrder:
         UpdateOrder { locker: Some(NODE), sequence: 5, seen: vec![ORIGIN] }
@@ -251,9 +254,11 @@ fn files() -> Vec<Sample> {
 }
 
 fn shares() -> Vec<Sample> {
-    let (base, stamp) = (Stamp::default(), Stamp { epoch: 2, version: 3 });
+    let (base, stamp) =
+        (Stamp::default(), Stamp { epoch: 2, version: 3, nodes: NodeSet::from_bits(7) });
     let file = || ShareFile { path: "F".into(), bytes: vec![9] };
-    let replica = "0200000000000000 0300000000000000 01000000 01000000 46 01000000 09";
+    let replica =
+        "0200000000000000 0300000000000000 0700000000000000 01000000 01000000 46 01000000 09";
     let changes = samples! { every FileChange:
         FileChange::Replace(file()) => "01 01000000 46 01000000 09",
         FileChange::Append(file()) => "02 01000000 46 01000000 09",
@@ -263,7 +268,8 @@ fn shares() -> Vec<Sample> {
         ShareRequest::Claim { epoch: 2 } => "01 0200000000000000",
         ShareRequest::Install { stamp, files: vec![file()] } => format!("02 {replica}"),
         ShareRequest::Update { base, stamp, changes: vec![] }
-            => "03 0000000000000000 0000000000000000 0200000000000000 0300000000000000 00000000",
+            => "03 0000000000000000 0000000000000000 0000000000000000
+                0200000000000000 0300000000000000 0700000000000000 00000000",
     };
     let responses = samples! { every ShareResponse:
         ShareResponse::Claimed { stamp, files: vec![file()] } => format!("01 {replica}"),

@@ -388,7 +388,11 @@ impl CheckpointChecker {
         file.completed = Some(digest);
         if let Some(SeenCheckpoint { file, .. }) = &checkpoint {
             cx.out.checked(invariant::NOTHING_COMES_FROM_NOTHING);
-            if cluster.has_file(node, file) == Some(false) {
+            // The quorum owner may have removed the checkpoint while the file was on its way.
+            let is_removed = cx.plan.config.node_ids().any(|other| {
+                cluster.holds_quorum(other) && cluster.checkpoint(other, resource, number).is_none()
+            });
+            if cluster.has_file(node, file) == Some(false) && !is_removed {
                 let action = format!("restored {file}, which does not exist");
                 report(cx, invariant::NOTHING_COMES_FROM_NOTHING, action, None);
             }

@@ -71,6 +71,8 @@ pub(super) trait ClusterInspector {
     fn lacks_quorum(&self, node: NodeId, holds_disk: bool) -> bool;
     /// Returns `true` if `nodes` are a majority of the voters that `node` knows.
     fn is_majority(&self, node: NodeId, nodes: NodeSet) -> bool;
+    /// Returns the switches with which a node's service runs.
+    fn switches(&self, node: NodeId) -> crate::StartSwitches;
     /// Returns a node's display name.
     fn node(&self, node: NodeId) -> &str;
     /// Returns a resource's display name according to a node's database.
@@ -282,6 +284,10 @@ impl ClusterInspector for ClusterStateView<'_> {
 
     fn lost_disks_at(&self, node: NodeId) -> Option<SimTime> {
         self.hosts.latest_disk_loss(self.site.host(node)?)
+    }
+
+    fn switches(&self, node: NodeId) -> crate::StartSwitches {
+        self.service(node).map(|service| service.switches()).unwrap_or_default()
     }
 
     fn lacks_quorum(&self, node: NodeId, holds_disk: bool) -> bool {

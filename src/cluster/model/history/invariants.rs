@@ -134,6 +134,8 @@ pub(super) struct Invariants {
     /// The time at which each node's quorum share last received all files.
     installed: SortedMap<NodeId, SimTime>,
     lost_store: Option<LostStore>,
+    /// The article on the switches that turn the log off, once a member has run with one.
+    unlogged: Quirk,
     watchers: SortedMap<(ResourceId, u32), NodeSet>,
     checkpoints: CheckpointChecker,
 }
@@ -228,6 +230,9 @@ impl Invariants {
     /// Handles a new quorum owner that has read the replicas of `nodes`. If they are a majority only with
     /// replicas that were wiped or restored, and have not been filled since, it may have missed anything.
     fn replicas_read(&mut self, cx: &CheckContext, nodes: NodeSet) {
+        if cx.cluster.switches(cx.node).force_quorum.is_some() {
+            return self.lose_store(cx.at, "quorum was forced (KB 258078)".into());
+        }
         let is_intact =
             |node: &NodeId| cx.cluster.lost_disks_at(*node) <= self.installed.get(node).copied();
         let intact: NodeSet = nodes.iter().filter(is_intact).collect();
@@ -244,9 +249,15 @@ impl Invariants {
                 "the quorum was read from nodes that had been wiped or restored: {}",
                 names.join(", ")
             );
-            self.checkpoints.excuse_files(Excuse::NothingPromised(event.clone()));
-            self.lost_store = Some(LostStore { at: cx.at, excuse: Excuse::NothingPromised(event) });
+            self.lose_store(cx.at, event);
         }
+    }
+
+    /// Records that `event` may have lost any of the files of the quorum.
+    fn lose_store(&mut self, at: SimTime, event: String) {
+        let excuse = Excuse::NothingPromised(event);
+        self.checkpoints.excuse_files(excuse.clone());
+        self.lost_store = Some(LostStore { at, excuse });
     }
 
     /// Checks everything that was due by now.
@@ -382,8 +393,8 @@ impl Invariants {
         let update = update_name(reuse.sequence);
         let action = format!("continues without committed {update}");
         let violation = cx.blame(invariant::NOTHING_COMMITTED_LOST, &action);
-        let unlogged = cx.plan.switches.no_quorum_logging.then_some("Q258078");
-        let quirk = unlogged.or(self.dispute(cx.profile()));
+
+        let quirk = self.unlogged.or(self.dispute(cx.profile()));
         cx.report(violation.with_object(update).since(reuse.since), quirk);
     }
 
@@ -403,6 +414,10 @@ impl Invariants {
             ClusterObservation::Committed { sequence, digest, .. }
                 if self.logged.get(&sequence).is_some_and(|logged| *logged) =>
             {
+                let mut switches = plan.config.node_ids().map(|node| cx.cluster.switches(node));
+                if switches.any(|own| own.no_quorum_logging || own.fix_quorum) {
+                    self.unlogged = Some("Q258078");
+                }
                 self.committed.insert(sequence, Commit { digest, at: cx.at });
                 while self.committed.len() > UPDATES_MAX {
                     self.committed.pop_first();
@@ -583,9 +598,7 @@ impl Invariants {
         let violation = cx.blame(invariant::NOTHING_COMMITTED_LOST, action);
         let mut violation = violation.with_object(update_name(sequence)).since(commit.at);
         violation.excuse = self.excuse_for(commit);
-        // With this switch, no log was written.
-        let unlogged = cx.plan.switches.no_quorum_logging.then_some("Q258078");
-        cx.report(violation, unlogged.or(quirk));
+        cx.report(violation, self.unlogged.or(quirk));
     }
 
     fn excuse_for(&self, commit: Commit) -> Option<Excuse> {

@@ -100,6 +100,10 @@ impl ClusterInspector for Fake {
     fn nodes(&self, _: NodeId) -> NodeSet {
         [A, B, C].into_iter().collect()
     }
+    fn switches(&self, _: NodeId) -> crate::StartSwitches {
+        crate::StartSwitches::default()
+    }
+
     fn lacks_quorum(&self, node: NodeId, holds_disk: bool) -> bool {
         self.quorum_owner == Some(node) && !holds_disk
     }

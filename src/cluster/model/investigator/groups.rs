@@ -167,7 +167,7 @@ impl Case<'_, '_> {
                     )) => self.gave_up(event, id, why).or(found),
                     Some((event, why)) => {
                         let summary = self.describe_left_failed(event, id, why) + ".";
-                        self.event(event.node, "cluster.left-failed", summary)
+                        self.report(event.node, Timer, "cluster.left-failed", summary, [])
                     }
                     None => found,
                 };

@@ -37,7 +37,12 @@ fn a_step_that_cannot_be_carried_out_is_refused_with_its_reason() {
     for (first, second, error) in [
         ("stop_cluster_service = 'node-3'", "move_group = { group = 'app', to = 'node-3' }", 5050),
         ("pause_node = 'node-3'", "evict_node = 'node-3'", 5009),
-        (create, create, 5083),
+        (create, create, 5010),
+        (
+            "pause_node = 'node-3'",
+            r"cluster_registry = { key = 'Nodes\4', value = 'A', data = 1 }",
+            5,
+        ),
     ] {
         let at = if first == second { "5min" } else { "6min" };
         let steps = format!("step=[{{ at = '5min', {first} }}, {{ at = '{at}', {second} }}]");
@@ -131,4 +136,24 @@ fn later_nodes_under_an_old_profile_get_a_warning() {
         ));
         assert_eq!(format!("{:?}", plan.notes).contains("Server 2008 or later"), is_warned);
     }
+}
+
+#[test]
+fn resources_that_are_created_at_the_same_time_all_exist() {
+    let create = |name| {
+        format!(
+            "{{ at = '5min', create_resource = {{ group = 'app', resource = '{name}', \
+             type = 'file-share', share = '{name}', path = 'C:' }} }}"
+        )
+    };
+    let steps = format!("step=[{}, {}]", create("one"), create("two"));
+    let case = Case::run("slow-disk", &["fault=[]", "duration=8min", &steps]);
+    assert_eq!((lines_with(&case, "created"), lines_with(&case, "refused")), (2, 0));
+}
+
+#[test]
+fn a_service_that_halts_while_it_is_being_stopped_stays_stopped() {
+    let stop = "step=[{ at = '5min', stop_cluster_service = 'node-*' }]";
+    let expect = "expect=[{ never = 'runs', from = '6min', service_runs = { on = 'node-1', service = 'ClusSvc' } }]";
+    Case::run("slow-disk", &["fault=[]", stop, expect]).assert_passes();
 }

@@ -34,9 +34,12 @@ impl<'a> Case<'a, '_> {
             NameCondition::DatabasesAgree(servers) => {
                 servers.iter().any(|&server| {
                     self.server_down(server, "Its database cannot agree with the others.")
-                }) || self.differences(servers).iter().any(|(record, to)| {
-                    self.not_replicated(record, *to) || self.lost_by_owner(record, *to)
-                }) || servers.iter().any(|&server| self.mostly_cut_off(server, self.at, self.at))
+                }) || self
+                    .differences(servers)
+                    .iter()
+                    .any(|(record, to)| self.not_replicated(record, *to))
+                    || servers.iter().any(|&server| self.lost_by_registrar(server))
+                    || servers.iter().any(|&server| self.mostly_cut_off(server, self.at, self.at))
             }
             NameCondition::RecordCount { servers, owner, state, within } => {
                 servers.iter().any(|&server| self.wrong_count(server, *owner, *state, within))
@@ -247,12 +250,18 @@ impl<'a> Case<'a, '_> {
         winstorm_base::sorted_by_key(oldest, |it| it.0).into_iter().map(|it| (it.1, it.2)).collect()
     }
 
-    /// Reports why `server` has no active record for the holder of `replica`, if it is the owner.
-    fn lost_by_owner(&mut self, replica: &NameRecord, server: HostId) -> bool {
-        let registered = NameState::Registered { by: Registrar::Wins(replica.owner.0) };
-        let holder = self.holders(replica.name).into_iter().find(|own| own.state == registered);
-        self.server_at(replica.owner.0) == Some(server)
-            && holder.is_some_and(|holder| self.undelivered(holder, server))
+    /// Reports why `server` has released a name that it has granted to a host, if it has.
+    fn lost_by_registrar(&mut self, server: HostId) -> bool {
+        let registered =
+            NameState::Registered { by: Registrar::Wins(self.plan.server_address(server)) };
+        let is_released = |holder: &Holder<'_>| {
+            let record = self.record(server, holder.name, &holder.nbt.config().scope);
+            record.is_some_and(|record| record.state == RecordState::Released)
+        };
+        let lost = self.all_names().find(|holder| {
+            holder.state == registered && holder.kind == NameUse::Unique && is_released(holder)
+        });
+        lost.is_some_and(|holder| self.undelivered(holder, server))
     }
 
     /// Reports a server name that its host has registered but that no running server has.
