@@ -385,7 +385,8 @@ impl Disk {
         self.state().failed = failed;
     }
 
-    /// Returns the number of operations that [`Disk::set_slow`] has delayed or [`Disk::set_full`] has refused.
+    /// Returns the number of operations that [`Disk::set_slow`] has delayed or [`Disk::set_full`] has
+    /// refused.
     pub fn impaired_operations(&self) -> u64 {
         self.state().impaired
     }

@@ -30,6 +30,7 @@ const ALL: &[Exemption] = &[
         families: CLUSTERS,
         invariants: &[
             "nothing-committed-lost",
+            "nothing-left-behind",
             "newest-is-restored",
             "saved-is-restored",
             "restored-was-saved",

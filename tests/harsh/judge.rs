@@ -43,6 +43,15 @@ pub(crate) fn judge(scenario: &mut Scenario) -> Outcome {
             return Outcome::Failed(remaining);
         }
     }
+    if failure.demand == Some(Demand::DatabasesEqual) {
+        let mut strict = scenario.clone();
+        strict.network.text = strict.network.text.replace("commit = 'lazy'", "commit = 'strict'");
+        if !matches!(run(&mut strict), Outcome::Failed(_)) {
+            return Outcome::Exempt(
+                "a WINS server with lazy commits lost its latest changes".into(),
+            );
+        }
+    }
     Outcome::Failed(failure)
 }
 

@@ -15,6 +15,9 @@ impl Service {
         if self.phase != Phase::Joining {
             return;
         }
+        if !self.database.nodes().contains(cx.me) {
+            return self.halt(HaltReason::Evicted, cx);
+        }
         if self.switches.fix_quorum {
             self.phase = Phase::Forming;
             return self.formed(0, &self.database.snapshot(), cx);

@@ -239,7 +239,8 @@ proptest! {
         members in vec((any::<u8>().prop_map(NodeId), any::<u64>()), 1..=64),
         (quorum_owner, result) in (optional_node(), result()),
     ) {
-        let snapshot = Snapshot { hive, updates, failover, quorum_owner, forced_voters: quorum_owner.into_iter().collect() };
+        let forced_voters = quorum_owner.into_iter().collect();
+        let snapshot = Snapshot { hive, updates, failover, quorum_owner, forced_voters };
         let (bytes, (joiner, incarnation)) = (&snapshot.to_bytes(), members[0]);
         survive!(Snapshot: snapshot);
         prop_assert!((0..bytes.len()).all(|cut| Snapshot::decode(&bytes[..cut]).is_err()));

@@ -220,8 +220,9 @@ impl ClusterInspector for ClusterStateView<'_> {
     }
 
     fn nodes(&self, node: NodeId) -> NodeSet {
-        let all: NodeSet = self.plan.config.node_ids().collect();
-        all.without(self.service(node).map_or(NodeSet::EMPTY, ClusterNode::evicted))
+        // The service may have halted at this same instant.
+        let Some(service) = self.service(node) else { return self.votes(node).voters };
+        self.plan.config.node_ids().collect::<NodeSet>().without(service.evicted())
     }
 
     fn resources(&self, node: NodeId) -> Vec<ResourceId> {

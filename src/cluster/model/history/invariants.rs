@@ -380,7 +380,12 @@ impl Invariants {
         }
         let name = cluster.running(removed, resource).map_or(String::new(), |(_, name)| name);
         let action = format!("still runs {name}, which {} owns", cluster.node(owner));
-        let violation = cx.blame(invariant::ONE_OWNER, &action).with_hosts([plan.host(owner)]);
+        let mut violation = cx.blame(invariant::ONE_OWNER, &action).with_hosts([plan.host(owner)]);
+        // Forcing quorum, or losing the record of evictions, lets two nodes count different voters.
+        let voters = |node| cluster.switches(node).force_quorum.unwrap_or(cluster.nodes(node));
+        if voters(owner) != voters(removed) {
+            violation.excuse = self.lost_store.as_ref().map(|lost| lost.excuse.clone());
+        }
         cx.report(violation.with_object(name).since(since), self.dispute(cx.profile()));
     }
 
