@@ -110,6 +110,8 @@ pub(super) enum Notice {
     Logged { sequence: u64, result: Result<(), ClusterError> },
     /// The quorum's files are closed, so the service may release the quorum resource and stop.
     QuorumClosed,
+    /// All members have the same global updates again after a regroup.
+    Repaired,
     /// Perform an operation on a file of the quorum resource, wherever it is mounted. Answered by
     /// `QuorumFileDone`.
     ///

@@ -138,6 +138,13 @@ impl DiskDriver {
         self.advance(disk, cx);
     }
 
+    /// Returns `true` if the disk is mounted and is not being released.
+    pub(crate) fn stays_mounted(&self, disk: DiskId) -> bool {
+        self.disks
+            .get(disk)
+            .is_some_and(|own| own.mounted && !matches!(own.goal, Goal::Give { .. }))
+    }
+
     /// Reserves and mounts the quorum disk with the settings of its resource, as `take` does.
     pub(crate) fn take_quorum(&mut self, cx: &mut Context<'_>) {
         let kind = cx.config.quorum_resource().map(|resource| &resource.kind);

@@ -31,6 +31,8 @@ const ALL: &[Exemption] = &[
         invariants: &[
             "nothing-committed-lost",
             "nothing-left-behind",
+            "nothing-comes-from-nothing",
+            "one-holder",
             "newest-is-restored",
             "saved-is-restored",
             "restored-was-saved",

@@ -147,6 +147,7 @@ impl GlobalUpdates {
     /// an update that no member applied, the update is proposed again.
     pub(super) fn repaired(&mut self, cx: &mut Context<'_>) {
         self.repairing = false;
+        cx.notice(Notice::Repaired);
         match std::mem::take(&mut self.sending) {
             Sending::Spreading { what, .. } if self.is_seen(what.origin) => {
                 observe_commit(&what, cx);

@@ -85,6 +85,7 @@ impl UpdateLab {
                     Ok(()) => self.done[i].push(number),
                     Err(error) => self.refused.push(error.0),
                 },
+                Notice::Repaired => {}
                 Notice::Halt(_) => self.halted = true,
                 other => panic!("{node:?} tells {other:?}"),
             }

@@ -99,6 +99,8 @@ struct Service {
     /// The database changes that wait to be logged, each with its sequence number. Changes wait
     /// while this node owns the quorum but has not yet opened the quorum log.
     held_logs: VecDeque<(u64, Arc<[DbChange]>)>,
+    /// Whether the quorum has yet to report the result of logging a change.
+    is_logging: bool,
     /// Whether the quorum files are closed and the disk is being released, which is the last step
     /// of a graceful stop.
     releasing_quorum: bool,
@@ -461,7 +463,9 @@ impl Service {
     /// Returns `true` if [`Service::dispatch_notices`] may have something to do.
     #[inline]
     fn has_notices(&self, cx: &Context<'_>) -> bool {
-        !cx.notices.is_empty() || self.deferred_quorum_release.is_some()
+        !cx.notices.is_empty()
+            || self.deferred_quorum_release.is_some()
+            || !self.held_logs.is_empty()
     }
 
     /// Dispatches the notices, if any, after an input to membership or the disk driver.
@@ -477,6 +481,9 @@ impl Service {
         for _ in 0..NOTICES_MAX {
             if cx.notices.is_empty() && self.deferred_quorum_release.is_some() {
                 self.release_deferred_quorum(cx);
+            }
+            if cx.notices.is_empty() && !self.held_logs.is_empty() && self.phase != Phase::Stopped {
+                self.write_held_logs(cx);
             }
             let Some(notice) = cx.notices.pop_front() else {
                 self.watch_quorum_disk(cx);
@@ -516,8 +523,8 @@ impl Service {
                 self.set_quorum_owner(quorum_owner, cx);
                 self.quorum.members_changed(members, epoch, &self.database, cx);
                 self.failover.members_changed(members, left, quorum_owner, cx);
-                self.quorum_follows_its_group(quorum_owner, cx);
             }
+            Notice::Repaired => self.quorum_follows_its_group(cx),
             Notice::ShutdownAnnounced { node } => self.quorum.announced_shutdown(node),
             Notice::NoSponsor => self.form(cx),
             Notice::JoinRefused { error } | Notice::CannotForm { error } => {
@@ -566,7 +573,10 @@ impl Service {
                 false => self.failover.disk_lost(disk, cx),
             },
             Notice::DatabaseReady { epoch, hive } => self.formed(epoch, &hive, cx),
-            Notice::Logged { sequence, result } => self.updates.logged(sequence, result, cx),
+            Notice::Logged { sequence, result } => {
+                self.is_logging = false;
+                self.updates.logged(sequence, result, cx);
+            }
             Notice::QuorumClosed => self.quorum_closed(cx),
             Notice::QuorumFile { ticket, path, operation } => {
                 self.quorum.file_request(ticket, path, operation, cx);

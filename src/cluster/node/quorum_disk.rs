@@ -20,9 +20,16 @@ impl Service {
 
     /// Informs the components of the new quorum owner, which may be this node or `None`.
     pub(super) fn set_quorum_owner(&mut self, owner: Option<NodeId>, cx: &mut Context<'_>) {
-        self.quorum_released &= owner == Some(cx.me);
+        let is_acquired = owner == Some(cx.me) && self.quorum.owner() != owner;
         self.membership.set_quorum_owner(owner);
         self.quorum.set_owner(owner, cx);
+        // A regroup during a move names the previous owner, although this node may have the disk by then.
+        if is_acquired
+            && let Some(disk) = cx.config.quorum_disk()
+            && self.disks.stays_mounted(disk)
+        {
+            self.quorum.disk_online(disk, &self.database, cx);
+        }
         self.write_held_logs(cx);
         self.updates.set_quorum_owner(owner, cx);
     }
@@ -31,9 +38,13 @@ impl Service {
     /// resource.
     pub(super) fn group_moved(&mut self, group: GroupId, to: NodeId, cx: &mut Context<'_>) {
         let its_group = cx.config.quorum_resource().map(|resource| resource.group);
+        if its_group != Some(group) {
+            return;
+        }
+        self.quorum_released &= to == cx.me;
         // A node that has died in the meantime never gets the quorum. The holder named by the
         // regroup keeps it until a node claims the group.
-        if its_group != Some(group) || !self.membership.members().contains(to) {
+        if !self.membership.members().contains(to) {
             return;
         }
         self.set_quorum_owner(Some(to), cx);
@@ -50,13 +61,10 @@ impl Service {
     /// After a regroup, hands the quorum to the node that owns the group containing the quorum
     /// resource.
     ///
-    /// `holder` is the node that won the quorum in the regroup. Does nothing if `holder` already
-    /// owns that group.
-    pub(super) fn quorum_follows_its_group(
-        &mut self,
-        holder: Option<NodeId>,
-        cx: &mut Context<'_>,
-    ) {
+    /// All members must have the same updates by then. Otherwise the winner of the regroup could hand
+    /// the disk to a node that has already passed the group on, and no node would hold it.
+    pub(super) fn quorum_follows_its_group(&mut self, cx: &mut Context<'_>) {
+        let holder = self.quorum.owner();
         let QuorumKind::Disk(resource) = cx.config.quorum else { return };
         let owner = self.failover.owner_of_resource(resource);
         if let Some(owner) = owner.filter(|owner| Some(*owner) != holder)
@@ -112,6 +120,10 @@ impl Service {
     /// If this node has released the quorum disk but has not yet told the other nodes, the changes
     /// are rejected. The next update must be the one that names the new quorum owner.
     pub(super) fn write_held_logs(&mut self, cx: &mut Context<'_>) {
+        // The results must come in order. And during a regroup, it is open whether a node is down.
+        if self.is_logging || self.membership.is_in_regroup() {
+            return;
+        }
         let mounted = cx.config.quorum_disk().is_none_or(|disk| self.disks.is_mounted(disk));
         let is_owner = self.quorum.owner() == Some(cx.me);
         if is_owner && !mounted && !self.switches.fix_quorum {
@@ -122,7 +134,8 @@ impl Service {
             }
             return;
         }
-        while let Some((sequence, changes)) = self.held_logs.pop_front() {
+        if let Some((sequence, changes)) = self.held_logs.pop_front() {
+            self.is_logging = true;
             self.quorum.log(sequence, changes, &self.database, cx);
         }
     }

@@ -116,6 +116,10 @@ impl Files {
     }
 
     fn pop_unsent(&mut self) -> Option<(u32, &FileRequest)> {
+        let next = self.unsent.first()?;
+        if self.retries.first_key_value().is_some_and(|(waiting, _)| waiting < next) {
+            return None;
+        }
         self.unsent.pop_first().map(|number| (number, &self.local[&number]))
     }
 
@@ -124,10 +128,14 @@ impl Files {
         self.receiver == Some(node) && self.local.contains_key(&number) && !is_waiting
     }
 
+    /// Repeats a request after a delay, and then all later ones, so that they take effect in order.
     fn retry_later(&mut self, number: u32, now: SimTime) {
-        if self.local.contains_key(&number) {
-            self.unsent.remove(&number);
-            self.retries.insert(number, now + RETRY_DELAY);
+        if !self.local.contains_key(&number) || self.retries.contains_key(&number) {
+            return;
+        }
+        for (&later, _) in self.local.range(number..) {
+            self.unsent.remove(&later);
+            self.retries.insert(later, now + RETRY_DELAY);
         }
     }
 

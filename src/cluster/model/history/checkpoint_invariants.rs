@@ -390,11 +390,9 @@ impl CheckpointChecker {
         file.completed = Some(digest);
         if let Some(SeenCheckpoint { file, .. }) = &checkpoint {
             cx.out.checked(invariant::NOTHING_COMES_FROM_NOTHING);
-            // The quorum owner may have removed the checkpoint while the file was on its way.
-            let is_removed = cx.plan.config.node_ids().any(|other| {
-                cluster.holds_quorum(other) && cluster.checkpoint(other, resource, number).is_none()
-            });
-            if cluster.has_file(node, file) == Some(false) && !is_removed {
+            if cluster.has_file(node, file) == Some(false)
+                && !is_being_removed(cx, resource, number)
+            {
                 let action = format!("restored {file}, which does not exist");
                 report(cx, invariant::NOTHING_COMES_FROM_NOTHING, action, None);
             }
@@ -437,6 +435,7 @@ impl CheckpointChecker {
             let Some(checkpoint) = cluster.checkpoint(node, resource, number) else { continue };
             let (name, key) = (cluster.resource(node, resource), cluster.key(node, checkpoint.key));
             let violation = match before {
+                _ if is_being_removed(cx, resource, number) => continue,
                 StartPrecondition::Restored => {
                     let action = format!("starts {name} before its key {key} is restored");
                     cx.blame(invariant::RESTORED_BEFORE_START, &action)
@@ -487,4 +486,11 @@ impl CheckpointChecker {
 /// `None` otherwise. The string identifies the Knowledge Base article that documents the bug.
 fn torn_write_quirk(profile: &ClusterProfile) -> Quirk {
     (!profile.checkpoint_atomic).then_some("Q216064")
+}
+
+/// Returns `true` if the quorum owner has removed a checkpoint, and its file with it. Other nodes apply
+/// that update a moment later.
+fn is_being_removed(cx: &CheckContext, resource: ResourceId, number: u32) -> bool {
+    let mut owners = cx.plan.config.node_ids().filter(|&node| cx.cluster.holds_quorum(node));
+    owners.any(|owner| cx.cluster.checkpoint(owner, resource, number).is_none())
 }

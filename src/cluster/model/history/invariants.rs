@@ -532,7 +532,11 @@ impl Invariants {
                 .insert(sequence, plan.config.store().logs_changes(members, cluster.nodes(node)));
         }
         let first = if is_new { digest } else { *self.updates.entry(sequence).or_insert(digest) };
-        if first != digest && cluster.is_up(node, at) {
+        let counts_node =
+            |other| self.members.get(other).is_none_or(|theirs| theirs.contains(node));
+        let is_removed =
+            || !self.last_applied.iter().any(|entry| has(entry) && counts_node(entry.0));
+        if first != digest && cluster.is_up(node, at) && !is_removed() {
             let action =
                 format!("applied a different change as update {sequence} than the other nodes did");
             let violation = cx.blame(invariant::UPDATE_ORDER, &action);
