@@ -67,6 +67,7 @@ pub static WINS: Plugin = Plugin {
             "wins.pulls-suspended",
             "wins.record-replaced",
             "wins.records-swapped",
+            "wins.tombstone-ignored",
         ],
         ranks: &[
             ("replication.", Rank::First(60)),

@@ -21,6 +21,8 @@ impl Case<'_, '_> {
         self.expired_after_pull(from, to, record)
             .or_else(|| self.replaced(to, record, stored))
             .or_else(|| self.changed_without_version(from, to, record))
+            .or_else(|| self.ignored_tombstone(from, record, stored))
+            .or_else(|| self.ignored_tombstone(to, stored, record))
             .or_else(|| self.kept(from, to, record, stored))
     }
 
@@ -50,6 +52,29 @@ impl Case<'_, '_> {
             clock(removal.at)
         );
         Some(reason(to, Event, "wins.merged-record-expired", summary))
+    }
+
+    /// Returns the cause if `server` has pulled `tombstone`, but kept the active `replica` of another owner.
+    fn ignored_tombstone(
+        &self,
+        server: HostId,
+        replica: &NameRecord,
+        tombstone: &NameRecord,
+    ) -> Option<Reason> {
+        let core = self.wins(server)?.core();
+        let is_ignored = replica.is_active()
+            && tombstone.state == RecordState::Tombstone
+            && ![core.own, tombstone.owner].contains(&replica.owner)
+            && core.names.maximum(tombstone.owner) >= tombstone.version;
+        let summary = format!(
+            "{} keeps its replica of {} ({}) until it verifies it, because the tombstone has another \
+             owner, {}.",
+            self.plan.server_name(server),
+            replica.name,
+            self.describe_record(replica),
+            self.server_label(tombstone.owner.0)
+        );
+        is_ignored.then(|| reason(server, Event, "wins.tombstone-ignored", summary))
     }
 
     /// Returns the cause if `to` had `record`, and then replaced it with the replica `stored`.
