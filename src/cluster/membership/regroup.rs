@@ -89,7 +89,10 @@ impl Membership {
             self.quorum_owner = Some(cx.me);
             regroup.won.insert(cx.me);
             regroup.owners.insert(cx.me);
-        } else if regroup.proposal.is_some_and(|proposal| proposal.arbiter == cx.me.0) {
+        } else if regroup.owners.is_empty()
+            || regroup.proposal.is_some_and(|proposal| proposal.arbiter == cx.me.0)
+        {
+            // If the regroup has restarted since, only contact with the owner would change the result.
             // Other nodes of this partition may be able to reach the disk, so let them continue
             // without this node.
             for node in self.members.except(cx.me).iter() {
@@ -307,7 +310,10 @@ impl Membership {
             if set.iter().any(|node| regroup.has_accepted(node, proposal.set)) {
                 return Outcome::Halt(HaltReason::Pruned);
             }
-            return if too_long { Outcome::Restart } else { Outcome::Stay };
+            // The proposed members may have died before they could accept.
+            let is_silent = |node| cx.now.time.since(regroup.reports[index(node)].at) >= timeout;
+            let is_alone = self.members.except(cx.me).iter().all(is_silent);
+            return if too_long || is_alone { Outcome::Restart } else { Outcome::Stay };
         }
         if too_long || regroup.has_silent_node(cx) {
             return Outcome::Restart;

@@ -520,6 +520,10 @@ impl Service {
             }
             Notice::MembersChanged { members, left, quorum_owner, epoch } => {
                 self.updates.members_changed(members, epoch, cx);
+                // The regroup has withdrawn these changes, and their numbers may go to others.
+                for (sequence, _) in self.held_logs.drain(..) {
+                    self.updates.logged(sequence, Err(errors::NOT_ONLINE), cx);
+                }
                 self.set_quorum_owner(quorum_owner, cx);
                 self.quorum.members_changed(members, epoch, &self.database, cx);
                 self.failover.members_changed(members, left, quorum_owner, cx);

@@ -54,6 +54,9 @@ impl Service {
             && to != cx.me
             && self.disks.is_held(disk)
         {
+            // The new owner does not wait for the release, so a renewal could take the disk from it.
+            self.disks.yield_to_others(disk, cx);
+
             self.disks.give(disk, true, cx);
         }
     }
@@ -64,10 +67,8 @@ impl Service {
     /// All members must have the same updates by then. Otherwise the winner of the regroup could hand
     /// the disk to a node that has already passed the group on, and no node would hold it.
     pub(super) fn quorum_follows_its_group(&mut self, cx: &mut Context<'_>) {
-        let holder = self.quorum.owner();
         let QuorumKind::Disk(resource) = cx.config.quorum else { return };
-        let owner = self.failover.owner_of_resource(resource);
-        if let Some(owner) = owner.filter(|owner| Some(*owner) != holder)
+        if let Some(owner) = self.failover.owner_of_resource(resource)
             && let Some(group) = cx.config.quorum_resource().map(|resource| resource.group)
         {
             self.group_moved(group, owner, cx);

@@ -265,8 +265,8 @@ impl CheckpointChecker {
             ClusterObservation::CheckpointSaving { resource, number, digest, .. } => {
                 self.writing.insert((node, resource, number));
                 let file = self.files.entry((resource, number)).or_default();
-                // Any node can save the key again while the resource is offline, on request.
-                file.final_save = None;
+                // Another node can save the key again while the resource is offline, on request.
+                file.final_save.take_if(|(saver, _)| *saver != node);
                 let open = file.open.entry(node).or_default();
                 if open.len() < OPEN_MAX {
                     open.push(digest);

@@ -229,7 +229,11 @@ fn files_are_reached_from_every_node_wherever_the_quorum_is() {
     let all: NodeSet = [NodeId(2), NodeId(3)].into_iter().collect();
     cluster.lab.act(1, |it, cx| it.quorum.members_changed(all, 1, &it.database, cx));
     cluster.lab.act(1, |it, cx| it.quorum.set_owner(None, cx));
-    let ticket = ask(&mut cluster, 1, 6, QuorumFileOperation::Read);
+    let ticket = ask(&mut cluster, 1, 6, QuorumFileOperation::Delete);
     cluster.lab.run(SimDuration::from_mins(11));
     assert_eq!(done(&mut cluster, 1, ticket), Some(QuorumFileResult::Failed));
+    // A read must not fail, because the resource would start without its checkpoint.
+    ask(&mut cluster, 1, 7, QuorumFileOperation::Read);
+    let is_halt = |notice: &Notice| matches!(notice, Notice::Halt(_));
+    assert!(cluster.lab.wait(1, SimDuration::from_mins(11), is_halt).is_some());
 }

@@ -192,7 +192,7 @@ fn injected_bugs_are_found_without_a_quorum_disk() {
         ("majority-node-set", "late-rearm", 1, "changes-are-saved"),
         ("majority-node-set", "restore-after-online", 1, "restored-before-start"),
         ("majority-node-set", "no-locker-succession", 18, "update-order"),
-        ("five-nodes", "keeps-earlier-record", 5, "nothing-committed-lost"),
+        ("five-nodes", "keeps-earlier-record", 10, "nothing-committed-lost"),
     ] {
         let (seed, injected) =
             (format!("seed={seed}"), format!("cluster.mars.injected_bugs=['{bug}']"));
