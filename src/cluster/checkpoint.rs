@@ -69,10 +69,21 @@ pub(super) struct Checkpoints {
     adding: SortedMap<u32, PendingAdd>,
     /// The abandoned writes, by ticket number.
     abandoned_writes: SortedMap<u32, AbandonedWrite>,
+    /// The files of the checkpoints that were removed last.
+    removed_files: Vec<String>,
     tickets: u32,
 }
 
 impl Checkpoints {
+    /// Deletes the files of the last removal again. A node that has left may have saved one of them
+    /// before the removal reached it.
+    pub(crate) fn repeat_deletions(&mut self, cx: &mut Context<'_>) {
+        for path in self.removed_files.clone() {
+            let operation = QuorumFileOperation::Delete;
+            cx.notice(Notice::QuorumFile { ticket: ticket(self.next_number()), path, operation });
+        }
+    }
+
     /// Updates this node's checkpoints to match `listed`, the list in the cluster database.
     ///
     /// The file of a removed checkpoint is deleted if this node holds the quorum or was saving that
@@ -84,8 +95,10 @@ impl Checkpoints {
         holds_quorum: bool,
         cx: &mut Context<'_>,
     ) {
+        let mut removed_files = Vec::new();
         for at in self.slots.absent_from(&listed) {
             let slot = self.slot(at);
+            removed_files.push(slot.listed.file.clone());
             let saves = slot.watched || slot.activity != Activity::Idle;
             self.unwatch(at, cx);
             if holds_quorum || saves {
@@ -95,6 +108,10 @@ impl Checkpoints {
                 answer(asker, Err(errors::FILE_NOT_FOUND), cx);
             }
         }
+        if !removed_files.is_empty() {
+            self.removed_files = removed_files;
+        }
+        self.removed_files.retain(|file| listed.iter().all(|checkpoint| checkpoint.file != *file));
         self.slots.add_missing(listed);
         for resource in Vec::from_iter(self.waits.keys().copied()) {
             self.complete_wait(resource, cx);

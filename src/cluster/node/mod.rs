@@ -527,6 +527,9 @@ impl Service {
                 self.set_quorum_owner(quorum_owner, cx);
                 self.quorum.members_changed(members, epoch, &self.database, cx);
                 self.failover.members_changed(members, left, quorum_owner, cx);
+                if quorum_owner == Some(cx.me) && !left.is_empty() {
+                    self.checkpoints.repeat_deletions(cx);
+                }
             }
             Notice::Repaired => self.quorum_follows_its_group(cx),
             Notice::ShutdownAnnounced { node } => self.quorum.announced_shutdown(node),
