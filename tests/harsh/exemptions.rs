@@ -64,7 +64,8 @@ const ALL: &[Exemption] = &[
     Exemption {
         keywords: &["corrupt_message"],
         families: &[Family::Names],
-        invariants: &[],
+        // One flipped bit turns a WACK (opcode 7) into a positive registration response (15).
+        invariants: &["granted-only"],
         demands: Demands::All,
         reason: "NetBIOS, WINS, DHCP and DNS messages have no checksum of their own",
     },
