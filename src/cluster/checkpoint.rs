@@ -86,7 +86,7 @@ impl Checkpoints {
 
     /// Updates this node's checkpoints to match `listed`, the list in the cluster database.
     ///
-    /// The file of a removed checkpoint is deleted if this node holds the quorum or was saving that
+    /// The file of a removed checkpoint is deleted if this node holds the quorum or has saved that
     /// checkpoint. The second case is needed because the saving node may be the last to learn of
     /// the removal.
     pub(crate) fn load(
@@ -99,9 +99,9 @@ impl Checkpoints {
         for at in self.slots.absent_from(&listed) {
             let slot = self.slot(at);
             removed_files.push(slot.listed.file.clone());
-            let saves = slot.watched || slot.activity != Activity::Idle;
+            let has_saved = slot.has_saved;
             self.unwatch(at, cx);
-            if holds_quorum || saves {
+            if holds_quorum || has_saved {
                 self.file(at, QuorumFileOperation::Delete, cx);
             }
             if let Some(asker) = self.slots.remove(at).asker {
@@ -222,6 +222,10 @@ impl Checkpoints {
         match (result, self.slots.find(&adding.listed)) {
             (Ok(()), Some(at)) => {
                 self.slot(at).asker = Some(adding.asker);
+                // A restore in progress ends in `begin_watch`, which then saves the key.
+                if matches!(self.slot(at).activity, Activity::Reading | Activity::Restoring(_)) {
+                    return;
+                }
                 // The resource may have started or stopped, and the key changed, since the request.
                 if self.active.contains(&adding.listed.resource) {
                     self.arm(at, cx);
@@ -357,10 +361,14 @@ impl Checkpoints {
     /// Starts watching the registry key of the checkpoint at index `at` for changes. This happens
     /// after the key is restored and before the resource starts.
     ///
-    /// Does nothing if the `restore_after_online` bug is injected.
+    /// A key that was added during the restore is also saved. The `restore_after_online` bug omits the
+    /// watch.
     fn begin_watch(&mut self, at: usize, cx: &mut Context<'_>) {
         if !cx.config.profile.injected_bugs.restore_after_online {
             self.arm(at, cx);
+        }
+        if self.slot(at).asker.is_some() {
+            self.save(at, SaveCause::Added, cx);
         }
     }
 
@@ -412,6 +420,7 @@ impl Checkpoints {
         let slot = self.slot(at);
         (slot.activity, slot.cause) = (Activity::Saving, cause);
         (slot.changed, slot.last_save) = (false, false);
+        slot.has_saved = true;
         let key = slot.listed.key.clone();
         cx.registry(self.new_ticket(at), RegistryAction::Save(key));
     }

@@ -51,6 +51,8 @@ pub(super) struct Slot {
     due: Option<SimTime>,
     /// Whether the registry key must be saved one last time after the current operation finishes.
     pub last_save: bool,
+    /// Whether this node has begun a save of the key.
+    pub has_saved: bool,
     /// The requester that added the checkpoint, until the first save has ended.
     pub asker: Option<Proposer>,
 }
@@ -117,6 +119,7 @@ impl Slots {
             changed: false,
             due: None,
             last_save: false,
+            has_saved: false,
             asker: None,
         };
         match self.slots.get_mut(at) {

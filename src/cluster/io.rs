@@ -672,6 +672,11 @@ pub enum ClusterObservation {
         /// Whether this node now holds the disk.
         held: bool,
     },
+    /// The node has begun to deliver a global update to the members.
+    UpdateSent {
+        /// The update's sequence number.
+        sequence: u64,
+    },
     /// This node has taken the newest of the replicas on these nodes as the files of the quorum.
     ReplicasRead(NodeSet),
     /// The share of the given node has stored all files of the quorum.

@@ -416,7 +416,7 @@ fn a_resource_is_created_through_the_node_that_the_step_names() {
         let create =
             format!("create_resource = {{ group = 'stock', {resource}, through = '{node}' }}");
         let script = step("00:10", &create) + "[[fault]]\nat = '00:05'\ncrash = 'node-2'\n";
-        timeline(&run_with(&script)).contains("the node cannot create the resource")
+        timeline(&run_with(&script)).contains("no node responds")
     };
     assert_eq!([is_refused("node-1"), is_refused("node-2")], [false, true]);
 }

@@ -345,6 +345,7 @@ impl GlobalUpdates {
     }
 
     fn spread(&mut self, what: SequencedUpdate, cx: &mut Context<'_>) {
+        cx.observe(ClusterObservation::UpdateSent { sequence: what.sequence });
         let joiner = if let Update::NodeUp { node, .. } = what.update { Some(node) } else { None };
         let only = |node: Option<NodeId>| node.map_or(NodeSet::EMPTY, NodeSet::only);
         let left =

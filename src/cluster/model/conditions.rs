@@ -594,12 +594,14 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
     let condition = on_state(builder, cluster, subject, description, now, move |site, view| {
         let up = Vec::from_iter(nodes_that_are_up(site, view.world));
         let down = Vec::from_iter(wanted.iter().copied().filter(|node| !up.contains(node)));
+        let is_too_few = down.is_empty() && !range.holds(up.len() as u64) && range.holds(u64::MAX);
+        let only = if is_too_few { "only " } else { "" };
         let (nodes, state) = if down.is_empty() { (up, "up") } else { (down, "down") };
         let hosts = Vec::from_iter(nodes.into_iter().filter_map(|node| site.host(node)));
         Some(match hosts.len() {
             0 => "no node is up".to_string(),
-            1 => format!("{} is {state}", hosts_by_name(view.plan, &hosts)),
-            _ => format!("{} are {state}", hosts_by_name(view.plan, &hosts)),
+            1 => format!("{only}{} is {state}", hosts_by_name(view.plan, &hosts)),
+            _ => format!("{only}{} are {state}", hosts_by_name(view.plan, &hosts)),
         })
     });
     Some(Condition { about: Vec::new(), ..condition.with_offenders(missing) })

@@ -38,15 +38,13 @@ impl Service {
     /// resource.
     pub(super) fn group_moved(&mut self, group: GroupId, to: NodeId, cx: &mut Context<'_>) {
         let its_group = cx.config.quorum_resource().map(|resource| resource.group);
-        if its_group != Some(group) {
+
+        // A node that has died in the meantime never gets the quorum. The holder named by the
+        // regroup keeps it until a node claims the group.
+        if its_group != Some(group) || !self.membership.members().contains(to) {
             return;
         }
         self.quorum_released &= to == cx.me;
-        // A node that has died in the meantime never gets the quorum. The holder named by the
-        // regroup keeps it until a node claims the group.
-        if !self.membership.members().contains(to) {
-            return;
-        }
         self.set_quorum_owner(Some(to), cx);
         // This node may have won the disk back in a regroup while the group was moving to another
         // node.
@@ -56,7 +54,6 @@ impl Service {
         {
             // The new owner does not wait for the release, so a renewal could take the disk from it.
             self.disks.yield_to_others(disk, cx);
-
             self.disks.give(disk, true, cx);
         }
     }

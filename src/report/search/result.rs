@@ -71,7 +71,7 @@ impl OutcomeKind {
     }
 }
 
-/// A finding or an impact, and the name of the scenario file that reproduces it.
+/// A failure of any [`OutcomeKind`], and the name of the scenario file that reproduces it.
 #[derive(Clone, Debug)]
 pub struct ReproductionFile<'a> {
     /// The first run with this outcome.

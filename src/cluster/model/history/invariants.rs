@@ -90,8 +90,10 @@ pub(super) struct Invariants {
     replayed: SortedMap<NodeId, (u64, SortedMap<u64, u64>)>,
     members: SortedMap<NodeId, NodeSet>,
     /// For each update, by sequence number, whether at least one node was down when the update was
-    /// first applied. Only such updates are checked for loss.
+    /// sent and first applied. Only such updates are checked for loss.
     logged: SortedMap<u64, bool>,
+    /// The number of the latest update, if all nodes were up when it was sent.
+    sent_unlogged: Option<u64>,
     /// The pending deadlines, earliest first.
     release_deadlines: Vec<ReleaseDeadline>,
     /// The nodes that believe they hold the quorum disk.
@@ -428,6 +430,11 @@ impl Invariants {
                     self.committed.pop_first();
                 }
             }
+            ClusterObservation::UpdateSent { sequence } => {
+                let members = self.members.get(&node).copied().unwrap_or_default();
+                let logs = plan.config.store().logs_changes(members, cx.cluster.nodes(node));
+                self.sent_unlogged = (!logs).then_some(sequence);
+            }
             ClusterObservation::ReplicasRead(nodes) => self.replicas_read(cx, nodes),
             ClusterObservation::ReplicaInstalled(share) => _ = self.installed.insert(share, cx.at),
             ClusterObservation::ReplayBegan { sequence } => {
@@ -528,8 +535,8 @@ impl Invariants {
                 self.reused.push(SequenceReuse { since: at, check_at, node, sequence });
             }
             self.updates.insert(sequence, digest);
-            self.logged
-                .insert(sequence, plan.config.store().logs_changes(members, cluster.nodes(node)));
+            let logs = plan.config.store().logs_changes(members, cluster.nodes(node));
+            self.logged.insert(sequence, logs && self.sent_unlogged != Some(sequence));
         }
         let first = if is_new { digest } else { *self.updates.entry(sequence).or_insert(digest) };
         let counts_node =

@@ -220,6 +220,7 @@ impl ObservedCluster {
             | ClusterObservation::GroupTaken(_)
             | ClusterObservation::Resource { .. }
             | ClusterObservation::Reloaded(_)
+            | ClusterObservation::UpdateSent { .. }
             | ClusterObservation::GaveUp { .. }
             | ClusterObservation::CheckpointRestored { .. }
             | ClusterObservation::CheckpointWatched { .. } => return None,
