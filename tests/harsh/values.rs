@@ -138,6 +138,7 @@ impl Values<'_> {
         // The resources `base` and `kept` are left alone, so that no group ends up empty.
         self.word(match what {
             "cluster" => &["mars"],
+            "WINS server" => &["wins-1", "wins-2", "wins-3"],
             "group" => &["work", "side", "cluster-group"],
             "resource" => &["app", "app", "two", "two", "old", "old", "ip", "name", "data"],
             "disk" => &["quorum", "quorum", "data"],
