@@ -533,10 +533,11 @@ fn a_deleted_checkpoint_leaves_no_file() {
 }
 
 /// A node may still be saving a checkpoint after the quorum owner has deleted it, and so recreate
-/// its file. The node must delete the file again when it learns of the deletion.
+/// its file. The node must delete the file again when it learns of the deletion, even if the save has
+/// finished by then.
 #[test]
 fn a_node_still_saving_a_deleted_checkpoint_deletes_its_file() {
-    for (watches, left) in [(true, 0), (false, 1)] {
+    for (watches, has_saved, left) in [(true, true, 0), (false, true, 0), (false, false, 1)] {
         let mut lab = lab();
         lab.online();
         lab.set(KEY, 2);
@@ -544,9 +545,13 @@ fn a_node_still_saving_a_deleted_checkpoint_deletes_its_file() {
         if !watches {
             lab.offline(true);
         }
+        if !has_saved {
+            lab.act(|checkpoints, _| *checkpoints = Checkpoints::default());
+            lab.load();
+        }
         lab.act(|it, cx| it.load(Vec::new(), false, cx));
         lab.rest();
-        assert_eq!(lab.files.len(), left, "watches: {watches}");
+        assert_eq!(lab.files.len(), left, "watches: {watches}, has saved: {has_saved}");
     }
 }
 
