@@ -345,11 +345,14 @@ impl CheckpointChecker {
             return;
         }
         for it in cluster.listed_for(node, resource) {
+            if !self.owed.remove(&(node, it.key)) {
+                continue;
+            }
             // The change may be owed by another resource that shares the key.
             let lists_key =
                 |other| cluster.listed_for(node, other).iter().any(|own| own.key == it.key);
             let exempt = self.exempt.iter().any(|&(of, other)| of == node && lists_key(other));
-            if self.owed.remove(&(node, it.key)) && !exempt && cluster.is_up(node, at) {
+            if !exempt && cluster.is_up(node, at) {
                 let key = cluster.key(node, it.key);
                 let action = format!("stopped watching {key} without saving its changes");
                 let violation = cx.blame(invariant::SAVED_IS_RESTORED, &action);
