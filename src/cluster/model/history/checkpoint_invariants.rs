@@ -29,6 +29,8 @@ const SAVE_TOLERANCE: SimDuration = SimDuration::from_millis(100);
 struct TrackedFile {
     /// The digest of the last content known to be on disk.
     completed: Option<u64>,
+    /// The time at which the latest completed write began.
+    completed_began: SimTime,
     /// The digests of the writes that each node has started but not completed.
     open: SortedMap<NodeId, Vec<u64>>,
     /// Whether the file's key is no longer watched.
@@ -81,8 +83,8 @@ pub(super) struct CheckpointChecker {
     /// The resources that have failed or have not finished coming online. Such a resource is
     /// terminated instead of being stopped cleanly, so its keys need not be saved.
     exempt: SortedSet<(NodeId, ResourceId)>,
-    /// The checkpoint files being written.
-    writing: SortedSet<(NodeId, ResourceId, u32)>,
+    /// The checkpoint files being written, each with the time at which the write began.
+    writing: SortedMap<(NodeId, ResourceId, u32), SimTime>,
     /// The sequence number of the database when a checkpoint was last removed.
     last_removal: u64,
     /// Whether a cluster has formed without that removal. The checkpoint is then listed again, but its
@@ -98,7 +100,7 @@ impl CheckpointChecker {
         self.unsaved.remove(&node);
         self.owed.retain(|(of, _)| *of != node);
         self.exempt.retain(|(of, _)| *of != node);
-        self.writing.retain(|(of, ..)| *of != node);
+        self.writing.retain(|(of, ..), _| *of != node);
     }
 
     /// Forgets what the checkpoint files contain, because a fault has replaced them with old ones.
@@ -139,7 +141,7 @@ impl CheckpointChecker {
     pub(super) fn logged(&mut self, cx: &mut CheckContext, id: u16) {
         // Event 1080: a quorum file could not be written.
         if id == 1080 {
-            self.writing.retain(|(of, ..)| *of != cx.node);
+            self.writing.retain(|(of, ..), _| *of != cx.node);
             let until = cx.at + RETRY + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
             self.postpone_saves(cx, until);
         }
@@ -167,7 +169,7 @@ impl CheckpointChecker {
             }
             // The end of a write postpones the saves, and sets the next deadline.
             let write = self.writing.range((node, ResourceId(0), 0)..).next();
-            if write.is_some_and(|(of, ..)| *of == node) {
+            if write.is_some_and(|((of, ..), _)| *of == node) {
                 continue;
             }
             let cx = &mut checks.of(node);
@@ -263,7 +265,7 @@ impl CheckpointChecker {
         let CheckContext { at, node, cluster, .. } = *cx;
         match observation {
             ClusterObservation::CheckpointSaving { resource, number, digest, .. } => {
-                self.writing.insert((node, resource, number));
+                self.writing.insert((node, resource, number), at);
                 let file = self.files.entry((resource, number)).or_default();
                 // Another node can save the key again while the resource is offline, on request.
                 file.final_save.take_if(|(saver, _)| *saver != node);
@@ -273,11 +275,16 @@ impl CheckpointChecker {
                 }
             }
             ClusterObservation::CheckpointSaved { resource, number, digest } => {
-                self.writing.remove(&(node, resource, number));
+                let began = self.writing.remove(&(node, resource, number)).unwrap_or(at);
                 let until = at + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
                 self.postpone_saves(cx, until);
                 let file = self.files.entry((resource, number)).or_default();
+                // A node that was hung learns of its write after its successor has replaced the file.
+                if began < file.completed_began {
+                    return;
+                }
                 file.completed = Some(digest);
+                file.completed_began = began;
                 file.excuse = None;
                 file.final_save = file.closed.then_some((node, digest));
                 if let Some(open) = file.open.get_mut(&node) {

@@ -235,6 +235,14 @@ impl Invariants {
         if cx.cluster.switches(cx.node).force_quorum.is_some() {
             return self.lose_store(cx.at, "quorum was forced (KB 258078)".into());
         }
+        // A cluster that starts from old files may use lower epochs than a replica that it has not
+        // reached yet. That replica then counts as the newest.
+        if let Some(lost) = &mut self.lost_store
+            && nodes.iter().any(|node| self.installed.get(&node).is_some_and(|at| *at < lost.at))
+        {
+            lost.at = cx.at;
+            self.checkpoints.excuse_files(lost.excuse.clone());
+        }
         let is_intact =
             |node: &NodeId| cx.cluster.lost_disks_at(*node) <= self.installed.get(node).copied();
         let intact: NodeSet = nodes.iter().filter(is_intact).collect();

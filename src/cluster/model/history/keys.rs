@@ -229,6 +229,10 @@ impl KeyTracker {
                 let Some(Save { read, cause, .. }) = self.saving.remove(&(node, id)) else {
                     return;
                 };
+                // A node that was hung learns of its write after its successor has replaced the file.
+                if self.saved.get(&id) > Some(&read) {
+                    return;
+                }
                 let note = self.saved(node, id, (read, cause), now);
                 self.notes.extend(self.listed.get(&id).cloned().zip(note));
                 self.record_losses(node, id, Succession::Continued, now);
