@@ -98,6 +98,21 @@ fn the_same_voters_decide_forming_and_surviving() {
 }
 
 #[test]
+fn a_halted_cluster_does_not_warn_about_a_group_that_has_nothing_to_run() {
+    assert_eq!(Case::run("minority-forms", &[]).result.warnings, [""; 0]);
+}
+
+#[test]
+fn the_nodes_that_are_up_are_called_few_only_if_more_were_expected() {
+    for (limit, is_few) in [("at_least = 3", true), ("at_most = 1", false)] {
+        let expect = format!("expect=[{{ always = 'up', from = '11min', nodes_up.{limit} }}]");
+        let case = Case::run("minority-forms", &[&expect]);
+        let detail = &case.result.first_failure().expect("two nodes are up").detail;
+        assert_eq!(detail.contains("only n1"), is_few, "{detail}");
+    }
+}
+
+#[test]
 fn faults_of_disks_and_filters_reach_the_quorum_shares() {
     let downtime = |fault: &str| {
         let cut = "{ at = '10min', lasts = '5min', power_cut = 'owner-of app' }";
