@@ -1,8 +1,9 @@
 //! Decides whether a request on the shared port is for the name server or for the host's own NetBT.
 //!
-//! All queries go to the server, including those for the host's names, which the host has
-//! registered like any client. A group is thus answered as a group, and every response is marked as
-//! coming from a server.
+//! Queries go to the server, including those for the host's names, which the host has registered
+//! like any client. A group is thus answered as a group. The exception is a query without recursion
+//! for one of the host's unique names. That is how another server challenges the host, which must
+//! defend the name even if its own database lacks it.
 //!
 //! Another host's registration or refresh of such a name is refused immediately with ACT_ERR and
 //! this host's address, as the host itself would refuse it; the server would only challenge this
@@ -33,7 +34,7 @@ const CLAIM_LEN: usize = 68;
 pub(super) enum Addressee {
     /// The datagram is for the WINS server, and needs the given kind of processor work.
     Server(CpuWork),
-    /// The datagram is a node status request, which the host's own NetBT client handles.
+    /// The datagram is a node status request or a challenge, which the host's own NetBT client handles.
     Host,
     /// The datagram is a response. Both the NetBT client and the WINS server receive it, because
     /// either may have sent the request.
@@ -50,6 +51,12 @@ impl Addressee {
         let work = match flags.opcode() {
             _ if flags.is_response() => return Addressee::Answer,
             Opcode::Query if asks_status(bytes) => return Addressee::Host,
+            Opcode::Query
+                if !flags.recursion_desired()
+                    && held_name(bytes, host).is_some_and(|held| held.kind != NameUse::Group) =>
+            {
+                return Addressee::Host;
+            }
             Opcode::Release => CpuWork::Release,
             Opcode::Registration
             | Opcode::MultihomedRegistration
@@ -57,13 +64,16 @@ impl Addressee {
             | Opcode::RefreshAlternate => CpuWork::Registration,
             _ => return Addressee::Server(CpuWork::Query),
         };
-        let name = peek_name(bytes);
-        let held = host.and_then(|host| host.owned_names().find(|own| Some(own.name) == name));
-        let held = held.filter(|own| matches!(own.state, NameState::Registered { .. }));
-        let held =
-            held.filter(|_| host.is_some_and(|host| is_in_scope(&host.config().scope, bytes)));
-        held.map_or(Addressee::Server(work), |held| Addressee::Claim(work, held))
+        held_name(bytes, host).map_or(Addressee::Server(work), |held| Addressee::Claim(work, held))
     }
+}
+
+/// Returns the name that the packet is about, if the host has registered it.
+fn held_name(bytes: &[u8], host: Option<&NbtClient>) -> Option<OwnedName> {
+    let (host, name) = (host?, peek_name(bytes)?);
+    let own = host.owned_names().find(|own| own.name == name)?;
+    let is_registered = matches!(own.state, NameState::Registered { .. });
+    (is_registered && is_in_scope(&host.config().scope, bytes)).then_some(own)
 }
 
 /// Returns whether the name in the packet's question has no NetBIOS scope, which is true of nearly

@@ -126,7 +126,7 @@ impl WinsServer {
                     compose::Claim { id, name, scope, nb_flags, address, ttl: 0, broadcast: false };
                 compose::release(&claim, buf);
             }
-            _ => compose::query(id, name, scope, false, buf),
+            _ => compose::challenge(id, name, scope, buf),
         });
         let to = SocketAddrV4::new(address, PORT);
         out.push(WinsOutput::Send { to, bytes, after_commit: false });

@@ -383,6 +383,8 @@ pub enum Observation {
     },
     /// The addresses of a group or multihomed record changed, with or without a new version.
     MembersChanged { name: NetbiosName },
+    /// An administrator wrote a record, bypassing the rules of registration and replication.
+    Overwritten { name: NetbiosName },
     /// This server assigned a new version ID to a record, so partners will pull the record.
     VersionAssigned {
         name: NetbiosName,

@@ -2,7 +2,7 @@
 //! (RAIW 3.1.4).
 
 use super::core::Ctx;
-use super::io::{EventSubject, PutRecord};
+use super::io::{EventSubject, Observation, PutRecord};
 use super::members::MEMBERS_MAX;
 use super::record::{Member, NameRecord, Origin, Owner, RecordState, VersionId};
 use winstorm_base::WallTime;
@@ -29,7 +29,7 @@ impl Ctx<'_> {
         }
         if owner != self.core.own {
             let known = self.core.names.maximum(owner);
-            self.core.put(record, self.out);
+            self.overwrite(record);
             self.core.names.set_maximum(owner, known);
         } else if let Some(version) = self.core.assign_version(record.name, self.out) {
             record.version = version;
@@ -81,6 +81,13 @@ impl Ctx<'_> {
             stamp,
             members: put.addresses.iter().take(MEMBERS_MAX).map(member).collect(),
         };
+        self.overwrite(record);
+    }
+
+    /// Stores `record` and reports the change, which may involve no new version or state.
+    fn overwrite(&mut self, record: NameRecord) {
+        let name = record.name;
         self.core.put(record, self.out);
+        self.core.observe(Observation::Overwritten { name }, self.out);
     }
 }

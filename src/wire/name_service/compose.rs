@@ -82,6 +82,14 @@ pub fn query(id: u16, name: &NetbiosName, scope: &ScopeId, broadcast: bool, out:
     push_question(name, scope, TYPE_NB, out);
 }
 
+/// Appends the name query with which a server challenges a name owner, with flags 0x0000.
+///
+/// It asks for no recursion, so a host that also runs a name server answers for itself.
+pub fn challenge(id: u16, name: &NetbiosName, scope: &ScopeId, out: &mut Vec<u8>) {
+    push_header(id, Flags::request(Opcode::Query), [1, 0, 0, 0], out);
+    push_question(name, scope, TYPE_NB, out);
+}
+
 /// Appends a node status request (RFC 1002 4.2.17), with flags 0x0000, or 0x0010 if broadcast.
 pub fn node_status_request(
     id: u16,

@@ -171,9 +171,11 @@ impl WinsPart {
         let is_last = |name| self.touched.last().is_some_and(|last| last.0 == name);
         match *observation {
             // Both observations describe the same change.
-            Observation::ReplicaApplied { name, .. } if follows_state_change && is_last(name) => {}
+            Observation::ReplicaApplied { name, .. } | Observation::Overwritten { name }
+                if follows_state_change && is_last(name) => {}
             Observation::State { name, .. }
             | Observation::MembersChanged { name }
+            | Observation::Overwritten { name }
             | Observation::VersionAssigned { name, .. }
             | Observation::ReplicaApplied { name, .. }
                 if self.touched.last() != Some(&(name, false)) =>

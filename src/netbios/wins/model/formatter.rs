@@ -263,6 +263,7 @@ impl TracedServer {
             | Observation::Releasing { .. }
             | Observation::ChangedDuringChallenge { .. }
             | Observation::MembersChanged { .. }
+            | Observation::Overwritten { .. }
             | Observation::ReplicaApplied { .. }
             | Observation::Conflict { .. }
             | Observation::PullFailed { .. }

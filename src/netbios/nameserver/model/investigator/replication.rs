@@ -86,7 +86,7 @@ impl<'a> Case<'a, '_> {
             return false;
         };
         let record = copy(from).expect("the hop starts at a server that has the record");
-        let since = self.had_since(from, &record).unwrap_or(SimTime::ZERO);
+        let since = self.had_since(from, &record);
         let old = self.active_record(to, name, &record.scope);
         let is_move = old.is_some_and(|it| it.kind.has_single_holder());
         let subject = match record.state {
@@ -95,11 +95,12 @@ impl<'a> Case<'a, '_> {
             _ => name.to_string(),
         };
         let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
-        self.passed(
-            from,
-            "wins.source-has-record",
-            format!("{source} has had {subject} since {}", clock(since)),
-        );
+        let has = match since {
+            Some(since) => format!("{source} has had {subject} since {}", clock(since)),
+            None => format!("{source} has {subject}"),
+        };
+        self.passed(from, "wins.source-has-record", has);
+        let since = since.unwrap_or(SimTime::ZERO);
         let failure = self.past(to).and_then(|it| it.failures.get(&self.plan.server_address(from)));
         let wait = Wait { from, to, since, until: None, failure: failure.copied() };
         let consequence = format!("{own} cannot pull {subject} from {source}.");
