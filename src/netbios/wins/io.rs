@@ -443,6 +443,8 @@ pub enum Observation {
     /// This server has learned that `owner` has assigned versions up to `version`, and has finished
     /// processing the records that it received for those versions.
     CaughtUp {
+        /// The partner that sent the records.
+        from: Ipv4Addr,
         owner: Owner,
         /// The highest version of `owner` that this server now knows.
         version: VersionId,

@@ -324,7 +324,7 @@ impl WinsHistory {
             Observation::PullFailed { .. } | Observation::PullBlocked { .. } => {
                 self.on_pull(index, host, seen, run);
             }
-            Observation::CaughtUp { owner, version } => _ = server.known.insert(owner, version),
+            Observation::CaughtUp { owner, version, .. } => _ = server.known.insert(owner, version),
             Observation::VersionAssigned { owner, version, .. } => {
                 server.counts.add(&VERSIONS, 1);
                 self.lag.version_assigned(index, owner.0, version.0, run.now);

@@ -64,6 +64,7 @@ pub static WINS: Plugin = Plugin {
             "wins.changed-without-version",
             "wins.lost-in-restart",
             "wins.merged-record-expired",
+            "wins.not-relayed",
             "wins.pulls-suspended",
             "wins.record-replaced",
             "wins.records-swapped",

@@ -274,7 +274,7 @@ impl Replication {
         }
         ctx.core.note_maximum(fetch.owner, fetch.max, ctx.out);
         let (owner, version) = (fetch.owner, fetch.max);
-        ctx.observe(Observation::CaughtUp { owner, version });
+        ctx.observe(Observation::CaughtUp { from: fetch.from, owner, version });
     }
 
     /// Queues another request for the rest of the version range in `fetch` if the response

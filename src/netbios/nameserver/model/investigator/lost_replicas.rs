@@ -24,6 +24,7 @@ impl Case<'_, '_> {
             .or_else(|| self.ignored_tombstone(from, record, stored))
             .or_else(|| self.ignored_tombstone(to, stored, record))
             .or_else(|| self.kept(from, to, record, stored))
+            .or_else(|| self.not_relayed(from, to, record))
     }
 
     /// Lists the state, the addresses and the owner of `record`.
@@ -133,6 +134,30 @@ impl Case<'_, '_> {
             record.version
         );
         Some(reason(from, Event, "wins.changed-without-version", summary))
+    }
+
+    /// Returns the cause if `to` pulled the version of `record` from a third server, on which the record
+    /// had lost a conflict.
+    fn not_relayed(&self, from: HostId, to: HostId, record: &NameRecord) -> Option<Reason> {
+        let pull = self.past(to)?.advance_to(record.owner, record.version)?;
+        let relay = self.server_at(pull.partner?).filter(|&relay| relay != from)?;
+        let (past, name) = (self.past(relay)?, record.name);
+        let rejected = past.rejections.get(&(name, record.owner)).copied();
+        let replaced = past.replacements.get(&name).filter(|by| by.incoming != record.owner);
+        let before_pull = self.had_since(relay, record)?..=pull.at;
+        let mut conflicts = rejected.into_iter().chain(replaced.map(|by| by.at));
+        if !conflicts.any(|at| before_pull.contains(&at)) {
+            return None;
+        }
+        let own = self.plan.server_name(to);
+        let summary = format!(
+            "At {}, {own} pulled the records of {} from {}, where that record of {name} had lost a \
+             conflict. {own} does not ask another partner for the same versions.",
+            clock(pull.at),
+            self.server_label(record.owner.0),
+            self.plan.server_name(relay)
+        );
+        Some(reason(to, Event, "wins.not-relayed", summary))
     }
 
     /// Returns the cause if `stored` has won its conflict with `record`.

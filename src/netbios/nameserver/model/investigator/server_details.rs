@@ -27,8 +27,8 @@ pub(super) struct ServerDetails {
     pub backlogs: Backlogs,
     /// The latest event log entry of the host.
     pub logged: Option<(SimTime, &'static str)>,
-    /// The times at which the highest known version ID of each owner changed.
-    versions: SortedMap<Owner, Vec<(VersionId, SimTime)>>,
+    /// The changes to the highest known version ID of each owner.
+    versions: SortedMap<Owner, Vec<Advance>>,
     /// The records that have ceased to be active.
     pub removals: SortedMap<NetbiosName, Removal>,
     /// The latest removal of each record that has since become active again.
@@ -57,6 +57,15 @@ pub(super) struct ServerDetails {
     pub failures: SortedMap<Ipv4Addr, PullFailure>,
     /// The partners whose latest records ended at a static record, with its name and owner.
     pub blockers: SortedMap<Ipv4Addr, (NetbiosName, Owner)>,
+}
+
+/// A change to the highest version ID that a server knows of one owner.
+#[derive(Copy, Clone)]
+pub(super) struct Advance {
+    version: VersionId,
+    pub at: SimTime,
+    /// The partner that sent the records, or `None` if the server assigned the version itself.
+    pub partner: Option<Ipv4Addr>,
 }
 
 /// A conflict that a stored record lost to a replica.
@@ -123,8 +132,13 @@ pub(super) struct Wait {
 impl ServerDetails {
     /// Returns since when the server has known `version` of `owner`.
     pub(super) fn known_since(&self, owner: Owner, version: VersionId) -> Option<SimTime> {
-        let newer = self.versions.get(&owner)?.iter().rev().take_while(|it| it.0 >= version);
-        newer.last().map(|it| it.1)
+        self.advance_to(owner, version).map(|advance| advance.at)
+    }
+
+    /// Returns the occasion on which the server reached or passed `version` of `owner`.
+    pub(super) fn advance_to(&self, owner: Owner, version: VersionId) -> Option<&Advance> {
+        let latest_first = self.versions.get(&owner)?.iter().rev();
+        latest_first.take_while(|advance| advance.version >= version).last()
     }
 
     /// Records an observation about a single record or request.
@@ -241,9 +255,16 @@ impl WinsDetails {
                 past.backlogs.sample(Queue::Queries, host, run);
             }
             Observation::Answered { .. } => past.backlogs.sample(Queue::NameChanges, host, run),
-            Observation::VersionAssigned { owner, version, .. }
-            | Observation::CaughtUp { owner, version } => {
-                past.versions.entry(owner).or_default().push((version, at));
+            Observation::VersionAssigned { owner, version, .. } => {
+                past.versions.entry(owner).or_default().push(Advance {
+                    version,
+                    at,
+                    partner: None,
+                });
+            }
+            Observation::CaughtUp { from, owner, version } => {
+                let advance = Advance { version, at, partner: Some(from) };
+                past.versions.entry(owner).or_default().push(advance);
             }
             Observation::Scavenged { .. } => past.scavenged = Some(at),
             Observation::Logged(WinsEvent::PullRefused, about) => {
@@ -259,7 +280,7 @@ impl WinsDetails {
                 past.blockers.remove(&from);
                 let failure = past.failures.remove(&from);
                 let known = past.versions.get(&owner).and_then(|all| all.last());
-                let oldest = known.map_or(VersionId::FIRST, |(version, _)| version.next());
+                let oldest = known.map_or(VersionId::FIRST, |advance| advance.version.next());
                 if records > 0
                     && let Some(from) = run.plan.server_at(from)
                     && let Some(source) = self.servers.get(&from)
