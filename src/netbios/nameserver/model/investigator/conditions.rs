@@ -232,18 +232,19 @@ impl<'a> Case<'a, '_> {
                     && !is_alike(record, stored.as_deref())
             });
             // A version that `to` has already seen is less likely to be the one that should win.
-            let ranked = missing.map(|it| {
-                let is_seen =
-                    it.owner == target.own || target.names.maximum(it.owner) >= it.version;
-                (
-                    (
-                        is_seen,
-                        self.had_since(from, &it),
-                        it.name.suffix() != Suffix::SERVER,
-                        it.name,
-                    ),
-                    it,
-                )
+            let ranked = missing.map(|record| {
+                let is_seen = record.owner == target.own
+                    || target.names.maximum(record.owner) >= record.version;
+                // If `to` has merely added members, the question is why `from` lacks those.
+                let is_merged = is_seen
+                    && target.names.get(&record.name, &record.scope).is_some_and(|stored| {
+                        stored.kind.has_member_list()
+                            && covers(&stored, &record)
+                            && self.fate_of_replica(from, to, &record, &stored).is_none()
+                    });
+                let since = self.had_since(from, &record);
+                let is_minor = record.name.suffix() != Suffix::SERVER;
+                ((is_seen, is_merged, since, is_minor, record.name), record)
             });
             ranked.min_by_key(|it| it.0).map(|(rank, record)| (rank, record.into_owned(), to))
         });
