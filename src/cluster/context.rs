@@ -73,6 +73,9 @@ pub(super) enum Notice {
     /// The regroup needs to know which node holds the quorum. Arbitrate and reply with
     /// `Arbitrated`.
     Arbitrate,
+    /// A regroup has removed `nodes`, which were last members in `epoch`. `MembersChanged` follows,
+    /// unless another regroup supersedes this one.
+    Removed { nodes: NodeSet, epoch: u64 },
     /// The regroup has decided on a new membership, and the nodes in `left` are no longer members.
     ///
     /// If the regroup included an arbitration, `quorum_owner` is its winner, on which all surviving

@@ -207,7 +207,11 @@ fn the_hosts_own_names_are_answered_as_any_other_names() {
     };
     assert_eq!(ask("OURSRV", Suffix::SERVER, 1), (0x8580, false, OWN));
     assert_eq!(ask("OFFICE", Suffix::WORKSTATION, 1), (0x8580, true, Ipv4Addr::BROADCAST));
-    assert_eq!(ask("OURSRV", Suffix::SERVER, 0), (0x8480, false, OWN), "RD is as it was asked");
+    assert_eq!(
+        ask("OURSRV", Suffix::SERVER, 0),
+        (0x8400, false, OWN),
+        "the host answers a challenge"
+    );
 }
 
 #[test]

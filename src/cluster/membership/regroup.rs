@@ -391,6 +391,7 @@ impl Membership {
     }
 
     fn install(&mut self, epoch: u64, set: NodeSet, cx: &mut Context<'_>) {
+        cx.notice(Notice::Removed { nodes: self.members.without(set), epoch: self.epoch });
         self.epoch = epoch;
         for node in self.members.without(set).iter() {
             if !self.left.contains(node) {

@@ -518,6 +518,7 @@ impl Service {
                 let (members, epoch) = (self.membership.partition(), self.membership.epoch());
                 self.quorum.arbitrate(members, epoch, &mut self.disks, cx);
             }
+            Notice::Removed { nodes, epoch } => self.quorum.nodes_absent(nodes, epoch),
             Notice::MembersChanged { members, left, quorum_owner, epoch } => {
                 self.updates.members_changed(members, epoch, cx);
                 // The regroup has withdrawn these changes, and their numbers may go to others.

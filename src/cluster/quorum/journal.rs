@@ -363,7 +363,8 @@ impl QuorumJournal {
             }
         }
         let number = self.number.wrapping_add(1);
-        let checkpoint = LogCheckpoint { number, logging: self.logging_wanted, checksum };
+        let checkpoint =
+            LogCheckpoint { number, owner: on.cx.me, logging: self.logging_wanted, checksum };
         let sequence = on.database.sequence;
         let saving = PendingCheckpoint { reason: why, sequence, checkpoint, waiting_change: then };
         self.activity = Some(Activity::Save(saving));

@@ -37,7 +37,7 @@ pub(super) const CHANGE_HEADER: usize = RECORD_HEADER + 8;
 const SECTOR: usize = 512;
 
 const MAGIC: [u8; 4] = *b"WSQL";
-const VERSION: u32 = 2;
+const VERSION: u32 = 3;
 const MARK: u16 = 0xA55C;
 
 /// The contents of a log record.
@@ -81,6 +81,8 @@ pub(super) struct SequencedRecord {
 pub(super) struct LogCheckpoint {
     /// The number in the checkpoint's file name.
     pub number: u32,
+    /// The quorum owner that wrote the checkpoint.
+    pub owner: NodeId,
     /// Whether changes are logged from here on.
     pub logging: bool,
     /// The checksum of the checkpoint file, from NT 4.0 SP5 on.
@@ -123,6 +125,8 @@ pub(super) struct Replay {
     pub tail: u64,
     /// The latest epoch in which a record was written.
     pub epoch: u64,
+    /// The quorum owner that wrote the last record, unless the log is new.
+    pub owner: Option<NodeId>,
 }
 
 /// A change to replay.
@@ -158,6 +162,7 @@ pub(super) fn put(epoch: u64, sequence: u64, record: &LogRecord, out: &mut Vec<u
             out.extend_from_slice(&checkpoint.number.to_le_bytes());
             out.push(u8::from(checkpoint.logging) | u8::from(checkpoint.checksum.is_some()) << 1);
             out.extend_from_slice(&checkpoint.checksum.unwrap_or(0).to_le_bytes());
+            out.push(checkpoint.owner.0);
         }
         LogRecord::Owner(node) => out.push(node.0),
         LogRecord::Off | LogRecord::New | LogRecord::Regroup => {}
@@ -222,6 +227,7 @@ pub(super) fn replay(log: Log, keeps_earlier: bool) -> Replay {
                 replay.changes.clear();
                 (replay.checkpoint, replay.checkpoint_sequence) = (Some(checkpoint), sequence);
                 replay.logging = checkpoint.logging;
+                replay.owner = Some(checkpoint.owner);
                 replay.tail = sequence;
             }
             LogRecord::Change { number, .. }
@@ -231,7 +237,8 @@ pub(super) fn replay(log: Log, keeps_earlier: bool) -> Replay {
                 replay.changes.push(LoggedChange { sequence, number, body });
                 replay.tail = sequence;
             }
-            LogRecord::Owner(_) => {
+            LogRecord::Owner(owner) => {
+                replay.owner = Some(owner);
                 if !keeps_earlier {
                     replay.undo(|last| last.sequence > sequence);
                 }
@@ -309,7 +316,13 @@ fn read_record(bytes: &[u8]) -> Option<(SequencedRecord, usize)> {
         2 => {
             let (number, flags) = (body.u32().ok()?, body.u8().ok().filter(|flags| *flags < 4)?);
             let checksum = (flags & 2 != 0).then_some(body.u32().ok()?);
-            LogRecord::Checkpoint(LogCheckpoint { number, logging: flags & 1 != 0, checksum })
+            let owner = NodeId(body.u8().ok()?);
+            LogRecord::Checkpoint(LogCheckpoint {
+                number,
+                owner,
+                logging: flags & 1 != 0,
+                checksum,
+            })
         }
         3 => LogRecord::Off,
         4 => LogRecord::Owner(NodeId(body.u8().ok()?)),

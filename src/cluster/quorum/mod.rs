@@ -43,7 +43,7 @@ use opening::{OpeningPhase, QuorumOpening};
 use replicas::Replicas;
 use std::sync::Arc;
 use volume::{FilePurpose, Finished, QuorumVolume};
-use winstorm_base::{SimDuration, SimTime, earliest};
+use winstorm_base::{SimDuration, SimTime, SortedMap, earliest};
 
 /// The quorum component of one node's cluster service.
 #[derive(Debug, Default)]
@@ -62,6 +62,9 @@ pub(super) struct Quorum {
     /// The membership epoch at the time of this node's last arbitration. `journal.epoch` can be
     /// older, because it is updated only when the regroup ends.
     arbitrated_in_epoch: u64,
+    /// For each node that is not a member, the last epoch in which it can have written to the log on
+    /// behalf of this cluster. A later record means that it has run a cluster of its own.
+    absent_after: SortedMap<NodeId, u64>,
     /// Whether this node has closed the log while still holding the disk.
     is_closed: bool,
     arbitration: Arbitration,
@@ -223,6 +226,13 @@ impl Quorum {
         self.held_in_epoch = self.journal.epoch.max(self.arbitrated_in_epoch);
     }
 
+    /// Records that `nodes` have not been members in any epoch after `epoch`.
+    pub(crate) fn nodes_absent(&mut self, nodes: NodeSet, epoch: u64) {
+        for node in nodes.iter() {
+            self.absent_after.entry(node).or_insert(epoch);
+        }
+    }
+
     /// Opens the log if the disk that came online on this node is the quorum disk.
     pub(crate) fn disk_online(&mut self, disk: DiskId, database: &Database, cx: &mut Context<'_>) {
         if cx.config.quorum_disk() != Some(disk)
@@ -292,6 +302,8 @@ impl Quorum {
         database: &Database,
         cx: &mut Context<'_>,
     ) {
+        self.absent_after.retain(|&node, _| !members.contains(node));
+        self.nodes_absent(database.nodes().without(members), epoch);
         self.journal.epoch = epoch;
         let gone = self.members.without(members);
         if let Some(replicas) = self.volume.replicas() {

@@ -393,9 +393,13 @@ impl Quorum {
             let is_whole = !log.torn;
             let replay = log::replay(log, cx.config.profile.injected_bugs.keeps_earlier_record);
             // Halt if others continued without this node, because their confirmed changes must not
-            // be lost. The signs are a later epoch than this node's, or more updates than the one
-            // that can be in flight.
-            if replay.epoch > self.held_in_epoch || replay.tail > database.sequence + 1 {
+            // be lost. The signs are a later epoch than this node's, a record that a node wrote after
+            // its removal, or more updates than the one that can be in flight.
+            let absent_after = replay.owner.and_then(|owner| self.absent_after.get(&owner));
+            if replay.epoch > self.held_in_epoch
+                || absent_after.is_some_and(|&epoch| replay.epoch > epoch)
+                || replay.tail > database.sequence + 1
+            {
                 cx.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
                 return cx.notice(Notice::Halt(HaltReason::Inconsistent));
             }

@@ -372,6 +372,7 @@ impl MembershipLab {
                 let generation = self.node(me.0).generation;
                 self.after(self.arbitration, Event::Arbitrated { node: me, generation });
             }
+            Notice::Removed { .. } => {}
             Notice::MembersChanged { members, quorum_owner, .. } => {
                 self.check_notice(me, members, quorum_owner);
                 let (now, node) = (self.now, self.node(me.0));

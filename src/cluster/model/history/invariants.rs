@@ -39,6 +39,13 @@ struct Commit {
     at: SimTime,
 }
 
+/// A global update as one node has applied it.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+struct AppliedUpdate {
+    sequence: u64,
+    digest: u64,
+}
+
 /// The latest occasion on which the files of the quorum may have been lost with their disks.
 #[derive(Clone, Debug)]
 struct LostStore {
@@ -76,7 +83,7 @@ struct SequenceReuse {
 pub(super) struct Invariants {
     /// The digest of each recent update, by sequence number.
     updates: SortedMap<u64, u64>,
-    last_applied: SortedMap<NodeId, u64>,
+    last_applied: SortedMap<NodeId, AppliedUpdate>,
     /// The confirmed changes that must be in the quorum log, by sequence number.
     ///
     /// Only changes that were confirmed while a node was down are included, because nothing is
@@ -307,7 +314,7 @@ impl Invariants {
             let action = "cannot apply an update that other nodes have applied";
             let mut violation = cx.blame(invariant::UPDATE_ORDER, action);
             if let Some(last) = self.last_applied.get(&node) {
-                violation = violation.with_object(update_name(last + 1));
+                violation = violation.with_object(update_name(last.sequence + 1));
             }
             cx.report(violation, None);
         }
@@ -521,7 +528,8 @@ impl Invariants {
     fn applied(&mut self, cx: &mut CheckContext, sequence: u64, digest: u64) {
         let CheckContext { at, node, plan, cluster, .. } = *cx;
         cx.out.checked(invariant::UPDATE_ORDER);
-        let last = self.last_applied.insert(node, sequence);
+        let update = AppliedUpdate { sequence, digest };
+        let last = self.last_applied.insert(node, update).map(|last| last.sequence);
         if let Some(last) = last.filter(|last| sequence != last + 1) {
             let action = format!("applied update {sequence} after update {last}");
             let violation = cx.blame(invariant::UPDATE_ORDER, &action);
@@ -530,8 +538,8 @@ impl Invariants {
         // A sequence number that no remaining member has applied is reused. Also, no other node
         // will apply what a removed node applies before it learns of its removal.
         let members = self.members.get(&node).copied().unwrap_or_default();
-        let has = |(other, last): (&NodeId, &u64)| {
-            *other != node && members.contains(*other) && *last >= sequence
+        let has = |(other, last): (&NodeId, &AppliedUpdate)| {
+            *other != node && members.contains(*other) && last.sequence >= sequence
         };
         let is_new = !self.last_applied.iter().any(has);
         if is_new {
@@ -549,9 +557,13 @@ impl Invariants {
         let first = if is_new { digest } else { *self.updates.entry(sequence).or_insert(digest) };
         let counts_node =
             |other| self.members.get(other).is_none_or(|theirs| theirs.contains(node));
-        let is_removed =
-            || !self.last_applied.iter().any(|entry| has(entry) && counts_node(entry.0));
-        if first != digest && cluster.is_up(node, at) && !is_removed() {
+        // The number may since have been used again by the cluster that is replacing these members.
+        let is_contradicted = || {
+            self.last_applied
+                .iter()
+                .any(|(other, last)| has((other, last)) && counts_node(other) && *last != update)
+        };
+        if first != digest && cluster.is_up(node, at) && is_contradicted() {
             let action =
                 format!("applied a different change as update {sequence} than the other nodes did");
             let violation = cx.blame(invariant::UPDATE_ORDER, &action);

@@ -102,7 +102,7 @@ fn entry() -> impl Strategy<Value = SequencedRecord> {
         (any::<u64>(), proptest::collection::vec(any::<u8>(), 0..40))
             .prop_map(|(number, body)| LogRecord::Change { number, body }),
         checkpoint.prop_map(|(number, logging, checksum)| {
-            LogRecord::Checkpoint(LogCheckpoint { number, logging, checksum })
+            LogRecord::Checkpoint(LogCheckpoint { number, owner: NodeId(2), logging, checksum })
         }),
         Just(LogRecord::Off),
         any::<u8>().prop_map(|node| LogRecord::Owner(NodeId(node))),
@@ -174,7 +174,7 @@ proptest! {
         let profile = ClusterProfile::nt40(service_pack);
         let mut cluster = Cluster::new(2, profile, stream(1, "bytes"));
         let mut written = log::header();
-        let named = LogCheckpoint { number: 7, logging: true, checksum: None };
+        let named = LogCheckpoint { number: 7, owner: NodeId(1), logging: true, checksum: None };
         log::put(1, 3, &LogRecord::Checkpoint(named), &mut written);
         let change = LogRecord::Change { number: 1, body };
         log::put(1, 4, &change, &mut written);
