@@ -76,6 +76,8 @@ struct SequenceReuse {
     check_at: SimTime,
     node: NodeId,
     sequence: u64,
+    /// The defect that applied at `since`. The nodes may have been reunited by `check_at`.
+    quirk: Quirk,
 }
 
 /// The invariant checker for one cluster.
@@ -416,7 +418,7 @@ impl Invariants {
         let action = format!("continues without committed {update}");
         let violation = cx.blame(invariant::NOTHING_COMMITTED_LOST, &action);
 
-        let quirk = self.unlogged.or(self.dispute(cx.profile()));
+        let quirk = self.unlogged.or(reuse.quirk).or(self.dispute(cx.profile()));
         cx.report(violation.with_object(update).since(reuse.since), quirk);
     }
 
@@ -548,7 +550,8 @@ impl Invariants {
             }
             if self.committed.get(&sequence).is_some_and(|commit| commit.digest != digest) {
                 let check_at = allow_time_to_halt(cx);
-                self.reused.push(SequenceReuse { since: at, check_at, node, sequence });
+                let quirk = self.dispute(cx.profile());
+                self.reused.push(SequenceReuse { since: at, check_at, node, sequence, quirk });
             }
             self.updates.insert(sequence, digest);
             let logs = plan.config.store().logs_changes(members, cluster.nodes(node));

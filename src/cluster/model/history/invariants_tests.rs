@@ -512,6 +512,24 @@ fn a_number_that_was_confirmed_is_not_given_to_another_change() {
     }
 }
 
+#[test]
+fn a_change_lost_in_a_split_cluster_is_as_documented_after_the_reunion_too() {
+    let mut history = History::new(ClusterProfile::nt40(6));
+    history.seen(A, ClusterObservation::ArbitrationBegan { challenge: true });
+    for (node, digest) in [(B, 10), (A, 11)] {
+        history.members(node, [node]);
+        history.update(&[node], 1, digest);
+    }
+    for node in [A, B, C] {
+        history.members(node, [A, B, C]);
+        history.seen(node, ClusterObservation::Joined);
+    }
+    history.at += removal_detection_time(&ClusterProfile::nt40(6));
+    history.members(A, [A, B, C]);
+    assert_eq!(history.violated(), ["nothing-committed-lost"]);
+    assert_eq!(history.quirks(), [Some("Q289863")]);
+}
+
 /// Builds a history in which updates 1 to 3 are logged while node 3 is down, all nodes lose power,
 /// and node 2 forms a new cluster.
 ///
