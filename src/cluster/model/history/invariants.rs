@@ -374,8 +374,12 @@ impl Invariants {
             return;
         }
         cx.out.checked(invariant::ONE_WATCHER);
-        let members = self.members.get(&node).copied().unwrap_or_default();
-        let other = nodes.iter().find(|&other| members.contains(other) && cluster.is_up(other, at));
+        // If either node has removed the other, `one-owner` limits the time for which both may go on.
+        let knows =
+            |one, other| self.members.get(&one).is_some_and(|members| members.contains(other));
+        let other = nodes
+            .iter()
+            .find(|&other| knows(node, other) && knows(other, node) && cluster.is_up(other, at));
         nodes.insert(node);
         if let Some(other) = other.filter(|_| cluster.is_up(node, at)) {
             let (a, b, resource) =
