@@ -334,6 +334,11 @@ impl Invariants {
         self.checkpoints.down(node);
     }
 
+    /// Returns `true` if the latest membership of `node` includes `member`.
+    fn has_member(&self, node: NodeId, member: NodeId) -> bool {
+        self.members.get(&node).is_some_and(|members| members.contains(member))
+    }
+
     fn one_owner(&mut self, cx: &mut CheckContext, resource: ResourceId) {
         let CheckContext { at, node, plan, cluster, .. } = *cx;
         let Some((group, mine)) = cluster.running(node, resource) else { return };
@@ -345,9 +350,8 @@ impl Invariants {
             let Some(r) = cluster.running_resource_of(other, group) else { continue };
             // Determine which node was removed: the other one, or this one, which is restarting
             // what it still owns. A node that is paused or hung counts as removed.
-            let knows = |a, b| self.members.get(&a).is_some_and(|members| members.contains(b));
-            let other_is_removed = !cluster.is_up(other, at) || !knows(node, other);
-            if other_is_removed || !knows(other, node) {
+            let other_is_removed = !cluster.is_up(other, at) || !self.has_member(node, other);
+            if other_is_removed || !self.has_member(other, node) {
                 let (owner, removed) = if other_is_removed { (node, other) } else { (other, node) };
                 let until = allow_time_to_halt(cx);
                 self.release_deadlines.push(ReleaseDeadline {
@@ -374,13 +378,12 @@ impl Invariants {
             return;
         }
         cx.out.checked(invariant::ONE_WATCHER);
-        // If either node has removed the other, `one-owner` limits the time for which both may go on.
-        let knows =
-            |one, other| self.members.get(&one).is_some_and(|members| members.contains(other));
-        let other = nodes
-            .iter()
-            .find(|&other| knows(node, other) && knows(other, node) && cluster.is_up(other, at));
+        let others = *nodes;
         nodes.insert(node);
+        // If either node has removed the other, `one-owner` limits the time for which both may go on.
+        let other = others.iter().find(|&other| {
+            self.has_member(node, other) && self.has_member(other, node) && cluster.is_up(other, at)
+        });
         if let Some(other) = other.filter(|_| cluster.is_up(node, at)) {
             let (a, b, resource) =
                 (cluster.node(other), cluster.node(node), cluster.resource(node, of.0));
