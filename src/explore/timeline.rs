@@ -103,18 +103,18 @@ impl Timeline {
         packets_hit: impl Fn(&Occurrence) -> Option<PacketsHit>,
     ) -> Vec<FaultSpan> {
         let span = |o: &Occurrence| {
-            let span = self.span(end, o);
+            let span = self.span(end, o, o.why_no_effect());
             FaultSpan { packets: packets_hit(o).filter(|_| span.until > span.from), ..span }
         };
         occurrences.iter().filter(|o| o.from <= end).map(span).collect()
     }
 
-    fn span(&self, end: SimTime, o: &Occurrence) -> FaultSpan {
+    fn span(&self, end: SimTime, o: &Occurrence, why_no_effect: Option<&str>) -> FaultSpan {
         let fault = &self.plan.faults[o.fault.index()];
         let last = if fault.what.is_instantaneous { o.from } else { end };
         let hits_hosts = fault.what.hosts.is_some() || !o.hosts.is_empty();
         let hosts = || describe_hosts(&self.plan, &o.hosts);
-        let hit = match (hits_hosts, o.why_no_effect()) {
+        let hit = match (hits_hosts, why_no_effect) {
             (false, why) => why.unwrap_or_default().into(),
             (true, None) if o.effective_from.is_some() => {
                 format!("{}, already off at first", hosts())
@@ -125,7 +125,7 @@ impl Timeline {
         let action = &fault.what.description;
         let is_chosen = fault.what.hosts.as_ref().is_some_and(|it| it.selection != Selection::All);
         // The description of a fault names its targets, but not the outcome of a choice among them.
-        let is_plain = o.why_no_effect().is_none() && o.effective_from.is_none();
+        let is_plain = why_no_effect.is_none() && o.effective_from.is_none();
         let is_implied = hit.is_empty() || is_plain && !is_chosen && fault.what.hosts.is_some();
         // A default label repeats the scenario's syntax, whose words may also be names of hosts.
         let is_part = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
@@ -140,7 +140,7 @@ impl Timeline {
             hit,
             is_named_after_hosts,
             hosts: o.hosts.clone(),
-            had_no_effect: o.why_no_effect().is_some(),
+            had_no_effect: why_no_effect.is_some(),
             effective_from: o.effective_from,
             ..FaultSpan::default()
         }
@@ -156,9 +156,12 @@ impl Timeline {
         kind: IncidentKind,
     ) {
         if self.incidents.is_some() {
-            let span = self.span(at, occurrence);
-            let description =
-                if kind == IncidentKind::Fault { span.start_text() } else { span.end_text() };
+            let description = if kind == IncidentKind::Fault {
+                // Whether the fault will affect any read or write is not known yet.
+                self.span(at, occurrence, occurrence.no_effect_reason).start_text()
+            } else {
+                self.span(at, occurrence, occurrence.why_no_effect()).end_text()
+            };
             let victims =
                 occurrence.hosts.iter().map(|&host| self.plan.name_of(host).into()).collect();
             self.trace(at, by, || Annotation::new(kind, description, victims));
