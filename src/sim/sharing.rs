@@ -261,6 +261,11 @@ impl HostContext<'_> {
         self.world.net.set_interface_up(adapter, works);
     }
 
+    /// Unplugs the cable of one of the host's adapters, or plugs it in again.
+    pub fn set_unplugged(&mut self, adapter: InterfaceId, is_unplugged: bool) {
+        self.world.net.set_unplugged(adapter, is_unplugged);
+    }
+
     /// Adds the virtual address `address` to this host, on the subnet of `adapter`, and returns the
     /// interface for the address.
     ///

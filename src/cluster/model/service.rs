@@ -71,8 +71,6 @@ pub struct ClusterHost {
     pub(super) spec: Arc<ClusterSpec>,
     /// The adapters of all nodes, indexed by node and then by network.
     pub(super) cards: Arc<[Vec<Card>]>,
-    /// This node's failed adapters. They stay failed across power cycles.
-    dead_cards: Vec<InterfaceId>,
     pub(super) machine: Option<Box<ClusterNode>>,
     pub(super) out: SpareOutbox<ClusterOutput>,
     /// Whether the service is hung, in which case only its drivers run.
@@ -133,7 +131,6 @@ impl ClusterHost {
             site,
             node,
             cards,
-            dead_cards: Vec::new(),
             machine: None,
             out: SpareOutbox::default(),
             hung: false,
@@ -291,11 +288,7 @@ impl ClusterHost {
     ) {
         let Some((card, _)) = self.card(network) else { return };
         let on = !matches!(cx.host_state(), HostState::Off | HostState::Booting);
-        self.dead_cards.retain(|dead| *dead != card);
-        if !works {
-            self.dead_cards.push(card);
-        }
-        cx.set_adapter_up(card, works && on);
+        cx.set_unplugged(card, !works);
         if self.spec.config.profile.detects_link_failure && on {
             self.answers.push_back(ClusterInput::Interface { network, works });
         }
@@ -531,7 +524,6 @@ impl Service for ClusterHost {
     }
 
     fn boot(&mut self, cx: &mut HostContext<'_>) {
-        self.dead_cards.iter().for_each(|&card| cx.set_adapter_up(card, false));
         let (low, high) = self.spec.starts_after;
         let mut rng = cx.rng_factory().resume(self.rng);
         self.start_at = Some(cx.time() + rng.duration(low, high));

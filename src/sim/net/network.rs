@@ -280,7 +280,14 @@ impl Network {
         if self.interfaces.last().is_some_and(|last| host <= last.host) {
             self.first_multihomed = self.first_multihomed.min(host);
         }
-        self.interfaces.push(Interface { subnet, address, host, up: true, attached: true });
+        self.interfaces.push(Interface {
+            subnet,
+            address,
+            host,
+            up: true,
+            is_unplugged: false,
+            attached: true,
+        });
         Ok(id)
     }
 
@@ -972,9 +979,15 @@ impl Network {
         self.interfaces[interface.0 as usize].up = up;
     }
 
-    /// Returns the state last set by [`Network::set_interface_up`]. Interfaces are initially up.
+    /// Unplugs the cable of an interface, or plugs it in again. An unplugged interface stays down,
+    /// whatever [`Network::set_interface_up`] says.
+    pub fn set_unplugged(&mut self, interface: InterfaceId, is_unplugged: bool) {
+        self.interfaces[interface.0 as usize].is_unplugged = is_unplugged;
+    }
+
+    /// Returns `true` if an interface is up and plugged in, as it is initially.
     pub fn is_interface_up(&self, interface: InterfaceId) -> bool {
-        self.interfaces[interface.0 as usize].up
+        self.interfaces[interface.0 as usize].has_link()
     }
 
     /// Returns `true` if a broadcast from `from` can reach `to`: they share a subnet that is up,

@@ -185,6 +185,8 @@ pub(super) struct Interface {
     pub(super) address: u32,
     pub(super) host: ActorId,
     pub(super) up: bool,
+    /// Whether the cable is unplugged. Unlike `up`, this outlasts a restart of the host.
+    pub(super) is_unplugged: bool,
     pub(super) attached: bool,
 }
 
@@ -197,8 +199,12 @@ impl Link {
 }
 
 impl Interface {
+    pub(super) fn has_link(&self) -> bool {
+        self.up && !self.is_unplugged
+    }
+
     pub(super) fn is_live(&self) -> bool {
-        self.up && self.attached
+        self.has_link() && self.attached
     }
 }
 
