@@ -273,6 +273,16 @@ fn a_server_that_is_paused_as_it_starts_cannot_be_found_until_it_resumes() {
 }
 
 #[test]
+fn a_host_whose_own_wins_service_cannot_start_still_answers_for_its_name() {
+    let faults = "fault = [
+        { at = '30min', lasts = '2min', reboot = 'wa' },
+        { at = '31min', lasts = '1h', full_disk = 'wa' },
+    ]";
+    // It gives up on WINS, and registers the name by broadcast.
+    assert_eq!(figure(&run(PARTNERS, faults), "client.time_until_found"), 9.5);
+}
+
+#[test]
 fn an_idle_host_has_no_time_until_it_can_be_found() {
     let (without, with) = (run(PARTNERS, ""), run(PARTNERS, "host.idle.on = 'lan'"));
     let name = "client.time_until_found";
@@ -326,4 +336,14 @@ fn why_does_not_contradict_the_label_of_a_failure() {
     let file = "src/cluster/tests/integration/data/cases/all-copies-wiped.toml";
     let output = expect_code(0, &["why", file]);
     assert_contains(&output.stdout, &["other than the one that the failure names"]);
+}
+
+#[test]
+fn a_node_that_boots_with_its_cable_unplugged_registers_no_name() {
+    let network = CLUSTER.replace("boot = '2min'", "boot = '2min', nbt.servers = ['wins']");
+    let rest = "
+        host.wins = { on = 'campus', boot = '0s', wins = {} }
+        fault = [{ at = '1min', cut_network = { network = 'lan', nodes = 'key' } }]";
+    let registrations = |network| figure(&run(network, rest), "wins.positive_responses");
+    assert_eq!(registrations(&network), registrations(CLUSTER));
 }

@@ -95,8 +95,9 @@ impl TimeUntilFound {
         }
     }
 
-    /// Records that the WINS server on `host`, if there is one, may have begun to serve.
+    /// Records that the WINS server on `host`, if there is one, may have begun or ceased to serve.
     pub(super) fn on_server_change(&mut self, host: HostId, run: &Recording<'_>) {
+        self.check_host(host, run);
         if !self.awaited.is_empty()
             && let Some(wins) = run.world.host(host).wins()
         {
@@ -191,6 +192,8 @@ fn can_be_found(
                 let record = wins.core().names.get(&name, &nbt.config().scope);
                 record.is_some_and(|record| record.is_active() && record.addresses().any(is_own))
             }
+            // While WINS is stopped, its host still answers a query for one of its own names.
+            None if server == host => matches!(state(), Some(NameState::Registered { .. })),
             // The database of an external program cannot be inspected, so its word is taken.
             None => {
                 state() == Some(NameState::Registered { by: Registrar::Wins(address) })

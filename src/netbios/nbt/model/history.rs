@@ -222,7 +222,10 @@ impl NbtHistory {
                 self.failovers.on_repair(run);
                 self.found.on_server_change(host, run);
             }
-            WinsProtocolEvent::Down => self.lost.on_server_change(host, &self.held, run),
+            WinsProtocolEvent::Down => {
+                self.lost.on_server_change(host, &self.held, run);
+                self.found.on_server_change(host, run);
+            }
             _ => {}
         }
     }
