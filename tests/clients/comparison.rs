@@ -121,8 +121,14 @@ fn failover_time(scenario: &Scenario, run: &Run) -> Outcome {
         let mut servers = host.servers.iter().map(|&server| scenario.servers[server]);
         host.servers.len() > 1 && servers.any(|server| server.subnet != host.subnet)
     };
-    let may_miss = scenario.faults.iter().any(Fault::cuts_routes)
-        && scenario.hosts.iter().any(has_remote_server);
+    // Nor do the registrations of a node that starts without its cable.
+    let starts_unplugged = run.seen.starts.iter().any(|start| {
+        scenario.hosts[start.host].name.starts_with("node")
+            && scenario.faults.iter().any(|fault| fault.unplugs_a_node_at(start.at))
+    });
+    let may_miss = starts_unplugged
+        || scenario.faults.iter().any(Fault::cuts_routes)
+            && scenario.hosts.iter().any(has_remote_server);
     let missed_up_to = may_miss.then_some(DURATION_S as f64);
     let estimate = Estimate { values, missed_up_to, resolution: 2.0 * TICK + TIMEOUT };
 

@@ -80,6 +80,13 @@ impl Fault {
         self.action.contains("to = 'pc-1'")
     }
 
+    /// Returns `true` if this fault unplugs a node from the network of the clients at the time `at`.
+    pub(crate) fn unplugs_a_node_at(&self, at: f64) -> bool {
+        self.action.starts_with("cut_network = { network = 's1'")
+            && self.action.contains("'both'")
+            && (self.at as f64..self.until as f64).contains(&at)
+    }
+
     pub(crate) fn cuts_routes(&self) -> bool {
         self.action.starts_with("link_down") || self.action.starts_with("router_down")
     }

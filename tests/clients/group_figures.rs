@@ -3,7 +3,7 @@
 use crate::estimate::{Bounds, Estimate};
 use crate::faults::Fault;
 use crate::generator::{BOOT_TIME, DURATION_S, Scenario};
-use crate::observations::{Contact, Observations, TICK, TIMEOUT};
+use crate::observations::{Contact, Observations, TICK, TIMEOUT, Write};
 
 /// The time after a fault in which its delayed packets may still be on their way, in seconds.
 const AFTEREFFECT: f64 = 4.0;
@@ -99,20 +99,29 @@ pub(crate) fn failovers(scenario: &Scenario, contacts: &[Contact]) -> Vec<Bounds
 
 /// Returns the number of writes that the value read last does not descend from.
 pub(crate) fn lost_changes(seen: &Observations) -> Estimate {
+    let writes = &seen.writes[..];
+    let lost = count_not_inherited(writes);
+    let is_read_back = writes.last().is_some_and(|last| last.at > DURATION_S as f64 - 2.0);
+    let bounds = match writes.split_last() {
+        // The program does not run at the end, so nobody has read the latest writes back. The last one
+        // may even come from a former owner that resumed, and halted before it could save anything.
+        Some((_, earlier)) if !is_read_back => {
+            Bounds::new(0.0, lost.min(count_not_inherited(earlier)), writes.len() as f64)
+        }
+        _ => Bounds::new(0.0, lost, lost),
+    };
+    Estimate { values: vec![Bounds { reading: lost, ..bounds }], ..Estimate::default() }
+}
+
+/// Returns the number of `writes` that the last of them does not descend from.
+fn count_not_inherited(writes: &[Write]) -> f64 {
     let mut kept = 0;
-    let mut ancestor = seen.writes.len().checked_sub(1);
+    let mut ancestor = writes.len().checked_sub(1);
     while let Some(index) = ancestor {
         kept += 1;
-        ancestor = seen.writes[index].replaced;
+        ancestor = writes[index].replaced;
     }
-    let lost = (seen.writes.len() - kept) as f64;
-    // Nobody has read the latest writes back if the program does not run at the end.
-    let is_read_back = seen.writes.last().is_some_and(|last| last.at > DURATION_S as f64 - 2.0);
-    let at_most = if is_read_back { lost } else { seen.writes.len() as f64 };
-    Estimate {
-        values: vec![Bounds { reading: lost, ..Bounds::new(0.0, lost, at_most) }],
-        ..Estimate::default()
-    }
+    (writes.len() - kept) as f64
 }
 
 fn outages(scenario: &Scenario, contacts: &[Contact]) -> Vec<Outage> {

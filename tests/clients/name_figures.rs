@@ -44,6 +44,11 @@ pub(crate) fn search(scenario: &Scenario, seen: &Observations, start: &Start) ->
     let end = start.found.or(start.stopped).unwrap_or(END);
     let mut last_missing = start.at;
     let queries: Vec<_> = start.queries.iter().map(|&index| &seen.queries[index]).collect();
+    // A server that has acknowledged the name may have stored it just before it fell silent.
+    let name = Name::new(&scenario.hosts[start.host].name, 0x20);
+    let mut later = seen.acknowledgments.iter().filter(|packet| packet.at >= start.at);
+    let acknowledged =
+        later.find(|packet| packet.header.name == name).map_or(END, |packet| packet.at);
     for tick in queries.chunk_by(|a, b| a.at == b.at) {
         // An overloaded server may have had the record for as long as a query was in its queue.
         let mut answers = tick.iter().flat_map(|query| &query.answer);
@@ -54,7 +59,11 @@ pub(crate) fn search(scenario: &Scenario, seen: &Observations, start: &Start) ->
         }
         let is_missing = tick.iter().all(|query| match &query.answer {
             Some(answer) if !answer.addresses.contains(&start.address) => true,
-            _ => query.prompt_answer().is_none() && !is_noisy(scenario, query.at, query.at),
+            _ => {
+                query.prompt_answer().is_none()
+                    && query.at < acknowledged
+                    && !is_noisy(scenario, query.at, query.at)
+            }
         });
         if is_missing && tick[0].at < end {
             last_missing = tick[0].at;
@@ -98,6 +107,13 @@ pub(crate) fn failovers(scenario: &Scenario, seen: &Observations) -> Vec<Bounds>
                 // The first server answered some requests, or a repair has ended an earlier wait.
                 let time = Bounds::new(since, 0.0, exchange.at - since);
                 failovers.push(Bounds { is_certain: false, ..time });
+            } else {
+                // The same server answers in the end, but another one may have come back before it.
+                let returns = repairs(scenario, silent_since, exchange.at);
+                failovers.extend(returns.map(|at| Bounds {
+                    low: at - silent_since,
+                    ..Bounds::unseen(silent_since, at - silent_since)
+                }));
             }
         }
         // The packets do not show whether a client that has stopped asking still needs an answer.
@@ -158,7 +174,8 @@ impl Client {
             // The answer to a younger request may still be on its way.
             let is_overdue = response.at - request.at > TIMEOUT;
             // A client that has left a server keeps testing it, without waiting for the result.
-            let was_awaited = is_same_question(request, response);
+            let was_awaited =
+                is_same_question(request, response) && request.server != response.server;
             is_overdue && (self.was_in_use(request) || was_awaited)
         });
         self.server = Some(response.server);

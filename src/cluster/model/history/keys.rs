@@ -444,8 +444,10 @@ impl KeyTracker {
         }
         for (id, node) in self.latest_users.clone() {
             let is_stopped = !in_use.contains(&id);
-            if is_stopped && watched.contains(&id) {
-                // The node that took over from the paused one has failed too.
+            let has_former_owner = watched.contains(&id)
+                || self.abandoned.iter().any(|&(former, of)| of == id && former != node);
+            if is_stopped && has_former_owner {
+                // The node that took over from a paused or halted one has failed too.
                 self.record_losses(node, id, Succession::Continued, now);
             }
             // Only the next start of the resource would show the fate of its unsaved changes.
