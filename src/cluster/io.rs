@@ -488,7 +488,7 @@ pub enum HaltReason {
     UpdateFailed,
     /// The node could neither join nor form a cluster (event 1009).
     CannotStart,
-    /// The node could not read or write the quorum log (event 1073).
+    /// The node could not read or write the quorum log, or the log is newer than its database (event 1073).
     Inconsistent,
     /// The node was evicted.
     Evicted,

@@ -135,6 +135,11 @@ impl GlobalUpdates {
         self.sequence
     }
 
+    /// Returns `true` from the end of a regroup until all members have the same updates.
+    pub(crate) fn is_repairing(&self) -> bool {
+        self.repairing
+    }
+
     /// Initializes the state after this node has formed a cluster whose last update is `sequence`.
     pub(crate) fn formed(&mut self, sequence: u64, cx: &mut Context<'_>) {
         self.members = NodeSet::only(cx.me);

@@ -370,7 +370,9 @@ impl Membership {
         bytes: &[u8],
         cx: &mut Context<'_>,
     ) {
-        if self.sponsoring.as_ref().is_none_or(|join| join.joiner != joiner) {
+        let awaits_snapshot =
+            |join: &Sponsoring| join.joiner == joiner && join.phase == SponsorPhase::Snapshot;
+        if !self.sponsoring.as_ref().is_some_and(awaits_snapshot) {
             return;
         }
         let incarnation = |node: NodeId| match node == cx.me {

@@ -155,7 +155,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                 let replace = |bus: &mut SharedBus, now| {
                     let old = bus.signatures().nth(place);
                     let (old, spec) = old.zip(spec).ok_or(BusChangeError::NoSuchDisk)?;
-                    let signature = Signature(old.0 ^ NEW_DISK);
+                    let signature = Signature(old.0.wrapping_add(SIGNATURE_STEP));
                     bus.replace_disk(old, SharedDiskSpec { signature, ..spec }, now)
                 };
                 if let Err(error) = context.world.with_bus(site, replace, context.sched) {
@@ -186,8 +186,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
 ];
 
-/// The mask that is XORed into the signature of a replaced disk.
-const NEW_DISK: u32 = 0x5A5A_0000;
+/// The difference between the signatures of a new disk and the one that it replaces.
+const SIGNATURE_STEP: u32 = 0x5A5A_0000;
 /// The forms that the value of `start_cluster_service` can take: a table of options, or just the
 /// nodes.
 const START_KINDS: &[Kind] = &[Table(&START), Hosts];

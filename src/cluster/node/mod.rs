@@ -110,6 +110,8 @@ struct Service {
     /// Whether the pending release of the quorum disk is orderly, or `None` if no release is
     /// pending. A release waits while a regroup is running.
     deferred_quorum_release: Option<bool>,
+    /// The joining node whose snapshot waits for the end of the repair after a regroup.
+    deferred_snapshot: Option<NodeId>,
     /// The time at which this node halts if it is still the quorum owner without holding the disk.
     quorum_disk_due: Option<SimTime>,
 }
@@ -532,7 +534,12 @@ impl Service {
                     self.checkpoints.repeat_deletions(cx);
                 }
             }
-            Notice::Repaired => self.quorum_follows_its_group(cx),
+            Notice::Repaired => {
+                self.quorum_follows_its_group(cx);
+                if let Some(joiner) = self.deferred_snapshot.take() {
+                    cx.notice(Notice::SnapshotWanted { joiner });
+                }
+            }
             Notice::ShutdownAnnounced { node } => self.quorum.announced_shutdown(node),
             Notice::NoSponsor => self.form(cx),
             Notice::JoinRefused { error } | Notice::CannotForm { error } => {
@@ -547,6 +554,10 @@ impl Service {
                     .any(|other| !matches!(other, Notice::SnapshotWanted { .. })) =>
             {
                 cx.notice(notice)
+            }
+            // The end of a repair can change the quorum owner, and no update would tell the joiner.
+            Notice::SnapshotWanted { joiner } if self.updates.is_repairing() => {
+                self.deferred_snapshot = Some(joiner);
             }
             Notice::SnapshotWanted { joiner } => {
                 let snapshot = Snapshot {

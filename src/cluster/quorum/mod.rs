@@ -406,6 +406,10 @@ impl Quorum {
             self.journal.close();
             self.run_journal(database, cx);
         } else {
+            // The disk is released next, which would fail the writes of an unfinished opening.
+            if self.opening.is_some() {
+                self.close_volume(cx);
+            }
             cx.notice(Notice::QuorumClosed);
         }
     }

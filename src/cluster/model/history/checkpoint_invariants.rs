@@ -83,6 +83,8 @@ pub(super) struct CheckpointChecker {
     /// The resources that have failed or have not finished coming online. Such a resource is
     /// terminated instead of being stopped cleanly, so its keys need not be saved.
     exempt: SortedSet<(NodeId, ResourceId)>,
+    /// The resources that are going offline.
+    stopping: SortedSet<(NodeId, ResourceId)>,
     /// The checkpoint files being written, each with the time at which the write began.
     writing: SortedMap<(NodeId, ResourceId, u32), SimTime>,
     /// The sequence number of the database when a checkpoint was last removed.
@@ -100,6 +102,7 @@ impl CheckpointChecker {
         self.unsaved.remove(&node);
         self.owed.retain(|(of, _)| *of != node);
         self.exempt.retain(|(of, _)| *of != node);
+        self.stopping.retain(|(of, _)| *of != node);
         self.writing.retain(|(of, ..), _| *of != node);
     }
 
@@ -334,7 +337,9 @@ impl CheckpointChecker {
             }
             ClusterObservation::Resource { resource, state } => {
                 self.starting.remove(&(node, resource));
+                self.stopping.remove(&(node, resource));
                 match state {
+                    ResourceState::OfflinePending => _ = self.stopping.insert((node, resource)),
                     ResourceState::Failed => drop(self.exempt.insert((node, resource))),
                     ResourceState::Offline => self.went_offline(cx, resource),
                     _ => {}
@@ -351,16 +356,17 @@ impl CheckpointChecker {
         if self.owed.is_empty() {
             return;
         }
-        for it in cluster.listed_for(node, resource) {
-            if !self.owed.remove(&(node, it.key)) {
+        for checkpoint in cluster.listed_for(node, resource) {
+            // The change may be owed by another resource that shares the key.
+            let lists_key = |&(of, other): &(NodeId, ResourceId)| {
+                of == node
+                    && cluster.listed_for(node, other).iter().any(|own| own.key == checkpoint.key)
+            };
+            if self.stopping.iter().any(lists_key) || !self.owed.remove(&(node, checkpoint.key)) {
                 continue;
             }
-            // The change may be owed by another resource that shares the key.
-            let lists_key =
-                |other| cluster.listed_for(node, other).iter().any(|own| own.key == it.key);
-            let exempt = self.exempt.iter().any(|&(of, other)| of == node && lists_key(other));
-            if !exempt && cluster.is_up(node, at) {
-                let key = cluster.key(node, it.key);
+            if !self.exempt.iter().any(lists_key) && cluster.is_up(node, at) {
+                let key = cluster.key(node, checkpoint.key);
                 let action = format!("stopped watching {key} without saving its changes");
                 let violation = cx.blame(invariant::SAVED_IS_RESTORED, &action);
                 cx.report(violation.with_object(key), None);

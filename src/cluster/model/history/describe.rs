@@ -27,7 +27,9 @@ pub(crate) fn describe_halt(why: HaltReason) -> &'static str {
             "the node cannot apply an update that the other nodes have applied"
         }
         HaltReason::CannotStart => "the node cannot join or form a cluster (event 1009)",
-        HaltReason::Inconsistent => "the node cannot read or write the quorum log (event 1073)",
+        HaltReason::Inconsistent => {
+            "the quorum log is unusable, or newer than the node's database (event 1073)"
+        }
         HaltReason::Evicted => "the node was evicted",
     }
 }

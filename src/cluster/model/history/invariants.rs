@@ -19,7 +19,7 @@ use crate::model::plan::ClusterPlan;
 use crate::quorum::LOG;
 use crate::{
     BadLogPolicy, ClusterObservation, ClusterProfile, GroupId, HaltReason, NodeId, NodeSet,
-    ResourceId,
+    QuorumKind, ResourceId, ResourceState,
 };
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::{Excuse, Violation};
@@ -118,7 +118,7 @@ pub(super) struct Invariants {
     resets: SortedMap<NodeId, u32>,
     /// The time until which the holder of the quorum disk may not know that a bus reset broke its
     /// reservation. Each entry is keyed by the node that reset the bus, or by `None` for a reset
-    /// caused by a fault.
+    /// that is known not to be an attempt to take the quorum disk, such as one caused by a fault.
     ///
     /// The holder notices the reset when it next renews the reservation. Until then, a node that is
     /// chosen as the new owner can take the disk without a challenge.
@@ -482,6 +482,15 @@ impl Invariants {
                 self.restored.remove(node);
                 self.in_cluster.insert(node);
                 self.settle(plan);
+            }
+            ClusterObservation::Resource { resource, state: ResourceState::OnlinePending }
+                if cx.plan.config.quorum == QuorumKind::Disk(resource) =>
+            {
+                // A reset that precedes the start of the quorum resource was meant for another disk.
+                if let Some(until) = self.unaware_until.remove(&Some(node)) {
+                    let unrelated = self.unaware_until.entry(None).or_insert(until);
+                    *unrelated = until.max(*unrelated);
+                }
             }
             ClusterObservation::ArbitrationBegan { challenge } => {
                 self.disputed = true;

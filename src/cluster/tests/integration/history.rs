@@ -15,7 +15,11 @@ pub(crate) struct Case {
 
 impl Case {
     pub(crate) fn run(name: &str, overrides: &[&str]) -> Case {
-        let path = format!("src/cluster/tests/integration/data/cases/{name}.toml");
+        Case::run_in("src/cluster/tests/integration/data/cases", name, overrides)
+    }
+
+    pub(crate) fn run_in(folder: &str, name: &str, overrides: &[&str]) -> Case {
+        let path = format!("{folder}/{name}.toml");
         let overrides = Vec::from_iter(overrides.iter().map(ToString::to_string));
         let plan = Arc::new(lab::file_plan(path, &overrides));
         let result = winstorm_explore::run(name, &plan, RunOptions::default()).expect("it runs");

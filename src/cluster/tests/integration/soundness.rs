@@ -172,3 +172,9 @@ fn a_service_that_halts_while_it_is_being_stopped_stays_stopped() {
     let expect = "expect=[{ never = 'runs', from = '6min', service_runs = { on = 'node-1', service = 'ClusSvc' } }]";
     Case::run("slow-disk", &["fault=[]", stop, expect]).assert_passes();
 }
+
+#[test]
+fn a_node_that_is_stopped_while_it_opens_the_quorum_log_stops_cleanly() {
+    let case = Case::run_in("scenarios/regressions", "shared-key-at-stop", &[]);
+    assert_eq!((lines_with(&case, "event 1063"), lines_with(&case, "event 1073")), (1, 0));
+}
