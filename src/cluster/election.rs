@@ -131,7 +131,10 @@ impl Election {
     ) {
         // Nodes are only ever evicted, so the longer list of voters is out of date.
         let (theirs, ours) = (their_voters.len(), votes.voters.len());
-        if theirs > ours || self.pledged_to(cx.now.time).is_some_and(|other| other != candidate) {
+        // An evicted node cannot stand itself, and the candidate may need its vote to read the quorum
+        // log and learn of the eviction.
+        let knows_better = theirs > ours && votes.voters.contains(cx.me);
+        if knows_better || self.pledged_to(cx.now.time).is_some_and(|other| other != candidate) {
             return;
         }
         if let Some(own) = &self.candidacy {
