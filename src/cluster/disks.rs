@@ -132,9 +132,14 @@ impl DiskDriver {
         conditional: bool,
         cx: &mut Context<'_>,
     ) {
-        let it = self.disks.get_or_insert(disk);
-        it.goal = Goal::Take { skip_chkdsk: skip, conditional_mount: conditional };
-        it.breaks = 0;
+        let own = self.disks.get_or_insert(disk);
+        let was_given_up = own.yielded && matches!(own.goal, Goal::Give { .. });
+        own.goal = Goal::Take { skip_chkdsk: skip, conditional_mount: conditional };
+        own.breaks = 0;
+        // The release has not finished, but the renewals have ended. Only a new reservation resumes them.
+        if was_given_up {
+            self.released(disk, cx);
+        }
         self.advance(disk, cx);
     }
 

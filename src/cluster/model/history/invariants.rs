@@ -479,6 +479,8 @@ impl Invariants {
                 self.settle(plan);
             }
             ClusterObservation::Joined => {
+                // If the node is removed again, it gets a new time to find out.
+                self.release_deadlines.retain(|deadline| deadline.removed != node);
                 self.restored.remove(node);
                 self.in_cluster.insert(node);
                 self.settle(plan);
