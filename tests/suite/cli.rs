@@ -531,7 +531,7 @@ fn the_trace_does_not_judge_a_disk_fault_before_it_ends() {
     let folder = temp_dir();
     let fault = "fault=[{ at = '5min', lasts = '1s', full_disk = 'client' }]";
     expect_code(0, &["run", TWO_HOSTS, "--set", fault, "--trace", "--out", arg(folder.path())]);
-    let trace = read_file(&folder.path().join("events.jsonl"));
+    let trace = read_file(folder.path().join("events.jsonl"));
     let at_start = trace.lines().filter(|line| line.contains(r#""time_ns":300000000000,"#));
     let at_start = String::from_iter(at_start);
     assert!(at_start.contains("full") && !at_start.contains("no read or write"), "{at_start}");

@@ -566,6 +566,7 @@ impl Service {
                     updates: self.updates.snapshot(),
                     failover: self.failover.snapshot(),
                     quorum_owner: self.quorum.owner(),
+                    absent_after: self.quorum.absent_after(),
                 };
                 let sequence = self.updates.sequence();
                 self.membership.send_snapshot(joiner, sequence, &snapshot.to_bytes(), cx);

@@ -226,6 +226,11 @@ impl Quorum {
         self.held_in_epoch = self.journal.epoch.max(self.arbitrated_in_epoch);
     }
 
+    /// Returns the nodes that are not members, each with the last epoch in which it can have been one.
+    pub(crate) fn absent_after(&self) -> Vec<(NodeId, u64)> {
+        self.absent_after.iter().map(|(&node, &epoch)| (node, epoch)).collect()
+    }
+
     /// Records that `nodes` have not been members in any epoch after `epoch`.
     pub(crate) fn nodes_absent(&mut self, nodes: NodeSet, epoch: u64) {
         for node in nodes.iter() {

@@ -78,9 +78,13 @@ pub struct Snapshot {
     pub quorum_owner: Option<NodeId>,
     /// The voters if quorum has been forced, or else no nodes.
     pub forced_voters: NodeSet,
+    /// The nodes that are not members, each with the last epoch in which it can have been one. A later
+    /// record of such a node in the quorum log means that the members have missed changes.
+    pub absent_after: Vec<(NodeId, u64)>,
 }
 layout!(struct Snapshot {
-    hive as Counted, updates as Counted, failover as Counted, quorum_owner, forced_voters
+    hive as Counted, updates as Counted, failover as Counted, quorum_owner, forced_voters,
+    absent_after as ShortList
 });
 
 /// A message of the election among starting nodes. All times are on the candidate's clock.
