@@ -35,6 +35,8 @@ pub(super) trait ClusterInspector {
     /// service that has resumed counts only once it has had time to learn whether it is still a
     /// member.
     fn is_up(&self, node: NodeId, at: SimTime) -> bool;
+    /// Returns `true` if the node's service is hung, so that only its drivers run.
+    fn is_hung(&self, node: NodeId) -> bool;
     /// Returns the group and name of `resource`, or `None` if its code is not running on `node`.
     fn running(&self, node: NodeId, resource: ResourceId) -> Option<(GroupId, String)>;
     /// Returns a resource of `group` whose code runs on `node`.
@@ -194,6 +196,10 @@ impl ClusterInspector for ClusterStateView<'_> {
         let is_on = |host: &&Host| matches!(host.state(), HostState::On | HostState::ShuttingDown);
         let service = self.host(node).filter(is_on).and_then(|host| host.cluster());
         service.is_some_and(|it| it.is_awake() && it.resumed_at().is_none_or(knows))
+    }
+
+    fn is_hung(&self, node: NodeId) -> bool {
+        self.host(node).and_then(|host| host.cluster()).is_some_and(|service| service.hung)
     }
 
     fn running(&self, node: NodeId, resource: ResourceId) -> Option<(GroupId, String)> {

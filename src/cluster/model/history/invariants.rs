@@ -140,6 +140,9 @@ pub(super) struct Invariants {
     /// Whether any node has challenged for or defended the quorum since all nodes last agreed on
     /// the membership. A violation is attributed to unsafe arbitration only while this is `true`.
     disputed: bool,
+    /// Whether a second cluster has formed because the quorum owner was hung when it lost the disk. Its
+    /// drivers keep sending heartbeats, so the other members carry on (Q257901).
+    is_split_by_hang: bool,
     /// The nodes that run without quorum, each with the time by which it must have halted.
     without_quorum: SortedMap<NodeId, SimTime>,
     /// The time at which each node's quorum share last received all files.
@@ -295,19 +298,21 @@ impl Invariants {
         }
     }
 
-    /// Returns `"Q289863"` if an arbitration has taken place and this Windows version arbitrates
-    /// unsafely. The string identifies the Knowledge Base article that documents the bug.
+    /// Returns the Knowledge Base article that explains why there may be two clusters now: `"Q289863"`
+    /// after an arbitration in a Windows version that arbitrates unsafely, or `"Q257901"` after a hang.
     fn dispute(&self, profile: &ClusterProfile) -> Option<&'static str> {
         let is_unsafe = self.disputed && profile.arbitration_min.is_zero();
-        is_unsafe.then_some("Q289863")
+        is_unsafe.then_some("Q289863").or(self.is_split_by_hang.then_some("Q257901"))
     }
 
     /// Marks the dispute over the quorum as over, if every node is in the cluster and sees all
     /// nodes as members.
     fn settle(&mut self, plan: &ClusterPlan) {
         let all: NodeSet = plan.config.node_ids().collect();
-        self.disputed &=
-            self.in_cluster != all || !all.iter().all(|node| self.members.get(&node) == Some(&all));
+        if self.in_cluster == all && all.iter().all(|node| self.members.get(&node) == Some(&all)) {
+            self.disputed = false;
+            self.is_split_by_hang = false;
+        }
     }
 
     fn down(&mut self, cx: &mut CheckContext, why: Option<HaltReason>) {
@@ -470,6 +475,8 @@ impl Invariants {
                 }
             }
             ClusterObservation::Formed => {
+                self.is_split_by_hang |= plan.config.quorum_disk().is_some()
+                    && self.without_quorum.keys().any(|&owner| cx.cluster.is_hung(owner));
                 self.in_cluster.insert(node);
                 self.formed(cx);
                 self.outdated_log = None;

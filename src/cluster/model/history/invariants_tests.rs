@@ -46,6 +46,10 @@ struct Fake {
 }
 
 impl ClusterInspector for Fake {
+    fn is_hung(&self, _: NodeId) -> bool {
+        false
+    }
+
     fn is_up(&self, node: NodeId, _: SimTime) -> bool {
         !self.paused.contains(&node)
     }
