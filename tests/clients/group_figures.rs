@@ -103,7 +103,7 @@ pub(crate) fn lost_changes(seen: &Observations) -> Estimate {
     let lost = count_not_inherited(writes);
     let is_read_back = writes.last().is_some_and(|last| last.at > DURATION_S as f64 - 2.0);
     let bounds = match writes.split_last() {
-        // The program does not run at the end, so nobody has read the latest writes back. The last one
+        // The program does not run at the end, so the latest writes were not read back. The last one
         // may even come from a former owner that resumed, and halted before it could save anything.
         Some((_, earlier)) if !is_read_back => {
             Bounds::new(0.0, lost.min(count_not_inherited(earlier)), writes.len() as f64)
