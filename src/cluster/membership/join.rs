@@ -87,6 +87,8 @@ pub(super) struct PendingJoin {
     incarnation: u64,
     sponsor: NodeId,
     until: SimTime,
+    /// Whether this node has answered the sponsor's announcement.
+    is_accepted: bool,
 }
 
 impl Joining {
@@ -476,7 +478,14 @@ impl Membership {
             }
             JoinMessage::Announcement { joiner, incarnation } => {
                 let result = self.on_announcement(joiner, incarnation, from, cx);
-                self.send_join(from, &JoinMessage::Answer { joiner, incarnation, result }, cx);
+                match result {
+                    Ok(()) => self.accept_pending_join(cx),
+                    Err(_) => self.send_join(
+                        from,
+                        &JoinMessage::Answer { joiner, incarnation, result },
+                        cx,
+                    ),
+                }
             }
             JoinMessage::Answer { joiner, incarnation, result } => {
                 let Some(join) = &mut self.sponsoring else { return };
@@ -523,8 +532,32 @@ impl Membership {
         }
         self.add_peer(joiner, incarnation);
         let until = now + cx.config.profile.join_timeout * 4;
-        self.pending = Some(PendingJoin { joiner, incarnation, sponsor, until });
+        self.pending =
+            Some(PendingJoin { joiner, incarnation, sponsor, until, is_accepted: false });
         Ok(())
+    }
+
+    /// Sets whether joins have to wait, because this node owns the quorum and has yet to read its log.
+    ///
+    /// The log may show that the joiner has run a cluster of its own, and that the members have missed
+    /// its changes. Once it is a member, its records can no longer be told from those of this cluster.
+    pub(crate) fn hold_joins(&mut self, holds: bool, cx: &mut Context<'_>) {
+        self.holds_joins = holds;
+        self.accept_pending_join(cx);
+    }
+
+    /// Answers the announcement of the pending join, unless that is done or joins have to wait.
+    fn accept_pending_join(&mut self, cx: &mut Context<'_>) {
+        let Some(join) = &mut self.pending else { return };
+        if !self.holds_joins && !join.is_accepted {
+            join.is_accepted = true;
+            let PendingJoin { joiner, incarnation, sponsor, .. } = *join;
+            self.send_join(
+                sponsor,
+                &JoinMessage::Answer { joiner, incarnation, result: Ok(()) },
+                cx,
+            );
+        }
     }
 
     /// Ends any join that was in progress when a regroup finished. The joining node is forgotten
@@ -572,6 +605,7 @@ impl Membership {
         let other = |join: &PendingJoin| join.joiner != node && join.until > now;
         let stuck = |join: &Sponsoring| join.joiner != node || join.incarnation != incarnation;
         self.regroup.is_some()
+            || self.holds_joins
             || self.members.contains(node)
             || self.sponsoring.as_ref().is_some_and(stuck)
             || self.pending.as_ref().is_some_and(other)

@@ -12,7 +12,9 @@
 //! At every tick, a node sends all candidates its stage, its row of the connectivity matrix and
 //! what it knows of the other rows. The tie-breaker is the lowest-numbered node among those that
 //! can reach each other. It proposes the largest fully connected set, which includes the quorum
-//! owner if that node is reachable. Nodes outside the set halt.
+//! owner if that node is reachable and the set can continue with it. Nodes outside the set halt. Each
+//! node decides by itself that no set can continue, because a node that hears too little must not
+//! halt the nodes that hear it.
 //!
 //! A node accepts one proposal per epoch, and installs a membership only when all of its nodes have
 //! accepted it. Two memberships installed in the same epoch are therefore identical or disjoint,
@@ -289,8 +291,8 @@ impl Membership {
             let ready = regroup.is_matrix_final(cx.me) || waited >= timeout;
             if ready && let Some(proposal) = self.propose(regroup, cx) {
                 regroup.proposal = Some(proposal);
-                // Stay for one more tick, so that the others learn the outcome before this node
-                // halts.
+                // Stay for one more tick, so that the others learn the whole matrix before this
+                // node halts.
                 if proposal.set == 0 {
                     return Outcome::Stay;
                 }
@@ -331,17 +333,19 @@ impl Membership {
 
     /// Returns a proposal for the new membership, or `None` if another node should make the
     /// proposal. The proposing node is the lowest-numbered one among the nodes that can reach each
-    /// other.
+    /// other. If these nodes cannot continue, each of them gets a proposal without members.
     fn propose(&self, regroup: &RegroupState, cx: &Context<'_>) -> Option<Proposal> {
         let both = clique::symmetric(&regroup.rows);
         let reached = clique::component(&both, cx.me);
-        if reached.lowest() != Some(cx.me) {
-            return None;
-        }
         let open = reached.without(regroup.left);
         let holders = [regroup.won.intersection(open), regroup.owners.intersection(open)];
-        let holder = holders.into_iter().find_map(NodeSet::lowest);
-        let set = clique::largest(&both, open, holder.into_iter().collect());
+        let mut holder = holders.into_iter().find_map(NodeSet::lowest);
+        let mut set = clique::largest(&both, open, holder.into_iter().collect());
+        // The owner of a disk would defend it, but a majority can take the replicas from their owner.
+        if self.votes.witness == Witness::None && !self.votes.is_majority(set) {
+            set = clique::largest(&both, open, NodeSet::EMPTY);
+            holder = holder.filter(|&node| set.contains(node));
+        }
         let by = cx.me.0;
         // The nodes take turns with the replicas, so that those that cannot reach them do not keep
         // handing them to each other.
@@ -357,7 +361,8 @@ impl Membership {
             Verdict::Arbitrates => owner,
             Verdict::Continues => 0,
         };
-        Some(Proposal { by, arbiter, owner, set: set.bits() })
+        let is_tie_breaker = reached.lowest() == Some(cx.me);
+        is_tie_breaker.then_some(Proposal { by, arbiter, owner, set: set.bits() })
     }
 
     /// Enters `stage` and performs its entry actions.
@@ -439,7 +444,7 @@ impl RegroupState {
         }
         let theirs = packet.proposal;
         let better = self.proposal.is_none_or(|mine| theirs.by < mine.by);
-        if theirs.by != 0 && better && self.stage <= RegroupStage::Closing {
+        if theirs.by != 0 && theirs.set != 0 && better && self.stage <= RegroupStage::Closing {
             self.proposal = Some(theirs);
         }
         let set = if packet.stage >= RegroupStage::Pruning { theirs.set } else { 0 };

@@ -277,12 +277,6 @@ pub(crate) fn owner_impediment(
     group_state(group, site, world).impediment()
 }
 
-/// Returns `true` if the cluster database marks every resource of the group as meant to be online.
-/// Also returns `true` while no member is up, because the database cannot then be read.
-pub fn is_wanted(group: GroupId, site: &ClusterSite, world: &World) -> bool {
-    member_service(site, world).is_none_or(|service| service.is_wanted(group))
-}
-
 /// Returns the address of the first IP Address resource that a resource depends on. This is the
 /// address as configured when the resource last started on its owner, because a change takes effect
 /// only at the next start.

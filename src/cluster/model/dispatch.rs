@@ -68,6 +68,7 @@ impl ClusterHost {
                 ClusterOutput::Answer { request, result } => {
                     let error = result.err().map(|error| error.0);
                     if request != OWN_REQUEST {
+                        self.open_requests.remove(&request);
                         cx.emit_event(ClusterProtocolEvent::Answer { request, error });
                     }
                 }

@@ -28,7 +28,7 @@ pub enum ClusterProtocolEvent {
     Down(Option<HaltReason>),
     /// The cluster service reported an observation.
     Observed(ClusterObservation),
-    /// The cluster service has answered a request.
+    /// The cluster service has answered a request, or has ended without answering it.
     Answer {
         /// The request's number.
         request: u32,

@@ -4,7 +4,7 @@
 //! lower case with dashes.
 
 use super::ClusterProtocolEvent::Observed;
-use super::current::{GroupState, is_wanted, member_service};
+use super::current::GroupState;
 use super::history::{GroupHistory, ObservedCluster};
 use super::lowering::refs::group_key;
 use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
@@ -297,16 +297,6 @@ impl Measurement<'_> {
 
     fn is_wanted(&self, group: &GroupHistory) -> bool {
         let world = self.view.world;
-        let site = &world.clusters()[self.cluster.index()];
-        if member_service(site, world).is_some()
-            || !group.starts.is_empty()
-            || group.has_served(self.end)
-        {
-            return is_wanted(group.id, site, world);
-        }
-        // No database can be read, and nothing has tried to start the group.
-        let config = &self.plan.config;
-        config.groups[usize::from(group.id.0)].online_at_start
-            && config.resources.iter().any(|resource| resource.group == group.id)
+        group.is_wanted(&world.clusters()[self.cluster.index()], world)
     }
 }

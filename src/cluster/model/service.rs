@@ -11,6 +11,7 @@ use super::shares::ShareSession;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;
 use crate::database::HiveWriter;
+use crate::wire::errors::CALL_FAILED;
 use crate::{
     CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, GroupId,
     HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches,
@@ -89,6 +90,8 @@ pub struct ClusterHost {
     /// The time at which a shutdown continues without waiting for the service.
     stop_by: Option<SimTime>,
 
+    /// The administrators' requests that the service has yet to answer.
+    pub(super) open_requests: SortedSet<u32>,
     /// Inputs to deliver to the service once it has finished handling the current one.
     pub(super) answers: VecDeque<ClusterInput<'static>>,
     /// Scheduled work, ordered by simulation time and then by insertion. Disks do not follow the host's
@@ -142,6 +145,7 @@ impl ClusterHost {
             is_stop_requested: false,
             stop_by: None,
 
+            open_requests: SortedSet::new(),
             answers: VecDeque::new(),
             due: VecDeque::new(),
             next_due: None,
@@ -384,6 +388,7 @@ impl ClusterHost {
     ) -> bool {
         let awake = self.is_awake();
         if awake {
+            self.open_requests.insert(request);
             self.input(ClusterInput::Control { request, control }, cx);
             self.drain(cx);
         }
@@ -434,6 +439,9 @@ impl ClusterHost {
         let site = self.site(cx);
         (0..site.owners.len() as u16).for_each(|group| site.set_claim(GroupId(group), me, false));
         cx.emit_event(ClusterProtocolEvent::Down(why));
+        while let Some(request) = self.open_requests.pop_first() {
+            cx.emit_event(ClusterProtocolEvent::Answer { request, error: Some(CALL_FAILED.0) });
+        }
     }
 }
 

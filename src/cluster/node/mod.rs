@@ -488,6 +488,7 @@ impl Service {
                 self.write_held_logs(cx);
             }
             let Some(notice) = cx.notices.pop_front() else {
+                self.membership.hold_joins(self.quorum.is_log_unread(cx), cx);
                 self.watch_quorum_disk(cx);
                 self.threads_deadline = self.find_threads_deadline();
                 return;
@@ -566,7 +567,7 @@ impl Service {
                     updates: self.updates.snapshot(),
                     failover: self.failover.snapshot(),
                     quorum_owner: self.quorum.owner(),
-                    absent_after: self.quorum.absent_after(),
+                    absent_nodes: self.quorum.absent_nodes(),
                 };
                 let sequence = self.updates.sequence();
                 self.membership.send_snapshot(joiner, sequence, &snapshot.to_bytes(), cx);

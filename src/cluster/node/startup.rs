@@ -131,8 +131,8 @@ impl Service {
         let Some(snapshot) = self.snapshot.take() else { return };
         self.phase = Phase::Member;
         cx.observe(ClusterObservation::Joined);
-        for &(absent, last_epoch) in &snapshot.absent_after {
-            self.quorum.nodes_absent(NodeSet::only(absent), last_epoch);
+        for absent in &snapshot.absent_nodes {
+            self.quorum.nodes_absent(NodeSet::only(absent.node), absent.last_epoch);
         }
         self.set_quorum_owner(snapshot.quorum_owner, cx);
         self.quorum.members_changed(members, epoch, &self.database, cx);

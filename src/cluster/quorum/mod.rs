@@ -30,7 +30,7 @@ mod volume;
 use super::context::{Context, Notice};
 use super::disks::DiskDriver;
 use crate::config::{QuorumStore, Witness};
-use crate::wire::{QuorumFileOperation, ShareResponse, errors};
+use crate::wire::{AbsentNode, QuorumFileOperation, ShareResponse, errors};
 use crate::{
     ClusterEvent, Database, DbChange, DiskId, FileLocation, FileOperation, FileResult, HaltReason,
     NetworkId, NetworkRole, NodeId, NodeSet, ScsiResult, StartSwitches, Ticket,
@@ -193,6 +193,12 @@ impl Quorum {
         self.owner
     }
 
+    /// Returns `true` if this node owns the quorum and has yet to read its log.
+    pub(crate) fn is_log_unread(&self, cx: &Context<'_>) -> bool {
+        let is_read = self.volume.is_open() && self.opening.is_none();
+        self.owner == Some(cx.me) && !is_read && !self.switches.fix_quorum
+    }
+
     /// Sets the maximum size of the quorum log in bytes (`SetClusterQuorumResource`).
     fn set_log_max(&mut self, bytes: u32) {
         self.journal.max = Some(bytes);
@@ -227,8 +233,11 @@ impl Quorum {
     }
 
     /// Returns the nodes that are not members, each with the last epoch in which it can have been one.
-    pub(crate) fn absent_after(&self) -> Vec<(NodeId, u64)> {
-        self.absent_after.iter().map(|(&node, &epoch)| (node, epoch)).collect()
+    pub(crate) fn absent_nodes(&self) -> Vec<AbsentNode> {
+        self.absent_after
+            .iter()
+            .map(|(&node, &last_epoch)| AbsentNode { node, last_epoch })
+            .collect()
     }
 
     /// Records that `nodes` have not been members in any epoch after `epoch`.
@@ -556,12 +565,11 @@ impl Quorum {
     /// Starts listing the files on the newly available volume.
     fn mounted(&mut self, database: &Database, cx: &mut Context<'_>) {
         (self.is_leaving, self.is_closed) = (false, false);
-        self.dispatch_file_requests(cx);
         if self.switches.no_quorum_logging {
             if self.opening.take().is_some_and(|opening| opening.forms) {
                 self.ready(database, cx);
             }
-            return;
+            return self.dispatch_file_requests(cx);
         }
         if let Some(opening) = &mut self.opening {
             opening.phase = OpeningPhase::Listing;
@@ -604,7 +612,8 @@ impl Quorum {
         if remote_owner.is_some() {
             self.files.send_back(cx);
         }
-        if self.volume.is_open() && !self.is_leaving {
+        // Until the log has been read, the files may belong to a newer cluster than this node's.
+        if self.volume.is_open() && self.opening.is_none() && !self.is_leaving {
             self.files.perform(&mut self.volume, cx);
         } else if let Some(owner) = remote_owner {
             self.files.forward(owner, cx);

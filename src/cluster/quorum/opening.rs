@@ -427,6 +427,7 @@ impl Quorum {
         }
         self.delete_unlisted(opening, database, cx);
         self.run_journal(database, cx);
+        self.dispatch_file_requests(cx);
     }
 
     /// Deletes the registry checkpoint files that the database does not list. Such files are left

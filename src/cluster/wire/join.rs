@@ -78,14 +78,24 @@ pub struct Snapshot {
     pub quorum_owner: Option<NodeId>,
     /// The voters if quorum has been forced, or else no nodes.
     pub forced_voters: NodeSet,
-    /// The nodes that are not members, each with the last epoch in which it can have been one. A later
-    /// record of such a node in the quorum log means that the members have missed changes.
-    pub absent_after: Vec<(NodeId, u64)>,
+    /// The nodes that are not members.
+    pub absent_nodes: Vec<AbsentNode>,
 }
 layout!(struct Snapshot {
     hive as Counted, updates as Counted, failover as Counted, quorum_owner, forced_voters,
-    absent_after as ShortList
+    absent_nodes as ShortList
 });
+
+/// A node that is not a member.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct AbsentNode {
+    /// The node's number.
+    pub node: NodeId,
+    /// The last epoch in which the node can have been a member. A later record of the node in the quorum
+    /// log means that the members have missed changes.
+    pub last_epoch: u64,
+}
+layout!(struct AbsentNode { node, last_epoch });
 
 /// A message of the election among starting nodes. All times are on the candidate's clock.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -49,7 +49,7 @@ pub use failover::{FailoverMessage, OwnerRequest, OwnerRow, OwnerTable, OwnerTas
 pub use files::{CheckpointMessage, FileMessage, QuorumFileOperation, QuorumFileResult};
 pub use global_update::{RepairReport, SequencedUpdate, UpdateMessage, UpdateOrder, UpdateOrigin};
 pub use ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
-pub use join::{Ballot, JoinMessage, Snapshot};
+pub use join::{AbsentNode, Ballot, JoinMessage, Snapshot};
 pub use layout::{ClusterReader, ClusterWireError, DecodeResult, Wire};
 pub use regroup::{Proposal, Regroup, RegroupStage};
 pub(crate) use segment::FRAGMENT_MAX;

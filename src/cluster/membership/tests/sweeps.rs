@@ -2,7 +2,7 @@
 //! other and form one cluster.
 
 use super::harness::*;
-use crate::{ClusterProfile, NodeId, NodeSet};
+use crate::{ClusterProfile, NodeId, NodeSet, QuorumKind};
 use winstorm_base::{SimDuration, seeds};
 
 fn profile(nodes: u8) -> ClusterProfile {
@@ -141,4 +141,31 @@ fn survivors_of_permanent_faults_are_one_clique() {
     }
     let least = seeds(600).end / 12;
     assert!(ends[1..5].iter().all(|&n| n > least), "clusters of all sizes survive: {ends:?}");
+}
+
+// cluster rule: quorum/majority
+#[test]
+fn a_majority_node_set_survives_exactly_if_a_majority_can_talk() {
+    for seed in seeds(3000) {
+        let count = 3 + (seed % 3) as u8;
+        let lab = MembershipLab::new(count, 1, ClusterProfile::w2k3(1), seed);
+        let mut lab = lab.setup(|config| config.quorum = QuorumKind::MajorityNodeSet);
+        lab.snapshot = 3000;
+        let mut lab = lab.assembled();
+        lab.run(secs(5));
+        for _ in 0..lab.chance.between(1, 2 * u64::from(count)) {
+            let (from, to) = pair(&mut lab);
+            lab.cut(0, from, to);
+        }
+        lab.run(secs(120));
+
+        let all_talk = |nodes: NodeSet| {
+            nodes.iter().all(|one| nodes.iter().all(|other| lab.can_talk(one, other)))
+        };
+        let mut subsets = (0..1 << count).map(NodeSet::from_bits);
+        let can_survive =
+            subsets.any(|nodes| 2 * nodes.len() > usize::from(count) && all_talk(nodes));
+        assert_eq!(!lab.alive().is_empty(), can_survive, "seed {seed}: {:?}", lab.cuts);
+        assert!(agree(&lab) && all_talk(lab.alive()), "seed {seed}");
+    }
 }

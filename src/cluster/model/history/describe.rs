@@ -3,9 +3,10 @@
 
 use super::groups::{Outage, OutageCause};
 use crate::model::{ClusterProtocolEvent, KeyEvent};
+use crate::wire::errors::CALL_FAILED;
 use crate::{
-    ClusterConfig, ClusterObservation, GiveUpReason, GroupId, HaltReason, Inaction, NodeId,
-    ResourceId, ResourceState,
+    ClusterConfig, ClusterError, ClusterObservation, GiveUpReason, GroupId, HaltReason, Inaction,
+    NodeId, ResourceId, ResourceState,
 };
 use winstorm_sim::shared::Signature;
 
@@ -140,5 +141,14 @@ pub(crate) fn describe_state(state: ResourceState) -> &'static str {
         ResourceState::Online => "is online",
         ResourceState::OfflinePending => "is going offline",
         ResourceState::Failed => "has failed",
+    }
+}
+
+/// Describes the outcome of an administrator's request that ended with `error`.
+pub(super) fn failed_request(error: ClusterError) -> String {
+    match error {
+        // The other nodes may already have received the request.
+        CALL_FAILED => format!("may not have taken effect: {error}"),
+        _ => format!("refused: {error}"),
     }
 }

@@ -6,7 +6,9 @@
 use super::inspector::ClusterStateView;
 use crate::model::ClusterProtocolEvent::{Down, Observed};
 use crate::model::ClusterSite;
-use crate::model::current::{GroupState, crashed_resource, group_online, group_state, is_wanted};
+use crate::model::current::{
+    GroupState, crashed_resource, group_online, group_state, member_service,
+};
 use crate::{
     ClusterObservation, GiveUpReason, GroupId, NodeId, NodeSet, ResourceId, ResourceState,
 };
@@ -142,6 +144,19 @@ impl GroupHistory {
         self.first_served.is_some_and(|first| first <= until)
     }
 
+    /// Returns `true` if the group has resources, and all of them are meant to be online.
+    pub(in crate::model) fn is_wanted(&self, site: &ClusterSite, world: &World) -> bool {
+        if let Some(service) = member_service(site, world) {
+            return service.is_wanted(self.id);
+        }
+        // No database can be read, which leaves the group's past and its initial configuration.
+        let was_started = !self.starts.is_empty() || self.first_served.is_some();
+        let config = &site.spec().config;
+        was_started
+            || config.groups[usize::from(self.id.0)].online_at_start
+                && config.resources.iter().any(|resource| resource.group == self.id)
+    }
+
     /// Returns the outage that overlaps `interval` for the longest time.
     pub(in crate::model) fn longest_outage(&self, interval: (SimTime, SimTime)) -> Option<&Outage> {
         let longest = self.outages.iter().max_by_key(|outage| outage.within(interval));
@@ -157,7 +172,7 @@ impl GroupHistory {
             (Some(before), None) => {
                 let needs_another_node =
                     outage.cause.is_node_failure() || self.state().owner() != Some(before);
-                needs_another_node && site.spec().hosts.len() > 1 && is_wanted(self.id, site, world)
+                needs_another_node && site.spec().hosts.len() > 1 && self.is_wanted(site, world)
             }
         });
         failovers
@@ -180,7 +195,7 @@ impl GroupHistory {
 
     /// Records that a node has taken ownership of the group.
     pub(super) fn taken(&mut self, now: &ClusterStateView) {
-        let is_awaited = self.state().server().is_none() && is_wanted(self.id, now.site, now.world);
+        let is_awaited = self.state().server().is_none() && self.is_wanted(now.site, now.world);
         // A group that moves between nodes without coming online keeps its original start time.
         let open = self.starts.pop_if(|(_, until)| until.is_none());
         if is_awaited {
@@ -229,9 +244,10 @@ impl GroupHistory {
             return;
         }
         // An administrator who takes the group offline begins an outage of another kind.
-        if let Some(previous) = self.outages.last_mut()
-            && previous.until.is_some_and(|until| now.at < until + SERVICE_MIN)
-            && is_wanted(self.id, now.site, now.world)
+        let served_since = self.outages.last().and_then(|previous| previous.until);
+        if served_since.is_some_and(|since| now.at < since + SERVICE_MIN)
+            && self.is_wanted(now.site, now.world)
+            && let Some(previous) = self.outages.last_mut()
         {
             (previous.until, previous.served_after) = (None, None);
             return;
@@ -279,7 +295,7 @@ impl GroupHistory {
                 stopped.contains(node) || world.host(host).state() == HostState::Off
             });
         (has_failed || has_no_node || group_online(self.id, site, world))
-            && is_wanted(self.id, site, world)
+            && self.is_wanted(site, world)
     }
 
     /// Returns the cause of an outage that begins with `event` on `node`, and the node of the cause.

@@ -85,7 +85,9 @@ impl History for ClusterHistory {
         let Some((cluster, node)) = self.nodes[event.host.index()] else { return };
         if let Some(&ClusterProtocolEvent::Answer { request, error }) = event.kind.protocol_event()
         {
-            run.request_completed(request, &|| Some(format!("refused: {}", ClusterError(error?))));
+            run.request_completed(request, &|| {
+                Some(describe::failed_request(ClusterError(error?)))
+            });
         }
         self.check(cluster, run, |invariants, checks| {
             invariants.on_event(event.kind, &mut checks.of(node));

@@ -46,6 +46,11 @@ impl Case<'_, '_> {
     /// Explains why a node is not working for the cluster now.
     pub(super) fn unavailable(&mut self, node: NodeId) -> Option<()> {
         let (host, name, history) = (self.plan.host(node), self.name(node), self.history);
+        let member = current::member_service(self.site, self.world);
+        if member.is_some_and(|service| service.evicted().contains(node)) {
+            let summary = format!("A step evicted {name}, so it can no longer join the cluster.");
+            return self.event(node, "cluster.node-evicted", summary);
+        }
         if let Some(is) = unavailable_reason(host, self.world) {
             return match history.on(node).rfind(|it| it.is_departure()) {
                 Some(event) => self.departure(event),

@@ -53,7 +53,7 @@ impl<'a> Case<'a, '_> {
             });
             if let Some(error) = answer.flatten() {
                 let (at, error) = (step.at, ClusterError(error));
-                let summary = format!("The request to move {what} at {at} was refused: {error}.");
+                let summary = format!("The request to move {what} at {at} failed: {error}.");
                 return self.event(owner, "cluster.move-refused", summary);
             }
         }

@@ -178,3 +178,47 @@ fn a_node_that_is_stopped_while_it_opens_the_quorum_log_stops_cleanly() {
     let case = Case::run_in("scenarios/regressions", "shared-key-at-stop", &[]);
     assert_eq!((lines_with(&case, "event 1063"), lines_with(&case, "event 1073")), (1, 0));
 }
+
+#[test]
+fn a_group_that_is_not_meant_to_run_has_no_outage_when_all_nodes_fail() {
+    let cut = "fault=[{ at = '5min', lasts = '30s', power_cut = 'node-*' }]";
+    let groups = ["cluster.mars.group.empty={}", "cluster.mars.group.app.online_at_start=false"];
+    let case = Case::run("slow-disk", &[cut, "duration=10min", groups[0], groups[1]]);
+    let has_downtime =
+        |name| case.result.metrics.iter().any(|metric| metric.name == name && metric.max > 0.0);
+    assert!(has_downtime("cluster.cluster-group.downtime"));
+    assert!(!has_downtime("cluster.empty.downtime") && !has_downtime(DOWNTIME));
+}
+
+#[test]
+fn a_request_that_dies_with_its_node_is_marked_in_the_timeline() {
+    let cut = "fault=[{ at = '540001ms', power_cut = 'node-*' }]";
+    let case = Case::run("evict", &[cut, "duration=26min"]);
+    assert_eq!(lines_with(&case, "may not have taken effect"), 1);
+}
+
+#[test]
+fn the_absence_of_an_evicted_node_is_explained_by_its_eviction() {
+    let expect = "expect=[{ always = 'up', from = '15min', nodes_up.nodes = ['node-4'] }]";
+    assert_eq!(Case::run("evict", &[expect]).cause().code, "cluster.node-evicted");
+}
+
+#[test]
+fn a_majority_keeps_running_whatever_cuts_off_one_node() {
+    let expect = "expect=[{ always = 'a majority is up', from = '1min', nodes_up.at_least = 2 }]";
+    for fault in [
+        "cut_network = { network = 'office', nodes = NODE, way = 'in' }",
+        "cut_network = { network = 'office', nodes = NODE, way = 'out' }",
+        "block = { to = NODE, ports = [3343] }",
+        "block = { to = NODE, ports = [445] }",
+        "corrupt_message.to = NODE",
+        "corrupt_message.from = NODE",
+        "delay = { on = NODE, by = '10s' }",
+        "pause = NODE",
+    ] {
+        for node in ["'node-1'", "'node-2'", "'node-3'"] {
+            let fault = format!("fault=[{{ at = '2min', {} }}]", fault.replace("NODE", node));
+            Case::run("slow-disk", &["duration=5min", &fault, expect]).assert_passes();
+        }
+    }
+}

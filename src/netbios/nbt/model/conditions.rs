@@ -230,7 +230,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             Table(&REGISTERED),
             "At least a given percentage of hosts is running with all names registered. A host \
              that uses WINS counts only while one of its servers has its computer names stored and \
-             is serving. An acknowledgment in burst mode is not enough.",
+             is serving. An acknowledgment in burst mode is not enough. A host that is its own server \
+             answers for its names even while WINS is stopped.",
         ),
         "The share of computers that have started correctly after being turned on.",
         registered,
