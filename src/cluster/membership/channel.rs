@@ -39,6 +39,8 @@ pub(super) struct Channel {
     /// Whether the incoming message is too long, so that the rest of it is dropped too.
     too_long: bool,
     ack_due: Option<SimTime>,
+    /// Whether a segment has arrived again, which suggests that its acknowledgement was lost.
+    owes_repeated_ack: bool,
     /// The result of [`Channel::find_send_due`] when `unacked` last changed.
     send_due: Option<SimTime>,
 }
@@ -94,6 +96,12 @@ impl Channel {
         !self.queue.is_empty() || self.next_deadline().is_some_and(|due| due <= now)
     }
 
+    /// Returns `true` if [`Channel::poll`] would repeat the oldest segment, or an acknowledgement.
+    pub(super) fn is_repeating(&self, now: SimTime) -> bool {
+        self.owes_repeated_ack
+            || self.unacked.front().is_some_and(|piece| piece.attempts > 0 && piece.due <= now)
+    }
+
     /// Returns the earliest time at which an unacknowledged segment is to be sent.
     fn find_send_due(&self) -> Option<SimTime> {
         let mut first = None;
@@ -132,6 +140,7 @@ impl Channel {
         }
         if has_sent {
             self.ack_due = None;
+            self.owes_repeated_ack = false;
         }
         self.send_due = self.find_send_due();
     }
@@ -156,6 +165,7 @@ impl Channel {
         let at_once = !in_order || self.ack_due.is_some() || !self.early.is_empty();
         self.ack_due = Some(if at_once { now } else { now + profile.rpc_ack_delay });
         if sequence <= self.received {
+            self.owes_repeated_ack = true;
             return;
         }
         if in_order {

@@ -17,8 +17,8 @@
 use super::{Membership, Mode, index};
 use crate::context::{Context, Notice, Proposer};
 use crate::wire::{
-    Applicant, ClusterBody, ClusterHeader, JoinMessage, KIND_JOIN, OFFER_BUSY, OFFER_READY, Packet,
-    Wire, errors,
+    Applicant, ClusterBody, ClusterHeader, JoinMessage, KIND_JOIN, OFFER_BUSY, OFFER_OPENING,
+    OFFER_READY, Packet, Wire, errors,
 };
 use crate::{ClusterError, ClusterEvent, ClusterObservation, NetworkId, NodeId, NodeSet, Update};
 use winstorm_base::{SimDuration, SimTime, earliest};
@@ -156,10 +156,15 @@ impl Membership {
         let profile = &cx.config.profile;
         let mine = header.to_incarnation == self.incarnation;
         let Some(joining) = self.joining.as_mut().filter(|_| mine) else { return };
+        if state == OFFER_OPENING {
+            // No attempt can succeed yet, through any sponsor, so the limits start again.
+            joining.failed_attempts = 0;
+            joining.busy_until = None;
+        }
         if joining.phase != JoinPhase::Seeking {
             return;
         }
-        if state == OFFER_BUSY {
+        if state == OFFER_BUSY || state == OFFER_OPENING {
             // Prefer waiting for an existing cluster to forming a second one.
             let busy_until = *joining.busy_until.get_or_insert(now + profile.join_timeout);
             joining.until = (now + profile.join_wait).min(busy_until);
@@ -292,8 +297,13 @@ impl Membership {
             return self.refuse(header, errors::NODE_NOT_FOUND, cx);
         }
         self.detect_restart(header, cx);
-        let state =
-            if self.is_busy(node, header.incarnation, cx) { OFFER_BUSY } else { OFFER_READY };
+        let state = if self.holds_joins {
+            OFFER_OPENING
+        } else if self.is_busy(node, header.incarnation, cx) {
+            OFFER_BUSY
+        } else {
+            OFFER_READY
+        };
         let body = ClusterBody::Offer { state, members: self.members.bits() };
         self.send_packet(network, &Packet { header: self.reply_header(header), body }, cx);
     }

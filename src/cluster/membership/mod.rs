@@ -102,6 +102,13 @@ struct Peer {
     channel: Channel,
 }
 
+/// A network, and the address of a peer on it.
+#[derive(Copy, Clone, PartialEq)]
+struct Route {
+    network: NetworkId,
+    to: Ipv4Addr,
+}
+
 /// The time at which a peer was last heard from on a network, and whether that interface counts as
 /// lost.
 #[derive(Copy, Clone, Debug)]
@@ -472,20 +479,28 @@ impl Membership {
 
     /// Sends the segments that are due to a node, over the working internal network with the
     /// highest priority (Q174794).
+    ///
+    /// Repetitions go over all internal networks, because the heartbeats that arrive on a network do
+    /// not show that it also works in the other direction.
     fn flush(&mut self, to: NodeId, cx: &mut Context<'_>) {
         if !self.peers[index(to)].channel.is_due(cx.now.time) {
             return self.schedule_messages();
         }
         let header = self.header(to, cx);
         let route = self.route(to, cx);
+        let mut spares = Vec::new();
+        if self.peers[index(to)].channel.is_repeating(cx.now.time) {
+            spares.extend(self.routes(to, cx).filter(|&spare| Some(spare) != route));
+        }
         let (now, profile) = (cx.now.time, &cx.config.profile);
         let out = &mut *cx.out;
         self.peers[index(to)].channel.poll(now, profile, |segment| {
             // Without a route the segment is lost, and is retransmitted later.
-            let Some((network, to)) = route else { return };
             let packet = Packet { header, body: ClusterBody::Segment(segment) };
-            let bytes = out.write(|out| packet.encode(out));
-            out.push(super::ClusterOutput::Send { network, to, bytes });
+            for &Route { network, to } in route.iter().chain(&spares) {
+                let bytes = out.write(|out| packet.encode(out));
+                out.push(super::ClusterOutput::Send { network, to, bytes });
+            }
         });
         self.schedule_messages();
     }
@@ -495,20 +510,16 @@ impl Membership {
         self.rpc_due = self.peers.iter().fold(None, earlier);
     }
 
-    fn route(&self, to: NodeId, cx: &Context<'_>) -> Option<(NetworkId, Ipv4Addr)> {
-        let usable = |network: NetworkId| {
-            let to = address(cx, to, network).filter(|_| self.works(network, cx))?;
-            Some((network, to))
-        };
-        let mut fallback = None;
-        for network in cx.config.internal_networks() {
-            let Some(route) = usable(network) else { continue };
-            if !self.last_received[interface(cx, to, network)].lost {
-                return Some(route);
-            }
-            fallback.get_or_insert(route);
-        }
-        fallback
+    /// Returns the first route on which `to` is heard, or else the first of all.
+    fn route(&self, to: NodeId, cx: &Context<'_>) -> Option<Route> {
+        let is_heard = |route: &Route| !self.last_received[interface(cx, to, route.network)].lost;
+        self.routes(to, cx).find(is_heard).or_else(|| self.routes(to, cx).next())
+    }
+
+    /// Returns the routes to a node over this node's working adapters, by priority.
+    fn routes(&self, to: NodeId, cx: &Context<'_>) -> impl Iterator<Item = Route> {
+        let working = cx.config.internal_networks().filter(|&network| self.works(network, cx));
+        working.filter_map(move |network| Some(Route { network, to: address(cx, to, network)? }))
     }
 
     #[inline]

@@ -103,7 +103,9 @@ pub fn at_owner<'a>(
 
 /// Returns the node that owns the quorum resource, as far as a running member knows.
 fn quorum_owner(site: &ClusterSite, world: &World) -> Option<NodeId> {
-    let members = site.spec().hosts.iter().filter_map(|&host| service(host, world));
+    let all = site.spec().hosts.iter().filter_map(|&host| service(host, world));
+    // A paused node does not know that it has been replaced, so one that is awake is asked first.
+    let members = member_service(site, world).into_iter().chain(all);
     let mut known = members.filter(|s| s.is_member()).filter_map(ClusterNode::quorum_owner);
     known.next().or_else(|| site.owner(site.spec().config.quorum_resource()?.group))
 }

@@ -5,8 +5,8 @@ use crate::PORT;
 use crate::config::QuorumStore;
 use crate::wire::{
     Ballot, ClusterBody, DbChange, DbRequest, FailoverMessage, FileMessage, JoinMessage, KIND_JOIN,
-    NodeSet, OFFER_BUSY, OFFER_READY, Packet, QuorumFileOperation, QuorumFileResult, RpcKind,
-    SHARE_PORT, Segment, Update, UpdateMessage, Wire,
+    NodeSet, OFFER_BUSY, OFFER_OPENING, OFFER_READY, Packet, QuorumFileOperation, QuorumFileResult,
+    RpcKind, SHARE_PORT, Segment, Update, UpdateMessage, Wire,
 };
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
@@ -307,7 +307,15 @@ fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
             .hex("Service account", it.account),
         ClusterBody::Offer { state, members } => out
             .heading(1, "Sponsor's offer")
-            .code("State", *state, &[(OFFER_READY, "ready"), (OFFER_BUSY, "busy")])
+            .code(
+                "State",
+                *state,
+                &[
+                    (OFFER_READY, "ready"),
+                    (OFFER_BUSY, "busy"),
+                    (OFFER_OPENING, "opening the quorum"),
+                ],
+            )
             .field("Members", nodes(*members)),
         ClusterBody::Ballot(ballot) => {
             out.heading(1, "Election").field("Message", describe_ballot(*ballot).description)

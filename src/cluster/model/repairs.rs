@@ -205,7 +205,8 @@ static START: Spec = spec(
         key(
             "force_quorum",
             Hosts,
-            "The nodes on which a majority node set quorum is forced. Default: none.",
+            "The nodes on which a majority node set quorum is forced. A node that finds a running \
+             cluster joins it and counts its voters instead. Default: none.",
         ),
     ],
 );

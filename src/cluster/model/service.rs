@@ -305,8 +305,10 @@ impl ClusterHost {
 impl ClusterHost {
     /// Starts the cluster service with the given switches, unless it is running.
     pub(super) fn start_with(&mut self, switches: StartSwitches, cx: &mut HostContext<'_>) {
-        self.switches = Some(switches);
-        self.start(cx);
+        if self.machine.is_none() {
+            self.switches = Some(switches);
+            self.start(cx);
+        }
     }
 
     fn start(&mut self, cx: &mut HostContext<'_>) {

@@ -579,7 +579,7 @@ impl Service {
             Notice::DiskOnline { disk, ok } => {
                 if ok {
                     self.quorum_released &= Some(disk) != cx.config.quorum_disk();
-                    self.quorum.disk_online(disk, &self.database, cx);
+                    self.quorum.disk_online(disk, cx);
                     self.write_held_logs(cx);
                 } else {
                     self.quorum.disk_failed(disk, cx);

@@ -28,7 +28,7 @@ impl Service {
             && let Some(disk) = cx.config.quorum_disk()
             && self.disks.stays_mounted(disk)
         {
-            self.quorum.disk_online(disk, &self.database, cx);
+            self.quorum.disk_online(disk, cx);
         }
         self.write_held_logs(cx);
         self.updates.set_quorum_owner(owner, cx);

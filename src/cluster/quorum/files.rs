@@ -19,7 +19,7 @@ use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 const REQUESTS_MAX: usize = 4096;
 
 /// The time after which a request for a quorum file fails. This is long enough for an arbitration,
-/// a mount and a disk check to finish.
+/// a mount and an ordinary disk check. The node that runs a longer check waits for it.
 const REQUEST_TIMEOUT: SimDuration = SimDuration::from_mins(10);
 
 /// The delay before retrying a request that reached a node that no longer owns the quorum.
@@ -220,6 +220,13 @@ impl Files {
             self.finish(*number, QuorumFileResult::Failed, cx);
         }
         self.end_retry_delays(now);
+    }
+
+    /// Gives every request its full time again.
+    pub(super) fn restart_timeouts(&mut self, now: SimTime) {
+        for request in self.local.values_mut() {
+            request.until = now + REQUEST_TIMEOUT;
+        }
     }
 
     /// Returns `true` if a request to read a file has run out of time.

@@ -30,7 +30,7 @@ mod volume;
 use super::context::{Context, Notice};
 use super::disks::DiskDriver;
 use crate::config::{QuorumStore, Witness};
-use crate::wire::{AbsentNode, QuorumFileOperation, ShareResponse, errors};
+use crate::wire::{AbsentNode, QuorumFileOperation, QuorumFileResult, ShareResponse, errors};
 use crate::{
     ClusterEvent, Database, DbChange, DiskId, FileLocation, FileOperation, FileResult, HaltReason,
     NetworkId, NetworkRole, NodeId, NodeSet, ScsiResult, StartSwitches, Ticket,
@@ -182,7 +182,7 @@ impl Quorum {
             QuorumStore::SharedDisk(_) => disks.take_quorum(cx),
             QuorumStore::OwnDisk => {
                 self.volume.open_disk(FileLocation::Own);
-                self.mounted(database, cx);
+                self.mounted(cx);
             }
             QuorumStore::Replicas => self.open_replicas(database, cx),
         }
@@ -248,7 +248,7 @@ impl Quorum {
     }
 
     /// Opens the log if the disk that came online on this node is the quorum disk.
-    pub(crate) fn disk_online(&mut self, disk: DiskId, database: &Database, cx: &mut Context<'_>) {
+    pub(crate) fn disk_online(&mut self, disk: DiskId, cx: &mut Context<'_>) {
         if cx.config.quorum_disk() != Some(disk)
             || self.switches.fix_quorum
             || self.volume.is_open()
@@ -260,7 +260,7 @@ impl Quorum {
         }
         self.opening.get_or_insert_with(|| QuorumOpening::new(false));
         self.volume.open_disk(FileLocation::Disk(disk));
-        self.mounted(database, cx);
+        self.mounted(cx);
     }
 
     /// Handles a disk that failed to come online on this node.
@@ -402,6 +402,9 @@ impl Quorum {
         operation: QuorumFileOperation,
         cx: &mut Context<'_>,
     ) {
+        if self.switches.fix_quorum {
+            return cx.notice(Notice::QuorumFileDone { ticket, result: QuorumFileResult::Failed });
+        }
         self.files.enqueue(ticket, path, operation, cx);
         self.dispatch_file_requests(cx);
     }
@@ -536,8 +539,12 @@ impl Quorum {
             replicas.on_deadline(cx);
         }
         self.journal.on_deadline(cx);
+        // A halt would only start the check of the disk all over again.
+        if self.owner == Some(cx.me) && !self.volume.is_open() {
+            self.files.restart_timeouts(cx.now.time);
+        }
         // A failed read would start a resource without its checkpoint.
-        if self.files.has_overdue_read(cx.now.time) && !self.switches.fix_quorum {
+        if self.files.has_overdue_read(cx.now.time) {
             return cx.notice(Notice::Halt(HaltReason::Inconsistent));
         }
         self.files.on_deadline(cx);
@@ -559,18 +566,12 @@ impl Quorum {
     fn open_replicas(&mut self, database: &Database, cx: &mut Context<'_>) {
         let votes = database.votes(cx.config, self.switches);
         self.volume.open_replicas(Replicas::open(database.nodes(), votes, cx));
-        self.mounted(database, cx);
+        self.mounted(cx);
     }
 
     /// Starts listing the files on the newly available volume.
-    fn mounted(&mut self, database: &Database, cx: &mut Context<'_>) {
+    fn mounted(&mut self, cx: &mut Context<'_>) {
         (self.is_leaving, self.is_closed) = (false, false);
-        if self.switches.no_quorum_logging {
-            if self.opening.take().is_some_and(|opening| opening.forms) {
-                self.ready(database, cx);
-            }
-            return self.dispatch_file_requests(cx);
-        }
         if let Some(opening) = &mut self.opening {
             opening.phase = OpeningPhase::Listing;
             self.volume.begin(FilePurpose::Opening, share::FOLDER, FileOperation::List, cx);

@@ -238,6 +238,16 @@ impl Quorum {
                 self.opening = Some(opening);
                 self.volume.begin(FilePurpose::Opening, LOG, FileOperation::Read, cx);
             }
+            // The switch is for a damaged log, so any outcome will do.
+            (_, outcome) if self.switches.no_quorum_logging => {
+                if opening.forms {
+                    if let FileResult::Content(bytes) = outcome {
+                        self.begin_epoch(&opening.classify_log(bytes.as_deref()));
+                    }
+                    self.ready(database, cx);
+                }
+                self.dispatch_file_requests(cx);
+            }
             (OpeningPhase::ReadingLog, FileResult::Content(bytes)) => {
                 let found = opening.classify_log(bytes.as_deref());
                 if opening.forms {
@@ -266,6 +276,15 @@ impl Quorum {
         }
     }
 
+    /// Gives a new cluster a higher epoch than that of every cluster that has written to this quorum.
+    fn begin_epoch(&mut self, found: &FoundLog) {
+        if let FoundLog::Good(log) = found {
+            let last = log.records.iter().map(|entry| entry.epoch).max().unwrap_or(0);
+            self.journal.epoch = self.journal.epoch.max(last);
+        }
+        self.journal.epoch += 1;
+    }
+
     fn recover_from_log(
         &mut self,
         mut opening: QuorumOpening,
@@ -274,13 +293,7 @@ impl Quorum {
         cx: &mut Context<'_>,
     ) {
         let is_empty = found == FoundLog::Empty;
-        // The new cluster's epoch must exceed that of every cluster that has written to this
-        // quorum.
-        if let FoundLog::Good(log) = &found {
-            let last = log.records.iter().map(|entry| entry.epoch).max().unwrap_or(0);
-            self.journal.epoch = self.journal.epoch.max(last);
-        }
-        self.journal.epoch += 1;
+        self.begin_epoch(&found);
         let profile = &cx.config.profile;
         match opening.choose_remedy(found, database.sequence, self.switches, cx) {
             LogRemedy::Refuse(error) => cx.notice(Notice::CannotForm { error }),

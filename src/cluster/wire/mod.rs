@@ -74,6 +74,8 @@ pub const HEARTBEAT_LEN: usize = 106;
 pub const OFFER_READY: u8 = 1;
 /// Offer state: the cluster exists but is busy, so the joining node should retry.
 pub(crate) const OFFER_BUSY: u8 = 2;
+/// Offer state: the quorum owner has yet to read its log, which takes as long as the check of the disk.
+pub(crate) const OFFER_OPENING: u8 = 3;
 /// The reliable message kind that the membership layer uses for its own [`JoinMessage`]s.
 pub(crate) const KIND_JOIN: u8 = 128;
 
@@ -158,7 +160,7 @@ pub enum ClusterBody<'a> {
     Probe(Applicant),
     /// The positive reply to a probe.
     Offer {
-        /// [`OFFER_READY`] or `OFFER_BUSY`.
+        /// [`OFFER_READY`], `OFFER_BUSY` or `OFFER_OPENING`.
         state: u8,
         /// The current members, as a node mask.
         members: u64,

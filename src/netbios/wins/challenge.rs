@@ -12,6 +12,7 @@
 use super::core::{ChallengeOutcome, Ctx, ReplicaChallenge};
 use super::exchanges::{Cause, Exchange};
 use super::io::{EventSubject, Observation, WinsEvent, WinsOutput};
+use super::policy::ChangeSource;
 use super::record::is_host_address;
 use super::reply::NameRequest;
 use super::server::WinsServer;
@@ -51,8 +52,8 @@ impl WinsServer {
         let stored = stored.expect("only the holder of a stored record is challenged");
         let holders = stored.live_members(self.core.own, now.wall);
         let addresses: Vec<Ipv4Addr> = holders.map(|member| member.address).collect();
-        // No WACK is needed if there is no address to challenge.
-        if addresses.iter().any(|&address| is_host_address(address)) {
+        // No WACK is needed if there is no address to challenge, or if the client is already waiting.
+        if !request.was_challenged && addresses.iter().any(|&address| is_host_address(address)) {
             Ctx { core: &mut self.core, now, out }.answer_wack(&request, addresses.len());
         }
         self.begin(Cause::Request(request), addresses, now, out);
@@ -224,9 +225,30 @@ impl WinsServer {
         let current = ctx.core.names.get(&name, scope).map(|it| (it.owner, it.version));
         let outcome = if current == initial_version { outcome } else { ChallengeOutcome::Changed };
         match cause {
+            Cause::Request(request) if current != initial_version && ctx.core.guard.is_some() => {
+                self.judge_again(request, now, out)
+            }
             Cause::Request(request) => ctx.challenge_answered(&request, outcome),
             Cause::Replica(challenge) => self.replication.challenge_ended(challenge, outcome, ctx),
             Cause::Demand(_) => {}
+        }
+    }
+
+    /// Judges `request` by a record that has changed during its challenge.
+    fn judge_again(&mut self, request: NameRequest, now: Now, out: &mut Outbox<WinsOutput>) {
+        self.core.source = ChangeSource::Client(*request.from.ip());
+        let ctx = &mut Ctx { core: &mut self.core, now, out };
+        let Some(request) = ctx.register(request, false) else { return };
+        let stored = ctx.core.names.get(&request.name, &request.scope);
+        if stored.is_some_and(|record| record.owner == ctx.core.own) {
+            // Another host has just registered the name here.
+            ctx.answer(&request, Rcode::Active);
+        } else if request.was_challenged {
+            // The client does not wait for a third challenge, and a refusal would make it give up the name.
+            ctx.drop_request(&request);
+        } else {
+            // The replica may hold an earlier address of the same host.
+            self.challenge_for(NameRequest { was_challenged: true, ..request }, now, out);
         }
     }
 }

@@ -351,13 +351,6 @@ impl Ctx<'_> {
                 let stored = self.core.names.get(&request.name, &request.scope);
                 self.apply_registration(request, Decision::Insert, stored.map(Cow::into_owned));
             }
-            ChallengeOutcome::Changed if self.core.guard.is_some() => {
-                // The new record may be the requester's own. If it needs another challenge, another host has
-                // just taken the name.
-                if self.register(request.clone(), false).is_some() {
-                    self.answer(request, Rcode::Active);
-                }
-            }
             ChallengeOutcome::Changed => {
                 self.observe(Observation::ChangedDuringChallenge { name: request.name });
                 self.answer(request, Rcode::Active);

@@ -32,6 +32,8 @@ pub(super) struct NameRequest {
     pub(super) address: Ipv4Addr,
     /// The requested lifetime, in seconds.
     pub(super) ttl: u32,
+    /// Whether a challenge for this request has already ended.
+    pub(super) was_challenged: bool,
 }
 
 /// Returns `true` if a registration carries more addresses than a name can hold.
@@ -62,6 +64,7 @@ impl NameRequest {
         // Microsoft clients claim one address per packet, even when they are multihomed (Q150144).
         let entry = record.entries().next()?;
         Some(NameRequest {
+            was_challenged: false,
             from,
             id: packet.id,
             flags: packet.flags,

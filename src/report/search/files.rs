@@ -201,6 +201,9 @@ fn page(report: &SearchReport, charts: &[RenderedChart<'_>]) -> String {
         Html::begin(Some(report.verdict()), report.title(), &report.facts(), report.missing());
     report.statements().iter().for_each(|it| page.paragraph("", &format!("{}.", capitalize(it))));
     let files = report.reproductions();
+    if !files.is_empty() {
+        page.paragraph("soft", "Run the commands below in the folder of this page.");
+    }
     for group in files.chunk_by(|a, b| a.kind == b.kind) {
         page.heading(&capitalize(group[0].kind.title()));
         if let Some(explanation) = group[0].kind.explanation() {

@@ -11,7 +11,7 @@ pub(super) const SLOW_DISK: Keyword<Fault> = table_keyword(
     key(
         "slow_disk",
         Table(&SLOWER),
-        "Makes every operation on a local or shared disk take longer.",
+        "Makes every read and write on a local or shared disk take longer.",
     ),
     "A backup is running, a RAID array is rebuilding, or the disk is failing. Every write is many \
      times slower, and so is every response that waits for a write. An operation that has \

@@ -33,7 +33,7 @@ metrics! {
     FAILED_LOOKUPS = "fault.LABEL.failed_lookups", "Failed lookups",
         "lookups", Less, has_lookups, Headline,
         "The number of lookups that failed because of the fault, while it lasted or before the \
-         client recovered.";
+         client recovered. Lookups of a name whose owner was down count in `lookup.absent` instead.";
     MISSED_LOOKUPS = "fault.LABEL.missed_lookups", "Lookups missed by stopped clients",
         "lookups", Less, has_lookups, Cost,
         "The number of lookups that clients could not start or finish because the fault had \

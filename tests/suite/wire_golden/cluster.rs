@@ -138,7 +138,7 @@ fn joins() -> Vec<Sample> {
         Snapshot {
             hive: vec![1, 2, 3], updates: vec![], failover: vec![9], quorum_owner: Some(NODE),
             forced_voters: NodeSet::only(NODE),
-            absent_after: vec![(NODE, 7)],
+            absent_nodes: vec![AbsentNode { node: NODE, last_epoch: 7 }],
         }
             => "03000000 010203 00000000 01000000 09 03 0400000000000000 01 03 0700000000000000",
     };

@@ -240,8 +240,9 @@ proptest! {
         (quorum_owner, result) in (optional_node(), result()),
     ) {
         let forced_voters = quorum_owner.into_iter().collect();
-        let absent_after = Vec::from_iter(quorum_owner.map(|node| (node, hive.len() as u64)));
-        let snapshot = Snapshot { hive, updates, failover, quorum_owner, forced_voters, absent_after };
+        let last_epoch = hive.len() as u64;
+        let absent_nodes = Vec::from_iter(quorum_owner.map(|node| AbsentNode { node, last_epoch }));
+        let snapshot = Snapshot { hive, updates, failover, quorum_owner, forced_voters, absent_nodes };
         let (bytes, (joiner, incarnation)) = (&snapshot.to_bytes(), members[0]);
         survive!(Snapshot: snapshot);
         prop_assert!((0..bytes.len()).all(|cut| Snapshot::decode(&bytes[..cut]).is_err()));

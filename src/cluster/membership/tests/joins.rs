@@ -127,7 +127,7 @@ fn a_joiner_whose_sponsor_dies_finds_another() {
         }
         lab.delay = (millis(5), millis(20));
         lab.start(4);
-        lab.run(millis(delay * 10));
+        lab.run(millis(delay * 5));
         let Some(sponsor) = (1..=3).find(|&n| lab.node(n).membership.sponsoring.is_some()) else {
             continue;
         };
@@ -242,6 +242,8 @@ fn a_failed_join_is_retried_a_limited_number_of_times() {
     lab.run(secs(10));
     assert_eq!(lab.members(1), set(&[1, 2, 3]));
     let mut lab = partly_started(3, 2, 1, ClusterProfile::w2k(3));
+    // The refusal of a stray segment, with its other error code, must not overtake that of the join.
+    lab.delay = (millis(1), millis(1));
     lab.failing = Some((100, 5083));
     lab.start(3);
     assert!(lab.run_until(secs(120), |lab| lab.nodes[2].refused == Some(5083)));

@@ -15,7 +15,7 @@ use crate::model::events::KeyEvent;
 use crate::model::invariant;
 use crate::{ClusterObservation, ClusterProfile, NodeId, ResourceId, ResourceState};
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
-use winstorm_scenario::metrics::Excuse;
+use winstorm_scenario::metrics::{Excuse, Violation};
 
 /// The maximum number of saved digests kept per key.
 const SAVES_MAX: usize = 4096;
@@ -457,7 +457,10 @@ impl CheckpointChecker {
                 _ if is_being_removed(cx, resource, number) => continue,
                 StartPrecondition::Restored => {
                     let action = format!("starts {name} before its key {key} is restored");
-                    cx.blame(invariant::RESTORED_BEFORE_START, &action)
+                    // The file may have been lost with its replicas since the start began.
+                    let excuse =
+                        self.files.get(&(resource, number)).and_then(|file| file.excuse.clone());
+                    Violation { excuse, ..cx.blame(invariant::RESTORED_BEFORE_START, &action) }
                 }
                 StartPrecondition::Kept { digest, .. } if checkpoint.digest != digest => {
                     let node = cluster.node(node);
@@ -476,8 +479,9 @@ impl CheckpointChecker {
     }
 
     /// Checks at the end of the run that no deleted resource still has a checkpoint, and that every
-    /// checkpoint file belongs to a checkpoint. The node of `cx` owns the quorum.
-    pub(super) fn end(cx: &mut CheckContext) {
+    /// checkpoint file belongs to a checkpoint. The node of `cx` owns the quorum. `two_writers`
+    /// explains a file that a second cluster has left.
+    pub(super) fn end(cx: &mut CheckContext, two_writers: Quirk) {
         let CheckContext { node, cluster, .. } = *cx;
         let (listed, files) = (cluster.listed(node), cluster.files(node));
         if listed.is_empty() && files.is_empty() {
@@ -496,7 +500,7 @@ impl CheckpointChecker {
         {
             let detail = format!("{file} does not belong to any checkpoint");
             let violation = cx.violation(invariant::NOTHING_LEFT_BEHIND, detail);
-            cx.report(violation.with_object(file), None);
+            cx.report(violation.with_object(file), two_writers);
         }
     }
 }

@@ -132,16 +132,17 @@ impl ObservedCluster {
         for group in groups {
             // A group that was created during the run has no history.
             let Some(history) = self.groups.get_mut(usize::from(group.0)) else { continue };
-            let has_served = history.state().server().is_some();
+            let before = history.state().server();
             history.update(event.kind, node, self.membership.stopped, now);
             if let HostEventKind::Down(how) = event.kind {
                 history.host_stopped(node, how, now.at);
             }
-            let serves = history.state().server().is_some();
-            if serves != has_served {
+            let after = history.state().server();
+            // A fault that hits several nodes may be reported first by one that does not have the group.
+            if let Some(server) = before.xor(after) {
                 let name = &now.plan.config.groups[usize::from(group.0)].name;
-                let state = if serves { "online" } else { "no longer online" };
-                run.note_about(event.host, format!("{name} is {state}"), &[name]);
+                let state = if after.is_some() { "online" } else { "no longer online" };
+                run.note_about(now.plan.host(server), format!("{name} is {state}"), &[name]);
             }
         }
     }

@@ -143,11 +143,15 @@ pub(super) struct Invariants {
     /// Whether a second cluster has formed because the quorum owner was hung when it lost the disk. Its
     /// drivers keep sending heartbeats, so the other members carry on (Q257901).
     is_split_by_hang: bool,
+    /// The article that explains why two nodes have written to the same disk, if they have.
+    two_writers: Quirk,
     /// The nodes that run without quorum, each with the time by which it must have halted.
     without_quorum: SortedMap<NodeId, SimTime>,
     /// The time at which each node's quorum share last received all files.
     installed: SortedMap<NodeId, SimTime>,
     lost_store: Option<LostStore>,
+    /// Whether the replicas were last read under forced quorum.
+    was_forced: bool,
     /// The article on the switches that turn the log off, once a member has run with one.
     unlogged: Quirk,
     watchers: SortedMap<(ResourceId, u32), NodeSet>,
@@ -168,6 +172,7 @@ impl Invariants {
                 // Two nodes that have mounted the same disk keep writing even after they share a
                 // membership again.
                 let quirk = profile.arbitration_min.is_zero().then_some("Q289863");
+                self.two_writers = quirk;
                 let [last, writer] = nodes.map(|node| NodeId(node.0 + 1));
                 let action = describe_overwrite(disk, cluster.node(last));
                 let detail = format!("{} {action}", cluster.node(writer));
@@ -244,7 +249,9 @@ impl Invariants {
     /// Handles a new quorum owner that has read the replicas of `nodes`. If they are a majority only with
     /// replicas that were wiped or restored, and have not been filled since, it may have missed anything.
     fn replicas_read(&mut self, cx: &CheckContext, nodes: NodeSet) {
-        if cx.cluster.switches(cx.node).force_quorum.is_some() {
+        // A forced cluster confirms writes that an ordinary majority may lack.
+        let is_forced = cx.cluster.switches(cx.node).force_quorum.is_some();
+        if std::mem::replace(&mut self.was_forced, is_forced) || is_forced {
             return self.lose_store(cx.at, "quorum was forced (KB 258078)".into());
         }
         // A cluster that starts from old files may use lower epochs than a replica that it has not
@@ -670,11 +677,11 @@ impl Invariants {
     }
 
     /// Runs the final checks at the end of the run.
-    pub(super) fn end(checks: &mut Checks) {
+    pub(super) fn end(&mut self, checks: &mut Checks) {
         let Checks { at, plan, cluster, .. } = *checks;
         let holder = plan.config.node_ids().find(|&node| cluster.holds_quorum(node));
         if let Some(holder) = holder.filter(|&node| cluster.is_up(node, at)) {
-            CheckpointChecker::end(&mut checks.of(holder));
+            CheckpointChecker::end(&mut checks.of(holder), self.two_writers);
         }
     }
 }

@@ -738,7 +738,7 @@ fn what_is_deleted_leaves_neither_an_entry_nor_a_file() {
         let mut history = History::w2k();
         change(&mut history.cluster);
         let (plan, cluster) = (&history.plan.clusters()[0], &history.cluster);
-        Invariants::end(&mut Checks { at, plan, cluster, out: &mut history.found });
+        Invariants::default().end(&mut Checks { at, plan, cluster, out: &mut history.found });
         history.violated().len()
     };
     assert_eq!(end(&|_| ()), 0);

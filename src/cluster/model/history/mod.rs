@@ -112,7 +112,7 @@ impl History for ClusterHistory {
 
     fn end(&mut self, run: &mut Recording<'_>) {
         for cluster in (0..self.clusters.len() as u32).map(ClusterRef) {
-            self.check(cluster, run, |_, checks| Invariants::end(checks));
+            self.check(cluster, run, Invariants::end);
             self.clusters[cluster.index()].keys.end(&state_of(&self.plans, cluster, run));
         }
     }

@@ -211,7 +211,9 @@ impl Case<'_, '_> {
             Some(end) => format!("the node went down at {} before the save", end.at),
             None => "the save has not finished".to_string(),
         };
-        if delay.is_zero() {
+        let waited = end.map_or(self.now, |end| end.at).since(at);
+        // The delay is the cause only if it accounts for at least half of the wait.
+        if waited >= delay * 2 {
             let summary = format!("{changed}, but {outcome}: writing the checkpoint takes time.");
             return self.event(node, "cluster.checkpoint-not-saved", summary);
         }

@@ -34,13 +34,22 @@ impl Case<'_, '_> {
     pub(super) fn missing_members(&mut self, nodes: &[NodeId]) -> Option<()> {
         let all = self.plan.config.node_ids().filter(|it| nodes.is_empty() || nodes.contains(it));
         let missing = Vec::from_iter(all.filter(|&node| !self.is_member(node)));
-        // A node that runs and still is no member says more than one that is switched off.
-        match missing.iter().find(|&&node| self.is_on(node)) {
-            Some(&node) => self.unavailable(node),
+        // A node that runs and still is no member says more than one that is switched off, and one
+        // whose service has halted says more than one that is still starting.
+        let mut running = missing.iter().copied().filter(|&node| self.is_on(node));
+        match running.clone().find(|&node| self.has_halted(node)).or(running.next()) {
+            Some(node) => self.unavailable(node),
             None => {
                 missing.into_iter().rev().fold(None, |found, node| self.unavailable(node).or(found))
             }
         }
+    }
+
+    /// Returns `true` if the cluster service of `node` has halted since the node last booted.
+    fn has_halted(&self, node: NodeId) -> bool {
+        let events = self.history.on(node).rev();
+        let mut since_boot = events.take_while(|event| event.kind != NodeEventKind::Booted);
+        since_boot.any(|event| matches!(event.kind, NodeEventKind::Service(Down(Some(_)))))
     }
 
     /// Explains why a node is not working for the cluster now.

@@ -353,7 +353,7 @@ impl Node {
             }
 
             Notice::DiskOnline { disk, ok: true } => {
-                self.quorum.disk_online(disk, &self.database, cx);
+                self.quorum.disk_online(disk, cx);
             }
             Notice::DiskOnline { disk, ok: false } => self.quorum.disk_failed(disk, cx),
             Notice::DatabaseReady { epoch, hive } if !self.formed => {

@@ -37,10 +37,13 @@ impl Case {
 
     /// Returns the first cause of the first failure.
     pub(crate) fn cause(&self) -> Cause {
+        self.causes().into_iter().next().expect("the failure has a cause")
+    }
+
+    pub(crate) fn causes(&self) -> Vec<Cause> {
         let failure = self.result.first_failure().expect("the run fails");
         let diagnosis = Diagnosis::new(&self.plan, &self.result, failure, &|| false).unwrap();
-        let findings = diagnosis.causes().unwrap();
-        findings.causes.first().unwrap_or_else(|| panic!("no cause: {findings:?}")).clone()
+        diagnosis.causes().unwrap().causes
     }
 
     pub(crate) fn assert_passes(&self) {
@@ -149,6 +152,25 @@ fn nothing_is_promised_after_wipes_of_all_copies() {
     let excuse = &case.violation().excuse;
     assert!(matches!(excuse, Some(Excuse::NothingPromised(event)) if event.contains("wiped")));
     assert_eq!(case.figure("cluster.quirk.Q217147"), 0.0);
+}
+
+#[test]
+fn no_restore_is_promised_of_a_file_that_was_lost_with_its_replicas() {
+    let result = Case::run("restored-replica-wins", &[]).result;
+    let mut violations = result.expectations.iter().filter_map(|own| own.violation.as_ref());
+    let early_start = violations.find(|own| own.invariant == Some("restored-before-start"));
+    assert!(matches!(
+        early_start.expect("it is violated").excuse,
+        Some(Excuse::NothingPromised(_))
+    ));
+}
+
+#[test]
+fn nothing_is_promised_of_writes_under_forced_quorum() {
+    let case = Case::run("forced-node-is-lost", &[]);
+    assert!(
+        matches!(&case.violation().excuse, Some(Excuse::NothingPromised(event)) if event.contains("forced"))
+    );
 }
 
 #[test]

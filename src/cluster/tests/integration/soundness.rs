@@ -222,3 +222,29 @@ fn a_majority_keeps_running_whatever_cuts_off_one_node() {
         }
     }
 }
+
+#[test]
+fn a_halt_over_a_full_disk_outweighs_the_start_of_the_other_node() {
+    let causes = Case::run("full-at-restart", &[]).causes();
+    assert_eq!(
+        Vec::from_iter(causes.iter().map(|cause| cause.code)),
+        ["cluster.node-down", "cluster.quorum-disk"]
+    );
+}
+
+#[test]
+fn a_group_goes_offline_on_its_owner_when_both_nodes_fail() {
+    let lines = Case::run("full-at-restart", &[]).result.notable;
+    let node_of = |text| &lines.iter().find(|line| line.what == text).expect(text).who;
+    assert_eq!(node_of("pay is no longer online"), node_of("pay is online"));
+}
+
+#[test]
+fn a_paused_node_is_not_the_quorum_owner_once_it_has_been_replaced() {
+    let pause = "fault=[{ at = '2min', pause = 'node-1' }]";
+    let stop = "step=[{ at = '3min', stop_cluster_service = 'quorum-owner' }]";
+    assert_eq!(
+        lines_with(&Case::run("slow-disk", &["duration=4min", pause, stop]), "no effect"),
+        0
+    );
+}

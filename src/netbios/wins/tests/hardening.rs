@@ -173,17 +173,23 @@ fn a_controller_of_another_server_stays_listed_when_the_own_ones_expire() {
 }
 
 #[test]
-fn a_replica_during_the_challenge_refuses_only_another_host() {
+fn a_replica_during_the_challenge_refuses_a_host_only_if_another_defends_the_name() {
     let refused = Reply::Negative(Rcode::Active);
-    for (mut bench, in_replica, reply) in [
-        (Bench::new(w2k3()), 2, refused.clone()),
-        (hardened(1), 2, Reply::Positive),
-        (hardened(1), 3, refused),
+    for (mut bench, in_replica, is_defended, reply) in [
+        (Bench::new(w2k3()), 2, false, refused.clone()),
+        (hardened(1), 1, false, Reply::Positive),
+        (hardened(1), 2, false, Reply::Positive),
+        (hardened(1), 3, false, Reply::Positive),
+        (hardened(1), 3, true, refused),
     ] {
         bench.register(1, "A", Unique);
         assert_eq!(bench.register(2, "A", Unique), Reply::Wack);
         let sent = bench.sent.len();
         bench.seed("A", (Unique, Active, Dynamic), OTHER, &[host(in_replica)]);
+        bench.holder_answers("A", None);
+        if is_defended {
+            bench.holder_answers("A", Some(&[host(in_replica)]));
+        }
         bench.wait(SimDuration::from_secs(4));
         assert_eq!(bench.reply_since(sent, host(2)), reply);
     }

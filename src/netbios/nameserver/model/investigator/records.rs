@@ -391,8 +391,30 @@ impl Case<'_, '_> {
                 self.server_at(record.owner.0) == Some(server)
                     && self.report(reason(holder.host, Event, "nbt.name-in-use", summary))
             }
-            (None, None) => self.lingering(server, record),
+            (None, None) => {
+                // The other members keep the record itself from expiring.
+                !holders.is_empty() && self.foreign_member(server, record, address)
+                    || self.lingering(server, record)
+            }
         }
+    }
+
+    /// Reports that a special group keeps `address` because another server registered it, if that is so.
+    fn foreign_member(&mut self, server: HostId, record: &NameRecord, address: Ipv4Addr) -> bool {
+        let member = record.members.iter().find(|member| member.address == address);
+        let Some(member) = member.filter(|member| self.server_at(member.owner.0) != Some(server))
+        else {
+            return false;
+        };
+        let summary = format!(
+            "{} keeps {address} in {}, because it was registered with {}. Its release or expiry there \
+             creates no new version, and so does not replicate (rule version/same/member-removed).",
+            self.plan.server_name(server),
+            record.name,
+            self.server_label(member.owner.0)
+        );
+        record.kind == NameKind::InternetGroup
+            && self.report(reason(server, Event, "wins.foreign-member", summary))
     }
 
     /// Reports why `record` has not yet moved on to its next state, although no host holds it.
