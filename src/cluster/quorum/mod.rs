@@ -402,7 +402,8 @@ impl Quorum {
         operation: QuorumFileOperation,
         cx: &mut Context<'_>,
     ) {
-        if self.switches.fix_quorum {
+        // With this switch, the node never opens the files.
+        if self.switches.fix_quorum && self.owner == Some(cx.me) {
             return cx.notice(Notice::QuorumFileDone { ticket, result: QuorumFileResult::Failed });
         }
         self.files.enqueue(ticket, path, operation, cx);

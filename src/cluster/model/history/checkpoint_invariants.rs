@@ -13,7 +13,7 @@ use crate::checkpoint::RETRY;
 use crate::config::QuorumStore;
 use crate::model::events::KeyEvent;
 use crate::model::invariant;
-use crate::{ClusterObservation, ClusterProfile, NodeId, ResourceId, ResourceState};
+use crate::{ClusterObservation, ClusterProfile, NodeId, NodeSet, ResourceId, ResourceState};
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{Excuse, Violation};
 
@@ -43,6 +43,8 @@ struct TrackedFile {
     final_save: Option<(NodeId, u64)>,
     /// The reason why the last completed write may be gone, if there is one.
     excuse: Option<Excuse>,
+    /// The nodes that were hung or paused while they waited for the file, when it was last saved.
+    overtaken_readers: NodeSet,
 }
 
 /// A condition on a checkpoint that must hold before a resource's code starts.
@@ -116,6 +118,13 @@ impl CheckpointChecker {
         for file in self.files.values_mut() {
             file.excuse = Some(excuse.clone());
         }
+    }
+
+    /// Returns `true` if the node has just resumed, and the file was saved while it waited for it.
+    fn was_overtaken(&self, cx: &CheckContext, resource: ResourceId, number: u32) -> bool {
+        let file = self.files.get(&(resource, number));
+        file.is_some_and(|file| file.overtaken_readers.contains(cx.node))
+            && !cx.cluster.is_up(cx.node, cx.at)
     }
 
     /// Checks a checkpoint whose file a node did not find. A step can delete a file on a disk, but not
@@ -289,10 +298,23 @@ impl CheckpointChecker {
                 file.completed = Some(digest);
                 file.completed_began = began;
                 file.excuse = None;
+                let is_overtaken = |&other: &NodeId| {
+                    self.starting.contains_key(&(other, resource)) && !cluster.is_up(other, cx.at)
+                };
+                file.overtaken_readers = cx.plan.config.node_ids().filter(is_overtaken).collect();
                 file.final_save = file.closed.then_some((node, digest));
                 if let Some(open) = file.open.get_mut(&node) {
                     let upto = open.iter().position(|of| *of == digest).map_or(0, |at| at + 1);
                     open.drain(..upto);
+                }
+            }
+            // What the node has read was right when it stopped running.
+            ClusterObservation::CheckpointRestored { resource, number, .. }
+            | ClusterObservation::CheckpointMissing { resource, number }
+                if self.was_overtaken(cx, resource, number) =>
+            {
+                if let Some(all) = self.starting.get_mut(&(node, resource)) {
+                    all.remove(&number);
                 }
             }
             ClusterObservation::CheckpointRestored { resource, number, digest } => {

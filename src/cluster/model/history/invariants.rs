@@ -266,7 +266,7 @@ impl Invariants {
             |node: &NodeId| cx.cluster.lost_disks_at(*node) <= self.installed.get(node).copied();
         let intact: NodeSet = nodes.iter().filter(is_intact).collect();
         if !cx.cluster.is_majority(cx.node, intact) {
-            // Whoever restores an image accepts the loss of the later changes.
+            // An administrator who restores an image accepts the loss of the later changes.
             if self.restored.is_superset(nodes.without(intact)) {
                 self.committed.clear();
                 self.checkpoints.forget_files();
@@ -342,6 +342,8 @@ impl Invariants {
         self.without_quorum.remove(&node);
         self.resets.remove(&node);
         self.reused.retain(|reuse| reuse.node != node);
+        // If the node is removed again, it gets a new time to find out.
+        self.release_deadlines.retain(|deadline| deadline.removed != node);
         self.watchers.values_mut().for_each(|nodes| nodes.remove(node));
         self.checkpoints.down(node);
     }
@@ -493,8 +495,6 @@ impl Invariants {
                 self.settle(plan);
             }
             ClusterObservation::Joined => {
-                // If the node is removed again, it gets a new time to find out.
-                self.release_deadlines.retain(|deadline| deadline.removed != node);
                 self.restored.remove(node);
                 self.in_cluster.insert(node);
                 self.settle(plan);
