@@ -139,7 +139,10 @@ fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &W
                 "a documented theft of the quorum disk left two clusters".into(),
             );
         }
-        was_disk_stolen |= invariant == Some("one-holder");
+        // A theft from a node that has just resumed shows only in the writes that follow it.
+        let is_about_quorum = expectation.violation.iter().any(|own| own.objects == ["quorum"]);
+        was_disk_stolen |=
+            invariant == Some("one-holder") || invariant == Some("one-writer") && is_about_quorum;
         match explain(expectation, plan, result) {
             // The other demands on a cluster presuppose all its nodes.
             Ok(reason) if demand == Some(Demand::OneCluster) => return Outcome::Exempt(reason),
