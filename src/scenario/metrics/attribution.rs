@@ -57,7 +57,8 @@ impl Interruptions {
 ///
 /// A period belongs to the faults that began at the same instant, or else to a step that just
 /// preceded it, or else to the faults that were active. A later fault that prolongs the period is
-/// charged from its own start, and takes the period over from the faults that have ended.
+/// charged from its own start, and takes the period over from the faults that have ended. An earlier fault
+/// that outlasts the causes shares the period if the service returned only after that fault.
 pub fn charge_interruptions(
     services: &mut [Interruptions],
     faults: &mut [FaultSpan],
@@ -88,7 +89,8 @@ pub fn charge_interruptions(
             let later = (next..faults.len()).take_while(|&index| faults[index].from < end);
             let later = Vec::from_iter(later.take(OVERLAPS_MAX).filter(is_suspect));
 
-            let causes = initial_causes(at, &suspects, faults, steps);
+            let mut causes = initial_causes(at, &suspects, faults, steps);
+            causes.extend(outlasting_faults(period, &causes, &suspects, faults));
             let mut prolonging = prolonging_faults(end, &later, faults);
             if causes.is_empty()
                 && prolonging.first().is_some_and(|&it| faults[it].from - at > TRANSITION_MAX_S)
@@ -122,6 +124,27 @@ fn initial_causes(at: f64, suspects: &[usize], faults: &[FaultSpan], steps: &[f6
         Some(&step) => began_since(step),
         None => suspects.to_vec(),
     }
+}
+
+/// Returns those of the active `suspects` that kept a service down after the `causes` of its interruption
+/// had ended, such as a full disk that does no harm until the nodes restart.
+fn outlasting_faults(
+    (_, end): Period,
+    causes: &[usize],
+    suspects: &[usize],
+    faults: &[FaultSpan],
+) -> Vec<usize> {
+    let mut found = Vec::new();
+    for &index in suspects {
+        let until = faults[index].until;
+        let outlasts =
+            !causes.is_empty() && causes.iter().all(|&cause| faults[cause].until < until);
+        let recovery = until..=until + RECOVERY_MAX_S;
+        if outlasts && end.is_none_or(|end| recovery.contains(&end.as_secs_f64())) {
+            found.push(index);
+        }
+    }
+    found
 }
 
 /// Returns those of the `later` faults that explain why an interruption lasted until `end` seconds,
