@@ -141,6 +141,11 @@ impl Occurrence {
         self.sent.is_some() && self.no_effect_reason.is_none()
     }
 
+    /// Returns whether the occurrence has delayed or refused an operation of a disk.
+    pub fn has_impaired_disk(&self) -> bool {
+        !self.disks.is_empty() && self.took_effect()
+    }
+
     /// Returns `true` if the occurrence adds a network rule, or takes a link or router down.
     pub fn acts_on_network(&self) -> bool {
         !self.rules.is_empty() || !self.broken.is_empty()

@@ -183,6 +183,9 @@ impl Case<'_, '_> {
         });
         let (&longest, &spent) = longest?;
         let node = spent.node;
+        if self.slow_handover(outage, longest, spent).is_some() {
+            return Some(());
+        }
         // The arbitration phase lasts until a node takes the group. If most of the phase came
         // after the arbitration was won, the arbitration timers are not the cause.
         if longest == Phase::Arbitration && outage.served_before.is_some() {
@@ -218,6 +221,29 @@ impl Case<'_, '_> {
             self.passed(node, "cluster.unexplained-delay", self.describe_phase(longest, spent));
         }
         found
+    }
+
+    /// Reports that a disk fault kept the members from taking the group over, if their timers do not
+    /// explain the delay. A new owner is set by a global update, which waits for those before it.
+    fn slow_handover(&mut self, outage: Outage, phase: Phase, spent: Spent) -> Option<()> {
+        let profile = &self.plan.config.profile;
+        let timers = profile.regroup_stage_timeout * 4 + profile.arbitration_min;
+        if !matches!(phase, Phase::Regroup | Phase::Arbitration) || spent.is_explained_by(timers) {
+            return None;
+        }
+        let middle = spent.since + spent.time / 2;
+        let fault = self.inquiry.faults().rfind(|fault| {
+            let is_active = fault.from <= middle && fault.until.is_none_or(|until| middle < until);
+            let hits_cluster = fault.hosts.is_empty()
+                || fault.hosts.iter().any(|host| self.plan.hosts.contains(host));
+            is_active && hits_cluster && fault.has_impaired_disk()
+        })?;
+        let summary = format!(
+            "{} The handover of the group waits for disk writes, because of {}.",
+            self.beginning(outage),
+            self.inquiry.describe_fault(fault)
+        );
+        self.event(spent.node, "cluster.slow-handover", summary)
     }
 
     /// Explains the time that an outage spent in its longest phase.
@@ -432,7 +458,7 @@ impl Case<'_, '_> {
         match phase {
             Phase::NoCluster => format!("The cluster has no member for {time}"),
             Phase::Detection => format!("The failure of {name} goes undetected for {time}"),
-            Phase::Regroup => format!("The regroup takes {time}"),
+            Phase::Regroup => format!("The regroup and the handover of the group take {time}"),
             Phase::Arbitration => format!("The quorum arbitration takes {time}"),
             Phase::Declined(_) => format!("{name} keeps the group offline for {time}"),
             Phase::Crashed(_) => format!("{name} does not notice the exit for {time}"),
