@@ -24,7 +24,8 @@ use crate::{ClusterError, ClusterEvent, ClusterObservation, NetworkId, NodeId, N
 use winstorm_base::{SimDuration, SimTime, earliest};
 
 /// The refusals after which a joining node does not try again.
-const PERMANENT_ERRORS: [ClusterError; 5] = [
+const PERMANENT_ERRORS: [ClusterError; 6] = [
+    errors::ONLINE_FAILED,
     errors::ACCESS_DENIED,
     errors::INCOMPATIBLE_VERSIONS,
     errors::NODE_NOT_FOUND,
@@ -330,6 +331,9 @@ impl Membership {
             || applicant.version_lowest > own.version_highest;
         let error = if self.evicted.contains(node) {
             errors::NODE_NOT_FOUND
+        } else if self.refuses_joins {
+            // The source gives no error number, so this one is a guess.
+            errors::ONLINE_FAILED
         } else if apart {
             errors::INCOMPATIBLE_VERSIONS
         } else if applicant.account != self.account && cx.config.profile.sponsor_keeps_token {
@@ -545,6 +549,11 @@ impl Membership {
         self.pending =
             Some(PendingJoin { joiner, incarnation, sponsor, until, is_accepted: false });
         Ok(())
+    }
+
+    /// Refuses all joins for as long as this node is a member.
+    pub(crate) fn refuse_joins(&mut self) {
+        self.refuses_joins = true;
     }
 
     /// Sets whether joins have to wait, because this node owns the quorum and has yet to read its log.

@@ -76,6 +76,8 @@ pub(super) struct Membership {
     pending: Option<PendingJoin>,
     /// See [`Membership::hold_joins`].
     holds_joins: bool,
+    /// See [`Membership::refuse_joins`].
+    refuses_joins: bool,
     /// The nodes whose join through this node once failed, and which this node therefore refuses
     /// until its service restarts (the defect in Q238009).
     stale: NodeSet,

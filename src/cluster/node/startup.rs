@@ -72,6 +72,10 @@ impl Service {
         self.phase = Phase::Member;
 
         self.membership.formed(epoch, cx);
+        if self.switches.fix_quorum {
+            // A cluster without its quorum has only one node (KB 258078).
+            self.membership.refuse_joins();
+        }
         self.updates.formed(self.database.sequence, cx);
         self.set_quorum_owner(Some(cx.me), cx);
         let (members, epoch) = (self.membership.members(), self.membership.epoch());

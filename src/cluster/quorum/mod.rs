@@ -195,8 +195,11 @@ impl Quorum {
 
     /// Returns `true` if this node owns the quorum and has yet to read its log.
     pub(crate) fn is_log_unread(&self, cx: &Context<'_>) -> bool {
-        let is_read = self.volume.is_open() && self.opening.is_none();
-        self.owner == Some(cx.me) && !is_read && !self.switches.fix_quorum
+        self.owner == Some(cx.me) && !self.has_read_log() && !self.switches.fix_quorum
+    }
+
+    fn has_read_log(&self) -> bool {
+        self.volume.is_open() && self.opening.is_none()
     }
 
     /// Sets the maximum size of the quorum log in bytes (`SetClusterQuorumResource`).
@@ -615,7 +618,7 @@ impl Quorum {
             self.files.send_back(cx);
         }
         // Until the log has been read, the files may belong to a newer cluster than this node's.
-        if self.volume.is_open() && self.opening.is_none() && !self.is_leaving {
+        if self.has_read_log() && !self.is_leaving {
             self.files.perform(&mut self.volume, cx);
         } else if let Some(owner) = remote_owner {
             self.files.forward(owner, cx);

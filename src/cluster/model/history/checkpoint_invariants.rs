@@ -400,7 +400,7 @@ impl CheckpointChecker {
         let CheckContext { node, cluster, .. } = *cx;
         let what = || format!("checkpoint {number} of {}", cluster.resource(node, resource));
         let checkpoint = cluster.checkpoint(node, resource, number);
-        let excuse = self.files.get(&(resource, number)).and_then(|file| file.excuse.clone());
+        let excuse = self.excuse(resource, number);
         let report = |cx: &mut CheckContext, invariant, action: String, quirk| {
             let mut violation = cx.blame(invariant, &action);
             violation.excuse.clone_from(&excuse);
@@ -438,6 +438,11 @@ impl CheckpointChecker {
                 report(cx, invariant::NOTHING_COMES_FROM_NOTHING, action, None);
             }
         }
+    }
+
+    /// Returns why nothing is promised for the file of a checkpoint, if that is so.
+    fn excuse(&self, resource: ResourceId, number: u32) -> Option<Excuse> {
+        self.files.get(&(resource, number))?.excuse.clone()
     }
 
     /// Records that `resource` is coming online on `node`, and what must be true of its
@@ -480,8 +485,7 @@ impl CheckpointChecker {
                 StartPrecondition::Restored => {
                     let action = format!("starts {name} before its key {key} is restored");
                     // The file may have been lost with its replicas since the start began.
-                    let excuse =
-                        self.files.get(&(resource, number)).and_then(|file| file.excuse.clone());
+                    let excuse = self.excuse(resource, number);
                     Violation { excuse, ..cx.blame(invariant::RESTORED_BEFORE_START, &action) }
                 }
                 StartPrecondition::Kept { digest, .. } if checkpoint.digest != digest => {

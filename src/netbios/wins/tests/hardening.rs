@@ -194,3 +194,18 @@ fn a_replica_during_the_challenge_refuses_a_host_only_if_another_defends_the_nam
         assert_eq!(bench.reply_since(sent, host(2)), reply);
     }
 }
+
+#[test]
+fn a_request_whose_record_changes_during_two_challenges_is_dropped() {
+    let mut bench = hardened(1);
+    bench.register(1, "A", Unique);
+    assert_eq!(bench.register(2, "A", Unique), Reply::Wack);
+    let mut sent = 0;
+    for in_replica in [3, 4] {
+        sent = bench.sent.len();
+        bench.seed("A", (Unique, Active, Dynamic), OTHER, &[host(in_replica)]);
+        bench.holder_answers("A", None);
+    }
+    bench.wait(SimDuration::from_secs(4));
+    assert_eq!(bench.reply_since(sent, host(2)), Reply::Silence);
+}

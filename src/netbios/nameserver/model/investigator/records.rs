@@ -401,6 +401,9 @@ impl Case<'_, '_> {
 
     /// Reports that a special group keeps `address` because another server registered it, if that is so.
     fn foreign_member(&mut self, server: HostId, record: &NameRecord, address: Ipv4Addr) -> bool {
+        if record.kind != NameKind::InternetGroup {
+            return false;
+        }
         let member = record.members.iter().find(|member| member.address == address);
         let Some(member) = member.filter(|member| self.server_at(member.owner.0) != Some(server))
         else {
@@ -413,8 +416,7 @@ impl Case<'_, '_> {
             record.name,
             self.server_label(member.owner.0)
         );
-        record.kind == NameKind::InternetGroup
-            && self.report(reason(server, Event, "wins.foreign-member", summary))
+        self.report(reason(server, Event, "wins.foreign-member", summary))
     }
 
     /// Reports why `record` has not yet moved on to its next state, although no host holds it.
