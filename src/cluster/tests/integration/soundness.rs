@@ -251,7 +251,7 @@ fn a_paused_node_is_not_the_quorum_owner_once_it_has_been_replaced() {
 
 #[test]
 fn an_earlier_fault_that_keeps_a_group_offline_shares_the_outage() {
-    for (lasts, outages) in [("15min", 1), ("1h", 1), ("305s", 0)] {
+    for (lasts, outages) in [("15min", 1), ("20min", 1), ("305s", 0)] {
         let result = Case::run("full-at-restart", &[&format!("fault.full.lasts={lasts}")]).result;
         let charged = |fault| result.interruptions[0].caused_by(fault, &result.faults).len();
         assert_eq!(Vec::from_iter(result.faults.iter().map(charged)), [outages, 1], "{lasts}");

@@ -201,9 +201,9 @@ fn a_request_whose_record_changes_during_two_challenges_is_dropped() {
     bench.register(1, "A", Unique);
     assert_eq!(bench.register(2, "A", Unique), Reply::Wack);
     let mut sent = 0;
-    for in_replica in [3, 4] {
+    for owner in [OTHER, host(99)] {
         sent = bench.sent.len();
-        bench.seed("A", (Unique, Active, Dynamic), OTHER, &[host(in_replica)]);
+        bench.seed("A", (Unique, Active, Dynamic), owner, &[host(3)]);
         bench.holder_answers("A", None);
     }
     bench.wait(SimDuration::from_secs(4));
