@@ -39,7 +39,12 @@ pub(super) fn main(plugins: &Plugins, arguments: &ViewArguments) -> Result<Exit,
             if is_special { Err("it is not a regular file".into()) } else { read_text(file) };
         text.map_err(|why| usage_error!("cannot read {}: {why}", file.display()))?;
     }
-    let options = SessionOptions { file, seed: arguments.seed, memory: memory::available()? };
+    let options = SessionOptions {
+        file,
+        seed: arguments.seed,
+        memory: memory::available()?,
+        overrides: Vec::new(),
+    };
     let server = Server::bind(port, Session::new(plugins.clone(), options))
         .map_err(|error| report_fatal(format_args!("cannot listen on port {port}: {error}")))?;
     print(&format!("{}\n", server.url()))?;

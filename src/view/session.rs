@@ -28,6 +28,9 @@ pub struct SessionOptions {
     pub file: Option<PathBuf>,
     /// The seed to put into each scenario when it is opened.
     pub seed: Option<u64>,
+    /// The overrides with which `file` is opened, each `path=value` as for `--set`. The page then shows a
+    /// flattened copy of the scenario, which is saved under a new name.
+    pub overrides: Vec<String>,
     /// The available memory in bytes, if it is known. A run that would need more is refused.
     pub memory: Option<u64>,
 }
@@ -69,7 +72,7 @@ enum Request {
     Save { name: String, text: String, revision: Option<String> },
     Check { source: Source },
     Append { source: Source, entry: edit::NewEntry },
-    Variant { source: Source, seed: String, picks: Vec<String> },
+    Variant { source: Source, seed: Option<String>, picks: Vec<String> },
     Extend { source: Source },
     Run { source: Source, previous: Option<Source> },
     Actions { source: Source, target: actions::Target },
@@ -114,7 +117,8 @@ impl Session {
         match request {
             Request::Start {} => Ok(json!({
                 "file": self.folder.as_ref().map(Folder::first_name),
-                "seed": self.options.seed.map(|it| it.to_string()),
+                "seed": self.options.seed.map(|seed| seed.to_string()),
+                "overrides": self.options.overrides,
             })),
             Request::Examples {} => Ok(examples::list()),
             Request::Open { name, is_example: true } => {
@@ -148,7 +152,10 @@ impl Session {
                 } else {
                     flattened(&self.load(&source, &picks)?)
                 };
-                Ok(edit::with_seed(&text, &seed)?.into())
+                match seed {
+                    Some(seed) => Ok(edit::with_seed(&text, &seed)?.into()),
+                    None => Ok(text.into()),
+                }
             }
             Request::Extend { source } => {
                 let duration = self.load(&source, &[])?.plan.duration * 2;

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
+use winstorm_view::{Session, SessionOptions};
 
 /// Returns a page for `inner/a.toml`, beside whose folder is `outside.toml`.
 fn opened(text: &str) -> (tempfile::TempDir, PathBuf, Page) {
@@ -104,4 +105,34 @@ fn the_page_gets_the_errors_that_check_prints_as_json() {
         json!([error["line"], error["column"], error["length"], error["hint"]]),
         json!([5, 42, 5, "did you mean `delay`?"])
     );
+}
+
+#[test]
+fn overrides_give_the_same_run_as_on_the_command_line() {
+    let (_folder, file, plain_page) = opened(SITES);
+    let plain_run = plain_page.run(&own(SITES));
+    let overrides = vec!["link.wan.delay=70ms".to_string(), "duration=30min".to_string()];
+    for seed in [None, Some(7)] {
+        let options = SessionOptions {
+            file: Some(file.clone()),
+            seed,
+            overrides: overrides.clone(),
+            memory: None,
+        };
+        let page = Page(Session::new(winstorm::plugins(), options));
+        let start = page.ask("start", json!({}));
+        let variant =
+            json!({ "source": own(SITES), "seed": start["seed"], "picks": start["overrides"] });
+        let run = page.run(&own(text(&page.ask("variant", variant))));
+
+        let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
+        command.arg("run").arg(&file).args(["--format", "json"]);
+        command.args(seed.map(|seed| format!("--seed={seed}")));
+        for setting in &overrides {
+            command.args(["--set", setting]);
+        }
+        let printed: Value = serde_json::from_slice(&command.output().unwrap().stdout).unwrap();
+        assert_eq!(run["outcome"]["digest"], printed["digest"]);
+        assert_ne!(run["outcome"]["digest"], plain_run["outcome"]["digest"]);
+    }
 }

@@ -174,14 +174,14 @@ type Of<T = unknown> = T & { source: Source };
 
 /** The parameters and the answer of each request. */
 export interface Requests {
-  start: [object, { file: string | null; seed: string | null }];
+  start: [object, { file: string | null; seed: string | null; overrides: string[] }];
   examples: [object, Example[]];
   open: [{ name: string; is_example: boolean }, FileState & { text: string }];
   poll: [{ name: string }, FileState];
   save: [{ name: string; text: string; revision?: string | null }, revision: string];
   check: [Of, Check];
   append: [Of<{ entry: Entry }>, text: string];
-  variant: [Of<{ seed: string; picks: string[] }>, text: string];
+  variant: [Of<{ seed: string | null; picks: string[] }>, text: string];
   extend: [Of, text: string];
   run: [Of<{ previous?: Source }>, Run];
   actions: [Of<{ target: { kind: string; name: string; hosts: HostRanges; cluster?: string } }>, Action[]];

@@ -9,7 +9,7 @@ const POLL_INTERVAL = 500;
 /** The text and revision with which each file was last opened or saved. */
 const stored = signal<Record<string, { text: string; revision: string | null }>>({});
 /** The options of the command line. */
-export const launch = signal<{ file: string | null; seed: string | null }>();
+export const launch = signal<{ file: string | null; seed: string | null; overrides: string[] }>();
 export const isModified = computed(
   () => !!version.value && stored.value[version.value.file]?.text !== version.value.text,
 );
@@ -24,7 +24,7 @@ export const hasUnsavedWork = computed(() => {
 export const conflict = signal<"changed" | "missing">();
 export const isDisconnected = signal(false);
 
-/** The files that have been saved, to which the seed of the command line no longer applies. */
+/** The files that have been saved, to which the seed and overrides of the command line no longer apply. */
 const saved = new Set<string>();
 let isSaving = false;
 /** The number of variations that have been given a file name of their own. */
@@ -46,14 +46,30 @@ export async function start() {
 
 export async function open(name: string, is_example: boolean, change = `Open ${name}`) {
   const file = await ask("open", { name, is_example });
-  const seed = !saved.has(name) && launch.value?.seed;
-  const text = seed ? await ask("variant", { source: { name, is_example, ...file }, seed, picks: [] }) : file.text;
+  const source = { name, is_example, ...file };
+  const options = saved.has(name) ? undefined : launch.value;
+  const seed = options?.seed ?? null;
+  const picks = !is_example && name === options?.file ? options.overrides : [];
+  const text = seed ? await ask("variant", { source, seed, picks: [] }) : file.text;
+  const flattened = picks.length ? await ask("variant", { source, seed, picks }).catch((error: Error) => error) : null;
   batch(() => {
     stored.value = { ...stored.value, [name]: { text, revision: file.revision } };
     generation.value = file.generation;
     conflict.value = undefined;
     commit({ name, is_example, text, file: name, change });
+    if (flattened instanceof Error) {
+      // The file stays open, so that an error in its text can be corrected.
+      showError(new Error(`${name} is shown without --set: ${flattened.message}`));
+    } else if (flattened !== null) {
+      // The flattened text has no comments or variants, so Save must not write it over the user's file.
+      commit({ name, is_example, text: flattened, file: variantName(name, "set"), change: `Set ${picks.join(", ")}` });
+    }
   });
+}
+
+/** Returns a name for a variation of `file` that this page has not used yet. */
+function variantName(file: string, kind: string) {
+  return `${file.replace(/\.toml$/, "")}-${kind}-${++variants}.toml`;
 }
 
 /** Opens a variation of the scenario of `origin`. `kind` becomes part of the name of a new file. */
@@ -68,7 +84,7 @@ export async function openVariant(
   const withoutSeed = (text = "") => text.replace(/^seed = \d+\n/m, "");
   const isLatest =
     withoutSeed(versions.slice(0, index + 1).findLast((it) => it.file === file)?.text) === withoutSeed(text);
-  const name = isLatest ? file : `${file.replace(/\.toml$/, "")}-${kind}-${++variants}.toml`;
+  const name = isLatest ? file : variantName(file, kind);
   commit({ ...source, text, file: name, change: `Open ${title}` });
 }
 
