@@ -2,6 +2,7 @@
 
 use crate::client::Answer;
 use serde::Deserialize;
+use ts_rs::TS;
 use winstorm_scenario::Plan;
 use winstorm_scenario::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::EntryKind::{self, Fault, Step};
@@ -13,13 +14,14 @@ use winstorm_sim::HostId;
 const SIDES_MAX: usize = 50;
 
 /// A node of the map, or one host in a box.
-#[derive(Deserialize)]
+#[derive(Deserialize, TS)]
 pub(crate) struct Target {
     kind: String,
     name: String,
     /// The hosts of a box, as half-open ranges of host indices.
     hosts: Vec<[u32; 2]>,
     /// The name of the cluster that has the disk or group.
+    #[ts(optional)]
     cluster: Option<String>,
 }
 

@@ -1,10 +1,13 @@
 //! The connection over which one request is answered.
 
-use serde_json::{Value, json};
+use crate::jobs::Item;
+use serde::Serialize;
+use serde_json::Value;
 use std::time::Duration;
+use ts_rs::TS;
 
 /// The answer to a request, or an error message for the user.
-pub(crate) type Answer<T = Value> = Result<T, Box<dyn std::error::Error>>;
+pub(crate) type Answer<T> = Result<T, Box<dyn std::error::Error>>;
 
 /// The page that waits for the answer to a request.
 pub trait Client: Sync {
@@ -20,9 +23,25 @@ pub trait Client: Sync {
     fn elapsed(&self) -> Duration;
 }
 
+/// A message to the page other than the answer.
+#[derive(Serialize, TS)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Message {
+    /// The finished and the total units of work.
+    Progress(u64, u64),
+    Item(Item),
+    Error(String),
+}
+
+impl Message {
+    pub(crate) fn send_to(self, client: &dyn Client) {
+        client.send(serde_json::to_value(self).expect("a message has only strings as keys"));
+    }
+}
+
 /// Reports that `done` of `total` units of work are finished.
 pub(crate) fn report_progress(client: &dyn Client, done: u64, total: u64) {
-    client.send(json!({ "progress": [done, total] }));
+    Message::Progress(done, total).send_to(client);
 }
 
 /// Fails if the request was canceled, in which case the work done for it is incomplete.

@@ -1,22 +1,25 @@
 //! Edits of a scenario's text that leave all other characters, including comments, unchanged.
 
 use crate::client::Answer;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::document::{self, Table, Toml, quoted};
 use winstorm_scenario::metrics::EntryKind;
 use winstorm_scenario::{Diagnostics, amounts};
 
 /// A fault or step to add to a scenario.
-#[derive(Deserialize)]
+#[derive(Deserialize, Serialize, TS)]
 pub(crate) struct NewEntry {
-    kind: EntryKind,
+    pub kind: EntryKind,
     /// The keyword and its value, as one line of TOML.
-    keys: String,
+    pub keys: String,
     /// The start in microseconds.
-    at: u64,
+    pub at: u64,
     /// The duration of a fault in seconds, or `None` for the fault's default.
-    lasts: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub lasts: Option<u32>,
 }
 
 /// Returns `text` with `entry` after its last fault or step, in the syntax of the existing ones.

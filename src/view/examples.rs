@@ -1,6 +1,7 @@
 //! The shipped scenarios, which are compiled into the program.
 
-use serde_json::{Value, json};
+use serde::Serialize;
+use ts_rs::TS;
 use winstorm_scenario::{Diagnostics, document};
 
 /// The path below `scenarios/` and the contents of each file, sorted by path.
@@ -9,13 +10,22 @@ pub(crate) static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/
 /// The sections of the gallery: headings, each followed by the names of its scenarios.
 const GALLERY: &str = include_str!("../../scenarios/kb/gallery.txt");
 
+/// A shipped scenario in the list from which the user chooses.
+#[derive(Serialize, TS)]
+pub(crate) struct Example {
+    name: String,
+    section: String,
+    title: String,
+    symptom: Option<String>,
+}
+
 /// Returns the text of the shipped file `name`.
 pub(crate) fn text(name: &str) -> Option<&'static str> {
     str::from_utf8(FILES.iter().find(|it| it.0 == name)?.1).ok()
 }
 
 /// Lists the examples by folder, followed by the documented failures by symptom.
-pub(crate) fn list() -> Value {
+pub(crate) fn list() -> Vec<Example> {
     let names =
         FILES.iter().map(|it| it.0).filter(|it| it.ends_with(".toml") && !it.starts_with("kb/"));
     let examples = names.filter_map(|name| entry(name, name.split('/').next()?));
@@ -26,8 +36,13 @@ pub(crate) fn list() -> Value {
     examples.chain(failures).collect()
 }
 
-fn entry(name: &str, section: &str) -> Option<Value> {
+fn entry(name: &str, section: &str) -> Option<Example> {
     let root = document::parse(text(name)?, &mut Diagnostics::default());
     let (title, symptom) = (root.text("title")?, root.inner("kb").text("symptom"));
-    Some(json!({ "name": name, "section": section, "title": title, "symptom": symptom }))
+    Some(Example {
+        name: name.into(),
+        section: section.into(),
+        title: title.into(),
+        symptom: symptom.map(String::from),
+    })
 }

@@ -2,8 +2,9 @@
 
 use crate::actions::clusters;
 use crate::client::{Answer, Client};
-use serde_json::{Value, json};
+use serde::Serialize;
 use std::sync::Arc;
+use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_explore::{Diagnosis, NameHistory, RunOptions, run, state};
 use winstorm_registry::{KeyPath, RegKey};
@@ -17,6 +18,33 @@ const ROWS_MAX: usize = 500;
 /// The maximum number of changes that are sent of one history.
 const CHANGES_MAX: usize = 50_000;
 
+/// The state of one host at one time.
+#[derive(Serialize, TS)]
+pub(crate) struct Tables {
+    /// The time in microseconds.
+    at: u64,
+    tables: Vec<Table>,
+    registry: Option<Table>,
+}
+
+/// The rows of a host's table that match the filter.
+#[derive(Serialize, TS)]
+struct Table {
+    title: &'static str,
+    columns: Vec<&'static str>,
+    rows: Vec<Vec<String>>,
+    /// The number of rows, including those that were not sent.
+    count: usize,
+}
+
+/// The changes to one name or registry key.
+#[derive(Serialize, TS)]
+pub(crate) struct History {
+    changes: Vec<data::EntryChange>,
+    /// The time, in microseconds, of the first change that was not sent.
+    cut_at: Option<u64>,
+}
+
 /// Returns the tables and registry values of the host `name` at the time `at`, with only the rows
 /// that contain `filter`.
 pub(crate) fn tables(
@@ -25,7 +53,7 @@ pub(crate) fn tables(
     at: SimTime,
     filter: &str,
     client: &dyn Client,
-) -> Answer {
+) -> Answer<Tables> {
     let host = plan.host(name).ok_or(format!("the scenario has no host `{name}`"))?;
     let (mut tables, mut registry, filter) = (Vec::new(), None, filter.to_lowercase());
     let options = RunOptions {
@@ -44,12 +72,11 @@ pub(crate) fn tables(
         // The first cell of a row is the host.
         let mut rows = Vec::from_iter(rows.iter().map(|row| &row[1..]));
         rows.retain(|row| row.iter().any(|it| it.to_lowercase().contains(&filter)));
-        let shown = &rows[..rows.len().min(ROWS_MAX)];
-        json!({ "title": title, "columns": columns, "rows": shown, "count": rows.len() })
+        let shown = rows.iter().take(ROWS_MAX).map(|row| row.to_vec()).collect();
+        Table { title, columns: columns.to_vec(), rows: shown, count: rows.len() }
     };
-    let (tables, registry) =
-        (Value::from_iter(tables.iter().map(table)), registry.as_ref().map(table));
-    Ok(json!({ "at": data::micros(at), "tables": tables, "registry": registry }))
+    let tables = tables.iter().map(table).collect();
+    Ok(Tables { at: data::micros(at), tables, registry: registry.as_ref().map(table) })
 }
 
 /// Lists the values in the registry of a running host, those of checkpointed keys first.
@@ -78,7 +105,7 @@ fn registry_values(plan: &Plan, host: HostId, world: &World) -> Option<StateTabl
 }
 
 /// Returns the changes to a name, or to a checkpointed registry key, on all hosts.
-pub(crate) fn history(plan: &Arc<Plan>, name: &str, client: &dyn Client) -> Answer {
+pub(crate) fn history(plan: &Arc<Plan>, name: &str, client: &dyn Client) -> Answer<History> {
     let mut history = NameHistory::new(plan, name, &Vec::from_iter(plan.host_refs()));
     let options = RunOptions {
         name_history: Some(&mut history),
@@ -88,10 +115,10 @@ pub(crate) fn history(plan: &Arc<Plan>, name: &str, client: &dyn Client) -> Answ
     };
     run("", plan, options)?;
     let changes = history.finish(SimTime::ZERO + plan.duration);
-    Ok(Value::from_iter([
-        ("changes", changes.iter().take(CHANGES_MAX).map(data::entry_change).collect()),
-        ("cut_at", json!(changes.get(CHANGES_MAX).map(|it| data::micros(it.at)))),
-    ]))
+    Ok(History {
+        changes: changes.iter().take(CHANGES_MAX).map(data::entry_change).collect(),
+        cut_at: changes.get(CHANGES_MAX).map(|change| data::micros(change.at)),
+    })
 }
 
 /// Explains a failure of the run `result`.
@@ -100,7 +127,7 @@ pub(crate) fn why(
     result: &RunResult,
     failure: &ExpectationResult,
     client: &dyn Client,
-) -> Answer {
+) -> Answer<data::Explanation> {
     let stopped = || client.is_gone();
     let diagnosis =
         Diagnosis::new(plan, result, failure, &stopped).ok_or("this expectation has not failed")?;

@@ -3,11 +3,12 @@
 //! A job sends each result as an `item` as soon as it is known, so that canceling keeps the finished
 //! ones. An item holds what is needed to open it as a run. The answer is a list of summary sentences.
 
-use crate::client::{Answer, Client, report_progress};
-use serde_json::{Value, json};
+use crate::client::{Answer, Client, Message, report_progress};
+use serde::Serialize;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
+use ts_rs::TS;
 use winstorm_base::SortedSet;
 use winstorm_base::figures::{grouped, pluralize};
 use winstorm_explore::{
@@ -23,6 +24,23 @@ const RUNS_MAX: u64 = 100_000;
 /// The real time after which shrinking stops.
 const SHRINK_BUDGET: Duration = Duration::from_secs(60);
 
+/// A result of a sweep, a search or shrinking.
+#[derive(Serialize, TS)]
+pub(crate) struct Item {
+    title: String,
+    verdict: Option<Verdict>,
+    details: Vec<String>,
+    open: Variation,
+}
+
+/// The scenario of an item: a whole text, or a seed and overrides for the scenario of the job.
+#[derive(Serialize, TS)]
+#[serde(untagged)]
+enum Variation {
+    Text { text: String },
+    Picks { seed: String, picks: Vec<String> },
+}
+
 /// Runs the seeds from 1 to `seeds` with every combination in the scenario's `vary` table.
 /// `threads` returns the number of runs of a plan that can execute at once.
 pub(crate) fn sweep(
@@ -30,7 +48,7 @@ pub(crate) fn sweep(
     seeds: u64,
     threads: &dyn Fn(&Plan) -> Answer<usize>,
     client: &dyn Client,
-) -> Answer {
+) -> Answer<Vec<String>> {
     let runs = seeds.saturating_mul(loaded.combinations.len() as u64);
     if !(1..=RUNS_MAX).contains(&runs) {
         return Err(format!("a sweep on this page can have 1 to {} runs", grouped(RUNS_MAX)).into());
@@ -64,12 +82,12 @@ pub(crate) fn sweep(
             &title,
             verdict,
             failures.collect(),
-            json!({ "seed": row.seed.to_string(), "picks": picks }),
+            Variation::Picks { seed: row.seed.to_string(), picks },
         );
         report_progress(client, sweep.rows.len() as u64, runs);
     })?;
     let style = winstorm_report::Style { colour: false, width: 72 };
-    Ok(json!([winstorm_report::sweep_text(&sweep, &Default::default(), style)]))
+    Ok(vec![winstorm_report::sweep_text(&sweep, &Default::default(), style)])
 }
 
 /// Tries single faults, or only the permanent failure of each part.
@@ -78,7 +96,7 @@ pub(crate) fn search(
     only_single_points: bool,
     threads: usize,
     client: &dyn Client,
-) -> Answer {
+) -> Answer<Vec<String>> {
     let options = SearchOptions {
         seed: None,
         tries_pairs: false,
@@ -95,7 +113,7 @@ pub(crate) fn search(
                 &reproduction.violated,
                 Some(Verdict::Fail),
                 details,
-                json!({ "text": text }),
+                Variation::Text { text: text.clone() },
             );
         }
     })?;
@@ -118,7 +136,7 @@ pub(crate) fn search(
                 &format!("Permanent failure of {part}"),
                 None,
                 effects,
-                json!({ "text": search.job_text(job) }),
+                Variation::Text { text: search.job_text(job) },
             );
         }
         for file in report.reproductions().into_iter().filter(|it| sent.insert(it.name.clone())) {
@@ -134,12 +152,12 @@ pub(crate) fn search(
                 OutcomeKind::Impact => ("Impact", None),
             };
             let title = format!("{kind}: {}", file.reproduction.violated);
-            send_item(client, &title, verdict, details.collect(), json!({ "text": text }));
+            send_item(client, &title, verdict, details.collect(), Variation::Text { text });
         }
         report_progress(client, report.results.jobs, jobs);
     });
     error.map_or(Ok(()), Err)?;
-    Ok(json!([report.statements(), report.single_point_notes(), report.outline.notes].concat()))
+    Ok([report.statements(), report.single_point_notes(), report.outline.notes].concat())
 }
 
 /// Looks for a smaller scenario with the first failure of `result`.
@@ -148,7 +166,7 @@ pub(crate) fn shrink(
     result: &RunResult,
     threads: usize,
     client: &dyn Client,
-) -> Answer {
+) -> Answer<Vec<String>> {
     let failure =
         result.first_failure().ok_or("this run does not fail, so there is nothing to shrink")?;
     let spent = || match client.is_gone() {
@@ -175,10 +193,10 @@ pub(crate) fn shrink(
         &shrunk.after.to_string(),
         Some(Verdict::Fail),
         details.collect(),
-        json!({ "text": text }),
+        Variation::Text { text },
     );
     let summary = format!("shrunk from {} in {}", shrunk.before, pluralize(shrunk.runs, "run"));
-    Ok(json!([vec![summary], shrunk.warnings].concat()))
+    Ok([vec![summary], shrunk.warnings].concat())
 }
 
 fn send_item(
@@ -186,11 +204,9 @@ fn send_item(
     title: &str,
     verdict: Option<Verdict>,
     details: Vec<String>,
-    open: Value,
+    open: Variation,
 ) {
-    client.send(
-        json!({ "item": { "title": title, "verdict": verdict, "details": details, "open": open } }),
-    );
+    Message::Item(Item { title: title.into(), verdict, details, open }).send_to(client);
 }
 
 /// Returns the path of `file` relative to the folder of the scenario.

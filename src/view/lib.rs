@@ -16,9 +16,12 @@ mod inspect;
 mod jobs;
 mod lookups;
 mod messages;
+mod reply;
 #[cfg(not(target_family = "wasm"))]
 mod server;
 mod session;
+#[cfg(test)]
+mod typescript;
 
 pub use client::Client;
 #[cfg(not(target_family = "wasm"))]

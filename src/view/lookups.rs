@@ -4,7 +4,8 @@
 //! alone. Two runs can therefore be compared lookup by lookup.
 
 use crate::client::Answer;
-use serde_json::{Value, json};
+use serde::Serialize;
+use ts_rs::TS;
 use winstorm_base::{SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_report::data::micros;
 use winstorm_scenario::metrics::lookups::Harm;
@@ -23,6 +24,32 @@ pub(crate) struct Lookups<'a> {
     log: &'a [(SimTime, FailedLookup)],
     /// The indices in `log` for each host name, sorted by the name looked up and then by start time.
     by_host: SortedMap<&'a str, Vec<usize>>,
+}
+
+/// The lookups of some names by some hosts that went wrong in the same way.
+#[derive(Serialize, TS)]
+pub(crate) struct LookupRow {
+    effect: Harm,
+    who: String,
+    hosts: usize,
+    names: Vec<String>,
+    name_count: usize,
+    /// The number of affected pairs of a host and a name.
+    pairs: usize,
+    /// The number of those pairs whose last lookup in the run is still affected.
+    unrecovered: usize,
+    lookups: usize,
+    /// The start of the first lookup in microseconds.
+    from: u64,
+    last: Lookup,
+}
+
+/// Identifies a lookup by its client, its end in microseconds and its name.
+#[derive(Serialize, TS)]
+struct Lookup {
+    host: u32,
+    at: u64,
+    name: String,
 }
 
 /// The lookups of some names by some hosts that have one effect.
@@ -50,12 +77,12 @@ impl<'a> Lookups<'a> {
     }
 
     /// Returns the rows of all the lookups that failed or were slow.
-    pub(crate) fn problems(&self) -> Value {
+    pub(crate) fn problems(&self) -> Vec<LookupRow> {
         self.rows(&|_| true)
     }
 
     /// Returns the rows of the lookups that have a new problem since the run `before`.
-    pub(crate) fn lost_since(&self, before: &Lookups<'_>) -> Value {
+    pub(crate) fn lost_since(&self, before: &Lookups<'_>) -> Vec<LookupRow> {
         self.rows(&|index| {
             let all = self.same_pair_in(before, index);
             // If the lookup has no counterpart, the lookups before and after that time stand in for it.
@@ -72,7 +99,7 @@ impl<'a> Lookups<'a> {
     }
 
     /// Returns the rows of the lookups that fare better in the run `after`.
-    pub(crate) fn regained_in(&self, after: &Lookups<'_>) -> Value {
+    pub(crate) fn regained_in(&self, after: &Lookups<'_>) -> Vec<LookupRow> {
         self.rows(&|index| {
             // A lookup without a counterpart shows nothing, because the host may have stopped asking.
             let same = equal_range(self.same_pair_in(after, index), self.started(index), |it| {
@@ -102,7 +129,7 @@ impl<'a> Lookups<'a> {
     }
 
     /// Groups the failed and slow lookups that `is_listed` accepts, by effect, hosts and names.
-    fn rows(&self, is_listed: &dyn Fn(usize) -> bool) -> Value {
+    fn rows(&self, is_listed: &dyn Fn(usize) -> bool) -> Vec<LookupRow> {
         let mut by_effect: SortedMap<Harm, SortedMap<HostId, Row>> = SortedMap::new();
         let is_same_name = |a: &usize, b: &usize| self.log[*a].1.name == self.log[*b].1.name;
         for pair in self.by_host.values().flat_map(|it| it.chunk_by(is_same_name)) {
@@ -130,10 +157,10 @@ impl<'a> Lookups<'a> {
             sort_by_key(&mut rows, |row| std::cmp::Reverse((row.unrecovered, row.pairs)));
             all.extend(rows.iter().map(|row| self.describe(effect, row)));
         }
-        all.into()
+        all
     }
 
-    fn describe(&self, effect: Harm, row: &Row) -> Value {
+    fn describe(&self, effect: Harm, row: &Row) -> LookupRow {
         let lookups = row.lookups.iter().map(|&it| &self.log[it]);
         let (until, last) = lookups.clone().max_by_key(|it| it.0).expect("a row has a lookup");
         let hosts = Vec::from_iter(row.hosts.iter().copied());
@@ -147,18 +174,23 @@ impl<'a> Lookups<'a> {
         } else {
             describe_hosts(self.plan, &hosts)
         };
-        json!({
-            "effect": effect,
-            "who": who,
-            "hosts": row.hosts.len(),
-            "names": Vec::from_iter(row.names.iter().take(NAMES_MAX)),
-            "name_count": row.names.len(),
-            "pairs": row.pairs,
-            "unrecovered": row.unrecovered,
-            "lookups": row.lookups.len(),
-            "from": lookups.map(|it| micros(it.1.started)).min(),
-            "last": { "host": last.client.0, "at": micros(*until), "name": name_of(last, self.plan) },
-        })
+        let from = lookups.map(|(_, lookup)| lookup.started).min().expect("a row has a lookup");
+        LookupRow {
+            effect,
+            who,
+            hosts: row.hosts.len(),
+            names: row.names.iter().take(NAMES_MAX).cloned().collect(),
+            name_count: row.names.len(),
+            pairs: row.pairs,
+            unrecovered: row.unrecovered,
+            lookups: row.lookups.len(),
+            from: micros(from),
+            last: Lookup {
+                host: last.client.0,
+                at: micros(*until),
+                name: name_of(last, self.plan),
+            },
+        }
     }
 }
 

@@ -1,9 +1,10 @@
 //! Replays a run to list its messages around one moment, or to decode one packet.
 
 use crate::client::{Answer, Client};
-use serde::Deserialize;
-use serde_json::json;
+use crate::edit::NewEntry;
+use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_explore::{
     RunOptions, TraceLine, Tracer, describe_packet, excerpt_around, packet_fields, run,
@@ -18,9 +19,27 @@ use winstorm_sim::net::PacketEvent;
 /// The approximate number of events before the requested moment that are traced by default.
 const EVENTS_BEFORE: u64 = 5_000;
 
+/// The messages and events of an interval, whose ends are in microseconds.
+#[derive(Serialize, TS)]
+pub(crate) struct Messages {
+    #[serde(flatten)]
+    packed: data::PackedMessages,
+    from: u64,
+    until: u64,
+}
+
+/// A decoded message.
+#[derive(Serialize, TS)]
+pub(crate) struct Packet {
+    /// The nesting depth, the name and the value of each field.
+    fields: Vec<(u8, String, String)>,
+    /// The fault that drops this message.
+    drop: Option<NewEntry>,
+}
+
 /// The conditions that a message or a host's event must meet. An empty value accepts everything.
 /// Faults and steps are always listed.
-#[derive(Default, Deserialize)]
+#[derive(Default, Deserialize, TS)]
 #[serde(default)]
 pub(crate) struct Filter {
     protocol: String,
@@ -71,7 +90,7 @@ pub(crate) fn around(
     looks_back: bool,
     filter: Filter,
     client: &dyn Client,
-) -> Answer {
+) -> Answer<Messages> {
     let name = filter.name.to_lowercase();
     let name =
         name.rsplit_once('#').map_or(name.clone(), |(name, suffix)| format!("{name}<{suffix}>"));
@@ -85,10 +104,8 @@ pub(crate) fn around(
         excerpt_around(plan, from, at, &|it, message| filter.accepts(it, message), &|| {
             client.is_gone()
         })?;
-    let mut messages = data::messages(vec![&excerpt], plan).0;
-    messages["from"] = data::micros(excerpt.from).into();
-    messages["until"] = data::micros(excerpt.until).into();
-    Ok(messages)
+    let (packed, _) = data::messages(vec![&excerpt], plan);
+    Ok(Messages { packed, from: data::micros(excerpt.from), until: data::micros(excerpt.until) })
 }
 
 /// Returns the earliest time that the page does not distinguish from `at`.
@@ -104,7 +121,7 @@ pub(crate) fn packet(
     at: SimTime,
     position: usize,
     client: &dyn Client,
-) -> Answer {
+) -> Answer<Packet> {
     // The fault begins to count messages at a whole microsecond before the message.
     let mut log = PacketLog { from: SimTime(at.0.saturating_sub(1000)), events: Vec::new() };
     let options = RunOptions {
@@ -139,9 +156,9 @@ pub(crate) fn packet(
         let to = receiver.as_ref().map_or(String::new(), |it| format!(", to = {it}"));
         let (kind, nth) = (quoted(&kind), similar.count());
         let keys = format!("drop_message = {{ kind = {kind}, from = {from}{to}, nth = {nth} }}");
-        json!({ "kind": EntryKind::InstantFault, "keys": keys, "at": data::micros(log.from) })
+        NewEntry { kind: EntryKind::InstantFault, keys, at: data::micros(log.from), lasts: None }
     });
-    Ok(json!({ "fields": packet_fields(plan, header, payload).rows, "drop": drop }))
+    Ok(Packet { fields: packet_fields(plan, header, payload).rows, drop })
 }
 
 /// Collects the packet events from a given time on.

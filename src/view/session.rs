@@ -1,13 +1,15 @@
-//! Decodes the page's requests and dispatches them. `src/web/view/api.ts` declares the answers.
+//! Decodes the page's requests and dispatches them. [`Reply`] declares the answers.
 
-use crate::client::{Answer, Client, ensure_wanted, report_progress};
+use crate::client::{Answer, Client, Message, ensure_wanted, report_progress};
 use crate::folder::Folder;
 use crate::lookups::Lookups;
+use crate::reply::{Launch, LookupChanges, Reply, RunSummary};
 use crate::{actions, edit, examples, inspect, jobs, lookups, messages};
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
+use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime, unique_in_order};
 use winstorm_explore::{RunOptions, catch_panic, flattened};
 use winstorm_report::data;
@@ -45,8 +47,8 @@ pub struct Session {
 }
 
 /// A version of a scenario, which identifies a run.
-#[derive(Clone, PartialEq, Deserialize)]
-struct Source {
+#[derive(Clone, PartialEq, Deserialize, TS)]
+pub(crate) struct Source {
     /// The file name in the session's folder, or the path of an example.
     name: String,
     is_example: bool,
@@ -62,9 +64,10 @@ struct Run {
 }
 
 /// A request of the page. Times are in microseconds.
-#[derive(Deserialize)]
+#[derive(Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
-enum Request {
+#[ts(optional_fields = nullable)]
+pub(crate) enum Request {
     Start {},
     Examples {},
     Open { name: String, is_example: bool },
@@ -101,50 +104,53 @@ impl Session {
     /// Answers one request, a JSON object such as `{"examples": {}}`, by sending messages to `client`.
     /// An invalid request, a cancellation and a panic all end in an `error` message.
     pub fn handle(&self, request: &[u8], client: &dyn Client) {
-        let outcome = catch_panic(|| -> Answer {
+        let outcome = catch_panic(|| -> Answer<Value> {
             let answer = self.answer(serde_json::from_slice(request)?, client)?;
-            ensure_wanted(client).map(|()| answer)
+            ensure_wanted(client)?;
+            Ok(answer.into_message()?)
         });
-        client.send(match outcome {
-            Ok(Ok(answer)) => Value::from_iter([("answer", answer)]),
-            Ok(Err(error)) => json!({ "error": error.to_string() }),
-            Err(panic) => json!({ "error": format!("internal error in winstorm: {panic}") }),
-        });
+        match outcome {
+            Ok(Ok(answer)) => client.send(answer),
+            Ok(Err(error)) => Message::Error(error.to_string()).send_to(client),
+            Err(panic) => {
+                Message::Error(format!("internal error in winstorm: {panic}")).send_to(client)
+            }
+        }
     }
 
-    fn answer(&self, request: Request, client: &dyn Client) -> Answer {
+    fn answer(&self, request: Request, client: &dyn Client) -> Answer<Reply> {
         let run = |source: Source| self.run(source, client);
         match request {
-            Request::Start {} => Ok(json!({
-                "file": self.folder.as_ref().map(Folder::first_name),
-                "seed": self.options.seed.map(|seed| seed.to_string()),
-                "overrides": self.options.overrides,
+            Request::Start {} => Ok(Reply::Start(Launch {
+                file: self.folder.as_ref().map(Folder::first_name),
+                seed: self.options.seed.map(|seed| seed.to_string()),
+                overrides: self.options.overrides.clone(),
             })),
-            Request::Examples {} => Ok(examples::list()),
+            Request::Examples {} => Ok(Reply::Examples(examples::list())),
             Request::Open { name, is_example: true } => {
                 let text = examples::text(&name).ok_or(format!("there is no example {name}"))?;
-                Ok(json!({ "text": text, "revision": null, "generation": 0 }))
+                Ok(Reply::Open { text: text.into(), revision: None, generation: 0 })
             }
             Request::Open { name, .. } => {
                 let (text, revision) = self.folder()?.read(&name)?;
-                Ok(
-                    json!({ "text": text, "revision": revision, "generation": self.folder()?.generation() }),
-                )
+                let generation = self.folder()?.generation();
+                Ok(Reply::Open { text, revision: Some(revision), generation })
             }
             Request::Poll { name } => {
                 let revision = self.folder()?.read(&name).ok().map(|it| it.1);
-                Ok(json!({ "revision": revision, "generation": self.folder()?.generation() }))
+                Ok(Reply::Poll { revision, generation: self.folder()?.generation() })
             }
             Request::Save { name, text, revision } => {
-                Ok(self.folder()?.save(&name, &text, revision.as_deref())?.into())
+                self.folder()?.save(&name, &text, revision.as_deref()).map(Reply::Save)
             }
             Request::Check { source } => {
                 let (file, loaded) = (self.loader(&source)?.path, self.try_load(&source, &[])?);
-                Ok(data::check(&file.display().to_string(), loaded.as_ref().map(|it| &it.plan)))
+                let plan = loaded.as_ref().map(|sweep| &sweep.plan);
+                Ok(Reply::Check(data::check(&file.display().to_string(), plan)))
             }
             Request::Append { source, entry } => {
                 let source = Source { text: edit::append(&source.text, &entry)?, ..source };
-                self.load(&source, &[]).map(|_| source.text.into())
+                self.load(&source, &[]).map(|_| Reply::Append(source.text))
             }
             Request::Variant { source, seed, picks } => {
                 let text = if picks.is_empty() {
@@ -153,40 +159,38 @@ impl Session {
                     flattened(&self.load(&source, &picks)?)
                 };
                 match seed {
-                    Some(seed) => Ok(edit::with_seed(&text, &seed)?.into()),
-                    None => Ok(text.into()),
+                    Some(seed) => edit::with_seed(&text, &seed).map(Reply::Variant),
+                    None => Ok(Reply::Variant(text)),
                 }
             }
             Request::Extend { source } => {
                 let duration = self.load(&source, &[])?.plan.duration * 2;
-                Ok(edit::with_key(
-                    &source.text,
-                    "duration",
-                    &format!("{:?}", duration.to_exact_string()),
-                )
-                .into())
+                let value = format!("{:?}", duration.to_exact_string());
+                Ok(Reply::Extend(edit::with_key(&source.text, "duration", &value)))
             }
             Request::Run { source, previous } => {
                 let previous = previous.and_then(|it| run(it).ok());
-                Ok(run(source)?.describe(previous.as_deref()))
+                Ok(Reply::Run(Box::new(run(source)?.describe(previous.as_deref()))))
             }
             Request::Actions { source, target } => {
-                Ok(json!(actions::offered(&run(source)?.plan, &target)?))
+                actions::offered(&run(source)?.plan, &target).map(Reply::Actions)
             }
             Request::Tables { source, host, at, filter } => {
                 let run = run(source)?;
-                inspect::tables(&run.plan, &host, run.time(at), &filter, client)
+                inspect::tables(&run.plan, &host, run.time(at), &filter, client).map(Reply::Tables)
             }
             Request::History { source, name } => {
-                inspect::history(&run(source)?.plan, &name, client)
+                inspect::history(&run(source)?.plan, &name, client).map(Reply::History)
             }
             Request::Messages { source, at, looks_back, filter } => {
                 let run = run(source)?;
                 messages::around((&run.plan, &run.result), run.time(at), looks_back, filter, client)
+                    .map(Reply::Messages)
             }
             Request::Packet { source, host, at, position } => {
                 let run = run(source)?;
                 messages::packet(&run.plan, ActorId(host), run.time(at), position, client)
+                    .map(Reply::Packet)
             }
             Request::Why { source, expectation } => {
                 let Run { plan, result, .. } = &*run(source)?;
@@ -194,7 +198,7 @@ impl Session {
                     .expectations
                     .get(expectation)
                     .ok_or("the run has no such expectation")?;
-                inspect::why(plan, result, failure, client)
+                inspect::why(plan, result, failure, client).map(Reply::Why)
             }
             Request::WhyLookup { source, host, at, name } => {
                 let Run { plan, result, .. } = &*run(source)?;
@@ -204,18 +208,20 @@ impl Session {
                     &lookups::as_failure(plan, result, HostId(host), at, &name)?,
                     client,
                 )
+                .map(Reply::WhyLookup)
             }
             Request::Sweep { source, seeds } => {
                 let loaded = self.load(&source, &[])?;
-                jobs::sweep(&loaded, seeds, &|plan| self.threads(plan), client)
+                jobs::sweep(&loaded, seeds, &|plan| self.threads(plan), client).map(Reply::Sweep)
             }
             Request::Search { source, only_single_points } => {
                 let loaded = self.load(&source, &[])?;
                 jobs::search(&loaded, only_single_points, self.threads(&loaded.plan)?, client)
+                    .map(Reply::Search)
             }
             Request::Shrink { source } => {
                 let Run { plan, result, .. } = &*run(source)?;
-                jobs::shrink(plan, result, self.threads(plan)?, client)
+                jobs::shrink(plan, result, self.threads(plan)?, client).map(Reply::Shrink)
             }
         }
     }
@@ -311,30 +317,33 @@ impl Run {
 
     /// Returns all that the page shows without a further request, including the lookups that have
     /// changed since the run `previous`.
-    fn describe(&self, previous: Option<&Run>) -> Value {
+    fn describe(&self, previous: Option<&Run>) -> RunSummary {
         let Run { plan, result, .. } = self;
         let own = Lookups::of(plan, result);
         let before = previous.and_then(|it| Lookups::of(&it.plan, &it.result));
-        let changes = own.as_ref().zip(before).map(|(own, before)| {
-            json!({ "lost": own.lost_since(&before), "regained": before.regained_in(own) })
+        let changes = own.as_ref().zip(before).map(|(own, before)| LookupChanges {
+            lost: own.lost_since(&before),
+            regained: before.regained_in(own),
         });
-        let settings =
-            plan.vary.iter().map(|it| Vec::from_iter(it.values.iter().map(|it| &it.pick)));
+        let mut settings = Vec::new();
+        for setting in &plan.vary {
+            settings.push(setting.values.iter().map(|value| value.pick.clone()).collect());
+        }
         let protocols = plan.plugins.iter().filter(|it| !it.reporting.packets.kinds.is_empty());
-        let mut run = json!({
-            "about": plan.opening_comment,
-            "change_at": plan.impact_since.map(data::micros),
-            "protocols": Vec::from_iter(protocols.map(|it| it.name)),
-            "registry_keys": unique_in_order(actions::clusters(plan).flat_map(|it| it.registry_keys)),
-            "settings": Vec::from_iter(settings),
-            "symptom": plan.kb.as_ref().map(|it| &it.symptom),
-            "has_lookups": result.activity.lookup_log.as_ref().is_some_and(|it| !it.is_empty()),
-            "lookup_problems": own.map_or(json!([]), |it| it.problems()),
-            "lookup_changes": changes,
-            "lookup_caveats": lookups::caveats(plan, result),
-        });
-        run["outcome"] = data::outcome(result);
-        run["picture"] = data::picture(result, plan, SPANS_MAX);
-        run
+        let registry_keys = actions::clusters(plan).flat_map(|cluster| cluster.registry_keys);
+        RunSummary {
+            outcome: data::outcome(result),
+            picture: data::picture(result, plan, SPANS_MAX),
+            about: plan.opening_comment.clone(),
+            change_at: plan.impact_since.map(data::micros),
+            protocols: protocols.map(|plugin| plugin.name).collect(),
+            registry_keys: unique_in_order(registry_keys),
+            settings,
+            symptom: plan.kb.as_ref().map(|article| article.symptom.clone()),
+            has_lookups: result.activity.lookup_log.as_ref().is_some_and(|log| !log.is_empty()),
+            lookup_problems: own.as_ref().map(Lookups::problems).unwrap_or_default(),
+            lookup_changes: changes,
+            lookup_caveats: lookups::caveats(plan, result),
+        }
     }
 }

@@ -72,8 +72,10 @@ fn run() -> Result<()> {
 
 /// Rewrites every generated file.
 fn regenerate(sh: &Shell) -> Result<()> {
-    web::npm(sh, "build")?;
     let _regenerate = sh.push_env("WINSTORM_REGENERATE", "1");
+    // The front end imports the generated types, and the other generators compile its bundles in.
+    cmd!(sh, "cargo test --package winstorm-view --lib generated_").run()?;
+    web::npm(sh, "build")?;
     let tests = || cmd!(sh, "cargo test {RELEASE_TESTS...} --tests");
     let generators = ["--", "generated_", "--include-ignored"];
     // The saved sweeps quote the digests, and the book quotes the saved sweeps. After a digest

@@ -1,28 +1,125 @@
 //! The JSON from which the components in `src/web` draw a run, in `report.html` and in
 //! `winstorm view`.
 //!
-//! Each function names the TypeScript type of its result. Those types are declared in
-//! `src/web/shared/picture.ts`, `src/web/shared/messages.ts` and `src/web/view/api.ts`. Times are in
-//! microseconds since the start of the run.
+//! `src/web/generated/types.ts` is generated from these types. Times are in microseconds since the start
+//! of the run.
 
-pub use super::messages::{messages, micros};
+pub use super::messages::{PackedMessages, messages, micros};
 
-use super::lanes::{self, MARKS_MAX, micros_of};
-use super::map::{SUBNETS_MAX, map};
+use super::lanes::{self, Lane, Lanes, LeadChart, MARKS_MAX, Mark, State, micros_of};
+use super::map::{Map, Node, SUBNETS_MAX, map};
 use crate::format::{grouped, metric_label_in, title_of, value};
 use crate::summary::{is_single, maximum};
 use crate::{causes, state};
-use serde_json::{Value, json};
+use serde::Serialize;
+use ts_rs::TS;
 use winstorm_base::SimTime;
-use winstorm_scenario::metrics::definition::Prominence;
-use winstorm_scenario::metrics::{
-    Explanation, Metric, NameChange, NameChangeKind, Reason, RunResult,
-};
+use winstorm_scenario::metrics::definition::{Better, Prominence};
+use winstorm_scenario::metrics::{self, NameChange, NameChangeKind, Note, RunResult, Verdict};
 use winstorm_scenario::{Diagnostics, Plan};
+
+/// The recorded states of a run.
+#[derive(Serialize, TS)]
+pub struct Picture {
+    /// The length of the run in microseconds.
+    end: u64,
+    nodes: Vec<Node>,
+    /// The indices of the hosts from and to which records replicate.
+    flows: Vec<[u32; 2]>,
+    lanes: Vec<Lane>,
+    states: Vec<State>,
+    marks: Vec<Mark>,
+    chart: LeadChart,
+    omissions: Vec<String>,
+}
+
+/// The verdicts, metrics and timeline of a run.
+#[derive(Serialize, TS)]
+pub struct Outcome {
+    title: String,
+    /// A string, because a JavaScript number cannot hold every seed.
+    seed: String,
+    digest: String,
+    /// Null if the scenario only analyzes the impact of a change.
+    verdict: Option<Verdict>,
+    expectations: Vec<Expectation>,
+    metrics: Vec<Metric>,
+    events: Vec<TimedEvent>,
+    omitted_events: u64,
+    warnings: Vec<String>,
+}
+
+/// The causes of a failure, and the events that led to the failure.
+#[derive(Serialize, TS)]
+pub struct Explanation {
+    title: String,
+    detail: String,
+    /// The time in microseconds.
+    at: u64,
+    causes: Vec<String>,
+    /// Pairs of a label and a text.
+    details: Vec<(&'static str, String)>,
+    /// The effect of the fix, and its command-line options.
+    fix: Option<(String, String)>,
+    events: Vec<TimedEvent>,
+    warnings: Vec<String>,
+}
+
+/// A change to a name or a registry key on one host.
+#[derive(Serialize, TS)]
+pub struct EntryChange {
+    /// The time in microseconds.
+    at: u64,
+    host: String,
+    place: &'static str,
+    name: String,
+    state: String,
+    exists: bool,
+}
+
+/// The diagnostics of one scenario file.
+#[derive(Serialize, TS)]
+pub struct Check {
+    file: String,
+    errors: Vec<Note>,
+    warnings: Vec<Note>,
+}
+
+/// The result of one expectation or invariant.
+#[derive(Serialize, TS)]
+struct Expectation {
+    title: String,
+    verdict: Verdict,
+    detail: String,
+    /// The time of the violation in microseconds.
+    at: Option<u64>,
+}
+
+/// A row in the table of metrics.
+#[derive(Serialize, TS)]
+struct Metric {
+    name: String,
+    title: String,
+    /// The formatted value, or null if nothing was measured.
+    text: Option<String>,
+    /// The largest sample, in the metric's own unit.
+    max: f64,
+    better: Option<Better>,
+    is_key: bool,
+}
+
+/// An event in a timeline or a causal chain.
+#[derive(Serialize, TS)]
+struct TimedEvent {
+    /// The time in microseconds.
+    at: u64,
+    who: String,
+    what: String,
+}
 
 /// Returns the `Picture` of a run: its map, lanes, markers and lead chart. The lanes of the timeline
 /// have about `spans_max` state changes at most.
-pub fn picture(result: &RunResult, plan: &Plan, spans_max: usize) -> Value {
+pub fn picture(result: &RunResult, plan: &Plan, spans_max: usize) -> Picture {
     let mut omissions = result.activity.omissions.clone();
     for (count, limit, what) in
         [(result.faults.len(), MARKS_MAX, "faults"), (plan.subnets.len(), SUBNETS_MAX, "subnets")]
@@ -31,44 +128,51 @@ pub fn picture(result: &RunResult, plan: &Plan, spans_max: usize) -> Value {
         omissions
             .extend((count > limit).then(|| format!("Only {shown} of {all} {what} are shown.")));
     }
-    let ((nodes, flows), (lanes, states)) = (map(result, plan), lanes::lanes(result, spans_max));
-    // Unlike `json!`, this does not copy the parts.
-    Value::from_iter([
-        ("end", micros(SimTime::ZERO + result.sim_time).into()),
-        ("nodes", nodes),
-        ("flows", flows),
-        ("lanes", lanes),
-        ("states", states),
-        ("marks", lanes::marks(result)),
-        ("chart", lanes::chart(result)),
-        ("omissions", omissions.into()),
-    ])
+    let Map { nodes, flows } = map(result, plan);
+    let Lanes { lanes, states } = lanes::lanes(result, spans_max);
+    Picture {
+        end: micros(SimTime::ZERO + result.sim_time),
+        nodes,
+        flows,
+        lanes,
+        states,
+        marks: lanes::marks(result),
+        chart: lanes::chart(result),
+        omissions,
+    }
 }
 
 /// Returns the `Outcome` of a run: its verdicts, metrics and timeline.
-pub fn outcome(result: &RunResult) -> Value {
-    let expectations = result.expectations.iter().map(|it| {
-        let at = it.violation.as_ref().map(|it| micros(it.at));
-        json!({ "title": it.title(), "verdict": it.verdict, "detail": it.describe(), "at": at })
-    });
-    let events = crate::timeline::entries(result).into_iter();
-    let events = events.map(|it| json!({ "at": micros_of(it.at), "who": it.who, "what": it.what }));
-    let warnings = result.swarm.iter().map(|it| it.describe()).chain(result.warnings.clone());
-    json!({
-        "title": title_of(result),
-        "seed": result.seed.to_string(),
-        "digest": format!("{:016x}", result.digest),
-        "verdict": (!result.is_impact_only()).then(|| result.verdict()),
-        "expectations": Value::from_iter(expectations),
-        "metrics": Value::from_iter(result.metrics.iter().map(|it| metric(result, it))),
-        "events": Value::from_iter(events),
-        "omitted_events": result.notable_left_out,
-        "warnings": Value::from_iter(warnings),
-    })
+pub fn outcome(result: &RunResult) -> Outcome {
+    let mut expectations = Vec::new();
+    for expectation in &result.expectations {
+        expectations.push(Expectation {
+            title: expectation.title(),
+            verdict: expectation.verdict,
+            detail: expectation.describe(),
+            at: expectation.violation.as_ref().map(|violation| micros(violation.at)),
+        });
+    }
+    let mut events = Vec::new();
+    for entry in crate::timeline::entries(result) {
+        events.push(TimedEvent { at: micros_of(entry.at), who: entry.who, what: entry.what });
+    }
+    let warnings = result.swarm.iter().map(|swarm| swarm.describe()).chain(result.warnings.clone());
+    Outcome {
+        title: title_of(result).into(),
+        seed: result.seed.to_string(),
+        digest: format!("{:016x}", result.digest),
+        verdict: (!result.is_impact_only()).then(|| result.verdict()),
+        expectations,
+        metrics: result.metrics.iter().map(|measured| metric(result, measured)).collect(),
+        events,
+        omitted_events: result.notable_left_out,
+        warnings: warnings.collect(),
+    }
 }
 
-fn metric(result: &RunResult, metric: &Metric) -> Value {
-    let Metric { name, unit, n, p50, max, .. } = metric;
+fn metric(result: &RunResult, metric: &metrics::Metric) -> Metric {
+    let metrics::Metric { name, unit, n, p50, max, .. } = metric;
     let text = match is_single(metric) {
         _ if *n == 0 => None,
         true => Some(maximum(metric)),
@@ -79,42 +183,56 @@ fn metric(result: &RunResult, metric: &Metric) -> Value {
         Prominence::Cost => *max > 0.0,
         Prominence::Verbose => false,
     };
-    json!({
-        "name": name, "title": metric_label_in(result, name), "text": text, "max": max,
-        "better": result.catalogue.find(name).map(|it| it.better),
-        "is_key": is_key || result.expected_metrics.contains(name),
-    })
+    Metric {
+        name: name.clone(),
+        title: metric_label_in(result, name),
+        text,
+        max: *max,
+        better: result.catalogue.find(name).map(|definition| definition.better),
+        is_key: is_key || result.expected_metrics.contains(name),
+    }
 }
 
 /// Returns the `Explanation` of a failure.
-pub fn explanation(result: &RunResult, why: &Explanation) -> Value {
-    let event = |it: &Reason| json!({ "at": micros(it.at), "who": it.who, "what": it.description });
+pub fn explanation(result: &RunResult, why: &metrics::Explanation) -> Explanation {
+    let mut events = Vec::new();
+    for reason in &why.chain {
+        events.push(TimedEvent {
+            at: micros(reason.at),
+            who: reason.who.clone(),
+            what: reason.description.clone(),
+        });
+    }
     let no_cause = causes::missing_mechanism(why).map(String::from);
-    json!({
-        "title": why.failure.title(),
-        "detail": why.failure.describe(),
-        "at": micros(why.at),
-        "causes": Vec::from_iter(why.findings.causes.iter().map(|it| &it.summary)),
-        "details": causes::details(why, usize::MAX),
-        "fix": causes::fix_lines(result, why),
-        "events": Value::from_iter(why.chain.iter().map(event)),
-        "warnings": Vec::from_iter(no_cause.iter().chain(&why.warnings)),
-    })
+    Explanation {
+        title: why.failure.title(),
+        detail: why.failure.describe(),
+        at: micros(why.at),
+        causes: why.findings.causes.iter().map(|cause| cause.summary.clone()).collect(),
+        details: causes::details(why, usize::MAX),
+        fix: causes::fix_lines(result, why),
+        events,
+        warnings: no_cause.iter().chain(&why.warnings).cloned().collect(),
+    }
 }
 
 /// Returns one `EntryChange` in the history of a name or a registry key.
-pub fn entry_change(change: &NameChange) -> Value {
+pub fn entry_change(change: &NameChange) -> EntryChange {
     let NameChange { at, host, kind, entry } = change;
-    json!({
-        "at": micros(*at), "host": host, "place": entry.place, "name": entry.name,
-        "state": state::state_after(change), "exists": *kind == NameChangeKind::Set,
-    })
+    EntryChange {
+        at: micros(*at),
+        host: host.clone(),
+        place: entry.place,
+        name: entry.name.clone(),
+        state: state::state_after(change),
+        exists: *kind == NameChangeKind::Set,
+    }
 }
 
 /// Returns the `Check` of the scenario `file`: its errors and warnings. `winstorm check --format json`
 /// prints the same objects.
-pub fn check(file: &str, loaded: Result<&Plan, &Diagnostics>) -> Value {
+pub fn check(file: &str, loaded: Result<&Plan, &Diagnostics>) -> Check {
     let errors = loaded.err().map_or(Vec::new(), Diagnostics::errors);
     let warnings = loaded.map_or(&[][..], |plan| &plan.notes);
-    json!({ "file": file, "errors": errors, "warnings": warnings })
+    Check { file: file.into(), errors, warnings: warnings.to_vec() }
 }

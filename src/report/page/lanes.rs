@@ -2,8 +2,9 @@
 
 use super::messages::{Interner, micros};
 use crate::format::pluralize;
-use serde_json::{Value, json};
-use winstorm_scenario::metrics::{EventOrigin, RunResult, Tally, TimeLane};
+use serde::Serialize;
+use ts_rs::TS;
+use winstorm_scenario::metrics::{EventOrigin, LaneTone, RunResult, Tally, TimeLane};
 
 /// The maximum number of faults that are marked. The same limit applies separately to steps.
 pub(super) const MARKS_MAX: usize = 2_000;
@@ -11,6 +12,67 @@ pub(super) const MARKS_MAX: usize = 2_000;
 const BARS_MAX: f64 = 1440.0;
 /// The maximum number of servers with their own color in the lead chart.
 const SERVERS_MAX: usize = 3;
+
+/// The lanes of a run, and the states to which the lanes refer by index.
+pub(super) struct Lanes {
+    pub lanes: Vec<Lane>,
+    pub states: Vec<State>,
+}
+
+/// The state over time of a host or a resource.
+#[derive(Serialize, TS)]
+pub(super) struct Lane {
+    name: String,
+    host: Option<u32>,
+    /// Whether the timeline shows the lane even if its host is not selected.
+    listed: bool,
+    /// The times of the state changes in microseconds.
+    times: Vec<u64>,
+    /// For each of `times`, an index into the picture's states.
+    states: Vec<usize>,
+}
+
+/// A tone, or null if the state was not recorded, and a description.
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord, Serialize, TS)]
+pub(super) struct State(Option<LaneTone>, String);
+
+/// A marker on the time axis. Times are in microseconds.
+#[derive(Serialize, TS)]
+pub(super) struct Mark {
+    kind: MarkKind,
+    at: u64,
+    until: u64,
+    title: String,
+}
+
+#[derive(Serialize, TS)]
+#[serde(rename_all = "lowercase")]
+enum MarkKind {
+    Fault,
+    Step,
+    Failure,
+}
+
+/// The bar charts that share the time axis of the lanes.
+#[derive(Serialize, TS)]
+pub(super) struct LeadChart {
+    /// The width of a bar in microseconds.
+    bar: u64,
+    panels: Vec<ChartPanel>,
+}
+
+/// One chart of stacked bars.
+#[derive(Serialize, TS)]
+struct ChartPanel {
+    title: String,
+    /// Whether a bar counts events. Otherwise, a bar is the peak of a level.
+    is_count: bool,
+    layers: Vec<Layer>,
+}
+
+/// The name, the style and the bar heights of one series.
+#[derive(Serialize, TS)]
+struct Layer(String, String, Vec<u32>);
 
 /// Converts seconds since the start of the run as [`micros`] converts a time.
 pub(super) fn micros_of(seconds: f64) -> u64 {
@@ -21,44 +83,60 @@ pub(super) fn micros_of(seconds: f64) -> u64 {
 ///
 /// The lanes of the timeline share `spans_max` spans equally, and so do the other lanes. A lane with
 /// more changes than its share ends in an unknown state.
-pub(super) fn lanes(result: &RunResult, spans_max: usize) -> (Value, Value) {
+pub(super) fn lanes(result: &RunResult, spans_max: usize) -> Lanes {
     let (mut states, mut lanes) = (Interner::default(), Vec::new());
     for (all, is_listed) in [(&result.lanes, true), (&result.activity.other_lanes, false)] {
         for TimeLane { name, host, spans } in all {
             let (shown, rest) = spans.split_at(spans.len().min(spans_max / all.len()));
-            let shown = shown.iter().map(|(at, tone, text)| (*at, (Some(*tone), text.clone())));
+            let shown =
+                shown.iter().map(|(at, tone, text)| (*at, State(Some(*tone), text.clone())));
             let omitted = format!("{} not shown", pluralize(rest.len() as u64, "later change"));
-            let spans = shown.chain(rest.first().map(|first| (first.0, (None, omitted))));
+            let spans = shown.chain(rest.first().map(|first| (first.0, State(None, omitted))));
             let (times, own): (Vec<_>, Vec<_>) =
                 spans.map(|(at, state)| (micros(at), states.intern(state))).unzip();
-            lanes.push(json!({
-                "name": name, "host": host.map(|it| it.0), "listed": is_listed,
-                "times": times, "states": own,
-            }));
+            lanes.push(Lane {
+                name: name.clone(),
+                host: host.map(|actor| actor.0),
+                listed: is_listed,
+                times,
+                states: own,
+            });
         }
     }
-    (lanes.into(), json!(states.into_list()))
+    Lanes { lanes, states: states.into_list() }
 }
 
 /// Returns the markers of the faults, steps and failures. The faults come first, in the order of
 /// [`RunResult::faults`].
-pub(super) fn marks(result: &RunResult) -> Value {
-    let faults = result.faults.iter().take(MARKS_MAX).map(|it| {
-        let label = if it.has_default_name { String::new() } else { format!("{}: ", it.name) };
-        ("fault", micros_of(it.from), micros_of(it.until), label + &it.description)
-    });
-    let steps = result.notable.iter().filter(|it| it.by == EventOrigin::Step).take(MARKS_MAX);
-    let steps = steps.map(|it| ("step", micros(it.at), micros(it.at), it.what.clone()));
-    let failures = result.expectations.iter().filter_map(|it| {
-        let at = micros(it.violation.as_ref()?.at);
-        Some(("failure", at, at, format!("failed: {}", it.title())))
-    });
-    let mark = |(kind, at, until, title): (&str, u64, u64, String)| json!({ "kind": kind, "at": at, "until": until, "title": title });
-    faults.chain(steps).chain(failures).map(mark).collect()
+pub(super) fn marks(result: &RunResult) -> Vec<Mark> {
+    let mut marks = Vec::new();
+    for fault in result.faults.iter().take(MARKS_MAX) {
+        let label =
+            if fault.has_default_name { String::new() } else { format!("{}: ", fault.name) };
+        marks.push(Mark {
+            kind: MarkKind::Fault,
+            at: micros_of(fault.from),
+            until: micros_of(fault.until),
+            title: label + &fault.description,
+        });
+    }
+    let steps = result.notable.iter().filter(|event| event.by == EventOrigin::Step);
+    for step in steps.take(MARKS_MAX) {
+        let at = micros(step.at);
+        marks.push(Mark { kind: MarkKind::Step, at, until: at, title: step.what.clone() });
+    }
+    for expectation in &result.expectations {
+        if let Some(violation) = &expectation.violation {
+            let at = micros(violation.at);
+            let title = format!("failed: {}", expectation.title());
+            marks.push(Mark { kind: MarkKind::Failure, at, until: at, title });
+        }
+    }
+    marks
 }
 
 /// Returns the panels of the lead chart, as bars of equal width over the whole run.
-pub(super) fn chart(result: &RunResult) -> Value {
+pub(super) fn chart(result: &RunResult) -> LeadChart {
     let (activity, end) = (&result.activity, result.sim_time.as_secs_f64());
     let width = (end / BARS_MAX).ceil().max(1.0);
     let count = (end / width).ceil().max(1.0) as usize;
@@ -71,12 +149,20 @@ pub(super) fn chart(result: &RunResult) -> Value {
     };
     let mut panels = Vec::new();
     if !activity.lookups.is_empty() {
-        let layers = [
-            ("failed or wrong", "troubled", bars(&activity.lookups, &activity.correct)),
-            ("slower than 1 s", "slow", bars(&activity.correct, &activity.prompt)),
-            ("within 1 s", "serving", bars(&activity.prompt, &Tally::new())),
+        let layers = vec![
+            Layer(
+                "failed or wrong".into(),
+                "troubled".into(),
+                bars(&activity.lookups, &activity.correct),
+            ),
+            Layer(
+                "slower than 1 s".into(),
+                "slow".into(),
+                bars(&activity.correct, &activity.prompt),
+            ),
+            Layer("within 1 s".into(), "serving".into(), bars(&activity.prompt, &Tally::new())),
         ];
-        panels.push(json!({ "title": "lookups", "is_count": true, "layers": layers }));
+        panels.push(ChartPanel { title: "lookups".into(), is_count: true, layers });
     }
     // The servers of the busiest service show a failover as it reaches the clients.
     let total =
@@ -91,10 +177,11 @@ pub(super) fn chart(result: &RunResult) -> Value {
             .map(|it| (&*it.1, &it.2))
             .chain([("others", &rest)])
             .filter(|it| !it.1.is_empty());
-        let layers = all
-            .zip(0..)
-            .map(|((name, tally), n)| (name, format!("series-{n}"), bars(tally, &Tally::new())));
-        panels.push(json!({ "title": format!("{service} answers"), "is_count": true, "layers": Vec::from_iter(layers) }));
+        let mut layers = Vec::new();
+        for (number, (name, tally)) in all.enumerate() {
+            layers.push(Layer(name.into(), format!("series-{number}"), bars(tally, &Tally::new())));
+        }
+        panels.push(ChartPanel { title: format!("{service} answers"), is_count: true, layers });
     }
     let points = &activity.differing_records;
     if !points.is_empty() {
@@ -106,8 +193,8 @@ pub(super) fn chart(result: &RunResult) -> Value {
                 .iter_mut()
                 .for_each(|it| *it = (records as u32).max(*it));
         }
-        let layers = [("on which the servers disagree", "diverged", peaks)];
-        panels.push(json!({ "title": "records", "is_count": false, "layers": layers }));
+        let layers = vec![Layer("on which the servers disagree".into(), "diverged".into(), peaks)];
+        panels.push(ChartPanel { title: "records".into(), is_count: false, layers });
     }
-    json!({ "bar": micros_of(width), "panels": panels })
+    LeadChart { bar: micros_of(width), panels }
 }

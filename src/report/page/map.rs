@@ -6,7 +6,7 @@
 use super::lanes::MARKS_MAX;
 use crate::network::describe_medium;
 use serde::Serialize;
-use serde_json::{Value, json};
+use ts_rs::TS;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_scenario::metrics::{RunResult, Topology};
 use winstorm_scenario::serving::is_server;
@@ -22,9 +22,18 @@ const BOXES_MAX: usize = 12;
 /// The largest number of hosts that are not servers on a subnet where each has its own box.
 const UNFOLDED_MAX: usize = 4;
 
+/// The graph that [`map`] returns.
+pub(super) struct Map {
+    pub nodes: Vec<Node>,
+    pub flows: Vec<[u32; 2]>,
+}
+
 /// A subnet, router, link, box of hosts, cluster, shared disk or cluster group.
-#[derive(Default, Serialize)]
-struct Node {
+#[derive(Default, Serialize, TS)]
+#[ts(rename = "MapNode")]
+pub(super) struct Node {
+    // Plugins supply the last three kinds as strings.
+    #[ts(type = r#""subnet" | "router" | "link" | "hosts" | "cluster" | "disk" | "group""#)]
     kind: &'static str,
     name: String,
     detail: String,
@@ -44,7 +53,7 @@ struct Node {
 }
 
 /// Returns the nodes of the map, and the pairs of hosts between which records replicate.
-pub(super) fn map(result: &RunResult, plan: &Plan) -> (Value, Value) {
+pub(super) fn map(result: &RunResult, plan: &Plan) -> Map {
     let topologies = Vec::from_iter(plan.plugins.iter().map(|it| (it.reporting.topology)(plan)));
     let mut nodes = network(plan);
     nodes.extend(host_boxes(plan, &topologies));
@@ -82,7 +91,7 @@ pub(super) fn map(result: &RunResult, plan: &Plan) -> (Value, Value) {
         all.iter().for_each(|&node| nodes[node].faults.push(index));
     }
     let flows = topologies.iter().flat_map(|it| &it.flows);
-    (json!(nodes), flows.map(|[from, to]| json!([from.0.0, to.0.0])).collect())
+    Map { nodes, flows: flows.map(|[from, to]| [from.0.0, to.0.0]).collect() }
 }
 
 fn node(kind: &'static str, name: &str, detail: String) -> Node {

@@ -1,11 +1,56 @@
 //! Serializes the rows of the message diagram, of which the page draws the visible ones.
 
 use crate::format::{clock, sorted_by_key};
-use serde_json::{Value, json};
+use serde::Serialize;
+use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime, SortedMap};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{Excerpt, Incident, IncidentKind, MessageDelivery};
 use winstorm_sim::HostId;
+
+/// The rows of a message diagram, which refer to `hosts` and `texts` by index.
+#[derive(Serialize, TS)]
+pub struct PackedMessages {
+    #[ts(type = "Record<number, [name: string, entry: number]>")]
+    hosts: SortedMap<u32, (String, usize)>,
+    texts: Vec<String>,
+    rows: Vec<PackedRow>,
+}
+
+/// A row of the diagram. Rows are arrays, because keys would multiply the size of a page.
+///
+/// Every row has five items: the microseconds since the previous row, the host or -1, the kind, the
+/// description, and the subject. A message has seven more: its label, its transaction, its destination,
+/// a list of `[receiver, delay in microseconds]`, a list of `[cause of loss, host that missed it]`, its
+/// protocol, and its [`MessageDelivery::position`].
+#[derive(Serialize, TS)]
+#[serde(untagged)]
+enum PackedRow {
+    Event(u64, i64, RowKind, usize, usize),
+    Message(
+        u64,
+        i64,
+        RowKind,
+        usize,
+        usize,
+        usize,
+        usize,
+        i64,
+        Vec<(i64, u64)>,
+        Vec<(usize, i64)>,
+        usize,
+        u32,
+    ),
+}
+
+#[derive(Serialize, TS)]
+#[serde(rename_all = "lowercase")]
+enum RowKind {
+    Gap,
+    Lookup,
+    #[serde(untagged)]
+    Incident(IncidentKind),
+}
 
 /// An interner that numbers values in order of first appearance. Rows refer to values by number.
 #[derive(Default)]
@@ -30,8 +75,8 @@ struct DiagramData<'a> {
     /// The hosts that appear in the diagram, keyed by host index. Each value holds the host's name
     /// and the name of the scenario entry that defines the host. The entry's name is stored as an
     /// index into `texts`.
-    hosts: SortedMap<u32, (&'a str, usize)>,
-    rows: Vec<Value>,
+    hosts: SortedMap<u32, (String, usize)>,
+    rows: Vec<PackedRow>,
     micros: u64,
 }
 
@@ -42,7 +87,7 @@ pub fn micros(at: SimTime) -> u64 {
 }
 
 /// Returns the `PackedMessages` of `excerpts`, and the start of the first gap between two of them.
-pub fn messages(excerpts: Vec<&Excerpt>, plan: &Plan) -> (Value, Option<SimTime>) {
+pub fn messages(excerpts: Vec<&Excerpt>, plan: &Plan) -> (PackedMessages, Option<SimTime>) {
     let excerpts = sorted_by_key(excerpts, |excerpt| excerpt.from);
     let (texts, transactions, hosts, rows) = Default::default();
     let mut data = DiagramData { plan, texts, transactions, hosts, rows, micros: 0 };
@@ -57,15 +102,15 @@ pub fn messages(excerpts: Vec<&Excerpt>, plan: &Plan) -> (Value, Option<SimTime>
                 "Messages from here to {} were not recorded.",
                 clock(excerpt.from.as_secs_f64())
             );
-            let row = json!([data.step_to(from), -1, "gap", data.texts.intern(description), 0]);
+            let text = data.texts.intern(description);
+            let row = PackedRow::Event(data.step_to(from), -1, RowKind::Gap, text, 0);
             data.rows.push(row);
         }
         let new = excerpt.rows.iter().filter(|row| Some(row.0.at) > covered);
         new.for_each(|(incident, delivery)| data.add(incident, delivery.as_ref()));
         covered = covered.max(Some(excerpt.until));
     }
-    let mut all = json!({ "hosts": data.hosts, "texts": data.texts.into_list() });
-    all["rows"] = data.rows.into();
+    let all = PackedMessages { hosts: data.hosts, texts: data.texts.into_list(), rows: data.rows };
     (all, first_gap)
 }
 
@@ -83,17 +128,12 @@ impl DiagramData<'_> {
         let Some(host) = host.filter(|it| it.index() < self.plan.hosts.len()) else { return -1 };
         let (plan, texts) = (self.plan, &mut self.texts);
         self.hosts.entry(host.0).or_insert_with(|| {
-            (plan.name_of(host), texts.intern(plan.group_of(host).template.clone()))
+            (plan.name_of(host).into(), texts.intern(plan.group_of(host).template.clone()))
         });
         host.0.into()
     }
 
-    /// Adds a diagram row for `incident`. The row is a JSON array of five items: the microseconds
-    /// since the previous row, the host, the kind of incident, its description, and its subject.
-    ///
-    /// The row of a message has seven more items: its label, its transaction, its destination, a
-    /// list of `[receiver, delay in microseconds]`, a list of
-    /// `[cause of loss, host that missed it]`, its protocol, and its [`MessageDelivery::position`].
+    /// Adds a diagram row for `incident`.
     fn add(&mut self, incident: &Incident, delivery: Option<&MessageDelivery>) {
         let (step, host) = (self.step_to(incident.at), self.host(Some(incident.actor)));
         let about = incident.about.first().filter(|_| incident.kind < IncidentKind::Step).cloned();
@@ -102,9 +142,9 @@ impl DiagramData<'_> {
         // The view offers to explain a lookup that failed or was slow, which is never routine.
         let is_harmed_lookup =
             incident.is_lookup_result() && incident.kind == IncidentKind::Decision;
-        let kind = if is_harmed_lookup { json!("lookup") } else { json!(incident.kind) };
-        let mut row = vec![json!(step), json!(host), kind, json!(text), json!(about)];
-        if let Some(delivery) = delivery {
+        let kind =
+            if is_harmed_lookup { RowKind::Lookup } else { RowKind::Incident(incident.kind) };
+        let row = if let Some(delivery) = delivery {
             let receiver =
                 |&(by, at): &(_, SimTime)| (self.host(Some(by)), at.since(incident.at).0 / 1000);
             let taken = Vec::from_iter(delivery.taken.iter().map(receiver));
@@ -114,12 +154,24 @@ impl DiagramData<'_> {
             let lost = Vec::from_iter(lost);
             let (label, to) = (self.texts.intern(delivery.label.clone()), self.host(delivery.to));
             let transaction = self.transactions.intern(delivery.transaction);
-            row.extend([json!(label), json!(transaction), json!(to), json!(taken), json!(lost)]);
-            row.extend([
-                json!(self.texts.intern(delivery.protocol.into())),
-                json!(delivery.position),
-            ]);
-        }
-        self.rows.push(row.into());
+            let protocol = self.texts.intern(delivery.protocol.into());
+            PackedRow::Message(
+                step,
+                host,
+                kind,
+                text,
+                about,
+                label,
+                transaction,
+                to,
+                taken,
+                lost,
+                protocol,
+                delivery.position,
+            )
+        } else {
+            PackedRow::Event(step, host, kind, text, about)
+        };
+        self.rows.push(row);
     }
 }

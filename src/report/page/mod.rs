@@ -122,7 +122,7 @@ fn messages_section(page: &mut Html, result: &RunResult, plan: &Plan) {
             escape(&replay_command(result))
         ));
     }
-    let all = format!("[{},{messages}]", data::picture(result, plan, SPANS_MAX));
+    let all = serde_json::json!([data::picture(result, plan, SPANS_MAX), messages]).to_string();
     // Escape `<`, so that no text can close the script element.
     let all = all.replace('<', "\\u003c");
     page.markup(&format!("<script id=\"data\" type=\"application/json\">{all}</script>"));

@@ -16,7 +16,7 @@ use serde::Serialize;
 use winstorm_base::SimDuration;
 
 /// The preferred direction of a metric.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, ts_rs::TS)]
 #[serde(rename_all = "lowercase")]
 pub enum Better {
     /// Less is better.

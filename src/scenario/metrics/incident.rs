@@ -42,7 +42,7 @@ impl Incident {
 }
 
 /// The category of an [`Incident`].
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, ts_rs::TS)]
 #[serde(rename_all = "kebab-case")]
 pub enum IncidentKind {
     /// Routine protocol activity.

@@ -121,7 +121,7 @@ pub struct FailedLookup {
 }
 
 /// The way in which a lookup fell short of a prompt and correct answer.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, ts_rs::TS)]
 #[serde(rename_all = "kebab-case")]
 pub enum Harm {
     /// The lookup could have succeeded, but got no answer or a negative one.

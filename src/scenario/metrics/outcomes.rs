@@ -26,7 +26,7 @@ impl std::fmt::Display for ProgramIdentity {
 }
 
 /// A warning or an error about a scenario or a file that it refers to.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, ts_rs::TS)]
 pub struct Note {
     /// The file name, or the command-line option.
     pub file: String,
@@ -41,7 +41,7 @@ pub struct Note {
     /// A suggested fix or an explanation, if any.
     pub hint: Option<String>,
     /// Further lines, such as the allowed values.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<String>,
     /// The warning as rendered for a terminal, with the source line underlined.
     #[serde(skip)]
@@ -55,7 +55,7 @@ pub struct Note {
 }
 
 /// The outcome of an expectation or of a whole run.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, ts_rs::TS)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verdict {
     /// The expectation held.

@@ -9,7 +9,7 @@ use winstorm_sim::net::DropCause;
 
 /// The state of a host or resource, which determines the colour of its lane in the timeline. If
 /// several states apply at once, the one declared last in this enum is shown.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, ts_rs::TS)]
 #[serde(rename_all = "kebab-case")]
 pub enum LaneTone {
     /// Running normally.
@@ -163,7 +163,7 @@ pub struct CompositePart {
 }
 
 /// A step or fault that a user can add to a scenario.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ts_rs::TS)]
 pub struct OfferedAction {
     /// The text for a menu, such as `Take offline`.
     pub label: String,
@@ -174,7 +174,7 @@ pub struct OfferedAction {
 }
 
 /// The kind of scenario entry that holds an [`OfferedAction`].
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ts_rs::TS)]
 #[serde(rename_all = "kebab-case")]
 pub enum EntryKind {
     /// A `[[step]]`.

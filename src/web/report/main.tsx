@@ -2,12 +2,12 @@
 // Every link with a `data-at` attribute, in seconds, leads to its moment.
 import { computed, signal } from "@preact/signals";
 import { render } from "preact";
+import type { PackedMessages, Picture } from "../generated/types";
 import { Diagram } from "../shared/Diagram";
 import { clock, SECOND, shortClock } from "../shared/format";
 import { Lanes } from "../shared/Lanes";
-import { type PackedMessages, parties, type Row, sentence, unpack } from "../shared/messages";
+import { parties, type Row, sentence, unpack } from "../shared/messages";
 import { Legend, NetworkMap } from "../shared/NetworkMap";
-import type { Picture } from "../shared/picture";
 
 const byId = (id: string) => document.getElementById(id) as HTMLElement;
 const [picture, packed]: [Picture, PackedMessages] = JSON.parse(byId("data").textContent);

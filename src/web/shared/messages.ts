@@ -1,29 +1,9 @@
 // The rows of the message diagram, as `src/report/page/messages.rs` writes them, and their wording.
+import type { PackedMessages } from "../generated/types";
 import { duration, SECOND } from "./format";
 
 /** The longest gap between two rows of a followed request. */
 const PAUSE_MAX = 20 * SECOND;
-
-type PackedRow = [
-  step: number,
-  host: number,
-  kind: string,
-  text: number,
-  about: number,
-  label?: number,
-  transaction?: number,
-  to?: number,
-  taken?: [host: number, delay: number][],
-  lost?: [cause: number, host: number][],
-  protocol?: number,
-  position?: number,
-];
-
-export interface PackedMessages {
-  hosts: Record<number, [name: string, entry: number]>;
-  texts: string[];
-  rows: PackedRow[];
-}
 
 export interface Host {
   index: number;

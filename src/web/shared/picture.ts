@@ -1,63 +1,12 @@
 // The recorded states of a run, as `src/report/page/data.rs` writes them.
+import type { ChartPanel, Lane, LaneTone, MapNode, Mark, Picture, State } from "../generated/types";
 
-export type Tone = "on" | "serving" | "failed-over" | "diverged" | "troubled" | "booting" | "off";
-/** A tone, or null if the state was not recorded, and a description. */
-export type State = [Tone | null, string];
+export type { ChartPanel, Lane, LaneTone, MapNode, Mark, Picture, State };
 /** Half-open ranges of host indices. */
-export type HostRanges = [number, number][];
-
-export interface MapNode {
-  kind: "subnet" | "router" | "link" | "hosts" | "cluster" | "disk" | "group";
-  name: string;
-  detail: string;
-  /** The index of the subnet or cluster that contains the node. */
-  parent: number | null;
-  joins: number[];
-  hosts: HostRanges;
-  /** The name of the lane of a group, or of a disk's group. */
-  lane: string | null;
-  /** Indices into the picture's marks. */
-  faults: number[];
-}
-
-export interface Lane {
-  name: string;
-  host: number | null;
-  /** Whether the timeline shows the lane even if its host is not selected. */
-  listed: boolean;
-  times: number[];
-  /** For each of `times`, an index into the picture's states. */
-  states: number[];
-}
-
-export interface Mark {
-  kind: "fault" | "step" | "failure";
-  at: number;
-  until: number;
-  title: string;
-}
-
-export interface ChartPanel {
-  title: string;
-  /** Whether a bar counts events. Otherwise, it is the peak of a level. */
-  is_count: boolean;
-  layers: [name: string, style: string, bars: number[]][];
-}
-
-export interface Picture {
-  end: number;
-  nodes: MapNode[];
-  /** The pairs of hosts between which records replicate. */
-  flows: [from: number, to: number][];
-  lanes: Lane[];
-  states: State[];
-  marks: Mark[];
-  chart: { bar: number; panels: ChartPanel[] };
-  omissions: string[];
-}
+export type HostRanges = MapNode["hosts"];
 
 /** The symbol and the meaning of each tone, the most alarming first. */
-export const TONES: Record<Tone, [string, string]> = {
+export const TONES: Record<LaneTone, [string, string]> = {
   troubled: ["!", "problem"],
   diverged: ["≠", "disagreeing"],
   "failed-over": ["⇄", "failed over"],

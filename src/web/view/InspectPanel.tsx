@@ -3,7 +3,7 @@ import { signal, useSignal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
 import { clock, grouped, plural, SECOND } from "../shared/format";
 import { boxOf, describeState, lanesOf, sizeOf, stateAt } from "../shared/picture";
-import type { Action, Requests, Source, Table } from "./api";
+import type { OfferedAction, Requests, Source, Table } from "./api";
 import { Registry } from "./Registry";
 import type { ShownRun } from "./scenario";
 import { act, select, selection, settledTime, time } from "./state";
@@ -67,7 +67,7 @@ function Actions({ source, target, title, end }: Requests["actions"][0] & { titl
   if (!answer) return <Pending error={error} />;
   // A fault that would outlast the run needs no duration.
   const seconds = time.value + Number(lasts.value) * SECOND < end ? Number(lasts.value) : 0;
-  const button = ({ label, kind, keys }: Action) => (
+  const button = ({ label, kind, keys }: OfferedAction) => (
     <button
       key={label}
       type="button"

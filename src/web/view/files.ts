@@ -1,6 +1,6 @@
 // Opens and saves scenarios, and follows changes that other programs make to them.
 import { batch, computed, signal } from "@preact/signals";
-import { ask, type Item } from "./api";
+import { ask, type Item, type Launch } from "./api";
 import { commit, generation, history, notice, type ShownRun, showError, version } from "./scenario";
 
 /** The interval at which files are checked for changes, in milliseconds. */
@@ -9,7 +9,7 @@ const POLL_INTERVAL = 500;
 /** The text and revision with which each file was last opened or saved. */
 const stored = signal<Record<string, { text: string; revision: string | null }>>({});
 /** The options of the command line. */
-export const launch = signal<{ file: string | null; seed: string | null; overrides: string[] }>();
+export const launch = signal<Launch>();
 export const isModified = computed(
   () => !!version.value && stored.value[version.value.file]?.text !== version.value.text,
 );

@@ -1,6 +1,6 @@
 // The scenario's text with its undo history, and the run that follows every change to it.
 import { batch, computed, effect, signal } from "@preact/signals";
-import { ask, type Check, type Run, type Source } from "./api";
+import { ask, type Check, type RunSummary, type Source } from "./api";
 
 /** The pause in typing, in milliseconds, after which the text is checked and run. */
 const TYPING_DELAY = 200;
@@ -21,12 +21,12 @@ export interface Version {
   times?: [number, number];
 }
 
-export interface ShownRun extends Run {
+export interface ShownRun extends RunSummary {
   source: Source;
   file: string;
   change: string;
   /** The outcome of the run that was shown before, if that was of the same file. */
-  before?: Run["outcome"];
+  before?: RunSummary["outcome"];
 }
 
 export const history = signal({

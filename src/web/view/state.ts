@@ -3,7 +3,7 @@ import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import { clamp, MINUTE, SECOND, shortClock } from "../shared/format";
 import type { Row } from "../shared/messages";
 import { boxOf, type HostRanges, type Lane, lanesOf, type MapNode, sizeOf } from "../shared/picture";
-import { ask, type Entry } from "./api";
+import { ask, type NewEntry } from "./api";
 import { history, rewrite, run, type ShownRun, showError } from "./scenario";
 
 export const TABS = ["Result", "Changes", "Inspect", "Messages", "History", "Edit", "Explore"] as const;
@@ -79,7 +79,7 @@ export function seek(at: number, isFinal = true) {
 }
 
 /** Adds a fault or step to the scenario, and moves on a little, so that the map shows its effect. */
-export function act(label: string, entry: Entry) {
+export function act(label: string, entry: NewEntry) {
   const end = run.value?.picture.end ?? 0;
   const ahead = Math.min(MINUTE, end / 60, (end - entry.at) / 2, ((entry.lasts ?? Infinity) * SECOND) / 2);
   const after = entry.at + (entry.kind === "instant-fault" ? 0 : Math.floor(ahead / SECOND) * SECOND);
