@@ -374,7 +374,7 @@ impl NbtProfile {
     }
 
     /// Returns the profile of Samba 4.17, as measured on nmbd and, for lookups by programs, on
-    /// smbclient (`docs/netbt.md`).
+    /// smbclient (`docs/appendix.md`).
     pub fn samba() -> NbtProfile {
         let (dead_time, round) = (SimDuration::from_mins(10), SimDuration::from_mins(20));
         NbtProfile {

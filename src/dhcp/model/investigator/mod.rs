@@ -1,6 +1,4 @@
 //! Explains why a host has no leased address or an unsuitable option, and the DHCP metrics.
-//!
-//! `docs/dhcp.md` lists the causes.
 
 mod address;
 mod case;

@@ -1,7 +1,7 @@
 //! Explains failed, wrong and slow lookups of hosts that have a resolver, and the DNS metrics.
 //!
 //! `lookup` and `answers` follow a name through the resolver, `path` through the servers, and
-//! `records` explains why a zone lacks a record or has a wrong one. `docs/dns.md` lists the causes.
+//! `records` explains why a zone lacks a record or has a wrong one.
 
 mod answers;
 mod case;
