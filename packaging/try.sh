@@ -21,11 +21,11 @@ ip link set lo up
 start() { chroot "$root" sh -c "exec $command" & sleep 3; }
 stop() { kill -TERM $!; wait $!; }
 start
-chroot "$root" winstorm register KEPT 192.0.2.7 --server 127.0.0.1
+chroot "$root" winstorm net register KEPT 192.0.2.7 --server 127.0.0.1
 stop
 start
 kill -HUP $!
-chroot "$root" winstorm query KEPT --server 127.0.0.1
+chroot "$root" winstorm net query KEPT --server 127.0.0.1
 chroot "$root" "$@"
 stop
 TRY

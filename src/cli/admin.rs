@@ -22,10 +22,12 @@ use winstorm_serve::time_of_day;
 const RECORDS_PER_WRITE: usize = 1024;
 
 #[derive(Args, Debug)]
-#[command(after_help = "This command is available on Linux only.\n\nExit codes: 0 success; 1 the \
+#[command(
+    after_help = "Except for replay, this is for Linux only.\n\nExit codes: 0 success; 1 the \
                         server refused the command, is unhealthy (status) or has no matching \
                         record (list); 2 usage error; 4 the server cannot be reached or cannot \
-                        complete the command.")]
+                        complete the command."
+)]
 pub(super) struct AdminArguments {
     #[command(subcommand)]
     command: AdminCommand,
@@ -50,6 +52,8 @@ pub(super) struct AdminArguments {
 enum AdminCommand {
     #[command(flatten)]
     Request(Request),
+    /// Replay a recording from `serve wins --record`, and verify the responses and the database.
+    Replay(super::replay::ReplayArguments),
     /// Write all records as lines of JSON, which `restore` can read.
     Export {
         /// The file to create. The default is standard output.
@@ -64,10 +68,21 @@ enum AdminCommand {
 }
 
 pub(super) fn main(arguments: &AdminArguments) -> Result<Exit, Exit> {
-    let (socket, format) = (socket_path(arguments)?, arguments.format);
+    let format = arguments.format;
     let timeout = Duration::from_nanos(arguments.timeout.nanos());
-    let connect = || ControlClient::connect(&socket, timeout).map_err(report);
+    let connect = || ControlClient::connect(&socket_path(arguments)?, timeout).map_err(report);
     let result = match &arguments.command {
+        AdminCommand::Replay(replay) => {
+            if arguments.control.is_some()
+                || arguments.config.is_some()
+                || !matches!(format, ReplyFormat::Text)
+            {
+                return Err(usage_error!(
+                    "`admin replay` needs no server, and takes only the option --store"
+                ));
+            }
+            return super::replay::main(replay);
+        }
         AdminCommand::Request(request @ Request::List(_)) => {
             return list(connect()?, request, format);
         }

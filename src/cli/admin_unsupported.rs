@@ -1,10 +1,25 @@
-//! `winstorm admin` on Windows, where it only explains that the server requires Linux.
+//! `winstorm admin` on Windows, where only `replay` works, because the server requires Linux.
 
 use super::exit::Exit;
 
-pub(super) use super::serve::ServeArguments as AdminArguments;
+#[derive(clap::Args, Debug)]
+pub(super) struct AdminArguments {
+    #[command(subcommand)]
+    command: Option<AdminCommand>,
+    #[command(flatten)]
+    _others: super::serve::ServeArguments,
+}
 
-pub(super) fn main(_: &AdminArguments) -> Result<Exit, Exit> {
+#[derive(clap::Subcommand, Debug)]
+enum AdminCommand {
+    /// Replay a recording from `serve wins --record`, and verify the responses and the database.
+    Replay(super::replay::ReplayArguments),
+}
+
+pub(super) fn main(arguments: &AdminArguments) -> Result<Exit, Exit> {
+    if let Some(AdminCommand::Replay(replay)) = &arguments.command {
+        return super::replay::main(replay);
+    }
     Err(usage_error!(
         "`winstorm admin` is available on Linux only; run it on the computer that runs \
          `winstorm serve wins`."

@@ -1,4 +1,4 @@
-//! `winstorm audit`: reports which clients still depend on WINS.
+//! `winstorm net audit`: reports which clients still depend on WINS.
 
 use super::exit::{Exit, print, print_data, print_json_text, style};
 use std::path::PathBuf;
@@ -18,15 +18,12 @@ pub(super) struct AuditArguments {
     /// gzip, recordings from `serve wins --record`, or folders that contain such files.
     #[arg(required = true, value_name = "CAPTURE")]
     captures: Vec<PathBuf>,
-    /// Print the complete results as one JSON object.
-    #[arg(long, group = "form")]
-    json: bool,
-    /// Print a CSV table with one row per client and name. Notes go to standard error.
-    #[arg(long, group = "form")]
-    csv: bool,
-    /// Print long lists in full.
-    #[arg(long, group = "form")]
-    all: bool,
+    /// The output format.
+    #[arg(long, value_enum, default_value_t = AuditFormat::Text)]
+    format: AuditFormat,
+    /// Print long lists in full. JSON and CSV are always complete.
+    #[arg(long, short)]
+    verbose: bool,
     /// Show the user names (suffix 03) that clients looked up.
     #[arg(long)]
     persons: bool,
@@ -36,14 +33,24 @@ pub(super) struct AuditArguments {
     code_page: Option<CodePage>,
 }
 
+#[derive(Copy, Clone, Debug, clap::ValueEnum)]
+enum AuditFormat {
+    /// A human-readable report.
+    Text,
+    /// A single JSON object.
+    Json,
+    /// A table with one row per client and name. Notes go to standard error.
+    Csv,
+}
+
 pub(super) fn main(arguments: &AuditArguments) -> Result<Exit, Exit> {
     let (seen, code_page) = super::traffic::read(&arguments.captures, false, arguments.code_page)?;
     let audit = WinsAudit::new(&seen, arguments.persons, code_page);
     let (mut buffer, mut written) = (String::new(), Ok(()));
-    let flush = match (arguments.json, arguments.csv) {
-        (true, _) => print_json_text,
-        (_, true) => print_data,
-        _ => print,
+    let flush = match arguments.format {
+        AuditFormat::Json => print_json_text,
+        AuditFormat::Csv => print_data,
+        AuditFormat::Text => print,
     };
     let mut out = |piece: &str| {
         buffer.push_str(piece);
@@ -52,12 +59,10 @@ pub(super) fn main(arguments: &AuditArguments) -> Result<Exit, Exit> {
             buffer.clear();
         }
     };
-    if arguments.json {
-        audit.json(&mut out);
-    } else if arguments.csv {
-        audit.csv(&mut out).iter().for_each(|note| noteln!("note: {note}"));
-    } else {
-        audit.text(arguments.all, style().width, &mut out);
+    match arguments.format {
+        AuditFormat::Json => audit.json(&mut out),
+        AuditFormat::Csv => audit.csv(&mut out).iter().for_each(|note| noteln!("note: {note}")),
+        AuditFormat::Text => audit.text(arguments.verbose, style().width, &mut out),
     }
     written.and_then(|()| flush(&buffer))?;
     Ok(Exit::success_if(audit.has_evidence()))

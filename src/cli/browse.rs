@@ -1,4 +1,4 @@
-//! `winstorm browse`: lists the browsers of a real network, the servers in their browse lists, and
+//! `winstorm net browse`: lists the browsers of a real network, the servers in their browse lists, and
 //! the servers missing from them.
 
 use super::exit::Exit;

@@ -3,20 +3,26 @@
 
 use super::exit::{Exit, print, print_json, print_warnings, report_fatal, report_invalid_input};
 use super::memory::{jobs, warn_unless_fits};
-use super::run::SummaryFormat;
+use super::output::SummaryFormat;
 use clap::Args;
 use std::fmt::Write;
 use std::path::PathBuf;
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
 use winstorm_explore::{AblationResult, without_each_entry};
-use winstorm_scenario::{Plan, Plugins, SMALL, closing_line, load_file};
+use winstorm_scenario::{Plan, Plugins, SMALL, closing_line, explain, load_file};
 
 #[derive(Args, Debug)]
 pub(super) struct CheckArguments {
     /// The scenario files to check.
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
+    /// List the hosts, faults and expectations of each scenario, with templates and defaults expanded.
+    #[arg(long, conflicts_with_all = ["each_entry", "format"])]
+    expand: bool,
+    /// Override a value in the scenario, such as `host.wins-*.wins.pull_interval=15min`. Can be repeated.
+    #[arg(long, value_name = "PATH=VALUE", conflicts_with = "each_entry")]
+    set: Vec<String>,
     /// Also check that the expectations can fail: run each scenario once without each of its
     /// workloads, faults and steps, and list the expectations that then fail. Exits with 1 if no
     /// expectation depends on an entry and the entry has no `background` key to explain why. Uses
@@ -35,7 +41,11 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
     let (mut errors, mut bad_files) = (0, 0);
     let mut plans = Vec::new();
     for file in &arguments.files {
-        match load_file(plugins, file, &[]) {
+        match load_file(plugins, file, &arguments.set) {
+            Ok(plan) if arguments.expand => {
+                print_warnings(&plan.notes);
+                print(&explain(&plan))?;
+            }
             Ok(plan) if arguments.each_entry => {
                 let small = plan.has_small.then(|| load_file(plugins, file, &[SMALL.into()]));
                 // Loading the file has checked its small size, unless the file has changed since.
@@ -80,7 +90,7 @@ fn check_as_json(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit, 
     }
     let (mut files, mut exit) = (Vec::new(), Exit::Success);
     for file in &arguments.files {
-        let loaded = load_file(plugins, file, &[]);
+        let loaded = load_file(plugins, file, &arguments.set);
         match &loaded {
             Ok(plan) => warn_unless_fits(plan.memory())?,
             Err(_) => exit = Exit::InvalidInput,

@@ -1,37 +1,33 @@
-//! `winstorm diff`: shows where a failing run diverges from the nearest passing run.
+//! `winstorm why --diff`: shows where a failing run diverges from the nearest passing run.
 
 use super::exit::{Exit, print_json, print_styled, report_invalid_input, style};
-use super::failure_selection::{CODES, FailureSelection};
-use super::run::SummaryFormat;
+use super::failure_selection::FailedRun;
+use super::output::SummaryFormat;
 use super::run_selection::seed_override;
 use clap::Args;
 use winstorm_base::figures::pluralize;
 use winstorm_report::{diff_json, diff_text, failure_command};
+use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{ComparisonRun, NoPassingRun};
-use winstorm_scenario::{Plan, Plugins};
 
 #[derive(Args, Debug)]
-#[command(after_help = CODES)]
+#[command(next_help_heading = "Options of --diff")]
 pub(super) struct DiffArguments {
-    #[command(flatten)]
-    chosen: FailureSelection,
     /// Compare with the run of this seed, instead of searching for the closest passing run.
-    #[arg(long, value_name = "M")]
+    #[arg(long, value_name = "M", requires = "diff")]
     with: Option<u64>,
     /// Compare with the same seed and this changed setting, such as
     /// `host.spoke.wins.pull_interval=10min`. Can be repeated.
-    #[arg(long, value_name = "PATH=VALUE", conflicts_with = "with")]
+    #[arg(long, value_name = "PATH=VALUE", conflicts_with = "with", requires = "diff")]
     with_set: Vec<String>,
-    /// Show all differences up to the failure.
-    #[arg(long, conflicts_with = "format")]
-    full: bool,
-    /// The output format. JSON includes all rows.
-    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
-    format: SummaryFormat,
 }
 
-pub(super) fn main(plugins: &Plugins, arguments: &DiffArguments) -> Result<Exit, Exit> {
-    let failed = arguments.chosen.find(plugins)?;
+pub(super) fn main(
+    failed: &FailedRun,
+    arguments: &DiffArguments,
+    format: SummaryFormat,
+    verbose: bool,
+) -> Result<Exit, Exit> {
     let other = match arguments.with {
         Some(seed) if seed == failed.result.seed => {
             return Err(usage_error!(
@@ -70,9 +66,9 @@ pub(super) fn main(plugins: &Plugins, arguments: &DiffArguments) -> Result<Exit,
         )?,
     };
     let divergence = failed.diagnose(|diagnosis| diagnosis.diff(other))?;
-    match arguments.format {
+    match format {
         SummaryFormat::Text => {
-            print_styled(&diff_text(&failed.result, &divergence, arguments.full, style()))?
+            print_styled(&diff_text(&failed.result, &divergence, verbose, style()))?
         }
         SummaryFormat::Json => print_json(&diff_json(&failed.result, &divergence))?,
     }

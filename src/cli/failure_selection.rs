@@ -38,18 +38,11 @@ impl FailureSelection {
     /// Runs the scenario and selects the failure. If the run does not fail, prints a message and
     /// returns the exit code as an error.
     pub(super) fn find(&self, plugins: &Plugins) -> Result<FailedRun, Exit> {
-        let (plan, signals) = (self.run.load(plugins)?, Signals::listen());
-        let bar = progress_bar(plan.duration.secs(), "{wide_bar} {percent} % of the failing run");
-        let mut progress = |at: SimTime| {
-            bar.set_position(at.since(SimTime::ZERO).secs());
-            signals.received().is_none()
-        };
-        let (seed, progress) = (self.run.seed, Some(&mut progress as _));
-        let options = RunOptions { seed, progress, ..RunOptions::default() };
-        let result = signals.interruptible(|| run(&self.run.name(), &plan, options));
-        bar.finish_and_clear();
-        let result = RunResult { overrides: self.run.overrides(), ..result.map_err(report_fatal)? };
-        signals.received().map_or(Ok(()), Err)?;
+        let (chosen, signals) = (self.run.resolve(plugins)?, Signals::listen());
+        let plan = chosen.load(plugins)?;
+        chosen.note_unused_options();
+        let result = run_to_end(&chosen, &plan, &signals)?;
+        chosen.check_digest(&plan, Some(&result))?;
         let Some(first) = result.first_failure() else {
             if result.verdict() == Verdict::Inconclusive {
                 noteln!(
@@ -61,6 +54,9 @@ impl FailureSelection {
                 }
             } else {
                 noteln!("seed {} does not fail", result.seed);
+                if let Some(headline) = result.headlines.first() {
+                    noteln!("to explain a figure, add:    --metric {}", headline.metric);
+                }
                 noteln!("to look for a failing seed:  {}", seed_sweep_command(&result));
                 noteln!("to try single faults:        {}", search_command(&result));
             }
@@ -87,6 +83,26 @@ impl FailureSelection {
         };
         Ok(FailedRun { failure: failure.clone(), plan, result, signals })
     }
+}
+
+/// Runs `plan` with the seed of `chosen`, while showing a progress bar.
+pub(super) fn run_to_end(
+    chosen: &RunSelection,
+    plan: &Arc<Plan>,
+    signals: &Signals,
+) -> Result<RunResult, Exit> {
+    let bar = progress_bar(plan.duration.secs(), "{wide_bar} {percent} % of simulated time");
+    let mut progress = |at: SimTime| {
+        bar.set_position(at.since(SimTime::ZERO).secs());
+        signals.received().is_none()
+    };
+    let (seed, progress) = (chosen.seed, Some(&mut progress as _));
+    let options = RunOptions { seed, progress, ..RunOptions::default() };
+    let result = signals.interruptible(|| run(&chosen.name(), plan, options));
+    bar.finish_and_clear();
+    let result = RunResult { overrides: chosen.overrides(), ..result.map_err(report_fatal)? };
+    signals.received().map_or(Ok(()), Err)?;
+    Ok(result)
 }
 
 impl FailedRun {

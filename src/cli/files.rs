@@ -4,7 +4,7 @@
 use super::exit::{Exit, output_failure};
 use std::fs;
 use std::path::{Path, PathBuf};
-use winstorm_report::Folder;
+use winstorm_report::{Folder, is_results_folder};
 use winstorm_scenario::Plan;
 use winstorm_serve::{file_number, folder_of, journal_path};
 
@@ -69,7 +69,14 @@ pub(super) fn ensure_output_apart_from(
     // A folder that does not exist yet contains no file.
     let Ok(folder) = fs::canonicalize(out) else { return Ok(()) };
     let is_inside = |file: &PathBuf| fs::canonicalize(file).is_ok_and(|it| it.starts_with(&folder));
-    let Some(file) = scenario.iter().find(|file| is_inside(file)) else { return Ok(()) };
+    let Some(file) = scenario.iter().find(|file| is_inside(file)) else {
+        // Another worker may be replacing the files of a shared folder at this moment.
+        return if option == "--share" {
+            Ok(())
+        } else {
+            super::stored::StoredInputs::ensure_unedited(out)
+        };
+    };
     let (out, file) = (out.display(), file.display());
     Err(usage_error!(
         "{option} {out} would replace {file}, which is an input of the scenario; choose another \
@@ -82,6 +89,27 @@ pub(super) fn open_output(out: Option<&Path>, plan: &Plan) -> Result<Option<Fold
     let Some(out) = out else { return Ok(None) };
     ensure_output_apart_from("--out", out, &plan.files)?;
     Folder::open_finished(out).map(Some).map_err(output_failure)
+}
+
+/// Returns the files and the output folders in and below `folder`, in sorted order. Hidden entries are left
+/// out, and neither output folders nor symbolic links are entered.
+pub(super) fn entries_below(folder: &Path) -> Result<Vec<PathBuf>, Exit> {
+    let unreadable = |error| usage_error!("cannot read {}: {error}", folder.display());
+    let mut found = Vec::new();
+    for entry in fs::read_dir(folder).map_err(unreadable)? {
+        let entry = entry.map_err(unreadable)?;
+        let path = entry.path();
+        if entry.file_name().as_encoded_bytes().starts_with(b".") {
+            continue;
+        }
+        if path.is_dir() && !path.is_symlink() && !is_results_folder(&path) {
+            found.extend(entries_below(&path)?);
+        } else {
+            found.push(path);
+        }
+    }
+    found.sort();
+    Ok(found)
 }
 
 /// Returns the path of `file` relative to `folder`, or `None` if it is not in that folder.

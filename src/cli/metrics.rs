@@ -1,62 +1,93 @@
-//! `winstorm metrics`: lists every metric, using the definitions of the code that records it.
+//! Finds the metrics that options name, and describes metrics for `winstorm help`.
 
 use super::exit::{Exit, print, print_json_text};
-use super::run::SummaryFormat;
+use super::help::has_words;
+use super::output::SummaryFormat;
 use clap::Args;
 use serde::Serialize;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_report::printed_name;
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition};
 use winstorm_scenario::metrics::renamed::current_name;
+use winstorm_scenario::metrics::{Metric, RunResult};
 use winstorm_scenario::{Plugins, nearest};
 
 /// Maximum line width in columns.
-const WIDTH: usize = 100;
+pub(super) const WIDTH: usize = 100;
 /// Indentation of a metric's description, in columns.
-const INDENT: usize = 4;
-const LIST_HINT: &str = "`winstorm metrics` lists all metrics";
+pub(super) const INDENT: usize = 4;
+const LIST_HINT: &str = "`winstorm help metrics` lists all metrics";
 
 /// The `--metric` option of the commands that chart many runs.
 #[derive(Args, Debug)]
 pub(super) struct MetricSelection {
-    /// Chart this metric instead of the default selection. Give a name or title from `winstorm
-    /// metrics`, or the start of a name followed by `*`. Can be repeated.
+    /// Report and chart only this metric. Give a name or title from `winstorm help metrics`, or the start of
+    /// a name followed by `*`. Can be repeated.
     #[arg(long, value_name = "NAME")]
     metric: Vec<String>,
-    /// The spelling of `--metric` before version 0.3.
-    #[arg(long, value_name = "NAME", hide = true)]
-    measure: Vec<String>,
 }
 
 impl MetricSelection {
-    /// Returns the current names of the selected metrics. Warns about outdated spellings, and fails
-    /// if a name matches no metric.
+    /// Returns the current names of the selected metrics.
     pub(super) fn resolve(&self, plugins: &Plugins) -> Result<Vec<String>, Exit> {
-        if !self.measure.is_empty() {
-            noteln!("warning: `--measure` has been renamed to `--metric`");
-        }
-        let given = self.metric.iter().chain(&self.measure);
-        let names = Vec::from_iter(given.map(|name| update_name(plugins, name)));
-        match names.iter().find(|name| !is_known_metric(plugins, name)) {
-            Some(name) => Err(usage_error!("--metric {name}: unknown metric; {LIST_HINT}")),
-            None => Ok(names),
-        }
+        self.metric.iter().map(|name| known_name(plugins, "--metric", name)).collect()
     }
 }
 
-#[derive(Args, Debug)]
-pub(super) struct MetricsArguments {
-    /// List only the metric with this name or title, or the metrics whose names start with this
-    /// prefix, such as `lookup.time` or `fault`.
-    #[arg(value_name = "NAME")]
-    name: Option<String>,
-    /// The output format.
-    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
-    format: SummaryFormat,
+/// Returns the current name of the metric that `option` names. Fails if there is no such metric.
+pub(super) fn known_name(plugins: &Plugins, option: &str, name: &str) -> Result<String, Exit> {
+    let name = update_name(plugins, name);
+    if is_known_metric(plugins, &name) {
+        return Ok(name);
+    }
+    let similar = abbreviate_list(
+        matching_metrics(plugins, &name).iter().map(|metric| metric.display_pattern()),
+    );
+    let hint =
+        if similar.is_empty() { LIST_HINT.into() } else { format!("similar ones are {similar}") };
+    Err(usage_error!("{option} {name}: unknown metric; {hint}"))
+}
+
+/// Returns the metric of `result` that `--metric` names. A title or a part of a name is enough if it fits
+/// only one metric, or only one headline figure.
+pub(super) fn recorded_metric<'a>(
+    plugins: &Plugins,
+    result: &'a RunResult,
+    name: &str,
+) -> Result<&'a Metric, Exit> {
+    let name = update_name(plugins, name);
+    let is_headline =
+        |metric: &&Metric| result.headlines.iter().any(|headline| headline.metric == metric.name);
+    let mut fitting = Vec::from_iter(result.metrics.iter().filter(|metric| metric.n > 0));
+    if plugins.catalogue().find(&name).is_some() {
+        fitting.retain(|metric| metric.name == name);
+    } else {
+        let definitions = matching_metrics(plugins, &name);
+        fitting.retain(|metric| {
+            result.catalogue.find(&metric.name).is_some_and(|own| definitions.contains(&own))
+        });
+    }
+    if fitting.iter().any(is_headline) {
+        fitting.retain(is_headline);
+    }
+    match fitting[..] {
+        [metric] => Ok(metric),
+        [] => {
+            known_name(plugins, "--metric", &name)?;
+            Err(usage_error!(
+                "--metric {name}: this run did not measure it; `run --format json` lists what it measured"
+            ))
+        }
+        _ => Err(usage_error!(
+            "--metric {name}: choose one of {}",
+            abbreviate_list(fitting.iter().map(|metric| &metric.name))
+        )),
+    }
 }
 
 /// A metric definition in the JSON output.
 #[derive(Serialize)]
-struct MetricJson {
+pub(super) struct MetricJson {
     name: String,
     title: String,
     unit: &'static str,
@@ -65,21 +96,28 @@ struct MetricJson {
     description: &'static str,
 }
 
-pub(super) fn main(plugins: &Plugins, arguments: &MetricsArguments) -> Result<Exit, Exit> {
-    let chosen: Vec<&MetricDefinition> = match arguments.name.as_deref() {
+/// Prints the metrics that `name` selects, or all of them.
+pub(super) fn list(
+    plugins: &Plugins,
+    name: Option<&str>,
+    format: SummaryFormat,
+) -> Result<Exit, Exit> {
+    let chosen: Vec<&MetricDefinition> = match name {
         None => plugins.catalogue().metrics().collect(),
         Some(name) => matching_metrics(plugins, &update_name(plugins, name)),
     };
-    if let Some(name) = arguments.name.as_deref().filter(|_| chosen.is_empty()) {
+    if let Some(name) = name.filter(|_| chosen.is_empty()) {
         let known: Vec<String> =
             plugins.catalogue().metrics().map(MetricDefinition::display_pattern).collect();
         let near = nearest(name, known.iter().map(String::as_str));
         let near = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
         return Err(usage_error!("unknown metric `{name}`{near}\n{LIST_HINT}"));
     }
-    match arguments.format {
+    match format {
         SummaryFormat::Text => print(&String::from_iter(chosen.into_iter().map(describe_metric)))?,
-        SummaryFormat::Json => print_json_text(&json(&chosen))?,
+        SummaryFormat::Json => {
+            print_json_text(&(serde_json::to_string(&json(&chosen)).expect("plain data") + "\n"))?
+        }
     }
     Ok(Exit::Success)
 }
@@ -102,8 +140,8 @@ fn is_known_metric(plugins: &Plugins, wanted: &str) -> bool {
 }
 
 /// Returns the metrics that `name` selects. An exact metric name is tried first. If there is none,
-/// `name` is treated as a prefix, and if that matches nothing, as a title.
-fn matching_metrics(plugins: &Plugins, name: &str) -> Vec<&'static MetricDefinition> {
+/// `name` is treated as a prefix, and if that matches nothing, as a title or as words in a name or title.
+pub(super) fn matching_metrics(plugins: &Plugins, name: &str) -> Vec<&'static MetricDefinition> {
     let catalogue = plugins.catalogue();
     if let Some(metric) = catalogue.find(name) {
         return vec![metric];
@@ -111,15 +149,21 @@ fn matching_metrics(plugins: &Plugins, name: &str) -> Vec<&'static MetricDefinit
     let prefix = name.trim_end_matches('*').trim_end_matches('.').to_lowercase() + ".";
     let has_prefix =
         |it: &&MetricDefinition| (it.display_pattern().to_lowercase() + ".").starts_with(&prefix);
-    let found = Vec::from_iter(catalogue.metrics().filter(has_prefix));
+    let mut found = Vec::from_iter(catalogue.metrics().filter(has_prefix));
     if found.is_empty() {
-        catalogue.find_by_printed_name(printed_name(name)).collect()
-    } else {
-        found
+        found.extend(catalogue.find_by_printed_name(printed_name(name)));
     }
+    if found.is_empty() {
+        found.extend(
+            catalogue
+                .metrics()
+                .filter(|metric| has_words(&format!("{} {}", metric.name, metric.title), name)),
+        );
+    }
+    found
 }
 
-fn describe_metric(metric: &MetricDefinition) -> String {
+pub(super) fn describe_metric(metric: &MetricDefinition) -> String {
     let better = match metric.better {
         Better::Less => " · lower is better",
         Better::More => " · higher is better",
@@ -137,7 +181,7 @@ fn describe_metric(metric: &MetricDefinition) -> String {
     format!("{title}\n{indent}{name} · {unit}{better}\n{indent}{meaning}\n")
 }
 
-fn json(chosen: &[&MetricDefinition]) -> String {
+pub(super) fn json(chosen: &[&MetricDefinition]) -> Vec<MetricJson> {
     let described = chosen.iter().map(|metric| MetricJson {
         name: metric.display_pattern(),
         title: metric.display_title(),
@@ -146,5 +190,5 @@ fn json(chosen: &[&MetricDefinition]) -> String {
         distribution: metric.each,
         description: metric.what,
     });
-    serde_json::to_string(&Vec::from_iter(described)).expect("plain data") + "\n"
+    described.collect()
 }

@@ -23,22 +23,27 @@ mod admin;
 mod audit;
 mod browse;
 mod capture;
-mod chart;
 mod check;
+mod compare;
 mod diff;
 mod exit;
-mod explain;
 mod failure_selection;
 mod files;
 mod generate;
+mod help;
 mod import;
+mod junit;
 mod memory;
 mod metrics;
+mod net;
 mod new;
+mod onset;
+mod output;
 mod pull;
 mod query;
 mod register;
 mod release;
+mod renamed;
 mod replay;
 mod request;
 mod retire;
@@ -55,18 +60,18 @@ mod show;
 mod shrink;
 mod signals;
 mod status;
+mod stored;
+mod suite;
 mod sweep;
 mod trace;
 mod traffic;
 mod view;
-mod when;
 mod why;
 mod wildcards;
 
 use clap::{Arg, ArgAction, CommandFactory, FromArgMatches, Parser, Subcommand};
 use exit::{CODES, Exit};
 use std::borrow::Cow;
-use std::ffi::OsString;
 use std::process::ExitCode;
 use winstorm_base::escape_controls;
 use winstorm_report::command_line;
@@ -82,7 +87,7 @@ const ABOUT: &str = "winstorm simulates Windows name resolution (Windows Interne
 const ALLOW_PROGRAMS: &str = "allow-programs";
 /// The commands that can run a scenario, and therefore take that option.
 const RUNNING_COMMANDS: &[&str] =
-    &["check", "run", "view", "sweep", "search", "why", "diff", "when", "show", "shrink", "retire"];
+    &["check", "run", "view", "sweep", "search", "why", "show", "shrink", "retire"];
 
 #[derive(Parser, Debug)]
 #[command(
@@ -90,6 +95,7 @@ const RUNNING_COMMANDS: &[&str] =
     version,
     about = ABOUT,
     mut_subcommands = add_permission,
+    disable_help_subcommand = true,
     after_help = format!(
         "Start with:\n  {}\n  {}\n\n{CODES}",
         command_line("new", &["failover".into()]),
@@ -101,68 +107,50 @@ struct Arguments {
     command: Command,
 }
 
-// The commands are ordered by task: write a scenario, run it, investigate a failure, work with a
-// real network, and set up tools.
+// `help::GROUPS` arranges the visible commands for `--help`.
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Create a commented starter scenario from a template.
+    /// Create a scenario from a template or a shipped example.
     New(new::NewArguments),
-    /// Check scenario files for errors.
+    /// Check scenario files for errors, or list what they contain.
     Check(check::CheckArguments),
-    /// List the hosts, faults and expectations of a scenario, without running it.
-    Explain(explain::ExplainArguments),
-    /// Run a scenario, check its expectations and report its metrics.
+    /// Run scenarios, check their expectations and report their metrics.
     Run(run::RunArguments),
+    /// Run a scenario with many seeds and settings, and chart how the results vary.
+    Sweep(sweep::SweepArguments),
+    /// Try one added fault after another, to find bugs and single points of failure.
+    Search(search::SearchArguments),
+    /// Show how new results differ from a baseline, or merge the parts of a sweep.
+    Compare(compare::CompareArguments),
     /// Show a run in a web browser, add faults with a click, and see what changes.
     View(view::ViewArguments),
-    /// Run a scenario with many seeds and settings, and compare the results.
-    Sweep(sweep::SweepArguments),
-    /// Add single faults to a scenario, one run at a time, to find bugs and single points of failure.
-    Search(search::SearchArguments),
-    /// Merge the results of sweeps and runs into one table and one set of charts.
-    Chart(chart::ChartArguments),
-    /// List the metrics that runs report, with their meanings and units.
-    Metrics(metrics::MetricsArguments),
-    /// Show the events that caused a run to fail.
+    /// Explain why a run failed, or why a metric has its value.
     Why(why::WhyArguments),
-    /// Show where a failing run diverges from the closest passing run.
-    Diff(diff::DiffArguments),
-    /// Find when a failure became inevitable.
-    When(when::WhenArguments),
-    /// Show the state of hosts at a given time: records, names, groups, leases and queues; or the
-    /// history of one name.
+    /// Show the state of hosts at a given time, or the history of one name.
     Show(show::ShowArguments),
     /// Reduce a failing run to a small scenario that reproduces the failure.
     Shrink(shrink::ShrinkArguments),
-    /// Analyze packet captures to find which clients still depend on WINS, and for which names.
-    Audit(audit::AuditArguments),
-    /// Build a scenario from a live network's WINS servers, packet captures and exported files.
+    /// Build a scenario from a network's WINS servers, captures and exported files.
     Import(import::ImportArguments),
-    /// Show what retiring WINS or NetBIOS breaks, and write a verified checklist that fixes it.
+    /// Show what retiring WINS or NetBIOS breaks, and write a checklist that fixes it.
     Retire(retire::RetireArguments),
-    /// Look up a name on a real WINS server.
-    Query(query::QueryArguments),
-    /// Register or refresh a name on a real WINS server.
-    Register(register::RegisterArguments),
-    /// Release a name on a real WINS server.
-    Release(release::ReleaseArguments),
-    /// Show the NetBIOS name table of a real computer, like nbtstat -A.
-    Status(status::StatusArguments),
-    /// Read the database of a real WINS server by replication.
-    Pull(pull::PullArguments),
-    /// List the master browsers of a real network, and the computers missing from their lists.
-    Browse(browse::BrowseArguments),
+    /// Query real WINS servers and computers, or audit packet captures.
+    #[command(subcommand)]
+    Net(net::NetCommand),
     /// Run a WINS server or a browser on a real network (Linux only).
     Serve(serve::ServeArguments),
-    /// Inspect and change a running WINS server (Linux only).
+    /// Inspect and change a running WINS server (Linux only), or replay a recording.
     Admin(admin::AdminArguments),
-    /// Replay a recording from `serve wins --record`, and verify the responses and the database.
-    Replay(replay::ReplayArguments),
+    /// Explain a command, or find scenario keys, faults, steps and metrics by a word.
+    Help(help::HelpArguments),
     /// Print the JSON schema of scenario files, for editors.
+    #[command(hide = true)]
     Schema,
     /// Print a script that completes commands and options in a shell.
+    #[command(hide = true)]
     Completions(generate::CompletionsArguments),
     /// Write manual pages for all commands to a folder.
+    #[command(hide = true)]
     Manpages(generate::ManpagesArguments),
 }
 
@@ -181,11 +169,13 @@ pub fn main_with(more: &[&'static winstorm_scenario::Plugin]) -> ExitCode {
 
 /// Runs the program and returns its exit code.
 pub fn main(plugins: &Plugins) -> ExitCode {
-    let words = match wildcards::expand_arguments::<Arguments>(current_arguments()) {
+    let words = match wildcards::expand_arguments::<Arguments>(renamed::update(
+        std::env::args_os().collect(),
+    )) {
         Ok(words) => words,
         Err(exit) => return exit.into(),
     };
-    let matches = match Arguments::command().try_get_matches_from(words) {
+    let matches = match help::grouped(Arguments::command()).try_get_matches_from(words) {
         Ok(matches) => matches,
         Err(error) => {
             // clap also reports `--help` and `--version` as errors, but they exit successfully.
@@ -208,37 +198,27 @@ pub fn main(plugins: &Plugins) -> ExitCode {
     // Inspecting a scenario starts no program, so users can do it before they trust the file.
     let only_inspects = matches!(
         arguments.command,
-        Command::Explain(_) | Command::Check(check::CheckArguments { each_entry: false, .. })
+        Command::Check(check::CheckArguments { each_entry: false, .. })
     );
     let plugins =
         &if is_allowed || only_inspects { plugins.allowing_programs() } else { plugins.clone() };
     let exit = match arguments.command {
         Command::New(arguments) => new::main(plugins, &arguments),
-        Command::Run(arguments) => run::main(plugins, &arguments),
+        Command::Run(arguments) => suite::main(plugins, &arguments),
         Command::View(arguments) => view::main(plugins, &arguments),
         Command::Sweep(arguments) => sweep::main(plugins, &arguments),
-        Command::Search(arguments) => search::main(plugins, &arguments),
-        Command::Chart(arguments) => chart::main(plugins, &arguments),
+        Command::Search(arguments) => search::main(plugins, arguments),
+        Command::Compare(arguments) => compare::main(plugins, &arguments),
         Command::Why(arguments) => why::main(plugins, &arguments),
-        Command::Diff(arguments) => diff::main(plugins, &arguments),
-        Command::When(arguments) => when::main(plugins, &arguments),
         Command::Show(arguments) => show::main(plugins, &arguments),
         Command::Shrink(arguments) => shrink::main(plugins, &arguments),
         Command::Check(arguments) => check::main(plugins, &arguments),
-        Command::Explain(arguments) => explain::main(plugins, &arguments),
-        Command::Metrics(arguments) => metrics::main(plugins, &arguments),
-        Command::Audit(arguments) => audit::main(&arguments),
+        Command::Help(arguments) => help::main(plugins, Arguments::command(), &arguments),
+        Command::Net(command) => net::main(&command),
         Command::Import(arguments) => import::main(plugins, &arguments),
         Command::Retire(arguments) => retire::main(plugins, &arguments),
-        Command::Query(arguments) => query::main(&arguments),
-        Command::Register(arguments) => register::main(&arguments),
-        Command::Release(arguments) => release::main(&arguments),
-        Command::Status(arguments) => status::main(&arguments),
-        Command::Pull(arguments) => pull::main(&arguments),
-        Command::Browse(arguments) => browse::main(&arguments),
         Command::Serve(arguments) => serve::main(&arguments),
         Command::Admin(arguments) => admin::main(&arguments),
-        Command::Replay(arguments) => replay::main(&arguments),
         Command::Schema => schema::main(plugins),
         Command::Completions(arguments) => {
             generate::completions(Arguments::command(), &program_name(), &arguments)
@@ -261,16 +241,4 @@ fn program_name() -> String {
     let program = std::path::PathBuf::from(std::env::args_os().next().unwrap_or_default());
     let name = program.file_name().and_then(|name| name.to_str()).unwrap_or("winstorm");
     name.strip_suffix(std::env::consts::EXE_SUFFIX).unwrap_or(name).to_string()
-}
-
-/// Returns the command-line arguments, with a command name of version 0.2 replaced by its current
-/// name. A hidden clap alias could not print a warning, and a hidden subcommand would still appear
-/// in shell completions.
-fn current_arguments() -> Vec<OsString> {
-    let mut arguments = Vec::from_iter(std::env::args_os());
-    if let Some(command) = arguments.get_mut(1).filter(|command| *command == "measures") {
-        noteln!("warning: the command `measures` has been renamed; use `metrics` instead");
-        *command = "metrics".into();
-    }
-    arguments
 }

@@ -1,4 +1,4 @@
-//! `winstorm pull`: reads a WINS server's owner-version map and records by replication.
+//! `winstorm net pull`: reads a WINS server's owner-version map and records by replication.
 
 use super::exit::{Exit, print, print_json};
 use super::files::ensure_new_database;

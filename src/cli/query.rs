@@ -1,4 +1,4 @@
-//! `winstorm query`: asks a WINS server for the addresses of a name.
+//! `winstorm net query`: asks a WINS server for the addresses of a name.
 
 use super::exit::Exit;
 use super::request::{

@@ -1,4 +1,4 @@
-//! `winstorm register`: registers or refreshes a name at a WINS server.
+//! `winstorm net register`: registers or refreshes a name at a WINS server.
 
 use super::exit::Exit;
 use super::request::{

@@ -1,4 +1,4 @@
-//! `winstorm release`: releases a name at a WINS server.
+//! `winstorm net release`: releases a name at a WINS server.
 
 use super::exit::Exit;
 use super::request::{

@@ -1,4 +1,4 @@
-//! `winstorm replay`: replays a recording made by `winstorm serve`.
+//! `winstorm admin replay`: replays a recording made by `winstorm serve`.
 
 use super::exit::{Exit, print, report_fatal};
 use super::files::{PathArgument, ensure_distinct, ensure_new_database};

@@ -6,7 +6,7 @@ use super::exit::{
 };
 use super::files::ensure_output_apart_from;
 use super::memory::ensure_fits;
-use super::run::SummaryFormat;
+use super::output::SummaryFormat;
 use super::signals::Signals;
 use clap::Args;
 use std::path::{Path, PathBuf};

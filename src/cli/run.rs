@@ -1,23 +1,27 @@
-//! `winstorm run`: runs one scenario with one seed, evaluates it and prints the result.
+//! `winstorm run`: runs a scenario with one seed, evaluates it and prints the result. `suite` does so
+//! for each of several scenarios.
 
 use super::capture::CaptureFile;
 use super::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
 use super::files::open_output;
+use super::output::{ReportFormat, ReportOptions};
 use super::run_selection::{RunSelection, parse_time_option};
 use super::signals::Signals;
+use super::stored::{StoredRun, input_files};
 use super::trace::TraceFiles;
-use clap::{Args, ValueEnum};
+use clap::Args;
+
 use std::mem::ManuallyDrop;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use winstorm_base::SimTime;
 use winstorm_explore::{
     Diagnosis, ExcerptRecorder, Investigation, RunOptions, Tracer, explain_impact, exports,
-    first_difference, run, run_keeping_world, weigh_guesses,
+    first_difference, read_tracked_value, run, run_keeping_world, weigh_guesses,
 };
 use winstorm_report::{SummaryExtras, render_all};
-use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::{Plan, Plugins, parse_moment};
+use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, Verdict};
+use winstorm_scenario::{Plan, parse_moment};
 use winstorm_sim::{HostId, World};
 
 /// The explanation of seeds in the help of `run` and `sweep`.
@@ -27,10 +31,13 @@ random streams. If you rename a host or a fault, or reorder the hosts in `one of
 produce a different run, and a seed that failed may pass.";
 
 #[derive(Args, Debug)]
-#[command(after_help = SEED_HELP)]
+#[command(after_help = SEED_HELP, mut_arg("all_files", |option| option.requires("out")))]
 pub(super) struct RunArguments {
     #[command(flatten)]
-    chosen: RunSelection,
+    pub chosen: RunSelection,
+    /// Further scenarios. Here and for FILE, a folder stands for all scenarios in it and in its subfolders.
+    #[arg(value_name = "MORE")]
+    pub more: Vec<PathBuf>,
     /// Stop at this simulated time, such as `9h 30min` or `09:30`.
     #[arg(long, value_name = "T")]
     until: Option<String>,
@@ -38,9 +45,10 @@ pub(super) struct RunArguments {
     /// and exit with code 3.
     #[arg(long)]
     twice: bool,
-    /// Write the HTML report, charts, metric tables and JSON summary to this folder.
+    /// Write the report, the charts and the inputs to this folder, with a subfolder for each of several
+    /// scenarios. `run DIR` repeats the run on any computer.
     #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    pub out: Option<PathBuf>,
     /// Write a description of every event to events.jsonl and trace.perfetto.json in the output
     /// folder.
     #[arg(long, requires = "out")]
@@ -52,41 +60,51 @@ pub(super) struct RunArguments {
     #[arg(long, requires = "out")]
     pcap: bool,
     /// Also write this host's registry to registry/HOST.reg in the output folder. The registries of
-    /// WINS servers, cluster nodes and hosts with registry values in the scenario are always written.
+    /// WINS servers, cluster nodes and hosts with registry values in the scenario are then written too.
     #[arg(long, value_name = "HOST", requires = "out")]
     registry: Vec<String>,
-    /// Print the full summary instead of the short one. JSON output is always complete.
-    #[arg(long, short)]
-    verbose: bool,
-    /// The output format.
-    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
-    format: SummaryFormat,
+    /// Write the verdict of every expectation to this file as JUnit XML, for a CI server.
+    #[arg(long, value_name = "FILE")]
+    pub junit: Option<PathBuf>,
+    /// Fail if a scenario or its run gives a warning.
+    #[arg(long)]
+    deny_warnings: bool,
+    #[command(flatten)]
+    pub report: ReportOptions,
 }
 
-#[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
-pub(super) enum SummaryFormat {
-    /// A human-readable summary.
-    Text,
-    /// A single JSON object.
-    Json,
+/// One of the scenarios that the command runs.
+pub(super) struct Job<'a> {
+    pub arguments: &'a RunArguments,
+    pub chosen: &'a RunSelection,
+    pub plan: Arc<Plan>,
+    pub out: Option<&'a Path>,
+    /// Whether this is the only scenario, which prints its own summary.
+    pub is_alone: bool,
+    pub signals: &'a Signals,
 }
 
-pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, Exit> {
-    let plan = arguments.chosen.load(plugins)?;
+/// Runs one scenario, and writes its output folder.
+pub(super) fn execute(
+    Job { arguments, chosen, plan, out, is_alone, signals }: Job<'_>,
+) -> Result<RunResult, Exit> {
     let until = arguments.until.as_deref().map(|text| parse_time_option("--until", text, &plan));
-    let until = until.transpose()?;
+    let until = until.transpose()?.or_else(|| chosen.stored.as_ref()?.until_ns.map(SimTime));
     let messages =
         arguments.messages.as_deref().map(|text| parse_time_range(text, &plan)).transpose()?;
     if messages.zip(until).is_some_and(|((from, _), until)| from > until) {
         return Err(usage_error!("the range of --messages starts after the run ends at --until"));
     }
     let registries = registry_hosts(&arguments.registry, &plan)?;
-    let folder = open_output(arguments.out.as_deref(), &plan)?;
+    let folder = open_output(out, &plan)?;
 
-    let signals = Signals::listen();
-    let name = arguments.chosen.name();
+    let name = chosen.name();
     #[expect(clippy::disallowed_types, reason = "how long the run took here, shown and never used")]
     let started = std::time::Instant::now();
+    // Only the exports show what an external program has printed.
+    let wants_exports = arguments.report.all_files
+        || !registries.is_empty()
+        || folder.is_some() && plan.has_programs();
     let mut exported = Vec::new();
     let mut at_end = |world: &World| exported = exports(&plan, world, &registries);
     let out = |wanted: bool| folder.as_ref().filter(|_| wanted);
@@ -105,19 +123,19 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     let mut investigation = Investigation::of_impact(&plan);
     let options = RunOptions {
         lanes: folder.is_some(),
-        seed: arguments.chosen.seed,
+        seed: chosen.seed,
         until,
         capture: capture.as_ref().map(CaptureFile::tap),
         tracers: tracers.chain(excerpts.iter_mut().map(|it| it as _)).collect(),
         progress: Some(&mut progress),
-        at_end: folder.is_some().then_some(&mut at_end),
+        at_end: wants_exports.then_some(&mut at_end),
         investigation: investigation.as_mut(),
         ..RunOptions::default()
     };
     let outcome = signals.interruptible(|| run_keeping_world(&name, &plan, options));
     bar.finish_and_clear();
     let (mut result, world) = outcome.map_err(report_fatal)?;
-    result.overrides = arguments.chosen.overrides();
+    result.overrides = chosen.overrides();
     result.excerpts = excerpts.map(ExcerptRecorder::finish).unwrap_or_default();
     let mut pending = Vec::from_iter(capture.map(CaptureFile::finish));
     pending.extend(trace.into_iter().flat_map(|trace| trace.finish(&result.faults)));
@@ -128,20 +146,24 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         let written = folder.as_ref().map_or(Ok(Vec::new()), |folder| {
             let mut pending = pending.lock().expect("the results are written once");
             let pending = pending.drain(..).collect::<Result<_, _>>()?;
-            let files = [&render_all(result, Some(&plan), wall_s)[..], &exported].concat();
+            let mut files = render_all(result, Some(&plan), wall_s, arguments.report.file_set());
+            files.extend(input_files(&plan, &result.overrides, Some(StoredRun::of(result))));
+            files.extend_from_slice(&exported);
             folder.replace(&files, pending)
         });
         // Print the result even if the output files could not be written.
-        show(result, arguments, wall_s, written.as_ref().cloned().unwrap_or_default())?;
-        if arguments.format == SummaryFormat::Text {
-            super::retire::print_hint(&arguments.chosen.file, &plan)?;
+        if is_alone {
+            show(result, arguments.report, wall_s, written.as_ref().cloned().unwrap_or_default())?;
+            if arguments.report.format == ReportFormat::Text {
+                super::retire::print_hint(&chosen.file, &plan)?;
+            }
         }
         written.map_err(report_fatal)
     };
 
     // Dropping a million hosts takes seconds. Do so only if further runs need the memory, or to
     // end external programs.
-    let mut world = ManuallyDrop::new(Some(world).filter(|_| !plan.has_programs()));
+    let mut world = ManuallyDrop::new(Some(world).filter(|_| is_alone && !plan.has_programs()));
     let stopped = || signals.received().is_some();
     if result.impact.is_some() {
         signals
@@ -149,6 +171,14 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
                 *world = None;
                 explain_impact(&plan, &mut result, investigation, &stopped)?;
                 weigh_guesses(&plan, &mut result, &stopped)
+            })
+            .map_err(report_fatal)?;
+    }
+    if result.activity.tracked_value.is_some() && !stopped() {
+        signals
+            .interruptible(|| {
+                *world = None;
+                read_tracked_value(&plan, &mut result, &stopped)
             })
             .map_err(report_fatal)?;
     }
@@ -163,30 +193,52 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
             true
         });
     }
+    if arguments.deny_warnings || chosen.stored.as_ref().is_some_and(|run| run.denies_warnings) {
+        result.denies_warnings = true;
+        result.expectations.push(absence_of_warnings(&result));
+    }
     signals.finishing(|| write_and_show(&result))?;
     signals.received().map_or(Ok(()), Err)?;
     if arguments.twice {
         signals.interruptible(|| {
             *world = None;
-            check_determinism(arguments.chosen.seed, &name, &plan, until, &result)
+            check_determinism(chosen.seed, &name, &plan, until, &result)
         })?;
     }
-    Ok(result.verdict().into())
+    chosen.check_digest(&plan, Some(&result))?;
+    Ok(result)
+}
+
+/// Returns the result of the expectation that `--deny-warnings` adds.
+fn absence_of_warnings(result: &RunResult) -> ExpectationResult {
+    let notes =
+        result.notes.iter().map(|note| format!("{} ({}:{})", note.message, note.file, note.line));
+    let warnings = Vec::from_iter(notes.chain(result.warnings.iter().cloned()));
+    ExpectationResult {
+        name: "no warnings (--deny-warnings)".into(),
+        verdict: if warnings.is_empty() { Verdict::Pass } else { Verdict::Fail },
+        detail: warnings.join("; "),
+        kind: ExpectationKind::Always,
+        caveats: Vec::new(),
+        violation: None,
+    }
 }
 
 /// Prints the summary of `result`. `files` are the files that were written.
 fn show(
     result: &RunResult,
-    arguments: &RunArguments,
+    options: ReportOptions,
     wall_s: Option<f64>,
     files: Vec<PathBuf>,
 ) -> Result<(), Exit> {
-    let extras =
-        SummaryExtras { wall_s, files, verbose: arguments.verbose, ..SummaryExtras::default() };
-    match arguments.format {
-        SummaryFormat::Json => print_json(&winstorm_report::json(result, wall_s)),
-        SummaryFormat::Text => print_styled(&winstorm_report::text(result, &extras, style())),
+    if options.format == ReportFormat::Json {
+        return print_json(&winstorm_report::json(result, wall_s));
     }
+    print_styled(&winstorm_report::text(
+        result,
+        &SummaryExtras { wall_s, files, ..options.extras() },
+        style(),
+    ))
 }
 
 fn parse_time_range(text: &str, plan: &Plan) -> Result<(SimTime, SimTime), Exit> {

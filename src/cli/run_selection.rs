@@ -1,37 +1,187 @@
 //! The options that select one run, shared by every command that operates on a single run.
 
-use super::exit::{Exit, print_warnings, report_invalid_input};
+use super::exit::{Exit, not_deterministic, print_warnings, report_fatal, report_invalid_input};
 use super::memory::ensure_fits;
+use super::stored::{StoredInputs, StoredRun};
 use clap::Args;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_scenario::{Plan, Plugins, SMALL, load_file, parse_moment};
+use winstorm_explore::{RunOptions, run};
+use winstorm_report::{is_results_folder, shell_line};
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::{Diagnostics, Plan, Plugins, SMALL, is_replaced, load_file, parse_moment};
 
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Default, Debug)]
 pub(super) struct RunSelection {
-    /// The scenario file.
+    /// The scenario file, or an output folder of `run` or `sweep`, whose stored run is then repeated.
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
     /// The random seed. The same seed always gives the same run [default: the scenario's `seed`, or
     /// 1].
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
-    /// Override a value in the scenario, such as `host.wins-a.wins.pull_interval=15min`. Can be
+    /// Override a value in the scenario, such as `host.wins-*.wins.pull_interval=15min`. Can be
     /// repeated. Nothing after the `=` removes the key.
     #[arg(long, value_name = "PATH=VALUE")]
-    set: Vec<String>,
+    pub set: Vec<String>,
     /// Run the smaller version that the scenario defines in its `small` table.
     #[arg(long)]
-    small: bool,
+    pub small: bool,
+    /// The run that an output folder has recorded for these options.
+    #[arg(skip)]
+    pub stored: Option<StoredRun>,
+    /// Whether the stored run has the same inputs and version, so that another digest is an error.
+    #[arg(skip)]
+    pub must_repeat: bool,
 }
 
 impl RunSelection {
+    /// Returns this selection, with an output folder replaced by its stored scenario, seed and overrides.
+    /// The options on the command line take precedence.
+    pub(super) fn resolve(&self, plugins: &Plugins) -> Result<RunSelection, Exit> {
+        let folder = &self.file;
+        if !StoredInputs::is_in(folder) {
+            if is_results_folder(folder) {
+                return Err(usage_error!(
+                    "{} holds no inputs, because it is from a search, a comparison or an earlier version; give \
+                     a scenario file instead",
+                    folder.display()
+                ));
+            }
+            return Ok(self.clone());
+        }
+        let (inputs, mut given) = (StoredInputs::read(folder)?, self.overrides());
+        // Repeating a stored option changes nothing, unless it overrides another that is not repeated.
+        let others = Vec::from_iter(inputs.overrides.iter().filter(|old| !given.contains(old)));
+        given.retain(|new| {
+            !inputs.overrides.contains(new)
+                || others.iter().any(|old| is_replaced(old, std::slice::from_ref(new)))
+        });
+        let mut resolved = RunSelection {
+            file: inputs.scenario_in(folder),
+            seed: self.seed,
+            set: inputs.overrides.clone(),
+            must_repeat: inputs.check(folder),
+            ..RunSelection::default()
+        };
+        resolved.set.retain(|old| !is_replaced(old, &given));
+        resolved.set.extend_from_slice(&given);
+        let seed = match inputs.run {
+            Some(run) => {
+                let seed = self.seed.unwrap_or(run.seed);
+                resolved.stored = Some(run).filter(|run| run.seed == seed && given.is_empty());
+                Some(seed)
+            }
+            None => resolved.select_from_sweep(plugins, folder),
+        };
+        if seed_override(&resolved.set).is_none() {
+            resolved.seed = seed;
+        }
+        if resolved.stored.is_none() {
+            noteln!(
+                "note: {} has no run with these options, so no digest is checked",
+                folder.display()
+            );
+        }
+        Ok(resolved)
+    }
+
+    /// Selects the first failing run of the sweep in `folder` that fits the options, or else the first that
+    /// fits them. Returns the seed.
+    fn select_from_sweep(&mut self, plugins: &Plugins, folder: &Path) -> Option<u64> {
+        // The rows of another version may be unreadable, and the scenario should still run.
+        let Ok(sweep) = super::compare::read_rows(plugins, folder) else { return self.seed };
+        let overrides_of = |combination: u32| &sweep.combinations[combination as usize].overrides;
+        let fitting = sweep.rows.iter().filter(|row| {
+            self.seed.is_none_or(|seed| seed == row.seed)
+                && self.set.iter().all(|set| overrides_of(row.combination).contains(set))
+        });
+        let Some(row) = fitting.min_by_key(|row| row.verdict != Verdict::Fail) else {
+            return self.seed;
+        };
+        let overrides = overrides_of(row.combination);
+        if self.seed.is_none() || self.set != *overrides {
+            let mut words = vec!["--seed".into(), row.seed.to_string()];
+            words.extend(overrides.iter().flat_map(|set| ["--set".into(), set.clone()]));
+            noteln!(
+                "note: {} holds a sweep; this is its run with {}",
+                folder.display(),
+                shell_line(&words)
+            );
+        }
+        self.set.clone_from(overrides);
+        if !row.panicked() {
+            self.stored = Some(StoredRun {
+                seed: row.seed,
+                until_ns: None,
+                denies_warnings: false,
+                digest: format!("{:016x}", row.digest),
+            });
+        }
+        Some(row.seed)
+    }
+
+    /// Says which options of the stored run a command other than `run` does not apply.
+    pub(super) fn note_unused_options(&self) {
+        let Some(stored) = &self.stored else { return };
+        if let Some(until) = stored.until_ns.map(SimTime) {
+            noteln!(
+                "note: the stored run stopped at {until}; this command examines the whole scenario"
+            );
+        }
+        if stored.denies_warnings {
+            noteln!("note: the stored run used --deny-warnings; here a warning is not a failure");
+        }
+    }
+
+    /// Compares the digest with that of the stored run, if there is one. The run is repeated for this, unless
+    /// `result` ended at the same time.
+    pub(super) fn check_digest(
+        &self,
+        plan: &Arc<Plan>,
+        result: Option<&RunResult>,
+    ) -> Result<(), Exit> {
+        let Some(stored) = &self.stored else { return Ok(()) };
+        let own = match result.map(StoredRun::of) {
+            Some(own) if own.until_ns == stored.until_ns => own,
+            _ => {
+                let options = RunOptions {
+                    seed: self.seed,
+                    until: stored.until_ns.map(SimTime),
+                    skips_evaluation: true,
+                    ..RunOptions::default()
+                };
+                StoredRun::of(&run(&self.name(), plan, options).map_err(report_fatal)?)
+            }
+        };
+        let difference = format!(
+            "the digest is {}, but that of the stored run is {}",
+            own.digest, stored.digest
+        );
+        if own.digest == stored.digest {
+            noteln!("reproduced: this run is identical to the stored one (digest {})", own.digest);
+        } else if self.must_repeat {
+            return Err(not_deterministic(&format!(
+                "{difference}, although the inputs and the version are the same. Another build of winstorm or \
+                 of an external program may have written it. To go on anyway, use {}",
+                self.name()
+            )));
+        } else {
+            noteln!("warning: this is a different run: {difference}");
+        }
+        Ok(())
+    }
+
     /// Loads the plan and prints any warnings and errors. Fails if a run would not fit in memory.
     pub(super) fn load(&self, plugins: &Plugins) -> Result<Arc<Plan>, Exit> {
+        self.accept(load_file(plugins, &self.file, &self.overrides()))
+    }
+
+    /// Like [`RunSelection::load`], for a plan that the caller has loaded.
+    pub(super) fn accept(&self, loaded: Result<Plan, Diagnostics>) -> Result<Arc<Plan>, Exit> {
         self.ensure_one_seed()?;
-        let plan =
-            load_file(plugins, &self.file, &self.overrides()).map_err(report_invalid_input)?;
+        let plan = loaded.map_err(report_invalid_input)?;
         print_warnings(&plan.notes);
         ensure_fits(plan.memory())?;
         Ok(Arc::new(plan))

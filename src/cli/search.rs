@@ -9,7 +9,7 @@ use super::exit::{
 };
 use super::files::{ensure_output_apart_from, path_below};
 use super::memory::{ensure_fits, jobs};
-use super::run::SummaryFormat;
+use super::output::SummaryFormat;
 use super::run_selection::RunSelection;
 use super::share::{ROUNDS_MAX, faulty_disk, remove_damaged, run_blocks, share_failure};
 use super::signals::Signals;
@@ -73,7 +73,7 @@ pub(super) struct SearchArguments {
     out: Option<PathBuf>,
     /// Run as one of several workers that share DIR, on this computer or any other that mounts DIR.
     /// The last worker writes the results to DIR. Exits with code 0 when no runs are left, whatever
-    /// they found; `winstorm chart DIR` exits with the code of the verdict.
+    /// they found; `winstorm compare DIR` exits with the code of the verdict.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["budget", "until_failure", "out", "exit_zero"])]
     share: Option<PathBuf>,
     /// Exit with code 0 instead of 1 or 5. Use this with job schedulers that retry a task after any
@@ -102,7 +102,9 @@ struct SearchWorker<'a> {
     deadline: Option<Duration>,
 }
 
-pub(super) fn main(plugins: &Plugins, arguments: &SearchArguments) -> Result<Exit, Exit> {
+pub(super) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<Exit, Exit> {
+    arguments.run = arguments.run.resolve(plugins)?;
+    let arguments = &arguments;
     #[expect(clippy::disallowed_types, reason = "the budget limits only the number of runs")]
     let started = std::time::Instant::now();
     let (run, dir, is_shared) = (&arguments.run, arguments.folder(), arguments.share.is_some());
@@ -271,7 +273,7 @@ impl SearchWorker<'_> {
             let guard = guard.map_err(report_fatal)?;
             let stamp = SavedSearch::stamp(&store.list().map_err(report_fatal)?);
             if self.arguments.format == SummaryFormat::Text && store.is_merged(&stamp) {
-                let chart = command_line("chart", &[path_argument(&dir)]);
+                let chart = command_line("compare", &[path_argument(&dir)]);
                 noteln!(
                     "all runs are complete and the results are written; to view them, run `{chart}`"
                 );
@@ -381,6 +383,7 @@ impl SearchWorker<'_> {
             files: written.as_ref().cloned().unwrap_or_default(),
             resume_commands: vec![report.command(&words)],
             verbose: arguments.verbose,
+            ..SummaryExtras::default()
         };
         let folder = written.is_ok().then_some(dir.as_path());
         show(

@@ -2,8 +2,9 @@
 //! shared folder. `winstorm search` uses the same loop over blocks.
 
 use super::exit::{Exit, not_deterministic, output_failure, progress_bar, report_fatal};
-use super::run::SummaryFormat;
+use super::output::{ReportFormat, ReportOptions};
 use super::signals::Signals;
+use super::stored::input_files;
 use super::sweep::{
     RUNS_MAX, abandon_runs, print_identical_settings, sweep_failure, write_and_show,
 };
@@ -33,8 +34,7 @@ pub(super) struct SharedSweepWorker<'a> {
     pub empty_sweep: &'a Sweep,
     pub signals: &'a Signals,
     pub metrics: &'a [String],
-    pub format: SummaryFormat,
-    pub verbose: bool,
+    pub report: ReportOptions,
 }
 
 impl SharedSweepWorker<'_> {
@@ -118,9 +118,9 @@ impl SharedSweepWorker<'_> {
         }
         // Avoid having many processes that finish together each read every row, unless they must
         // print it all.
-        let stamp = share.stamp(&list, self.metrics);
-        if self.format == SummaryFormat::Text && share.store.is_merged(&stamp) {
-            let chart = command_line("chart", &[path_argument(self.dir)]);
+        let stamp = share.stamp(&list, self.metrics, self.report.file_set());
+        if self.report.format == ReportFormat::Text && share.store.is_merged(&stamp) {
+            let chart = command_line("compare", &[path_argument(self.dir)]);
             noteln!(
                 "all runs are complete and the results are written; to view them, run `{chart}`"
             );
@@ -135,11 +135,14 @@ impl SharedSweepWorker<'_> {
         print_identical_settings(&sweep);
         let again = || share_command(&sweep, self.metrics, self.dir);
         let resume_commands = (sweep.missing() > 0).then(again).into_iter().collect();
-        let extras =
-            SummaryExtras { resume_commands, verbose: self.verbose, ..SummaryExtras::default() };
+        let extras = SummaryExtras {
+            resume_commands,
+            metrics: self.metrics.to_vec(),
+            ..self.report.extras()
+        };
+        let inputs = input_files(&self.plan.plan, self.options.overrides, None);
         let folder = guard.folder().map_err(output_failure)?;
-        self.signals
-            .finishing(|| write_and_show(&sweep, self.metrics, &folder, self.format, extras))?;
+        self.signals.finishing(|| write_and_show(&sweep, inputs, &folder, self.report, extras))?;
         drop(folder);
         guard.mark_merged(&stamp).map_err(report_fatal)?;
         Ok(true)

@@ -1,7 +1,7 @@
 //! `winstorm show`: prints the state of hosts at a given time in a run, or the history of one name.
 
 use super::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
-use super::run::SummaryFormat;
+use super::output::SummaryFormat;
 use super::run_selection::{RunSelection, parse_time_option};
 use clap::Args;
 use winstorm_base::text::one_line;
@@ -33,8 +33,8 @@ pub(super) struct ShowArguments {
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
     /// Show all rows of long tables.
-    #[arg(long, conflicts_with = "format")]
-    full: bool,
+    #[arg(long, short)]
+    verbose: bool,
     /// The output format. JSON includes all rows.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     format: SummaryFormat,
@@ -58,7 +58,8 @@ impl Tracer for FaultEnds {
 }
 
 pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit, Exit> {
-    let plan = arguments.chosen.load(plugins)?;
+    let chosen = arguments.chosen.resolve(plugins)?;
+    let plan = chosen.load(plugins)?;
     let at = arguments.at.as_deref().map(|text| parse_time_option("--at", text, &plan));
     let at = at.transpose()?.unwrap_or(SimTime::ZERO + plan.duration);
     let mut hosts =
@@ -79,7 +80,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
         disagreements.extend(new_history().iter().flat_map(|it| it.disagreements(world, at)));
     };
     let options = RunOptions {
-        seed: arguments.chosen.seed,
+        seed: chosen.seed,
         until: Some(at),
         tracers: if history.is_some() { Vec::new() } else { vec![&mut ends] },
         name_history: history.as_mut(),
@@ -87,8 +88,9 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
         at_end: Some(&mut at_end),
         ..RunOptions::default()
     };
-    let result = run(&arguments.chosen.name(), &plan, options).map_err(report_fatal)?;
+    let result = run(&chosen.name(), &plan, options).map_err(report_fatal)?;
     bar.finish_and_clear();
+    chosen.check_digest(&plan, Some(&result))?;
     if let Some((name, history)) = arguments.name.as_deref().zip(history) {
         let changes = history.finish(at);
         if changes.is_empty() {
@@ -101,7 +103,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
         }
         match arguments.format {
             SummaryFormat::Text => {
-                let mut text = history_text(&result, name, &changes, arguments.full, style());
+                let mut text = history_text(&result, name, &changes, arguments.verbose, style());
                 text.extend(disagreements.iter().map(|it| format!("\n{}\n", one_line(it))));
                 print_styled(&text)?
             }
@@ -114,7 +116,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
     let faults: Vec<_> = active.map(|(span, _)| span).collect();
     match arguments.format {
         SummaryFormat::Text => {
-            print_styled(&state_text(&result, &faults, &tables, arguments.full, style()))?
+            print_styled(&state_text(&result, &faults, &tables, arguments.verbose, style()))?
         }
         SummaryFormat::Json => print_json(&state_json(&result, &faults, &tables))?,
     }

@@ -81,7 +81,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
     }
     let shrunk = shrunk
         .map_err(|error| failed.signals.received().unwrap_or_else(|| shrink_failure(&error)))?;
-    let text = relocate_scenario(&shrunk, &arguments.chosen.run.file, arguments.out.as_deref())?;
+    let text = relocate_scenario(&shrunk, &failed.plan.files[0], arguments.out.as_deref())?;
     let seconds = began.elapsed().as_secs_f64();
     noteln!("\n  tried   {} changes in {} runs and {seconds:.1}s", lines.len(), shrunk.runs);
     noteln!("  from    {}", shrunk.before);

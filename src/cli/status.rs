@@ -1,4 +1,4 @@
-//! `winstorm status`: prints the name table of a host, like `nbtstat -A` (RFC 1002 4.2.18).
+//! `winstorm net status`: prints the name table of a host, like `nbtstat -A` (RFC 1002 4.2.18).
 
 use super::exit::Exit;
 use super::request::{RequestArguments, describe_rcode, name_parser, reply_json};

@@ -7,10 +7,12 @@ use super::exit::{
 use super::files::ensure_output_apart_from;
 use super::memory::jobs;
 use super::metrics::MetricSelection;
-use super::run::{SEED_HELP, SummaryFormat};
+use super::output::{ReportFormat, ReportOptions};
+use super::run::SEED_HELP;
 use super::run_selection::seed_override;
 use super::share::SharedSweepWorker;
 use super::signals::Signals;
+use super::stored::{Files, input_files};
 use clap::Args;
 use clap::builder::RangedU64ValueParser;
 use std::fs::File;
@@ -29,6 +31,8 @@ use winstorm_scenario::{Plugins, SweepPlan, load_sweep, parse_interval};
 /// Maximum number of runs in a sweep. More rows would not fit in memory and would take too long to
 /// produce.
 pub(super) const RUNS_MAX: u64 = 10_000_000;
+/// The last of the default seeds, which are enough for a useful confidence interval of a median.
+const DEFAULT_SEEDS: u64 = 20;
 /// Maximum number of shards.
 const SHARDS_MAX: u32 = 100_000;
 
@@ -38,9 +42,9 @@ pub(super) struct SweepArguments {
     /// The scenario file.
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// The seeds to run: an inclusive range such as `1..1000`, or a single seed. With --budget, the
-    /// default is to start at seed 1.
-    #[arg(long, value_name = "A..B", required_unless_present = "budget", value_parser = parse_seeds)]
+    /// The seeds to run: an inclusive range such as `1..1000`, or a single seed [default: 1..20, or from 1
+    /// on with --budget].
+    #[arg(long, value_name = "A..B", value_parser = parse_seeds)]
     seeds: Option<RangeInclusive<u64>>,
     /// Stop after this much real time, such as `10min`. The seed in progress is finished first.
     #[arg(long, value_name = "TIME", conflicts_with = "shard", value_parser = parse_interval)]
@@ -49,8 +53,8 @@ pub(super) struct SweepArguments {
     #[arg(long, conflicts_with = "shard")]
     until_failure: bool,
     /// Try these values instead of those in the file, as in `link.wan.delay=5ms,50ms` or
-    /// `"link.wan.delay=5ms..50ms step 5ms"`, or select some of the file's named alternatives, as in
-    /// `design=pair,both`.
+    /// `"host.wins-*.wins.pull_interval=5min..60min step 5min"`, or select some of the file's named
+    /// alternatives, as in `design=pair,both`. Numbers give a curve, and a second --vary several curves.
     #[arg(long, value_name = "PATH=V1,V2")]
     vary: Vec<String>,
     /// Override a value of the file in every run, as in `host.wins-a.wins.pull_interval=15min`.
@@ -60,12 +64,12 @@ pub(super) struct SweepArguments {
     /// the memory is too small for that many runs.
     #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
     jobs: Option<usize>,
-    /// Run only part I of N equal parts. `winstorm chart` merges the output folders of the parts.
+    /// Run only part I of N equal parts. `winstorm compare` merges the output folders of the parts.
     #[arg(long, value_name = "I/N", requires = "out", value_parser = parse_shard)]
     shard: Option<(u32, u32)>,
     /// Run as one of several workers that share DIR, on this computer or any other that mounts DIR.
     /// Workers can join later and can add seeds. The last worker writes the tables, report and charts
-    /// to DIR. Exits with code 0 when no runs are left, whatever their verdicts; `winstorm chart DIR`
+    /// to DIR. Exits with code 0 when no runs are left, whatever their verdicts; `winstorm compare DIR`
     /// exits with the code of the verdict.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["shard", "budget", "until_failure", "out", "exit_zero"])]
     share: Option<PathBuf>,
@@ -84,19 +88,16 @@ pub(super) struct SweepArguments {
     /// resumes it. Default: `out/NAME`, where NAME is the name of the scenario file.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
-    /// Print the full summary instead of the short one. JSON output is always complete.
-    #[arg(long, short)]
-    verbose: bool,
-    /// The output format.
-    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
-    format: SummaryFormat,
+    #[command(flatten)]
+    report: ReportOptions,
 }
 
 impl SweepArguments {
     /// Returns the range of seeds to run. Fails if running each seed with all `settings`
     /// combinations would exceed [`RUNS_MAX`] runs.
     fn seed_range(&self, settings: usize) -> Result<RangeInclusive<u64>, Exit> {
-        let seeds = self.seeds.clone().unwrap_or(1..=RUNS_MAX / settings as u64);
+        let last = if self.budget.is_some() { RUNS_MAX / settings as u64 } else { DEFAULT_SEEDS };
+        let seeds = self.seeds.clone().unwrap_or(1..=last);
         let (first, last) = (seeds.start(), seeds.end());
         if (last - first).saturating_add(1).saturating_mul(settings as u64) <= RUNS_MAX {
             return Ok(seeds);
@@ -110,7 +111,7 @@ impl SweepArguments {
 
 pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit, Exit> {
     let (budget, shard) = (arguments.budget, arguments.shard);
-    let (metrics, verbose) = (&arguments.metrics.resolve(plugins)?, arguments.verbose);
+    let (metrics, report) = (&arguments.metrics.resolve(plugins)?, arguments.report);
     if let Some(set) = seed_override(&arguments.set) {
         return Err(usage_error!("--set {set}: use --seeds to choose the seeds of a sweep"));
     }
@@ -146,18 +147,10 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     if let Some(dir) = &arguments.share {
         ensure_output_apart_from("--share", dir, &plan.plan.files)?;
         let empty_sweep = &begun;
-        let format = arguments.format;
+
         let (plan, options, signals) = (&plan, &options, &signals);
-        let worker = SharedSweepWorker {
-            dir,
-            plan,
-            options,
-            empty_sweep,
-            signals,
-            metrics,
-            format,
-            verbose,
-        };
+        let worker =
+            SharedSweepWorker { dir, plan, options, empty_sweep, signals, metrics, report };
         return worker.main();
     }
     let named = || PathBuf::from("out").join(arguments.file.file_stem().unwrap_or_default());
@@ -179,11 +172,12 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     let extras = SummaryExtras {
         wall_s: Some(started.elapsed().as_secs_f64()),
         resume_commands: (swept.missing() > 0).then(again).into_iter().collect(),
-        verbose,
-        ..SummaryExtras::default()
+        metrics: metrics.clone(),
+        ..report.extras()
     };
-    signals.finishing(|| write_and_show(&swept, metrics, &folder, arguments.format, extras))?;
-    if arguments.format == SummaryFormat::Text {
+    let inputs = input_files(&plan.plan, &arguments.set, None);
+    signals.finishing(|| write_and_show(&swept, inputs, &folder, report, extras))?;
+    if report.format == ReportFormat::Text {
         super::retire::print_hint(&arguments.file, &plan.plan)?;
     }
     let interrupted = signals.received().filter(|_| may_end_early || swept.missing() > 0);
@@ -296,26 +290,31 @@ impl RowLog {
     }
 }
 
-/// Writes a sweep's output files and prints its summary.
+/// Writes a sweep's output files and its `inputs`, and prints its summary.
 pub(super) fn write_and_show(
     sweep: &Sweep,
-    metrics: &[String],
+    inputs: Files,
     folder: &Folder,
-    format: SummaryFormat,
+    options: ReportOptions,
     extras: SummaryExtras,
 ) -> Result<(), Exit> {
-    for wanted in metrics.iter().filter(|wanted| !winstorm_report::is_measured(sweep, wanted)) {
+    for wanted in
+        extras.metrics.iter().filter(|wanted| !winstorm_report::is_measured(sweep, wanted))
+    {
         noteln!(
             "warning: --metric {wanted}: no run recorded this metric; runs.csv lists the recorded metrics"
         );
     }
-    let files = winstorm_report::sweep_files(sweep, metrics, &extras.resume_commands);
+    let mut files = winstorm_report::sweep_files(sweep, &extras, options.file_set());
+    files.extend(inputs);
     // Print the summary even if the files could not be written.
     let written = folder.replace(&files, Vec::new());
     let extras = SummaryExtras { files: written.as_ref().cloned().unwrap_or_default(), ..extras };
-    match format {
-        SummaryFormat::Json => print_json(&winstorm_report::sweep_json(sweep, extras.wall_s))?,
-        SummaryFormat::Text => print_styled(&winstorm_report::sweep_text(sweep, &extras, style()))?,
+    match options.format {
+        ReportFormat::Json => print_json(&winstorm_report::sweep_json(sweep, extras.wall_s))?,
+        ReportFormat::Text | ReportFormat::Markdown => {
+            print_styled(&winstorm_report::sweep_text(sweep, &extras, style()))?
+        }
     }
     written.map(drop).map_err(report_fatal)
 }

@@ -46,8 +46,12 @@ pub(super) fn expand_arguments<C: CommandFactory>(
 /// command line, which the caller reports when it parses the arguments.
 fn positional_paths(mut command: clap::Command, arguments: &[OsString]) -> Vec<PathBuf> {
     let Ok(matches) = command.try_get_matches_from_mut(arguments) else { return Vec::new() };
-    let Some((name, matches)) = matches.subcommand() else { return Vec::new() };
-    let positionals = command.find_subcommand(name).into_iter().flat_map(|it| it.get_positionals());
+    let (mut command, mut matches) = (&command, &matches);
+    while let Some((name, inner)) = matches.subcommand() {
+        (command, matches) =
+            (command.find_subcommand(name).expect("the subcommand was parsed"), inner);
+    }
+    let positionals = command.get_positionals();
     let paths = positionals.filter_map(|it| matches.try_get_many(it.get_id().as_str()).ok()?);
     paths.flatten().cloned().collect()
 }

@@ -34,6 +34,8 @@ pub(super) struct RunObservers {
     pub(super) probes: Probes,
     /// The lane recorder; empty unless lanes were requested.
     pub(super) lanes: LaneRecorder,
+    /// See [`Recording::draws_charts`].
+    pub(super) draws_charts: bool,
     pub(super) evaluator: Evaluator,
 }
 
@@ -65,6 +67,7 @@ impl RunObservers {
             histories: Histories::new(&plan, occurrences, detail),
             investigation: None,
             lanes: LaneRecorder::default(),
+            draws_charts: false,
             timeline: Timeline::new(plan.clone()),
             probes: Probes::new(plan.clone()),
             evaluator,
@@ -216,7 +219,7 @@ impl RunObservers {
         let RunObservers { plan, histories, timeline, probes, lanes, evaluator, .. } = self;
         let Histories { hosts, lookups, protocols, invariants, deadlines, detail } = histories;
         let investigation = self.investigation.as_deref_mut();
-        let draws_lanes = lanes.is_enabled();
+        let (draws_lanes, draws_charts) = (lanes.is_enabled(), self.draws_charts);
         let sink = &mut ObserverSink {
             at: now,
             plan,
@@ -231,7 +234,16 @@ impl RunObservers {
             investigation,
         };
         let outputs = RecordingOutputs { history: 0, deadlines, invariants, sink };
-        let mut run = Recording { now, plan, world, hosts, detail: *detail, draws_lanes, outputs };
+        let mut run = Recording {
+            now,
+            plan,
+            world,
+            hosts,
+            detail: *detail,
+            draws_lanes,
+            draws_charts,
+            outputs,
+        };
         for (index, history) in protocols.iter_mut().enumerate() {
             run.outputs.history = index;
             call(&mut **history, &mut run);

@@ -44,6 +44,8 @@ pub struct RunOptions<'a> {
     pub fork: Fork,
     /// Whether to record [`RunResult::lanes`] and [`RunResult::activity`].
     pub lanes: bool,
+    /// Whether to record the time series that only charts need. `lanes` implies this.
+    pub charts: bool,
     /// Whether [`RunResult::activity`] also lists every lookup and has the lanes of the remaining
     /// hosts. Requires `lanes`.
     pub details: bool,
@@ -289,6 +291,7 @@ fn execute(
         Detail::Metrics
     };
     let mut observers = RunObservers::new(plan.clone(), &occurrences, evaluator, detail);
+    observers.draws_charts = options.charts || options.lanes;
     if options.lanes {
         observers.lanes = LaneRecorder::new(plan, &occurrences, options.details);
     }
@@ -405,6 +408,7 @@ fn execute(
         host_digests: actor_names.into_iter().zip(digests).collect(),
         ..evaluated
     };
+    result.rank_headlines();
     result.decode_names(plan.code_page);
     Ok((result, world))
 }
@@ -427,6 +431,7 @@ fn evaluate(
     let (readings, faults) = observers.readings(end, &driver, world);
     let Readings {
         metrics,
+        headlines,
         mut metric_caveats,
         labels,
         mut series,
@@ -471,6 +476,8 @@ fn evaluate(
         sim_time: end.since(SimTime::ZERO),
         expectations,
         metrics,
+        headlines,
+        storms: plan.storms().filter(|storm| storm.from <= end).collect(),
         evaluated_lookups: EVALUATED_RESULTS
             .map(|it| observers.histories.lookups.counts.total(it))
             .iter()

@@ -300,9 +300,12 @@ fn run_one(
     };
     let is_explained = seed - options.seeds.start() < IMPACT_SEEDS_EXPLAINED;
     let mut investigation = is_explained.then(|| Investigation::of_impact(&plan)).flatten();
+    let keeps_series = seed - options.seeds.start() < LINES_SEEDS_MAX;
     let run_options = RunOptions {
         seed: Some(seed),
         coverage: options.coverage,
+        // The faults of a swarm differ with each seed, so a median over time would show nothing.
+        charts: keeps_series && plan.swarm.is_none(),
         progress: Some(&mut progress),
         investigation: investigation.as_mut(),
         ..RunOptions::default()
@@ -330,8 +333,7 @@ fn run_one(
         Err(DiagnosisError::Stopped) => return Ok(None),
         Err(error) => return Err(SweepError::Build(error.to_string())),
     };
-    let kept = seed - options.seeds.start() < LINES_SEEDS_MAX;
-    let lines = match kept {
+    let lines = match keeps_series {
         true => result.sampled_series(plan.duration),
         false => Vec::new(),
     };

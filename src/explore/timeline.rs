@@ -141,6 +141,7 @@ impl Timeline {
             is_named_after_hosts,
             hosts: o.hosts.clone(),
             had_no_effect: why_no_effect.is_some(),
+            acts_on_network: o.acts_on_network(),
             effective_from: o.effective_from,
             ..FaultSpan::default()
         }

@@ -41,7 +41,7 @@ pub(super) enum Shape {
     /// A polyline whose segments are horizontal or vertical.
     Line { points: Vec<(f64, f64)>, width: f64, colour: Colour },
     /// A filled polygon.
-    Polygon { points: Vec<(f64, f64)>, colour: Colour },
+    Polygon { points: Vec<(f64, f64)>, colour: Colour, alpha: f64 },
     /// A filled circle.
     Dot { at: (f64, f64), radius: f64, colour: Colour, alpha: f64 },
     /// A line of text, centred vertically on `at.1`.
@@ -165,9 +165,9 @@ fn draw(backend: impl DrawingBackend, shapes: &[Shape], is_svg: bool) {
                 let style = colour.mix(*alpha).filled();
                 area.draw(&Rectangle::new([fine(*from), fine(*to)], style))
             }
-            Shape::Polygon { points, colour } => {
+            Shape::Polygon { points, colour, alpha } => {
                 let points = Vec::from_iter(points.iter().map(|&p| fine(p)));
-                area.draw(&Polygon::new(points, colour.filled()))
+                area.draw(&Polygon::new(points, colour.mix(*alpha).filled()))
             }
             Shape::Dot { at, radius, colour, alpha } => {
                 let style = colour.mix(*alpha).filled();

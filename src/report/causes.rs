@@ -1,36 +1,59 @@
 //! The causes of a failure and its fix, as `why` and `run` print them.
 
 use super::command::shell_line;
-use super::format::unique_in_order;
-use super::style::{Paint, Style, WIDTH_MIN, reasons};
-use winstorm_base::text::hanging;
+use super::document::{Document, Text, TextKind, row};
+use super::format::{clock, unique_in_order};
+use super::style::Paint;
 use winstorm_scenario::is_replaced;
-use winstorm_scenario::metrics::{Explanation, Hop, RunResult};
+use winstorm_scenario::metrics::{Explanation, Hop, Reason, RunResult};
 
 /// The number of hops that the summary of a run lists.
 const SHORT_HOPS_MAX: usize = 2;
 
 /// Appends the causes with their settings and paths. Without a cause, appends the most relevant
 /// events and what was ruled out.
-pub(super) fn text(out: &mut String, why: &Explanation, is_detailed: bool, style: Style) {
-    let (causes, width) = (&why.findings.causes, style.width.max(WIDTH_MIN));
+pub(super) fn describe(out: &mut Document, why: &Explanation, is_detailed: bool) {
+    let causes = &why.findings.causes;
     // The summary of a run shows events without calling them a cause, so it needs no disclaimer.
     let shows_only_events = !is_detailed && causes.is_empty() && !why.brief.is_empty();
     if let Some(statement) = missing_mechanism(why).filter(|_| !shows_only_events) {
-        out.push_str(&format!("  {}\n", hanging(statement, 2, width)));
+        out.paragraph(statement);
     }
     for cause in causes {
-        // A deeper indent shows where one of several causes ends.
-        let summary = hanging(&cause.summary, if causes.len() > 1 { 4 } else { 2 }, width);
-        out.push_str(&format!("  {}\n", style.paint(Paint::Strong, &summary)));
+        out.paragraph(Paint::Strong.text(&cause.summary));
     }
     if causes.is_empty() {
-        reasons(out, &why.brief, style);
+        events(out, &why.brief);
     }
-    for (label, text) in details(why, if is_detailed { usize::MAX } else { SHORT_HOPS_MAX }) {
-        let label = style.paint(Paint::Dim, &format!("{label:9}"));
-        out.push_str(&format!("  {label}  {}\n", hanging(&text, 13, width)));
+    let details = details(why, if is_detailed { usize::MAX } else { SHORT_HOPS_MAX });
+    out.list(details.iter().map(|(label, text)| row![Paint::Dim.text(*label), text]).collect());
+}
+
+/// Appends the most relevant events, unless [`describe`] has, and the limits of the analysis.
+pub(super) fn relevant_events(out: &mut Document, why: &Explanation) {
+    if !why.findings.causes.is_empty() && !why.brief.is_empty() {
+        out.section("most relevant events");
+        events(out, &why.brief);
     }
+    for warning in &why.warnings {
+        out.paragraph(format!("({warning})"));
+    }
+}
+
+/// Appends a list of events, each with its time, its actor and its description.
+pub(super) fn events(out: &mut Document, events: &[Reason]) {
+    // Milliseconds are omitted if they are zero in every line.
+    let is_whole = events.iter().all(|event| event.at.0 % 1_000_000_000 < 1_000_000);
+    let row = |event: &Reason| {
+        let seconds = event.at.as_secs_f64();
+        let time = if is_whole { clock(seconds) } else { event.at.to_string() };
+        row![
+            Text { kind: TextKind::Time(seconds), ..Paint::Dim.text(time) },
+            &event.who,
+            &event.description
+        ]
+    };
+    out.list(events.iter().map(row).collect());
 }
 
 /// Returns the statement that no investigator has found the cause, unless one has.
@@ -67,10 +90,10 @@ pub(super) fn details(why: &Explanation, hops_max: usize) -> Vec<(&'static str, 
 }
 
 /// Appends the confirmed fix, if there is one. The options are the last line.
-pub(super) fn fix(out: &mut String, result: &RunResult, why: &Explanation, style: Style) {
+pub(super) fn fix(out: &mut Document, result: &RunResult, why: &Explanation) {
     if let Some((effect, options)) = fix_lines(result, why) {
-        let effect = hanging(&effect, 2, style.width.max(WIDTH_MIN));
-        out.push_str(&format!("  {}\n  {options}\n", style.paint(Paint::Dim, &effect)));
+        out.paragraph(Paint::Dim.text(effect));
+        out.paragraph(Text::code(options));
     }
 }
 

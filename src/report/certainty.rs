@@ -76,6 +76,25 @@ pub(super) fn gaps(impact: &Impact) -> String {
     all.into_iter().flatten().map(|it| format!("; {it}")).collect()
 }
 
+/// Returns one line on what is uncertain under any of the settings, apart from what has a warning of its own.
+pub(super) fn of_all_settings(all: &[(String, Impact)]) -> Option<String> {
+    let impacts = || all.iter().map(|(_, impact)| impact);
+    let mut doubts = Vec::new();
+    if impacts().any(|impact| impact.is_estimated) {
+        doubts.push("the lookups are estimated".to_string());
+    }
+    if let Some(names @ 1..) = impacts().map(Impact::names_uncertain).max() {
+        doubts.push(format!(
+            "guesses decide the result for up to {}",
+            pluralize(names as u64, "name")
+        ));
+    }
+    if impacts().any(|impact| impact.has_unweighed_guesses) {
+        doubts.push("some guesses were not tested".into());
+    }
+    (!doubts.is_empty()).then(|| format!("Uncertain: {}.", doubts.join("; ")))
+}
+
 /// Returns a warning if the network is unhealthy before the change under any setting.
 pub(super) fn ill_health(all: &[(String, Impact)]) -> Option<String> {
     let unhealthy = all.iter().map(|(_, it)| it.health).filter(|it| !it.is_good());

@@ -6,6 +6,7 @@
 
 use super::canvas::{PngRenderer, Shape, svg};
 use super::format::{ascending, capitalize, humanize, sorted_by_key, title_of};
+use super::output::FileSet;
 use super::{draw, strips};
 use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
@@ -157,13 +158,15 @@ pub(super) struct RenderedChart<'a> {
     pub svg: String,
 }
 
-/// Returns the SVG and PNG files of `charts` for an output folder, as (path, contents).
-pub(super) fn chart_files(charts: Vec<RenderedChart<'_>>) -> Vec<(String, Vec<u8>)> {
+/// Returns the files of `charts` for an output folder, as (path, contents).
+pub(super) fn chart_files(charts: Vec<RenderedChart<'_>>, set: FileSet) -> Vec<(String, Vec<u8>)> {
     let (mut renderer, mut files) = (PngRenderer::default(), Vec::new());
     for RenderedChart { chart, shapes, svg } in charts {
         let name = |ending| format!("charts/{}.{ending}", chart.name);
         files.push((name("svg"), svg.into_bytes()));
-        files.push((name("png"), renderer.render(&shapes, chart.size())));
+        if set == FileSet::All {
+            files.push((name("png"), renderer.render(&shapes, chart.size())));
+        }
     }
     files
 }

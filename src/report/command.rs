@@ -45,7 +45,8 @@ pub fn path_argument(path: &Path) -> String {
 /// Returns the command that replays a run exactly, up to the time at which it ended.
 pub(super) fn replay_command(result: &RunResult) -> String {
     let until = result.ends_early.then_some(result.sim_time);
-    run_command(&result.scenario, result.seed, &result.overrides, until)
+    let option = if result.denies_warnings { " --deny-warnings" } else { "" };
+    run_command(&result.scenario, result.seed, &result.overrides, until) + option
 }
 
 /// Returns the command `verb` (such as `why` or `shrink`) for one failure of a run.

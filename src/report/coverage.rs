@@ -3,9 +3,10 @@
 //! A matrix has a row for each input and a column for each state. State machines that received no
 //! input are left out. Every function takes the catalogue that declares the state machines.
 
+use crate::document::Document;
 use crate::format::{escape, grouped, pluralize, unique_in_order};
-use crate::html::Html;
-use crate::summary::{Paint, Style, heading, table_line};
+use crate::limits::Limits;
+use crate::style::{Paint, Style, heading, table_line};
 use serde_json::{Value, json};
 use winstorm_base::csv_row;
 use winstorm_base::text::{column_widths, hanging, wrap};
@@ -25,6 +26,24 @@ const STYLE: &str = "<style>.matrix { width: auto; font-size: .85rem; } \
 /// also says if an impossible cell occurred.
 pub fn coverage_summary(coverage: &Coverage, catalogue: &Catalogue) -> Vec<String> {
     coverage.matrices(catalogue).iter().map(summary_line).collect()
+}
+
+/// Appends the summary lines to a report, or the matrices to a full summary.
+/// A page gets the lines and a link.
+pub(crate) fn append(
+    out: &mut Document,
+    coverage: &Coverage,
+    catalogue: &Catalogue,
+    limits: Limits,
+) {
+    if !limits.verbose || limits.is_page {
+        for line in coverage_summary(coverage, catalogue) {
+            out.paragraph(line);
+        }
+    }
+    if limits.verbose && !coverage.is_empty() {
+        out.coverage(coverage, catalogue);
+    }
 }
 
 /// Returns one sentence for each cell that occurred although it is declared impossible.
@@ -63,15 +82,15 @@ pub fn coverage_files(
     }
     let mut csv = String::new();
     csv_row(&mut csv, ["machine", "state", "input", "count", "status", "reason"]);
-    let mut page = Html::begin(None, "State coverage", facts, None);
+    let mut page = Document::new(None, "State coverage", vec![facts.into()]);
     page.markup(STYLE);
-    page.paragraph(
-        "",
-        "Each cell counts how often a message or timer (row) occurred in a state (column). Green cells \
+    page.paragraph("Each cell counts how often a message or timer (row) occurred in a state (column). Green cells \
          occurred, and yellow cells never did. Gray cells are impossible, for the numbered reason. A red \
          cell occurred although it is declared impossible, which is a bug.",
     );
-    coverage_violations(coverage, catalogue).iter().for_each(|it| page.paragraph("fail", it));
+    coverage_violations(coverage, catalogue)
+        .iter()
+        .for_each(|text| page.paragraph(Paint::Bad.text(text)));
     for matrix in &matrices {
         for cell in matrix.cells() {
             let (count, reason) = (cell.count.to_string(), cell.impossible.unwrap_or_default());
@@ -80,7 +99,7 @@ pub fn coverage_files(
         }
         html_matrix(&mut page, matrix);
     }
-    vec![("coverage.csv".into(), csv.into_bytes()), (PAGE.into(), page.end().into_bytes())]
+    vec![("coverage.csv".into(), csv.into_bytes()), (PAGE.into(), page.html().into_bytes())]
 }
 
 /// Returns a JSON list with an object for each state machine.
@@ -175,7 +194,7 @@ fn text_matrix(out: &mut String, matrix: &CoverageMatrix<'_>, style: Style) {
     }
 }
 
-fn html_matrix(page: &mut Html, matrix: &CoverageMatrix<'_>) {
+fn html_matrix(page: &mut Document, matrix: &CoverageMatrix<'_>) {
     let (states, inputs) = (matrix.machine.states, matrix.machine.inputs);
     let reasons = unique_in_order(matrix.cells().filter_map(|cell| cell.impossible));
     let td = |cell: CoverageCell| {
@@ -185,8 +204,8 @@ fn html_matrix(page: &mut Html, matrix: &CoverageMatrix<'_>) {
         };
         format!("<td class=\"{}\">{text}</td>", status(cell))
     };
-    page.heading(matrix.machine.name);
-    page.paragraph("soft", &summary_line(matrix));
+    page.section(matrix.machine.name);
+    page.paragraph(Paint::Dim.text(summary_line(matrix)));
     let head =
         String::from_iter(states.iter().map(|it| format!("<th scope=col>{}</th>", escape(it))));
     page.markup("<div class=\"wide\" tabindex=\"0\"><table class=\"matrix\">");
@@ -197,6 +216,6 @@ fn html_matrix(page: &mut Html, matrix: &CoverageMatrix<'_>) {
     }
     page.markup("</table></div>");
     for (number, reason) in (1..).zip(&reasons) {
-        page.paragraph("soft", &format!("[{number}] {reason}"));
+        page.paragraph(Paint::Dim.text(format!("[{number}] {reason}")));
     }
 }

@@ -1,46 +1,100 @@
-//! The output of the `why`, `diff` and `when` commands.
+//! The output of `winstorm why`, also with `--diff`, `--onset` and `--metric`.
 
 use super::causes;
 use super::chart::{Chart, ChartLine, chart_files};
 use super::command::failure_command;
-use super::format::title_of;
+use super::document::{Document, Text};
+use super::format::{metric_label_in, title_of};
 use super::json::reason_json;
-use super::summary::{
-    Paint, Style, WIDTH_MIN, heading, labelled, more, reasons, verdict_paint, verdict_word,
-};
+use super::output::FileSet;
+use super::style::{Paint, Style, WIDTH_MIN, heading, more, verdict_paint, verdict_word};
+use super::summary::brief;
 use serde_json::{Value, json};
 use winstorm_base::SimTime;
 use winstorm_base::text::{columns, hanging, one_line, wrap};
 use winstorm_scenario::metrics::{
-    ComparisonRun, ExpectationResult, Explanation, Likelihood, Reason, RunDivergence, RunResult,
+    ComparisonRun, ExpectationResult, Explanation, Likelihood, Metric, Reason, RunDivergence,
+    RunResult,
 };
 
-/// The maximum number of rows that the `diff` command prints without `--full`. The `when` command
-/// lists at most half this many events.
+/// The maximum number of rows that `--diff` prints without `--verbose`. `--onset` lists at most half this
+/// many events.
 const ROWS_MAX: usize = 16;
-/// The length, in columns, of the bar that `when` prints if every run fails.
+/// The length, in columns, of the bar that `--onset` prints if every run fails.
 const BAR: u32 = 40;
 
-fn headline(result: &RunResult, failure: &ExpectationResult, style: Style) -> String {
-    let title = style.paint(Paint::Strong, &one_line(&failure.title()));
-    let detail = hanging(&failure.describe(), 6, style.width.max(WIDTH_MIN));
-    format!("{}  {title} · seed {}\n      {detail}\n", style.paint(Paint::Bad, "FAIL"), result.seed)
+fn opening(result: &RunResult, failure: &ExpectationResult) -> Document {
+    let mut out = Document::new(
+        Some(failure.verdict),
+        &failure.title(),
+        vec![format!("seed {}", result.seed)],
+    );
+    out.paragraph(failure.describe());
+    out
 }
 
 /// Formats the explanation of a failure for the terminal: the causes, the chain of events that led
 /// to the failure, and last the fix. If `full` is set, all recorded events are listed instead of
 /// the chain.
 pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style) -> String {
-    let mut out = headline(result, &why.failure, style);
-    heading(&mut out, "cause", style);
-    causes::text(&mut out, why, true, style);
-    if !why.findings.causes.is_empty() && !why.brief.is_empty() {
-        heading(&mut out, "most relevant events", style);
-        reasons(&mut out, &why.brief, style);
+    let mut out = opening(result, &why.failure);
+    causes_and_events(&mut out, why, full);
+    out.gap();
+    further_commands(&mut out, result, &why.failure);
+    out.section("fix");
+    causes::fix(&mut out, result, why);
+    out.terminal(style)
+}
+
+/// Formats the value of a metric, its definition and, if there is anything to explain, its causes.
+pub fn why_metric_text(
+    result: &RunResult,
+    metric: &Metric,
+    why: Option<&Explanation>,
+    full: bool,
+    style: Style,
+) -> String {
+    let mut out = Document::new(None, title_of(result), vec![format!("seed {}", result.seed)]);
+    out.headline(format!("{}: {}", metric_label_in(result, &metric.name), brief(metric)));
+    if let Some(why) = why {
+        // The events are ranked for the moment of a failure, and say less about a figure than its mechanism.
+        if full || !why.findings.has_mechanism() {
+            out.paragraph(format!("Below, a run counts as a failure unless {}.", why.failure.name));
+            causes_and_events(&mut out, why, full);
+        } else {
+            out.section("cause");
+            causes::describe(&mut out, why, true);
+        }
+        out.section("improvement");
+        causes::fix(&mut out, result, why);
+    } else {
+        out.paragraph("This figure shows no harm, so it has no cause to look for.");
     }
-    for warning in &why.warnings {
-        out.push_str(&format!("  ({})\n", hanging(warning, 3, style.width.max(WIDTH_MIN))));
+    out.gap();
+    out.labelled(
+        "definition",
+        Text::code(crate::command_line("help", &["metrics".into(), metric.name.clone()])),
+    );
+    out.terminal(style)
+}
+
+/// Appends the commands that investigate `failure` further.
+pub(super) fn further_commands(
+    out: &mut Document,
+    result: &RunResult,
+    failure: &ExpectationResult,
+) {
+    for (label, verb, option) in
+        [("compare", "why", " --diff"), ("onset", "why", " --onset"), ("shrink", "shrink", "")]
+    {
+        out.labelled(label, Text::code(failure_command(verb, result, failure) + option));
     }
+}
+
+fn causes_and_events(out: &mut Document, why: &Explanation, full: bool) {
+    out.section("cause");
+    causes::describe(out, why, true);
+    causes::relevant_events(out, why);
     let chain = match (full, why.findings.fix.is_empty()) {
         (true, _) => &why.all,
         (false, true) => &why.chain,
@@ -48,19 +102,10 @@ pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style)
         (false, false) => &why.brief,
     };
     if chain.len() > why.brief.len() {
-        heading(&mut out, &format!("causal chain, backward from {}", why.at), style);
-        reasons(&mut out, chain, style);
+        out.section(&format!("causal chain, backward from {}", why.at));
+        causes::events(out, chain);
     }
-    more(&mut out, why.all.len(), chain.len(), " (use --full)");
-    out.push('\n');
-    for (label, verb) in [("compare", "diff"), ("onset  ", "when"), ("shrink ", "shrink")] {
-        labelled(&mut out, label, &failure_command(verb, result, &why.failure), style);
-    }
-    if !why.findings.fix.is_empty() {
-        out.push('\n');
-        causes::fix(&mut out, result, why, style);
-    }
-    out
+    out.more(why.all.len(), chain.len(), " (use --verbose)");
 }
 
 /// Returns the explanation of a failure as a JSON object. The items of `brief` and `chain` have
@@ -110,7 +155,7 @@ pub fn diff_text(
             (other, "without that fault".into())
         }
     };
-    let mut out = headline(result, &divergence.failure, style);
+    let mut out = opening(result, &divergence.failure).terminal(style);
     let verdict = style.paint(verdict_paint(divergence.verdict), verdict_word(divergence.verdict));
     out.push_str(&format!("{verdict}  {}\n", hanging(&other, 6, width)));
     if divergence.rows.is_empty() {
@@ -141,7 +186,7 @@ pub fn diff_text(
             out.extend([format!("{left:half$} {mark} {right}").trim_end(), "\n"]);
         }
     }
-    more(&mut out, rows.len(), shown, &format!(" until {} (use --full)", divergence.at));
+    more(&mut out, rows.len(), shown, &format!(" until {} (use --verbose)", divergence.at));
     let legend = "\n< > only in one run · ~ different time or values · = in both runs\n";
     out + &style.paint(Paint::Dim, legend)
 }
@@ -175,40 +220,42 @@ pub fn diff_json(result: &RunResult, divergence: &RunDivergence) -> Value {
 
 /// Formats the failure probability over time as bars, and marks its steepest rise.
 pub fn when_text(result: &RunResult, curve: &Likelihood, style: Style) -> String {
-    let (mut out, tries) = (headline(result, &curve.failure, style), curve.tries);
+    let (mut out, tries) = (opening(result, &curve.failure), curve.tries);
     let title = format!("failures in {tries} re-seeded runs, by branch time");
-    heading(&mut out, &title, style);
+    out.section(&title);
     let step = curve.step();
     let time = curve.points.last().map_or(0, |point| columns(&point.0.to_string()));
     for &(at, failed) in &curve.points {
         let bar = "#".repeat((failed * BAR).div_ceil(tries) as usize);
         let mark =
             if step.is_some_and(|step| step[1].0 == at) { "  <- largest increase" } else { "" };
-        let line = format!("  {:>time$}  {failed:>4}  {bar}{mark}", at.to_string());
-        out.extend([line.trim_end(), "\n"]);
+        out.lines(&format!("{:>time$}  {failed:>4}  {bar}{mark}", at.to_string()));
     }
     let Some([(from, before), (until, after)]) = step else {
-        return out
-            + "\nThe failure is inevitable from the start: every re-seeded run fails. Run \
-                 `winstorm why` for the cause.\n";
+        out.gap();
+        out.paragraph("The failure is inevitable from the start: every re-seeded run fails. Omit --onset to see the cause.");
+        return out.terminal(style);
     };
     let title = format!(
         "became likely between {from} and {until} (from {before} to {after} of {tries} runs)"
     );
-    heading(&mut out, &title, style);
-    reasons(&mut out, &curve.reasons[..curve.reasons.len().min(ROWS_MAX / 2)], style);
-    more(&mut out, curve.reasons.len(), ROWS_MAX / 2, "");
+    out.section(&title);
+    causes::events(&mut out, &curve.reasons[..curve.reasons.len().min(ROWS_MAX / 2)]);
+    out.more(curve.reasons.len(), ROWS_MAX / 2, "");
     if from == SimTime::ZERO {
-        out.push_str(
-            "  clock settings and a swarm's fault families are chosen at random at the start\n",
+        out.paragraph(
+            "clock settings and a swarm's fault families are chosen at random at the start",
         );
     } else if curve.reasons.is_empty() {
-        out.push_str(
-            "  no relevant event occurs in this interval; a random delay was chosen or expired\n",
+        out.paragraph(
+            "no relevant event occurs in this interval; a random delay was chosen or expired",
         );
     }
-    out.extend(curve.certain_from().map(|at| format!("\ninevitable after {at}\n")));
-    out
+    if let Some(at) = curve.certain_from() {
+        out.gap();
+        out.paragraph(format!("inevitable after {at}"));
+    }
+    out.terminal(style)
 }
 
 /// Returns the failure probability over time as a JSON object.
@@ -226,7 +273,7 @@ pub fn when_json(result: &RunResult, curve: &Likelihood) -> Value {
     })
 }
 
-/// Returns the output files of the `when` command, as (name, contents). The files are a chart of
+/// Returns the output files of `why --onset`, as (name, contents). The files are a chart of
 /// the failure probability over time, with the faults shaded, and the same data as JSON.
 pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8>)> {
     let share = |&(at, failed): &(SimTime, u32)| {
@@ -245,5 +292,5 @@ pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8
     chart.lines = vec![ChartLine::new("re-seeded at this time".into(), true, points)];
     let numbers =
         ("when.json".to_string(), super::json::indented(&when_json(result, curve)).into_bytes());
-    chart_files(vec![chart.render()]).into_iter().chain([numbers]).collect()
+    chart_files(vec![chart.render()], FileSet::Main).into_iter().chain([numbers]).collect()
 }

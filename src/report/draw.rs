@@ -107,10 +107,10 @@ fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
     };
 
     let (y_top, y_ticks) = y_axis(chart);
-    let widest = y_ticks.iter().map(|(_, l)| text_width(l, TEXT)).fold(0.0, f64::max);
+
     let (x, log, x_ticks) = x_axis(chart);
     let mut plot = Plot {
-        left: MARGIN + widest + 10.0,
+        left: left_edge(&y_ticks),
         right: width - MARGIN - 8.0,
         top: below_legend + 36.0,
         bottom: height - 60.0,
@@ -122,7 +122,8 @@ fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
     let used = rows.iter().map(|r| r.row + 1).max().unwrap_or(0).min(ROWS_MAX);
     plot.top += used as f64 * ROW;
 
-    axes(out, &plot, chart, &x_ticks, &y_ticks);
+    grid(out, &plot, &x_ticks, &y_ticks, !chart.has_rows);
+    axis_names(out, &plot, chart);
     faults_and_steps(out, &plot, &rows, below_legend + 2.0);
     if chart.has_lanes() {
         lanes(out, &plot, chart);
@@ -217,7 +218,7 @@ fn thickness(index: usize, lines: usize) -> f64 {
 
 /// Draws the legend starting at `top`, and returns its bottom edge. A single unnamed line has no
 /// legend.
-fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
+pub(super) fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
     let count = chart.lines.len();
     let names = chart.lines.iter().map(|line| legend_text(chart, line)).zip(0..LINES_MAX);
     let mut items = Vec::from_iter(names.filter(|(name, _)| !name.is_empty()));
@@ -431,11 +432,23 @@ fn faults_and_steps(out: &mut Vec<Shape>, plot: &Plot, rows: &[LabelRow], top: f
     text(out, at, &note.join(" · "), TEXT - 1.0, Anchor::Start, SOFT);
 }
 
-fn axes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart, x_ticks: &[Tick], y_ticks: &[Tick]) {
+/// Returns the left edge of a plot that leaves room for the labels of `y_ticks`.
+pub(super) fn left_edge(y_ticks: &[Tick]) -> f64 {
+    MARGIN + y_ticks.iter().map(|(_, label)| text_width(label, TEXT)).fold(0.0, f64::max) + 10.0
+}
+
+/// Draws the ticks of both axes with their labels and lines.
+pub(super) fn grid(
+    out: &mut Vec<Shape>,
+    plot: &Plot,
+    x_ticks: &[Tick],
+    y_ticks: &[Tick],
+    has_horizontal_lines: bool,
+) {
     for (v, label) in y_ticks {
         let y = plot.y(*v);
         let colour = if *v == 0.0 { AXIS } else { GRID };
-        if !chart.has_rows {
+        if has_horizontal_lines {
             stroke(out, (plot.left, y), (plot.right, y), 1.0, colour);
         }
         text(out, (plot.left - 10.0, y), label, TEXT, Anchor::End, SOFT);
@@ -452,6 +465,9 @@ fn axes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart, x_ticks: &[Tick], y_ti
             free_from = at + half + 8.0;
         }
     }
+}
+
+fn axis_names(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     let (x_name, y_name) = match chart.kind {
         ChartKind::Time { .. } => ("simulated time".to_string(), chart.axis_label.clone()),
         _ => {

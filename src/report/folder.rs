@@ -238,7 +238,7 @@ impl FolderContents {
                 let advice = match blocks_head(dir) {
                     Some(SEARCH_HEAD) => "move the file elsewhere",
                     Some(_) => {
-                        "move the file elsewhere, or run `winstorm chart` with `--out` to write \
+                        "move the file elsewhere, or run `winstorm compare` with `--out` to write \
                          to another folder"
                     }
                     None => "choose another folder, or empty this folder",

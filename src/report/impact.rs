@@ -2,18 +2,15 @@
 //! is written to the terminal, the page, CSV and JSON.
 
 use super::certainty::{self, basis, gaps, settled_by};
-use super::format::{clock, escape, grouped, pluralize, sorted_by_key, unique_in_order};
-use super::html::{Html, Markup, td};
+use super::document::{Column, Document, row};
+use super::format::{clock, grouped, pluralize, sorted_by_key, unique_in_order};
 use super::limits::Limits;
 use super::rows::{self, Row, affected_hosts, explanation, listed, root_cause, seconds};
-use super::summary::{Paint, Style, heading, more, table_line};
+use super::style::Paint;
 use serde::Serialize;
 use std::cmp::Reverse;
-use winstorm_base::text::{Column, column_widths, columns, hanging, one_line, table_row, wrap};
 use winstorm_scenario::metrics::impact::{Impact, ImpactCause, ImpactKind, Unread};
 
-/// The maximum number of rows per setting on the page. `impact.csv` has all rows.
-const PAGE_ROWS_MAX: usize = 300;
 /// The maximum number of host entries or names in one row on the terminal.
 const LISTED_MAX: usize = 4;
 const PAGE_LISTED_MAX: usize = 40;
@@ -23,9 +20,6 @@ const NAMED_MAX: usize = 3;
 /// The number of rows up to which the short summary gives the full cause of each.
 const DETAILED_ROWS_MAX: usize = 3;
 
-const HEAD: [&str; 6] = ["effect", "name", "hosts", "starts", "lookup time (before)", "cause"];
-const OVERVIEW: [&str; 4] =
-    ["plan", "hosts that lose names", "names lost", "hosts slowed or interrupted"];
 const LEGEND: &str = "Each plan lists its most urgent finding first. \"Starts\" is the time from the \
                       change to the first affected lookup; caches and leases can delay it. \"Lookup \
                       time\" is the slowest lookup after the change, with a lookup from before the \
@@ -118,7 +112,7 @@ pub(super) struct ImpactSummary {
 pub(super) fn summaries(all: &Impacts) -> Vec<ImpactSummary> {
     let summary = |(plan, impact): &(String, Impact)| ImpactSummary {
         plan: plan.clone(),
-        summary: outcome(impact, true),
+        summary: qualified_outcome(impact, true),
         conclusive: impact.is_conclusive(),
         healthy_before: impact.health.is_good(),
         unread: impact.unread.clone(),
@@ -234,7 +228,13 @@ fn outcome(impact: &Impact, has_names: bool) -> String {
     ] {
         text.extend((n > 0).then(|| format!("; {} {what}", pluralize(n as u64, "name"))));
     }
-    text + &gaps(impact) + estimate_mark(impact)
+    text
+}
+
+/// Returns the [`outcome`], followed by what is uncertain about it.
+fn qualified_outcome(impact: &Impact, has_names: bool) -> String {
+    let outcome = outcome(impact, has_names);
+    if impact.lookups == 0 { outcome } else { outcome + &gaps(impact) + estimate_mark(impact) }
 }
 
 fn estimate_mark(impact: &Impact) -> &'static str {
@@ -248,58 +248,48 @@ fn worst_first(all: &Impacts) -> Vec<(String, Impact)> {
     })
 }
 
-/// Returns the heading of the table of one setting.
-fn title((plan, impact): &(String, Impact)) -> String {
-    let plan = if plan.is_empty() { String::new() } else { format!("{plan}, ") };
-    format!("{plan}after {}: {}", clock(seconds(impact.since_ns)), outcome(impact, false))
-}
-
 /// Appends a warning if the network is unhealthy before the change. It belongs at the top of a
 /// summary, because it puts everything else in doubt.
-pub(super) fn health(out: &mut String, all: &Impacts, style: Style) {
+pub(super) fn health(out: &mut Document, all: &Impacts) {
     if let Some(warning) = certainty::ill_health(all) {
-        *out +=
-            &format!("      {}\n", style.paint(Paint::Open, &hanging(&warning, 6, style.width)));
+        out.paragraph(Paint::Open.text(warning));
     }
 }
 
-/// Appends the impact of each setting, and the caveats, to the text summary of a run or sweep.
-pub(super) fn text(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
+/// Appends the impact of each setting, and the caveats, to the report on a run or sweep.
+pub(super) fn sections(out: &mut Document, all: &Impacts, limits: Limits) {
     let all = &worst_first(all);
-    match limits.verbose {
-        true => tables(out, all, limits, style),
-        false => sentences(out, all, limits, style),
-    }
-    for (index, caveat) in certainty::warnings(all).iter().enumerate() {
-        let gap = if index == 0 { "\n" } else { "" };
-        *out += &format!("{gap}{}\n", style.paint(Paint::Open, &hanging(caveat, 2, style.width)));
-    }
-}
-
-/// Appends a sentence for each setting, most harmful first, and one for each of its most urgent
-/// findings.
-fn sentences(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
     let Some((_, first)) = all.first() else { return };
     let mut title = "what breaks".to_string();
     if all.iter().all(|(_, impact)| impact.since_ns == first.since_ns) {
         title += &format!(" after {}", clock(seconds(first.since_ns)));
     }
-    heading(out, &(title + if all.len() > 1 { ", worst plan first" } else { "" }), style);
+    out.section(&(title + if all.len() > 1 { ", worst plan first" } else { "" }));
+    if limits.verbose {
+        tables(out, all, limits);
+    } else {
+        sentences(out, all, limits);
+    }
+    out.gap();
+    for caveat in certainty::warnings(all) {
+        out.paragraph(Paint::Open.text(caveat));
+    }
+}
+
+/// Appends a sentence for each setting, and one for each of its most urgent findings.
+fn sentences(out: &mut Document, all: &Impacts, limits: Limits) {
     // The result of a single setting always has a row for each effect.
     let has_rows = limits.findings > 0 || all.len() == 1;
-    let mut shown = Vec::from_iter(all);
-    shown.truncate(limits.settings);
-    let label = |plan: &str| if plan.is_empty() { String::new() } else { one_line(plan) + "  " };
-    let column =
-        shown.iter().map(|(plan, _)| columns(&label(plan))).max().unwrap_or(0).min(style.width / 4);
-    for (plan, impact) in &shown {
-        let (label, indent) = (label(plan), column + 2);
-        let label = match columns(&label) > column {
-            true => format!("{}\n{:indent$}", label.trim_end(), ""),
-            false => format!("{label:column$}"),
+    for (plan, impact) in all.iter().take(limits.settings) {
+        let label = |text: &str| {
+            crate::document::Row::new((!plan.is_empty()).then(|| Paint::Strong.text(text)))
         };
-        let text = hanging(&outcome(impact, !has_rows), indent, style.width);
-        *out += &format!("  {}{text}\n", style.paint(Paint::Strong, &label));
+        let sentence = if all.len() == 1 {
+            qualified_outcome(impact, false)
+        } else {
+            outcome(impact, !has_rows)
+        };
+        out.item(label(plan).and([sentence]));
         if !has_rows {
             continue;
         }
@@ -309,119 +299,71 @@ fn sentences(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
         }
         let (rows, rest) = rows::shown(&rows, limits.findings, NAMED_MAX);
         for Row { cells: [effect, names, hosts, _, _, cause], .. } in rows {
-            let text =
-                hanging(&format!("{names} {effect} for {hosts}: {cause}"), indent + 2, style.width);
-            *out += &format!("{:indent$}- {text}\n", "");
+            out.item(label("").and(["-", &format!("{names} {effect} for {hosts}: {cause}")]));
         }
         if let Some(rest) = rest {
-            *out += &format!("{:indent$}  {}\n", "", hanging(&rest, indent + 2, style.width));
+            out.item(label("").and(["", &rest]));
         }
     }
-    more(out, all.len(), shown.len(), " with no greater impact");
+    out.more(all.len(), limits.settings, " with no greater impact");
+    if all.len() > 1
+        && let Some(line) = certainty::of_all_settings(all)
+    {
+        out.paragraph(Paint::Open.text(line));
+    }
 }
 
-/// Appends a table of findings for each setting, and an overview if there are several settings.
-fn tables(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
+/// Appends an overview if there are several settings, and a table of findings for each setting.
+fn tables(out: &mut Document, all: &Impacts, limits: Limits) {
+    if all.len() > 1 {
+        let columns = Column::all(
+            &["plan"],
+            &["hosts that lose names", "names lost", "hosts slowed or interrupted"],
+        );
+        out.table(
+            columns,
+            all.iter().map(|one| crate::document::Row::new(overview(one))).collect(),
+        );
+    }
+    let listed = if limits.is_page { PAGE_LISTED_MAX } else { LISTED_MAX };
     let mut reported = Vec::new();
-    for one in all {
-        *out +=
-            &format!("\n{}\n", style.paint(Paint::Strong, &hanging(&title(one), 2, style.width)));
+    for (plan, impact) in all {
+        out.gap();
+        let plan = if plan.is_empty() { String::new() } else { format!("{plan}, ") };
+        out.paragraph(Paint::Strong.text(format!(
+            "{plan}after {}: {}",
+            clock(seconds(impact.since_ns)),
+            qualified_outcome(impact, false)
+        )));
         // Report a failure that predates the change only once, since no plan caused it.
-        let mut rows = rows::all(&one.1, LISTED_MAX, false);
+        let mut rows = rows::all(impact, listed, false);
         rows.retain(|row| {
             row.kind != ImpactKind::FailedBefore || !reported.contains(&row.cells[1..3].concat())
         });
-        let (shown, _) = rows::shown(&rows, limits.findings, LISTED_MAX);
-        let earlier = shown.iter().filter(|it| it.kind == ImpactKind::FailedBefore);
-        reported.extend(earlier.map(|row| row.cells[1..3].concat()));
-        let cells = shown.iter().map(|row| row.cells.to_vec());
-        table(out, &HEAD[..HEAD.len() - 1], cells.collect(), style);
-        more(out, rows.len(), shown.len(), " in report.html and impact.csv");
+        let (shown, _) = rows::shown(&rows, limits.findings, listed);
+        let mut table = Vec::new();
+        for Row { kind, cells: [effect, names, hosts, since, takes, cause], .. } in &shown {
+            let paint = match kind {
+                ImpactKind::NotFound | ImpactKind::Elsewhere => Paint::Bad,
+                ImpactKind::FailedBefore => Paint::Dim,
+                _ => Paint::Open,
+            };
+            if *kind == ImpactKind::FailedBefore {
+                reported.push(format!("{names}{hosts}"));
+            }
+            table.push(
+                row![paint.text(effect), names, hosts, since, takes]
+                    .with_notes(vec![cause.clone()]),
+            );
+        }
+        out.table(
+            Column::all(&["effect", "name", "hosts", "starts", "lookup time (before)"], &[]),
+            table,
+        );
+        out.more(rows.len(), shown.len(), " in impact.csv");
     }
     if all.iter().any(|(_, impact)| !impact.needs.is_empty()) {
-        heading(out, &hanging(LEGEND, 0, style.width), style);
-    }
-    if all.len() > 1 {
-        out.push('\n');
-        table(out, &OVERVIEW, all.iter().map(|one| overview(one).to_vec()).collect(), style);
-    }
-}
-
-/// Appends a table, wrapping its widest columns until it fits. A cell beyond the columns of `head`
-/// is written below its row, across the full width.
-pub(super) fn table(out: &mut String, head: &[&str], mut rows: Vec<Vec<String>>, style: Style) {
-    if rows.is_empty() {
-        return;
-    }
-    rows.insert(0, head.iter().map(ToString::to_string).collect());
-    let notes = Vec::from_iter(rows.iter_mut().map(|row| row.split_off(row.len().min(head.len()))));
-    let words = |n: usize| rows.iter().flat_map(move |row| row[n].split(' '));
-    let least = Vec::from_iter((0..head.len()).map(|n| words(n).map(columns).fold(0, usize::max)));
-    let mut widths = column_widths(&rows);
-    while widths.iter().sum::<usize>() + 2 * head.len() > style.width
-        && let Some(n) =
-            (0..head.len()).filter(|&n| widths[n] > least[n]).max_by_key(|&n| widths[n])
-    {
-        widths[n] -= 1;
-    }
-    let layout = Vec::from_iter(widths.iter().copied().map(Column::Left));
-    for (index, row) in rows.iter().enumerate() {
-        let wrapped = |(cell, &width): (&String, _)| wrap(one_line(cell).split(' '), " ", width);
-        let cells = Vec::from_iter(row.iter().zip(&widths).map(wrapped));
-        for line in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
-            let parts = Vec::from_iter(cells.iter().map(|cell| cell.get(line).map_or("", |it| it)));
-            table_line(out, &format!("  {}", table_row(&layout, &parts)), index == 0, style);
-        }
-        for note in &notes[index] {
-            *out += &format!("    {}\n", hanging(note, 4, style.width));
-        }
-    }
-}
-
-/// Appends the impact tables to a page.
-pub(super) fn section(page: &mut Html, all: &Impacts) {
-    if all.is_empty() {
-        return;
-    }
-    let all = &worst_first(all);
-    page.heading("What breaks");
-    let warnings = certainty::ill_health(all).into_iter().chain(certainty::warnings(all));
-    warnings.for_each(|caveat| page.paragraph("inconclusive", &caveat));
-    if all.len() > 1 {
-        let class =
-            |one: &(String, Impact), n| if n == 1 && one.1.cut_off > 0 { "t fail" } else { "t" };
-        let row = |one| (0..).zip(overview(one)).map(|(n, it)| td(class(one, n), it)).collect();
-        page.table(&OVERVIEW, all.iter().map(row));
-    }
-    page.paragraph("soft", LEGEND);
-    for one in all {
-        page.markup(&format!("<h3>{}</h3>", escape(&title(one))));
-        let rows = rows::all(&one.1, PAGE_LISTED_MAX, false);
-        let cells = rows.iter().take(PAGE_ROWS_MAX).map(|Row { kind, cells, .. }| {
-            let [what, names, who, since, takes, why] = cells;
-            let class = match kind {
-                ImpactKind::NotFound | ImpactKind::Elsewhere => "t fail",
-                ImpactKind::Interrupted
-                | ImpactKind::Slower
-                | ImpactKind::NotAsked
-                | ImpactKind::Unaffected => "t inconclusive",
-                ImpactKind::FailedBefore => "t soft",
-            };
-            let names = Markup(format!("<td><code class=\"names\">{}</code></td>", escape(names)));
-            // A long label would take the width that the cause needs.
-            let what = match what.split_once(" (") {
-                Some((label, rest)) => Markup(format!(
-                    "<td class=\"{class}\">{}<br>({}</td>",
-                    escape(label),
-                    escape(rest)
-                )),
-                None => td(class, what),
-            };
-            what + names + td("", who) + td("t", since) + td("t", takes) + td("", why)
-        });
-        if !rows.is_empty() {
-            page.table(&HEAD, cells);
-        }
-        page.more(rows.len(), PAGE_ROWS_MAX, "in impact.csv");
+        out.gap();
+        out.paragraph(Paint::Dim.text(LEGEND));
     }
 }

@@ -17,6 +17,7 @@ use winstorm_scenario::metrics::{
 
 #[derive(Serialize)]
 struct RunSummary<'a> {
+    version: &'static str,
     scenario: &'a str,
     seed: u64,
     digest: String,
@@ -29,6 +30,8 @@ struct RunSummary<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     missing_ns: Option<u64>,
     wall_s: Option<f64>,
+    /// The names of the metrics with which the summary opens.
+    headline: Vec<&'a str>,
     expectations: &'a [ExpectationResult],
     metrics: OrderedObject<&'a Metric>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -115,7 +118,9 @@ fn fault(fault: &FaultSpan) -> FaultJson<'_> {
 
 fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
     RunSummary {
+        version: winstorm_scenario::metrics::sweep::VERSION,
         scenario: &result.scenario,
+        headline: super::headline::shown(result).iter().map(|headline| &*headline.metric).collect(),
         seed: result.seed,
         digest: format!("{:016x}", result.digest),
         programs: &result.programs,

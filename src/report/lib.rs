@@ -14,11 +14,12 @@ mod chart;
 mod command;
 mod coverage;
 mod diagnosis;
+mod document;
 mod draw;
 mod folder;
 mod format;
 mod glyphs;
-mod html;
+mod headline;
 mod impact;
 mod json;
 mod layout;
@@ -38,6 +39,7 @@ mod shell;
 mod state;
 mod strips;
 mod style;
+mod suite;
 mod summary;
 mod sweep;
 mod ticks;
@@ -51,10 +53,12 @@ pub use command::{
 pub use coverage::{
     coverage_files, coverage_json, coverage_summary, coverage_text, coverage_violations,
 };
-pub use diagnosis::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
+pub use diagnosis::{
+    diff_json, diff_text, when_files, when_json, when_text, why_json, why_metric_text, why_text,
+};
 pub use folder::{Folder, is_desktop_file, is_results_folder};
 pub use json::json;
-pub use output::{OutputError, PendingFile, remove, render_all, write_all};
+pub use output::{FileSet, OutputError, PendingFile, remove, render_all, write_all};
 pub use overview::charts;
 pub use page::{data, page};
 pub use perfetto::PerfettoWriter;
@@ -67,9 +71,11 @@ pub use share::{
 };
 pub use shell::unescape_arguments;
 pub use state::{history_json, history_text, state_json, state_text};
-pub use summary::{Style, SummaryExtras, impact_text, text};
+pub use style::Style;
+pub use suite::{SuiteCase, suite_text};
+pub use summary::{SummaryExtras, impact_text, text};
 pub use sweep::{
-    ReadError, RowWriter, compare_sweeps, is_measured, printed_name, read_sweep, resume_rows,
-    sweep_files, sweep_json, sweep_text,
+    Comparison, ReadError, RowWriter, Threshold, are_parts, compare_sweeps, is_measured,
+    printed_name, read_sweep, resume_rows, sweep_files, sweep_json, sweep_text,
 };
 pub use timeline::timeline;

@@ -1,7 +1,10 @@
-//! Limits on how much a terminal summary lists.
+//! Limits on how much a report lists.
 //!
 //! The short summary uses the most generous limits with which it fits in [`LINES_MAX`] lines.
 //! Warnings are never cut, and every list that is cut says how many items it omits.
+
+use crate::document::Document;
+use crate::style::Style;
 
 /// The number of lines that the short summary aims not to exceed.
 const LINES_MAX: usize = 30;
@@ -9,8 +12,10 @@ const LINES_MAX: usize = 30;
 /// The maximum number of items in each section of a summary.
 #[derive(Copy, Clone)]
 pub(super) struct Limits {
-    /// Whether this is the full summary.
+    /// Whether this is the full summary or a page.
     pub verbose: bool,
+    /// Whether this is a page, which can fold what would be too long for a terminal.
+    pub is_page: bool,
     /// Passing expectations. If there are more, they are only counted.
     pub passed: usize,
     /// Failed or inconclusive expectations of a run, or kinds of failure in a sweep.
@@ -24,8 +29,20 @@ pub(super) struct Limits {
     pub findings: usize,
 }
 
+/// The limits of an HTML page. The other output files have what exceeds them.
+pub(super) const PAGE: Limits = Limits {
+    is_page: true,
+    faults: 500,
+    steps: 500,
+    metrics: usize::MAX,
+    settings: usize::MAX,
+    findings: 300,
+    ..VERBOSE
+};
+
 const VERBOSE: Limits = Limits {
     verbose: true,
+    is_page: false,
     passed: usize::MAX,
     failures: usize::MAX,
     faults: 12,
@@ -53,20 +70,33 @@ const SHORT: [Limits; 11] = [
 
 const fn short(limits: [usize; 7]) -> Limits {
     let [passed, failures, faults, steps, metrics, settings, findings] = limits;
-    Limits { verbose: false, passed, failures, faults, steps, metrics, settings, findings }
+    Limits {
+        verbose: false,
+        is_page: false,
+        passed,
+        failures,
+        faults,
+        steps,
+        metrics,
+        settings,
+        findings,
+    }
+}
+
+/// Returns the limits of the full summary, or the most generous ones of the short summary.
+pub(super) fn generous(verbose: bool) -> Limits {
+    if verbose { VERBOSE } else { SHORT[0] }
 }
 
 /// Returns the full summary if `verbose` is set. Otherwise, returns the first short summary that
 /// fits, or the shortest if none does.
-pub(super) fn fit(verbose: bool, render: impl Fn(Limits) -> String) -> String {
-    let mut text = String::new();
-    for &limits in if verbose { &[VERBOSE][..] } else { &SHORT } {
-        text = render(limits);
-        if text.lines().count() <= LINES_MAX {
-            break;
-        }
+pub(super) fn fit(verbose: bool, style: Style, build: impl Fn(Limits) -> Document) -> Document {
+    if verbose {
+        return build(VERBOSE);
     }
-    text
+    let [longer @ .., shortest] = SHORT;
+    let fits = |document: &Document| document.terminal(style).lines().count() <= LINES_MAX;
+    longer.into_iter().map(&build).find(fits).unwrap_or_else(|| build(shortest))
 }
 
 /// Returns how many of `count` one-line items to show. A single item over `limit` is shown, because

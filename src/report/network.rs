@@ -287,14 +287,19 @@ fn along(from: Point, to: Point) -> impl Fn(f64, f64) -> Point {
     move |back, aside| (to.0 - x * back - y * aside, to.1 - y * back + x * aside)
 }
 
-fn segment(from: Point, to: Point, width: f64, colour: Colour) -> Shape {
+/// Returns a straight line in any direction.
+pub(super) fn segment(from: Point, to: Point, width: f64, colour: Colour) -> Shape {
     let (end, start, half) = (along(from, to), along(to, from), width / 2.0);
     let points = vec![end(0.0, half), end(0.0, -half), start(0.0, half), start(0.0, -half)];
-    Shape::Polygon { points, colour }
+    Shape::Polygon { points, colour, alpha: 1.0 }
 }
 
 fn arrow(out: &mut Vec<Shape>, from: Point, to: Point) {
     let (end, start) = (along(from, to), along(to, from));
     out.push(segment(start(6.0, 0.0), end(10.0, 0.0), 3.0, FLOW));
-    out.push(Shape::Polygon { points: vec![to, end(15.0, 7.0), end(15.0, -7.0)], colour: FLOW });
+    out.push(Shape::Polygon {
+        points: vec![to, end(15.0, 7.0), end(15.0, -7.0)],
+        colour: FLOW,
+        alpha: 1.0,
+    });
 }

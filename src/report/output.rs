@@ -26,6 +26,15 @@ use winstorm_scenario::metrics::RunResult;
 /// The action reported when a folder cannot be created.
 const CREATE: &str = "create the folder";
 
+/// Which of the files of a run or sweep are written.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum FileSet {
+    /// The report, the results as text and JSON, and at most five charts as SVG.
+    Main,
+    /// Also the other charts, all charts as PNG, and the Parquet tables.
+    All,
+}
+
 /// An error in writing output: the operation, its path, and the cause.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot {action} `{}`: {reason}", path.display())]
@@ -61,7 +70,7 @@ impl OutputError {
 /// written.
 ///
 /// The files are `summary.json`, `report.html`, `timeline.txt`, the tables of `docs/tables.md`,
-/// `rows.jsonl` (which `winstorm chart` compares) and, for each chart, `charts/NAME.svg` and
+/// `rows.jsonl` (which `winstorm compare` compares) and, for each chart, `charts/NAME.svg` and
 /// `charts/NAME.png`. `wall_s` is the wall time of the run in seconds.
 ///
 /// # Errors
@@ -73,25 +82,26 @@ pub fn write_all(
     result: &RunResult,
     wall_s: Option<f64>,
 ) -> Result<Vec<PathBuf>, OutputError> {
-    Folder::open_finished(dir)?.replace(&render_all(result, None, wall_s), Vec::new())
+    Folder::open_finished(dir)?.replace(&render_all(result, None, wall_s, FileSet::All), Vec::new())
 }
 
-/// Renders the files of [`write_all`] as (relative name, contents). `plan` is passed to
+/// Renders the files of a run as (relative name, contents). `plan` is passed to
 /// [`page()`](crate::page()).
 pub fn render_all(
     result: &RunResult,
     plan: Option<&Plan>,
     wall_s: Option<f64>,
+    set: FileSet,
 ) -> Vec<(String, Vec<u8>)> {
-    let charts = super::overview::charts_and_diagrams(result, plan);
+    let charts = super::overview::charts_and_diagrams(result, plan, set);
     let charts = Vec::from_iter(charts.iter().map(Chart::render));
     let mut files = vec![
         ("report.html".to_string(), page_with(result, plan, &charts).into_bytes()),
         ("summary.json".to_string(), json_pretty(result, wall_s).into_bytes()),
         ("timeline.txt".to_string(), timeline(result).into_bytes()),
     ];
-    files.extend(run_files(result));
-    files.extend(chart_files(charts));
+    files.extend(run_files(result, set));
+    files.extend(chart_files(charts, set));
     files
 }
 

@@ -1,5 +1,6 @@
 //! Draws the overview chart, which shows the most damaging fault of a run and the recovery from it.
-//! In a run without faults, it shows what followed the first step.
+//! If the run is about a storm or a lost change, it shows that. Otherwise, in a run without faults, it
+//! shows what followed the first step.
 //!
 //! The chart stacks panels over one time axis: the states of servers and resources, the server that
 //! answered the clients, the outcome of lookups, and the records on which databases disagree. Panels
@@ -14,19 +15,27 @@ use super::draw::{
 };
 use super::format::{capitalize, clock, duration, pluralize, title_of};
 use super::timeline::{TimelineEntry, entries, interruptions, overlapping_faults};
-use super::{network, ticks};
+use super::{FileSet, headline, network, ticks};
 use plotters::style::RGBColor;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::catalogue::FIRST_CHARTS;
+use winstorm_scenario::metrics::catalogue::{
+    DIFFERING_RECORDS, FIRST_CHARTS, HOSTS_FOUND, STORM_CHARTS,
+};
 use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
-use winstorm_scenario::metrics::{FaultSpan, LaneTone, RunResult, Tally, TimeLane};
+use winstorm_scenario::metrics::{
+    FaultSpan, LaneTone, RunResult, Subject, Tally, TimeLane, ValueLoss,
+};
 
+/// The maximum number of charts in [`FileSet::Main`].
+const MAIN_CHARTS_MAX: usize = 5;
 const LANES_MAX: usize = 8;
 const STEPS_MAX: usize = 12;
 const PANELS_MAX: usize = 3;
 /// The maximum number of servers with their own color. The remaining servers share one.
 const SERVERS_MAX: usize = 6;
 const LANE_HEIGHT: f64 = 26.0;
+/// The maximum number of entries in the legend of bars that are too short for a label.
+const SHORT_BARS_MAX: usize = 3;
 /// The height of a panel's title row.
 const HEADING: f64 = 38.0;
 const PANEL_HEIGHT: f64 = 104.0;
@@ -38,9 +47,15 @@ const DIVERGED: Colour = RGBColor(0x8E, 0x5B, 0xB5);
 type Layer = (String, Colour, Vec<f64>);
 
 enum Panel<'a> {
-    Bars { title: String, unit: &'static str, layers: Vec<Layer> },
-    DifferingRecords,
+    Bars {
+        title: String,
+        unit: &'static str,
+        layers: Vec<Layer>,
+    },
+    DifferingRecords(&'a Chart),
     Lines(&'a Chart),
+    /// The title of a chart that the run lacks because its value was always zero.
+    Empty(&'static str),
 }
 
 /// Returns the charts of a run: the overview, if the run has a fault or a step and recorded lanes,
@@ -51,20 +66,40 @@ pub fn charts(result: &RunResult) -> Vec<Chart> {
 }
 
 /// Returns the charts of a run and, if `plan` is given, the network diagrams.
-pub(super) fn charts_and_diagrams(result: &RunResult, plan: Option<&Plan>) -> Vec<Chart> {
-    let diagrams = plan.into_iter().flat_map(|plan| network::diagrams(plan, title_of(result)));
-    with_unique_names(charts(result).into_iter().chain(diagrams).collect())
+pub(super) fn charts_and_diagrams(
+    result: &RunResult,
+    plan: Option<&Plan>,
+    set: FileSet,
+) -> Vec<Chart> {
+    let mut charts = charts(result);
+    let mut diagrams =
+        plan.map(|plan| network::diagrams(plan, title_of(result))).unwrap_or_default();
+    if set == FileSet::Main {
+        let has_probe = |chart: &Chart| {
+            plan.is_some_and(|plan| plan.probes.iter().any(|probe| probe.name == chart.key))
+        };
+        // A probe is a chart that the scenario has asked for.
+        charts.retain(|chart| match chart.kind {
+            ChartKind::Time { from, until } => {
+                has_probe(chart) || chart.changes_within(from, until)
+            }
+            _ => true,
+        });
+        charts.sort_by_key(|chart| (chart.placement != Placement::Lead, !has_probe(chart)));
+        diagrams.truncate(1);
+        charts.truncate(MAIN_CHARTS_MAX - diagrams.len());
+    }
+    with_unique_names([charts, diagrams].concat())
 }
 
 /// The data and the time range of the overview chart.
 struct Overview<'a> {
     result: &'a RunResult,
-    /// The main fault. In a run without faults, the first step stands in for it.
+    /// The main fault, or a storm or step that stands in for it.
     fault: &'a FaultSpan,
     /// The convergence time after the fault, in seconds, if it was measured and is not 0.
     convergence_time: Option<f64>,
-    /// Whether the databases did not converge after the fault.
-    stays_diverged: bool,
+
     from: f64,
     until: f64,
     /// The width of a bar, in seconds.
@@ -73,13 +108,27 @@ struct Overview<'a> {
 
 fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     result.lanes.first()?;
-    let (index, end) = (result.main_fault(), result.sim_time.as_secs_f64());
+    if result.subject() == Some(Subject::Storm) {
+        return storm_overview(result, others);
+    }
+    // The title states the headline figure, so the chart must show the fault that it belongs to.
+    let mut fault_metrics = result.fault_metrics();
+    let index = result.headlines.first().and_then(|headline| {
+        let began = headline.period.map(|(from, _)| from.as_secs_f64());
+        let has_metric = fault_metrics
+            .iter()
+            .position(|all| all.iter().any(|metric| metric.name == headline.metric));
+        has_metric.or_else(|| result.faults.iter().position(|fault| Some(fault.from) == began))
+    });
+    let (index, end) =
+        (index.unwrap_or_else(|| result.main_fault()), result.sim_time.as_secs_f64());
     let Some(fault) = result.faults.get(index) else {
         let TimelineEntry { at, what, .. } = entries(result).into_iter().find(|it| it.step)?;
         let step = FaultSpan { name: what, from: at, until: at, ..FaultSpan::default() };
-        return Overview::new(result, &step, (at - (end - at) / 6.0).max(0.0), end).chart(others);
+        let (from, until) = around_loss(result).unwrap_or(((at - (end - at) / 6.0).max(0.0), end));
+        return Overview::new(result, &step, from, until).chart(others);
     };
-    let metrics = result.fault_metrics().swap_remove(index);
+    let metrics = fault_metrics.swap_remove(index);
     let converged = metrics.iter().find(|it| CONVERGENCE_TIME.parts(&it.name).is_some());
     let stays_diverged = converged.is_some_and(|it| it.is_lower_bound);
     let convergence_time = converged.map(|it| it.max).filter(|&time| time > 0.0 && !stays_diverged);
@@ -91,7 +140,8 @@ fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     });
     let settled = if stays_diverged { end } else { fault.until + convergence_time.unwrap_or(0.0) };
     // Without clients to show, the failover itself is of more interest than the end of the fault.
-    let has_clients = !result.activity.lookups.is_empty();
+    let has_clients =
+        !result.activity.lookups.is_empty() && result.subject() != Some(Subject::Availability);
     let recovered =
         back.reduce(f64::max).map_or(settled, |up| if has_clients { up.max(settled) } else { up });
     // A fault that is over at once has no length to go by.
@@ -99,9 +149,66 @@ fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
         long if fault.until > fault.from => long.max(15.0),
         long => long.max(end / 20.0),
     };
-    let (from, until) = ((fault.from - long / 3.0).max(0.0), (fault.from + long * 2.0).min(end));
+    let after = if result.subject() == Some(Subject::Convergence) { 1.3 } else { 2.0 };
+    let (mut from, mut until) =
+        ((fault.from - long / 3.0).max(0.0), (fault.from + long * after).min(end));
+    if let Some((before_loss, after_loss)) = around_loss(result) {
+        (from, until) = (from.min(before_loss), until.max(after_loss));
+    }
     let overview = Overview::new(result, fault, from, until);
-    Overview { convergence_time, stays_diverged, ..overview }.chart(others)
+    Overview { convergence_time, ..overview }.chart(others)
+}
+
+/// Returns the overview of the storm in which a host waited longest to be found.
+fn storm_overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
+    let (since, found) = longest_wait(result)?;
+    let span = match result.storms.iter().rfind(|storm| storm.from.as_secs_f64() <= since) {
+        Some(storm) => FaultSpan {
+            name: format!("{}: {} powered on", storm.name, pluralize(storm.hosts as u64, "host")),
+            from: storm.from.as_secs_f64(),
+            until: (storm.from + storm.within).as_secs_f64(),
+            ..FaultSpan::default()
+        },
+        None => result.faults.get(result.main_fault()).cloned().unwrap_or(FaultSpan {
+            from: since,
+            until: since,
+            ..FaultSpan::default()
+        }),
+    };
+    // The slowest host need be neither the first nor the last.
+    let counts = &others.iter().find(|chart| chart.key == HOSTS_FOUND.id)?.lines[0].points;
+    let most = counts.iter().map(|&(_, count)| count).fold(0.0, f64::max);
+    let reaches =
+        |level: f64| counts.iter().find(|&&(_, count)| count >= level).map_or(since, |&(at, _)| at);
+    let first = if span.name.is_empty() { reaches(most / 10.0) } else { span.from };
+    let (from, until) = (first.min(since), found.max(span.until).max(reaches(most * 0.99)));
+    let margin = ((until - from) / 8.0).max(5.0);
+    Overview::new(
+        result,
+        &span,
+        (from - margin).max(0.0),
+        (until + margin).min(result.sim_time.as_secs_f64()),
+    )
+    .chart(others)
+}
+
+/// Returns the start and the end, in seconds, of the longest wait in a run that is about a storm.
+fn longest_wait(result: &RunResult) -> Option<(f64, f64)> {
+    let period = result.headlines.first().filter(|first| first.subject == Subject::Storm)?.period?;
+    let (since, _) = period;
+    Some((since.as_secs_f64(), (since + result.length_of(&period)).as_secs_f64()))
+}
+
+fn loss_of(result: &RunResult) -> Option<&ValueLoss> {
+    result.activity.tracked_value.as_ref()?.loss.as_ref()
+}
+
+/// Returns a period, in seconds, that shows both the lost changes and their loss.
+fn around_loss(result: &RunResult) -> Option<(f64, f64)> {
+    let loss = loss_of(result)?;
+    let (first, lost) = (loss.first.as_secs_f64(), loss.at.as_secs_f64());
+    let margin = ((lost - first) / 3.0).max(5.0);
+    Some(((first - margin).max(0.0), (lost + margin).min(result.sim_time.as_secs_f64())))
 }
 
 impl<'r> Overview<'r> {
@@ -114,11 +221,20 @@ impl<'r> Overview<'r> {
         let bar = BAR_SECONDS.into_iter().find(|&bar| bar >= least);
         let bar = bar.unwrap_or((least / 3600.0).ceil() * 3600.0);
         let from = (from / bar).floor() * bar;
-        Overview { result, fault, convergence_time: None, stays_diverged: false, from, until, bar }
+        Overview { result, fault, convergence_time: None, from, until, bar }
     }
 
     fn chart(&self, others: &[Chart]) -> Option<Chart> {
-        let (lanes, panels) = (self.lanes(), self.panels(others));
+        let (mut lanes, panels) = (self.lanes(), self.panels(others));
+        let first_copy = lanes.len();
+        lanes.extend(
+            self.result
+                .activity
+                .tracked_value
+                .iter()
+                .flat_map(|value| &value.copies)
+                .take(2 * LANES_MAX),
+        );
         if self.until <= self.from || lanes.is_empty() && panels.is_empty() {
             return None;
         }
@@ -126,24 +242,65 @@ impl<'r> Overview<'r> {
         let left = MARGIN + 10.0 + names.iter().map(|it| text_width(it, TEXT)).fold(56.0, f64::max);
         let lane_height = if panels.is_empty() { LANE_HEIGHT * 1.8 } else { LANE_HEIGHT };
         let (right, top) = (f64::from(SIZE.0) - MARGIN - 8.0, 108.0);
-        let below_lanes = top + lanes.len() as f64 * lane_height;
+        // The copies of the tracked value have a heading.
+        let top_of = |row: usize| {
+            top + row as f64 * lane_height
+                + if row >= first_copy && lanes.len() > first_copy { HEADING } else { 0.0 }
+        };
+        let below_lanes = top_of(lanes.len());
         let bottom = below_lanes + panels.len() as f64 * (HEADING + PANEL_HEIGHT);
         let x = (self.from, self.until);
         let area = |top, bottom| Plot { left, right, top, bottom, x, log: false, y_top: 1.0 };
         let mut out = Vec::new();
         self.time_axis(&mut out, &area(top, bottom));
+        let mut unlabelled = Vec::new();
         for (row, (lane, name)) in lanes.iter().zip(&names).enumerate() {
-            let y = top + row as f64 * lane_height;
+            let y = top_of(row);
             text(&mut out, (left - 10.0, y + lane_height / 2.0), name, TEXT, Anchor::End, INK);
-            self.lane(&mut out, &area(y + 2.0, y + lane_height - 2.0), lane);
+            let short = self.lane(&mut out, &area(y + 2.0, y + lane_height - 2.0), lane);
+            if row < first_copy {
+                unlabelled.extend(short);
+            }
+        }
+        if lanes.len() > first_copy {
+            self.tracked_value(&mut out, &area(top_of(first_copy), below_lanes));
         }
         for (row, panel) in panels.iter().enumerate() {
             let y = below_lanes + row as f64 * (HEADING + PANEL_HEIGHT) + HEADING;
             self.panel(&mut out, area(y, y + PANEL_HEIGHT), panel);
         }
-        let height = bottom + 58.0 + self.steps(&mut out, &area(top, bottom));
+        let mut height = bottom + 58.0 + self.steps(&mut out, &area(top, bottom));
+        if !unlabelled.is_empty() {
+            let mut entries = winstorm_base::unique_in_order(unlabelled.into_iter());
+            entries.truncate(SHORT_BARS_MAX);
+            let legend = Vec::from_iter(entries.into_iter().map(|(name, tone)| (name, fill(tone))));
+            height += 24.0;
+            heading(
+                &mut out,
+                &Plot { left: MARGIN, ..area(height, height) },
+                "Short bars:",
+                &legend,
+            );
+        }
         let titles = [self.headline(), run_subtitle(self.result)];
         Some(Chart::drawing("overview", titles, Placement::Lead, out, (SIZE.0, height as u32)))
+    }
+
+    /// Draws the heading above the copies of the tracked value, and marks the loss.
+    fn tracked_value(&self, out: &mut Vec<Shape>, plot: &Plot) {
+        let Some(value) = &self.result.activity.tracked_value else { return };
+        let title =
+            shorten(&format!("Value of {} in {}", value.entry, value.name), TEXT + 1.0, 400.0);
+        text(out, (MARGIN, plot.top - 16.0), &title, TEXT + 1.0, Anchor::Start, INK);
+        if let Some(loss) = &value.loss {
+            mark(
+                out,
+                plot,
+                loss.at.as_secs_f64(),
+                &format!("{} lost (red value)", pluralize(loss.count, "change")),
+                FAULT,
+            );
+        }
     }
 
     /// Marks the steps with numbered lines, and lists them under the time axis. Returns the height
@@ -174,9 +331,13 @@ impl<'r> Overview<'r> {
         height
     }
 
-    /// Returns the title. It states the longest interruption of a service, or else whether and when
-    /// the databases converged.
+    /// Returns the title. It states the headline figures, or else the longest interruption of a service.
     fn headline(&self) -> String {
+        let figures = headline::lines(self.result);
+        if !figures.is_empty() {
+            let count = if self.result.subject() == Some(Subject::Availability) { 2 } else { 1 };
+            return figures[..figures.len().min(count)].join(" · ");
+        }
         if self.result.faults.is_empty() {
             return format!(
                 "Before and after the step \"{}\"",
@@ -191,16 +352,7 @@ impl<'r> Overview<'r> {
             };
             return format!("During fault \"{name}\"{others} · {longest}");
         }
-        let outcome = match self.convergence_time {
-            Some(time) => {
-                format!(": the databases converged {} after the fault ended", duration(time))
-            }
-            None if self.stays_diverged => {
-                ": the databases had not converged by the end of the run".into()
-            }
-            None => " and its effects".into(),
-        };
-        format!("Fault \"{name}\"{outcome}")
+        format!("Fault \"{name}\" and its effects")
     }
 
     /// Returns whether the fault hit the host `name`.
@@ -262,6 +414,13 @@ impl<'r> Overview<'r> {
         let all = self.result.activity.answers.iter();
         let all =
             Vec::from_iter(all.map(|(service, host, tally)| (*service, host, self.bars(tally))));
+        if self.result.subject() == Some(Subject::Availability)
+            && !all.iter().any(|(_, host, _)| self.hits(host))
+            && self.result.activity.lookups.is_empty()
+        {
+            // These servers have no part in the outage.
+            return None;
+        }
         let total = |bars: &[f64]| bars.iter().sum::<f64>() as u64;
         let service = all.iter().max_by_key(|it| (self.hits(it.1), total(&it.2)))?.0;
         let mut layers: Vec<Layer> = Vec::new();
@@ -280,6 +439,13 @@ impl<'r> Overview<'r> {
     }
 
     fn panels<'a>(&self, others: &'a [Chart]) -> Vec<Panel<'a>> {
+        let find = |id: &str| others.iter().find(|chart| chart.key == id);
+        if self.result.subject() == Some(Subject::Storm) {
+            return STORM_CHARTS
+                .iter()
+                .map(|caption| find(caption.id).map_or(Panel::Empty(caption.title), Panel::Lines))
+                .collect();
+        }
         let (activity, mut panels) = (&self.result.activity, Vec::from_iter(self.answers()));
         let [all, correct, prompt] =
             [&activity.lookups, &activity.correct, &activity.prompt].map(|it| self.bars(it));
@@ -294,11 +460,20 @@ impl<'r> Overview<'r> {
             ];
             panels.push(Panel::Bars { title: "Client lookups".into(), unit: "%", layers });
         }
-        panels.extend((!activity.differing_records.is_empty()).then_some(Panel::DifferingRecords));
+        if let Some(chart) = find(DIFFERING_RECORDS.id) {
+            if self.result.subject() == Some(Subject::Convergence) {
+                panels.insert(0, Panel::DifferingRecords(chart));
+            } else if chart.changes_within(self.from, self.until) {
+                panels.push(Panel::DifferingRecords(chart));
+            }
+        }
         let is_telling = |chart: &&Chart| {
             matches!(chart.kind, ChartKind::Time { .. })
                 && !chart.has_lanes()
-                && FIRST_CHARTS.iter().all(|first| first.id != chart.key)
+                && FIRST_CHARTS
+                    .iter()
+                    .chain([&DIFFERING_RECORDS, &HOSTS_FOUND])
+                    .all(|caption| caption.id != chart.key)
                 && chart.changes_within(self.from, self.until)
         };
         panels.extend(others.iter().filter(is_telling).map(Panel::Lines));
@@ -315,7 +490,9 @@ impl<'r> Overview<'r> {
             text(out, (x, plot.bottom + 18.0), &label, TEXT, Anchor::Middle, SOFT);
         }
         text(out, (plot.right, plot.bottom + 42.0), "simulated time", TEXT, Anchor::End, SOFT);
-        if self.result.faults.is_empty() {
+        if self.result.faults.is_empty()
+            && (self.result.storms.is_empty() || longest_wait(self.result).is_none())
+        {
             return;
         }
         let (from, until) = (plot.x(self.fault.from), plot.x(self.fault.until));
@@ -343,11 +520,20 @@ impl<'r> Overview<'r> {
         }
     }
 
-    fn lane(&self, out: &mut Vec<Shape>, plot: &Plot, lane: &TimeLane) {
+    /// Draws `lane`, and returns the labels and tones of the bars of trouble that are too short for a label.
+    fn lane<'a>(
+        &self,
+        out: &mut Vec<Shape>,
+        plot: &Plot,
+        lane: &'a TimeLane,
+    ) -> Vec<(&'a str, LaneTone)> {
+        let mut unlabelled = Vec::new();
         for (from, until, tone, description) in self.spans(lane) {
             let (left, right) = (plot.x(from), plot.x(until));
             let ink = if tone == LaneTone::Off { draw::PAPER } else { INK };
-            rect(out, (left, plot.top), (right, plot.bottom), fill(tone), 1.0);
+            // A gap sets apart bars of one color, such as successive values.
+            let gap = if right - left > 6.0 { 1.0 } else { 0.0 };
+            rect(out, (left, plot.top), (right - gap, plot.bottom), fill(tone), 1.0);
             // In a short bar, fall back to one clause, a smaller font, or no text.
             let mut clauses = description.split(", ");
             // The note that databases differ comes last, and explains the bar's color.
@@ -359,8 +545,13 @@ impl<'r> Overview<'r> {
             {
                 let at = (left + 6.0, (plot.top + plot.bottom) / 2.0);
                 text(out, at, &shorten(label, size, right - left), size, Anchor::Start, ink);
+            } else if right - left >= 1.0 && matches!(tone, LaneTone::Diverged | LaneTone::Troubled)
+            {
+                unlabelled
+                    .push((if tone == LaneTone::Diverged { clause } else { description }, tone));
             }
         }
+        unlabelled
     }
 
     fn panel(&self, out: &mut Vec<Shape>, mut plot: Plot, panel: &Panel<'_>) {
@@ -388,7 +579,10 @@ impl<'r> Overview<'r> {
                     }
                 }
             }
-            Panel::DifferingRecords => self.differing_records(out, plot),
+            Panel::DifferingRecords(chart) => self.differing_records(out, plot, chart),
+            Panel::Empty(title) => {
+                heading_and_scale(out, &mut plot, &format!("{title}: none"), &[], (0.0, "1"))
+            }
             Panel::Lines(chart) => {
                 let max = chart.lines.iter().flat_map(|it| it.values_within(self.from, self.until));
                 let names = chart.lines.iter().take(SERVERS_MAX).enumerate();
@@ -397,17 +591,23 @@ impl<'r> Overview<'r> {
                 heading_and_scale(out, &mut plot, &capitalize(&chart.title), &legend, scale);
                 let kind = ChartKind::Time { from: self.from, until: self.until };
                 draw::lines(out, &plot, kind, &chart.lines);
+                if let Some((_, found)) = longest_wait(self.result)
+                    && chart.key == HOSTS_FOUND.id
+                    && found < self.until
+                {
+                    mark(out, &plot, found, "the host that waited longest is found", INK);
+                }
             }
         }
     }
 
-    fn differing_records(&self, out: &mut Vec<Shape>, mut plot: Plot) {
-        let points = &self.result.activity.differing_records;
+    fn differing_records(&self, out: &mut Vec<Shape>, mut plot: Plot, chart: &Chart) {
+        let points = &chart.lines[0].points;
         let ends = points.iter().skip(1).map(|point| point.0).chain([self.until]);
         let steps =
             points.iter().zip(ends).filter(|(it, end)| *end > self.from && it.0 < self.until);
         let max = steps.clone().map(|(point, _)| point.1).fold(0.0, f64::max);
-        heading_and_scale(out, &mut plot, "Records on which the servers disagree", &[], (max, "1"));
+        heading_and_scale(out, &mut plot, &chart.title, &[], (max, "1"));
         // Draw one rectangle per pixel column at most, with the column's highest value.
         let mut peak = 0.0_f64;
         for (&(from, count), until) in steps {
@@ -423,16 +623,24 @@ impl<'r> Overview<'r> {
             }
         }
         if let Some(time) = self.convergence_time {
-            let x = plot.x(self.fault.until + time);
-            stroke(out, (x, plot.top - 26.0), (x, plot.bottom), 2.0, INK);
-            let label = format!("convergence time: {}", duration(time));
-            let (x, anchor) = match x + 8.0 + text_width(&label, TEXT) < plot.right {
-                true => (x + 8.0, Anchor::Start),
-                false => (x - 8.0, Anchor::End),
-            };
-            text(out, (x, plot.top - 16.0), &label, TEXT, anchor, INK);
+            mark(
+                out,
+                &plot,
+                self.fault.until + time,
+                &format!("convergence time: {}", duration(time)),
+                INK,
+            );
         }
     }
+}
+
+/// Draws a line through `plot` at the time `at`, with `label` in the heading above it.
+fn mark(out: &mut Vec<Shape>, plot: &Plot, at: f64, label: &str, colour: Colour) {
+    let x = plot.x(at);
+    stroke(out, (x, plot.top - 26.0), (x, plot.bottom), 2.0, colour);
+    let fits_right = x + 8.0 + text_width(label, TEXT) < plot.right;
+    let (x, anchor) = if fits_right { (x + 8.0, Anchor::Start) } else { (x - 8.0, Anchor::End) };
+    text(out, (x, plot.top - 16.0), label, TEXT, anchor, colour);
 }
 
 /// Returns the color of a lane, which is the same as on the report page.
@@ -448,14 +656,8 @@ fn fill(tone: LaneTone) -> Colour {
     }
 }
 
-/// Draws the title, legend and value axis of a panel, and scales `plot` to include `max`.
-fn heading_and_scale(
-    out: &mut Vec<Shape>,
-    plot: &mut Plot,
-    title: &str,
-    legend: &[(&str, Colour)],
-    (max, unit): (f64, &str),
-) {
+/// Draws a title and a legend above `plot`.
+fn heading(out: &mut Vec<Shape>, plot: &Plot, title: &str, legend: &[(&str, Colour)]) {
     let (y, title) = (plot.top - 16.0, shorten(title, TEXT + 1.0, 460.0));
     text(out, (plot.left, y), &title, TEXT + 1.0, Anchor::Start, INK);
     let mut x = plot.left + text_width(&title, TEXT + 1.0) + 30.0;
@@ -466,6 +668,17 @@ fn heading_and_scale(
         text(out, (x + 20.0, y), name, TEXT, Anchor::Start, SOFT);
         x += 36.0 + text_width(name, TEXT);
     }
+}
+
+/// Draws the title, legend and value axis of a panel, and scales `plot` to include `max`.
+fn heading_and_scale(
+    out: &mut Vec<Shape>,
+    plot: &mut Plot,
+    title: &str,
+    legend: &[(&str, Colour)],
+    (max, unit): (f64, &str),
+) {
+    heading(out, plot, title, legend);
     // A panel is too low to show small percentages on an axis that ends at 100 %.
     let (unit, suffix) = if unit == "%" && max < 50.0 { ("1", " %") } else { (unit, "") };
     let (top, marks) = ticks::value(max, unit, max.fract() == 0.0);

@@ -2,7 +2,7 @@
 
 use super::format::{clock, pluralize, title_of};
 use super::json::{OrderedObject, compact};
-use super::summary::{Paint, Style, heading, more, table_line};
+use super::style::{Paint, Style, heading, more, table_line};
 use serde::Serialize;
 use winstorm_base::text::{Column, column_widths, one_line, table_row};
 use winstorm_scenario::metrics::{FaultSpan, NameChange, NameChangeKind, RunResult, StateTable};
@@ -51,7 +51,7 @@ pub fn state_text(
         let cells = |row: &Vec<String>| row.iter().map(|cell| one_line(cell)).collect();
         rows.extend(table.rows.iter().take(shown).map(cells));
         aligned_table(&mut out, &rows, style);
-        more(&mut out, table.rows.len(), shown, "; add --full to list all rows");
+        more(&mut out, table.rows.len(), shown, "; add --verbose to list all rows");
     }
     out
 }
@@ -99,7 +99,7 @@ pub fn history_text(
     let omitted = if full { 0 } else { changes.len().saturating_sub(CHANGES_MAX) };
     if omitted > 0 {
         out += &format!(
-            "  {} omitted; add --full to list all\n",
+            "  {} omitted; add --verbose to list all\n",
             pluralize(omitted as u64, "earlier change")
         );
     }

@@ -170,7 +170,7 @@ pub(super) fn marker((x, y): (f64, f64), side: f64, radius: f64, ink: Colour, al
         return Shape::Dot { at: (x, y), radius, colour: ink, alpha };
     }
     let points = vec![(x, y - radius), (x + side * 2.5 * radius, y), (x, y + radius)];
-    Shape::Polygon { points, colour: ink }
+    Shape::Polygon { points, colour: ink, alpha: 1.0 }
 }
 
 /// Draws a confidence interval at the height `y`. An infinite end has no cap.

@@ -1,14 +1,10 @@
-//! The color and width of terminal output, and the layout of a list of events.
+//! The color and width of terminal output, and the words and colors of verdicts.
 
-use super::format::clock;
-use winstorm_base::text::{columns, hanging, one_line};
-use winstorm_scenario::metrics::Reason;
+use winstorm_scenario::metrics::Verdict;
 
 /// The minimum layout width. Tables are unreadable below it, so a narrower terminal has to wrap the
 /// lines itself.
 pub(super) const WIDTH_MIN: usize = 60;
-/// The maximum width of the host column, so that one long name does not shift every line.
-const WHO_MAX: usize = 16;
 
 /// The color and width settings of terminal output.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -47,17 +43,46 @@ pub(super) enum Paint {
     Strong,
 }
 
-/// Appends one line per reason: time, actor and description.
-pub(super) fn reasons(out: &mut String, reasons: &[Reason], style: Style) {
-    // Milliseconds are omitted if they are zero in every line.
-    let is_whole = reasons.iter().all(|it| it.at.0 % 1_000_000_000 < 1_000_000);
-    let time_of =
-        |it: &Reason| if is_whole { clock(it.at.as_secs_f64()) } else { it.at.to_string() };
-    let time = reasons.iter().map(|it| columns(&time_of(it))).max().unwrap_or(0);
-    let who = reasons.iter().map(|it| columns(&it.who).min(WHO_MAX)).max().unwrap_or(0);
-    for reason in reasons {
-        let description = hanging(&reason.description, time + who + 6, style.width.max(WIDTH_MIN));
-        let at = style.paint(Paint::Dim, &format!("{:>time$}", time_of(reason)));
-        out.push_str(&format!("  {at}  {:who$}  {description}\n", one_line(&reason.who)));
+/// Returns a verdict in uppercase, for the headline and wherever it must stand out.
+pub(super) fn verdict_word(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Pass => "PASS",
+        Verdict::Fail => "FAIL",
+        Verdict::Inconclusive => "INCONCLUSIVE",
+    }
+}
+
+/// Returns a verdict as it is written in tables and JSON.
+pub(super) fn verdict_name(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Pass => "pass",
+        Verdict::Fail => "fail",
+        Verdict::Inconclusive => "inconclusive",
+    }
+}
+
+pub(super) fn verdict_paint(verdict: Verdict) -> Paint {
+    match verdict {
+        Verdict::Pass => Paint::Good,
+        Verdict::Fail => Paint::Bad,
+        Verdict::Inconclusive => Paint::Open,
+    }
+}
+
+pub(super) fn heading(out: &mut String, title: &str, style: Style) {
+    out.push_str(&format!("\n{}\n", style.paint(Paint::Dim, title)));
+}
+
+/// Appends a line of a table without its trailing spaces. The heading is dimmed.
+pub(super) fn table_line(out: &mut String, line: &str, is_heading: bool, style: Style) {
+    let style = Style { colour: style.colour && is_heading, ..style };
+    out.extend([&style.paint(Paint::Dim, line.trim_end()), "\n"]);
+}
+
+/// Appends a line such as `and 3 more` if a list shows only `shown` of its `all` items. The text
+/// `rest` is added to the end of that line.
+pub(super) fn more(out: &mut String, all: usize, shown: usize, rest: &str) {
+    if all > shown {
+        out.push_str(&format!("  and {} more{rest}\n", all - shown));
     }
 }

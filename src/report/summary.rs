@@ -1,37 +1,28 @@
-//! The terminal summary of a run: the verdict, the expectations, the cost of each fault, the key
-//! metrics, the output files, and the command to replay it. The short and the full summary have the
-//! same sections, with different [`Limits`].
-//!
-//! Lines fit the width of [`Style`], and columns are aligned. Without color the text has no
-//! control characters, so it is the same in a pipe, a file and a test.
+//! The report on a run: the verdict, the headline figures, the expectations, the cost of each fault and
+//! the metrics. The short summary, the full summary and the page differ only in their [`Limits`], and in
+//! the pictures that a page adds.
 
+use super::chart::{Placement, RenderedChart};
 use super::command::{failure_command, replay_command};
-use super::format::{clock, duration, metric_label_in, pluralize, seconds_per, title_of, value};
+use super::document::{Column, Document, Row, Text, TextKind, row};
+use super::format::{
+    clock, duration, grouped, metric_label_in, pluralize, seconds_per, title_of, value,
+};
 use super::limits::{Limits, fit, lines_shown, select};
-pub use super::style::Style;
-pub(super) use super::style::{Paint, WIDTH_MIN, reasons};
+use super::style::{Paint, Style, verdict_name, verdict_paint};
 use super::timeline::{self, describe_cost, fault_figures};
+use super::{causes, headline, impact};
 use std::cmp::Reverse;
 use std::path::PathBuf;
-use winstorm_base::escape_controls;
-use winstorm_base::text::{column_widths, columns, hanging, one_line, wrap};
 use winstorm_scenario::metrics::cost::FaultCost;
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
 use winstorm_scenario::metrics::faults::{
-    FAILED_LOOKUPS, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS,
+    FAILED_LOOKUPS, FAILOVER_TIME, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS,
 };
 use winstorm_scenario::metrics::lookups;
 use winstorm_scenario::metrics::{
-    Catalogue, ExpectationResult, FaultSpan, Metric, Rank, RunResult, Verdict,
+    Catalogue, ExpectationResult, FaultSpan, Metric, Rank, RunResult, Subject, Verdict,
 };
-
-/// The maximum width of the name column. A longer name of an expectation or metric moves its values
-/// to the next line instead of widening the column.
-const NAME_COLUMN_MAX: usize = 44;
-const NAME_COLUMN_MIN: usize = 12;
-
-/// The word shown instead of a verdict when a scenario only asks for the impact of a change.
-pub(super) const DONE: &str = "DONE";
 
 /// Information for the summary that is not part of the result.
 #[derive(Clone, Default, Debug)]
@@ -44,234 +35,196 @@ pub struct SummaryExtras {
     pub resume_commands: Vec<String>,
     /// Whether to print the full summary instead of the short one, which has about 30 lines.
     pub verbose: bool,
+    /// Whether to write Markdown instead of text for a terminal.
+    pub is_markdown: bool,
+    /// The metrics that the report on a sweep is about, by name, by title, or by a prefix followed by `*`.
+    /// If there are none, the report chooses the most important ones.
+    pub metrics: Vec<String>,
+}
+
+impl SummaryExtras {
+    pub(super) fn render(&self, document: &Document, style: Style) -> String {
+        if self.is_markdown { document.markdown() } else { document.terminal(style) }
+    }
+
+    /// Returns text such as ` in 3 s`, or nothing if the wall time is not known.
+    pub(super) fn in_wall_time(&self) -> String {
+        self.wall_s.map(|seconds| format!(" in {}", duration(seconds))).unwrap_or_default()
+    }
 }
 
 /// Returns the summary of a run, with a trailing newline.
 pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String {
-    let style = Style { width: style.width.max(WIDTH_MIN), ..style };
-    fit(extras.verbose, |limits| render(result, extras, limits, style))
+    let document = fit(extras.verbose, style, |limits| {
+        let mut out = document(result, extras, &[], limits);
+        footer(&mut out, result, extras);
+        out
+    });
+    extras.render(&document, style)
 }
 
 /// Returns only the part of a run's summary that says what breaks.
 pub fn impact_text(result: &RunResult, verbose: bool, style: Style) -> String {
-    let style = Style { width: style.width.max(WIDTH_MIN), ..style };
-    fit(verbose, |limits| {
-        let (mut out, impacts) = (String::new(), result.impacts());
-        super::impact::health(&mut out, &impacts, style);
-        super::impact::text(&mut out, &impacts, limits, style);
+    let impacts = result.impacts();
+    let document = fit(verbose, style, |limits| {
+        let mut out = Document::new(None, "", Vec::new());
+        impact::health(&mut out, &impacts);
+        impact::sections(&mut out, &impacts, limits);
         out
-    })
+    });
+    document.terminal_body(style)
 }
 
-fn render(result: &RunResult, extras: &SummaryExtras, limits: Limits, style: Style) -> String {
-    let (mut out, impacts) = (headline(result, extras, style), result.impacts());
-    super::impact::health(&mut out, &impacts, style);
-    if let Some(missing) = missing(result) {
-        out.push_str(&format!("      {}\n", style.paint(Paint::Open, &missing)));
+/// Returns the sections that the summaries and the page of a run have in common.
+pub(super) fn document(
+    result: &RunResult,
+    extras: &SummaryExtras,
+    charts: &[RenderedChart<'_>],
+    limits: Limits,
+) -> Document {
+    let facts = vec![
+        format!("seed {}", result.seed),
+        format!("{} simulated{}", duration(result.sim_time.as_secs_f64()), extras.in_wall_time()),
+        format!("digest {:016x}", result.digest),
+    ];
+    let verdict = Some(result.verdict()).filter(|_| !result.is_impact_only());
+    let (mut out, impacts) = (Document::new(verdict, title_of(result), facts), result.impacts());
+    for line in headline::lines(result) {
+        out.headline(line);
     }
+    if let Some(explanation) = headline::explanation(result) {
+        out.paragraph(explanation);
+    }
+    impact::health(&mut out, &impacts);
+    if !result.missing.is_zero() {
+        let (at, rest) =
+            (clock(result.sim_time.as_secs_f64()), duration(result.missing.as_secs_f64()));
+        out.paragraph(
+            Paint::Open.text(format!(
+                "interrupted at {at}: the results do not cover the remaining {rest}"
+            )),
+        );
+    }
+    out.charts(charts, Placement::Lead);
     if let Some(swarm) = &result.swarm {
-        out.push_str(&format!("      {}\n", hanging(&swarm.describe(), 6, style.width)));
+        out.paragraph(swarm.describe());
     }
-    out.extend(
-        result
-            .programs
-            .iter()
-            .map(|it| format!("      {}\n", hanging(&it.to_string(), 6, style.width))),
-    );
-    expectations(&mut out, result, limits, style);
+    for program in &result.programs {
+        out.paragraph(program.to_string());
+    }
+    expectations(&mut out, result, limits);
     if let Some(why) = &result.why {
-        let title = hanging(&format!("why: {}", why.failure.title()), 5, style.width);
-        heading(&mut out, &title, style);
-        super::causes::text(&mut out, why, false, style);
-        super::causes::fix(&mut out, result, why, style);
+        out.section_with("why", &why.failure.title());
+        causes::describe(&mut out, why, limits.is_page);
+        causes::fix(&mut out, result, why);
+        if limits.is_page {
+            causes::relevant_events(&mut out, why);
+        }
     }
-    if !result.warnings.is_empty() {
-        heading(&mut out, "warnings", style);
-        out.extend(result.warnings.iter().map(|it| format!("  {}\n", hanging(it, 4, style.width))));
+    out.section("warnings");
+    for warning in &result.warnings {
+        out.paragraph(warning);
     }
-    faults(&mut out, result, limits, style);
-    steps(&mut out, result, limits, style);
-    match (result.is_impact_only(), limits.verbose) {
+    storms(&mut out, result, limits);
+    faults(&mut out, result, limits);
+    steps(&mut out, result, limits);
+    out.fold(true);
+    match (result.is_impact_only() && !limits.is_page, limits.verbose) {
         (true, _) => {}
-        (false, true) => all_metrics(&mut out, result, limits, style),
-        (false, false) => key_metrics(&mut out, result, limits, style),
+        (false, true) => all_metrics(&mut out, result, limits),
+        (false, false) => key_metrics(&mut out, result, limits),
     }
-    super::impact::text(&mut out, &impacts, limits, style);
-    out.push('\n');
-    files(&mut out, &extras.files, limits, style);
-    if !limits.verbose {
-        let report =
-            if extras.files.is_empty() { ", or --out DIR for a report with charts" } else { "" };
-        let failures = result.expectations.iter().filter(|it| it.verdict == Verdict::Fail).count();
-        let others = match result.why.is_some() && failures > 1 {
-            true => "; `why --failure TEXT` explains another failure",
-            false => "",
-        };
-        let hint = format!("add --verbose for the full summary{report}{others}");
-        labelled(&mut out, "hint ", &hanging(&hint, 7, style.width), style);
-    }
-    if let Some(why) = &result.why {
-        labelled(&mut out, "cause", &failure_command("why", result, &why.failure), style);
-    }
-    labelled(&mut out, "rerun", &replay_command(result), style);
+    out.fold(false);
+    impact::sections(&mut out, &impacts, limits);
     out
 }
 
-/// Describes the part of an interrupted run that was not simulated, or returns `None` for a
-/// complete run.
-pub(super) fn missing(result: &RunResult) -> Option<String> {
-    let missing = result.missing.as_secs_f64();
-    let (at, rest) = (clock(result.sim_time.as_secs_f64()), duration(missing));
-    (missing > 0.0)
-        .then(|| format!("interrupted at {at}: the results do not cover the remaining {rest}"))
-}
-
-fn headline(result: &RunResult, extras: &SummaryExtras, style: Style) -> String {
-    let verdict = result.verdict();
-    let wall = extras.wall_s.map(|s| format!(" in {}", duration(s))).unwrap_or_default();
-    let facts = [
-        format!("seed {}", result.seed),
-        format!("{} simulated{wall}", duration(result.sim_time.as_secs_f64())),
-        format!("digest {:016x}", result.digest),
-    ];
-    let title = one_line(title_of(result));
-    let (paint, word) = match result.is_impact_only() {
-        true => (Paint::Strong, DONE),
-        false => (verdict_paint(verdict), verdict_word(verdict)),
-    };
-    let mut line = format!("{}  {}", style.paint(paint, word), style.paint(Paint::Strong, &title));
-    let mut used = columns(word) + 2 + columns(&title);
-    for fact in facts {
-        let wide = columns(&fact) + 3;
-        if used + wide > style.width {
-            line.push_str("\n      ");
-            used = 6;
-        } else {
-            line.push_str(" · ");
+/// Appends the files that were written, and the commands with which to go on.
+fn footer(out: &mut Document, result: &RunResult, extras: &SummaryExtras) {
+    out.gap();
+    files(out, extras);
+    if !extras.verbose {
+        let mut hint = String::from("add --verbose for the full summary");
+        if extras.files.is_empty() {
+            hint += ", or --out DIR for a report with charts";
         }
-        line.push_str(&fact);
-        used += wide;
+        let failures = result.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
+        if result.why.is_some() && failures.count() > 1 {
+            hint += "; `why --failure TEXT` explains another failure";
+        }
+        out.labelled("hint", hint);
     }
-    line + "\n"
-}
-
-/// Returns a verdict in uppercase, for the headline and wherever it must stand out.
-pub(super) fn verdict_word(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Pass => "PASS",
-        Verdict::Fail => "FAIL",
-        Verdict::Inconclusive => "INCONCLUSIVE",
+    if let Some(why) = &result.why {
+        out.labelled("cause", Text::code(failure_command("why", result, &why.failure)));
     }
+    out.labelled("rerun", Text::code(replay_command(result)));
 }
 
-/// Returns a verdict as it is written in tables and JSON.
-pub(super) fn verdict_name(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Pass => "pass",
-        Verdict::Fail => "fail",
-        Verdict::Inconclusive => "inconclusive",
-    }
-}
-
-/// Returns the CSS class of a verdict.
-pub(super) fn verdict_key(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Pass => "pass",
-        Verdict::Fail => "fail",
-        Verdict::Inconclusive => "inconclusive",
-    }
-}
-
-pub(super) fn verdict_paint(verdict: Verdict) -> Paint {
-    match verdict {
-        Verdict::Pass => Paint::Good,
-        Verdict::Fail => Paint::Bad,
-        Verdict::Inconclusive => Paint::Open,
-    }
-}
-
-pub(super) fn heading(out: &mut String, title: &str, style: Style) {
-    out.push_str(&format!("\n{}\n", style.paint(Paint::Dim, title)));
-}
-
-/// Appends a line of `text` after a dimmed `label`.
-pub(super) fn labelled(out: &mut String, label: &str, text: &str, style: Style) {
-    out.push_str(&format!("{}  {text}\n", style.paint(Paint::Dim, label)));
-}
-
-/// Appends a line of a table without its trailing spaces. The heading is dimmed.
-pub(super) fn table_line(out: &mut String, line: &str, is_heading: bool, style: Style) {
-    let style = Style { colour: style.colour && is_heading, ..style };
-    out.extend([&style.paint(Paint::Dim, line.trim_end()), "\n"]);
-}
-
-/// Appends a line such as `and 3 more` if a list shows only `shown` of its `all` items. The text
-/// `rest` is added to the end of that line.
-pub(super) fn more(out: &mut String, all: usize, shown: usize, rest: &str) {
-    if all > shown {
-        out.push_str(&format!("  and {} more{rest}\n", all - shown));
-    }
-}
-
-fn expectations(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
+fn expectations(out: &mut Document, result: &RunResult, limits: Limits) {
     let all = &result.expectations;
     if all.is_empty() {
         if limits.verbose || !result.is_impact_only() {
-            heading(out, "expectations", style);
-            let text = "The scenario has no expectations, so the verdict means only that it ran.";
-            out.push_str(&format!("  {}\n", hanging(text, 2, style.width)));
+            out.section("expectations");
+            out.paragraph(
+                "The scenario has no expectations, so the verdict means only that it ran.",
+            );
         }
         return;
     }
-    let count = |verdict| all.iter().filter(|e| e.verdict == verdict).count();
-    let passed = count(Verdict::Pass);
-    let mut shown = Vec::from_iter(all);
-    let mut problems = 0;
+    let passed = all.iter().filter(|one| one.verdict == Verdict::Pass).count();
+    let (mut shown, problems) = (Vec::from_iter(all), all.len() - passed);
     if limits.verbose {
-        heading(out, "expectations", style);
+        out.section("expectations");
     } else {
-        let counts = [
-            (Verdict::Fail, "failed"),
-            (Verdict::Inconclusive, "inconclusive"),
-            (Verdict::Pass, "passed"),
-        ];
-        let counts = counts.iter().filter(|(verdict, _)| count(*verdict) > 0);
-        let counts =
-            Vec::from_iter(counts.map(|(verdict, word)| format!("{} {word}", count(*verdict))));
-        heading(out, &format!("expectations: {}", counts.join(", ")), style);
-        problems = all.len() - passed;
+        out.section_with(
+            "expectations",
+            &count_verdicts(&Vec::from_iter(all.iter().map(|one| one.verdict))),
+        );
         // The earliest failure comes first, because it is the one that the summary explains.
         let first = result.first_failure();
-        winstorm_base::sort_by_key(&mut shown, |e| (Some(*e) != first, Reverse(e.verdict)));
+        winstorm_base::sort_by_key(&mut shown, |one| (Some(*one) != first, Reverse(one.verdict)));
         if passed > limits.passed || problems > limits.failures {
             shown.truncate(problems.min(limits.failures));
         }
     }
-    let marks = shown.iter().map(|e| mark(e.verdict).len()).max().unwrap_or(0);
-    let is_detailed =
-        |e: &ExpectationResult| limits.verbose || e.verdict != Verdict::Pass || e.has_caveat();
-    let names = shown.iter().filter(|e| is_detailed(e)).map(|e| columns(&one_line(&e.title())));
-    let names = names.filter(|&n| n <= NAME_COLUMN_MAX).max().unwrap_or(0);
-    let indent = 2 + marks + 2;
-    let beside = indent + names + 2;
-    for e in &shown {
-        let name = one_line(&e.title());
-        let detail = if is_detailed(e) { one_line(&e.describe()) } else { String::new() };
-        let verdict = style.paint(verdict_paint(e.verdict), mark(e.verdict));
-        let gap = " ".repeat(marks - mark(e.verdict).len());
-        out.push_str(&format!("  {verdict}{gap}  {}", hanging(&name, indent, style.width)));
-        let (gap, column) = match names.checked_sub(columns(&name)) {
-            _ if detail.is_empty() => (String::new(), 0),
-            Some(short) if beside + 30 <= style.width => (" ".repeat(short + 2), beside),
-            _ => (format!("\n{:indent$}  ", ""), indent + 2),
-        };
-        out.push_str(&format!("{gap}{}\n", hanging(&detail, column, style.width)));
-    }
-    more(out, problems, shown.len(), " that did not pass");
+    out.list(shown.iter().map(|one| expectation_row(one, limits)).collect());
+    out.more(problems, shown.len(), " that did not pass");
 }
 
-fn mark(verdict: Verdict) -> &'static str {
-    if verdict == Verdict::Fail { "FAIL" } else { verdict_name(verdict) }
+fn expectation_row(expectation: &ExpectationResult, limits: Limits) -> Row {
+    let mut title = Text::from(expectation.title());
+    if let Some(violation) = &expectation.violation {
+        title.kind = TextKind::Time(violation.at.as_secs_f64());
+    }
+    let is_detailed =
+        limits.verbose || expectation.verdict != Verdict::Pass || expectation.has_caveat();
+    let detail = Some(expectation.describe()).filter(|detail| is_detailed && !detail.is_empty());
+    row![mark(expectation.verdict), title].and(detail)
+}
+
+/// Returns text such as `1 failed, 3 passed`.
+pub(super) fn count_verdicts(verdicts: &[Verdict]) -> String {
+    let mut counts = Vec::new();
+    for (verdict, word) in [
+        (Verdict::Fail, "failed"),
+        (Verdict::Inconclusive, "inconclusive"),
+        (Verdict::Pass, "passed"),
+    ] {
+        let count = verdicts.iter().filter(|&&own| own == verdict).count();
+        if count > 0 {
+            counts.push(format!("{count} {word}"));
+        }
+    }
+    counts.join(", ")
+}
+
+/// Returns a verdict for a list, in which only failures stand out.
+pub(super) fn mark(verdict: Verdict) -> Text {
+    if verdict == Verdict::Fail {
+        verdict.into()
+    } else {
+        verdict_paint(verdict).text(verdict_name(verdict))
+    }
 }
 
 /// Returns whether the short summary shows `metric`.
@@ -283,7 +236,23 @@ fn is_key_metric(result: &RunResult, metric: &Metric) -> bool {
     }
 }
 
-fn faults(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
+fn storms(out: &mut Document, result: &RunResult, limits: Limits) {
+    if !limits.verbose && result.subject() != Some(Subject::Storm) {
+        return;
+    }
+    out.section("storms");
+    for storm in result.storms.iter().take(limits.faults) {
+        let (hosts, within) =
+            (pluralize(storm.hosts as u64, "host"), duration(storm.within.as_secs_f64()));
+        out.item(row![
+            time(storm.from.as_secs_f64()),
+            format!("{}: {hosts} powered on within {within}", storm.name)
+        ]);
+    }
+    out.more(result.storms.len(), limits.faults, "");
+}
+
+fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
     let (all, metrics) = (result.faults.len(), result.fault_metrics());
     let ranking = result.faults_by_cost();
     let is_ranked =
@@ -303,61 +272,45 @@ fn faults(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
             [&FAILED_LOOKUPS, &STALE_ANSWERS, &NOT_RECOVERED].into_iter().any(is_nonzero);
         let is_shown = |metric: &Metric| {
             is_key_metric(result, metric)
-                && (has_failures || RECOVERY_TIME.parts(&metric.name).is_none())
+                // The interruptions already give the failover times, and name the services.
+&& (result.subject() != Some(Subject::Availability) || FAILOVER_TIME.parts(&metric.name).is_none())
+&& (has_failures || RECOVERY_TIME.parts(&metric.name).is_none())
                 || result.expected_metrics.contains(&metric.name)
         };
         let figures = match limits.verbose {
             true => fault_figures(result, fault, metrics),
             false => describe_cost(result, fault, metrics, is_shown),
         };
-        (fault_time(fault, result), fault.title(), figures)
+        let period =
+            TextKind::Fault { from: fault.from, until: fault.until, hit: fault.hit.clone() };
+        row![Text::of_kind(period, fault_time(fault, result)), fault.title()].with_notes(figures)
     };
     let title = if is_ranked && all > shown.len() { "costliest faults" } else { "faults" };
-    timed(out, title, shown.iter().map(row).collect(), style);
+    out.section(title);
+    out.list(shown.iter().map(row).collect());
     let ineffective = (0..all).filter(|i| result.faults[*i].had_no_effect && !shown.contains(i));
     let rest = match ineffective.count() {
         0 => String::new(),
         count => format!(", of which {count} had no effect"),
     };
-    more(out, all, shown.len(), &rest);
+    out.more(all, shown.len(), &rest);
 }
 
 /// Appends the steps of the run and their outcomes.
-fn steps(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
-    let steps: Vec<_> = timeline::entries(result).into_iter().filter(|entry| entry.step).collect();
-    match &steps[..] {
-        [only] if limits.steps == 0 => {
-            let text = hanging(&format!("{}  {}", clock(only.at), only.what), 6, style.width);
-            out.push('\n');
-            labelled(out, "step", &text, style);
-        }
-        [_, _, ..] if limits.steps == 0 => {
-            heading(out, &format!("{} not shown", pluralize(steps.len() as u64, "step")), style);
-        }
-        _ => {
-            let shown = lines_shown(steps.len(), limits.steps);
-            let rows = steps[..shown].iter().map(|s| (clock(s.at), s.what.clone(), Vec::new()));
-            timed(out, "steps", rows.collect(), style);
-            more(out, steps.len(), shown, "");
-        }
+fn steps(out: &mut Document, result: &RunResult, limits: Limits) {
+    let steps = Vec::from_iter(timeline::entries(result).into_iter().filter(|entry| entry.step));
+    let shown = lines_shown(steps.len(), limits.steps);
+    if shown == 0 && !steps.is_empty() {
+        return out.section_with("steps", &format!("{} not shown", grouped(steps.len() as u64)));
     }
+    out.section("steps");
+    out.list(steps[..shown].iter().map(|step| row![time(step.at), &step.what]).collect());
+    out.more(steps.len(), shown, "");
 }
 
-/// Appends a section of (time, description, numbers) rows, with the numbers under the description.
-/// Appends nothing if there are no rows.
-fn timed(out: &mut String, title: &str, rows: Vec<(String, String, Vec<String>)>, style: Style) {
-    let Some(column) = rows.iter().map(|(time, ..)| columns(time)).max() else { return };
-    heading(out, title, style);
-    for (time, what, figures) in rows {
-        out.push_str(&format!("  {time:column$}  {}\n", hanging(&what, column + 4, style.width)));
-        for line in wrap(figures.iter().map(String::as_str), " · ", style.width - column - 4) {
-            out.push_str(&format!(
-                "  {:column$}  {}\n",
-                "",
-                hanging(&line, column + 4, style.width)
-            ));
-        }
-    }
+/// Returns the cell for the time `seconds`.
+pub(super) fn time(seconds: f64) -> Text {
+    Text::of_kind(TextKind::Time(seconds), clock(seconds))
 }
 
 /// Formats the time of a fault as `09:00:00 to 09:30:00`, `09:00:00 to the end`, or a single time
@@ -376,7 +329,7 @@ pub(super) fn brief(m: &Metric) -> String {
         _ if m.n == 0 => "not measured".to_string(),
         max if is_single(m) => max,
         max if value(m.max, &m.unit) == value(m.min, &m.unit) => {
-            format!("{max} ({} times)", super::format::grouped(m.n))
+            format!("{max} ({} times)", grouped(m.n))
         }
         // Either value may be the unfinished one.
         max if m.n == 2 && m.is_lower_bound => {
@@ -419,8 +372,13 @@ fn most_informative<'a>(
 /// Appends the metrics of the short summary. If there are too many, a success rate below 100 % is
 /// kept first, then counts of harm (such as lost changes), then the other costs, and then the metrics
 /// that an expectation names.
-fn key_metrics(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
-    let is_key = |m: &&Metric| !m.name.starts_with("fault.") && is_key_metric(result, m);
+fn key_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
+    let headlines = headline::shown(result);
+    let is_key = |m: &&Metric| {
+        !m.name.starts_with("fault.")
+            && is_key_metric(result, m)
+            && headlines.iter().all(|headline| headline.metric != m.name)
+    };
     let rows = Vec::from_iter(result.metrics.iter().filter(is_key));
     let shown = select(&rows, lines_shown(rows.len(), limits.metrics), |m| {
         let is_shortfall = m.name == lookups::SUCCESS.name && m.max < 100.0;
@@ -429,20 +387,14 @@ fn key_metrics(out: &mut String, result: &RunResult, limits: Limits, style: Styl
         let is_expected = result.expected_metrics.contains(&m.name);
         (!is_shortfall, !is_count, !is_cost, !is_expected, result.catalogue.rank(&m.name))
     });
-    let titles = shown.iter().map(|m| columns(&metric_label_in(result, &m.name)));
-    let Some(longest) = titles.max() else { return };
-    let figures = shown.iter().map(|m| columns(&brief(m))).max().unwrap_or(0);
-    let column = name_column_width(longest.min(NAME_COLUMN_MAX), figures + 2, style);
-    let title = if result.faults.is_empty() { "metrics" } else { "metrics of the whole run" };
-    heading(out, title, style);
-    for m in &shown {
-        out.push_str(&format!("  {}  {}\n", name_cell(result, &m.name, column), brief(m)));
-    }
-    more(out, rows.len(), shown.len(), "");
+
+    out.section(if result.faults.is_empty() { "metrics" } else { "metrics of the whole run" });
+    out.list(shown.iter().map(|m| row![metric_label_in(result, &m.name), brief(m)]).collect());
+    out.more(rows.len(), shown.len(), "");
 }
 
 /// Appends the metrics of the full summary, except those that are shown with their fault.
-fn all_metrics(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
+fn all_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
     let with_faults =
         Vec::from_iter(result.fault_metrics().into_iter().take(limits.faults).flatten());
     let is_free = |m: &&Metric| !with_faults.iter().any(|other| other.name == m.name);
@@ -454,111 +406,39 @@ fn all_metrics(out: &mut String, result: &RunResult, limits: Limits, style: Styl
         Vec::from_iter(rows.iter().copied().filter(|m| informative.contains(m) || is_key(m)));
     let (single, spread): (Vec<&Metric>, Vec<&Metric>) =
         shown.iter().copied().partition(|m| is_single(m));
-    let longest =
-        shown.iter().map(|m| columns(&metric_label_in(result, &m.name))).max().unwrap_or(0);
-    let name_column = longest.clamp(NAME_COLUMN_MIN, NAME_COLUMN_MAX);
-    if !single.is_empty() {
-        heading(out, "metrics", style);
-        let figure = |m: &&Metric| if m.n == 0 { "-".into() } else { maximum(m) };
-        let figures: Vec<String> = single.iter().map(figure).collect();
-        let column = figures.iter().map(|f| columns(f)).max().unwrap_or(0);
-        let name_column = name_column_width(name_column, column + 2, style);
-        for (m, figure) in single.iter().zip(&figures) {
-            let name = name_cell(result, &m.name, name_column);
-            out.push_str(&format!("  {name}  {figure:>column$}\n"));
-        }
-    }
+
+    out.section("metrics");
+    out.list(single.iter().map(|m| row![metric_label_in(result, &m.name), brief(m)]).collect());
     if !spread.is_empty() {
-        distributions(out, result, &spread, name_column, style);
+        out.section("distributions");
     }
-    more(out, rows.len(), shown.len(), " in the files that --out writes");
+    let columns = vec![
+        Column::text("metric"),
+        Column::optional("min", 0),
+        Column::number("median"),
+        Column::optional("p90", 1),
+        Column::optional("p99", 2),
+        Column::number("max"),
+        Column::number("count"),
+    ];
+    let row = |m: &&Metric| {
+        let quantiles = [m.min, m.p50, m.p90, m.p99].map(|figure| value(figure, &m.unit));
+        row![metric_label_in(result, &m.name)].and(quantiles).and([maximum(m), grouped(m.n)])
+    };
+    out.table(columns, spread.iter().map(row).collect());
+    out.more(rows.len(), shown.len(), " in the files that --out writes");
 }
 
-fn distributions(
-    out: &mut String,
-    result: &RunResult,
-    rows: &[&Metric],
-    name_column: usize,
-    style: Style,
-) {
-    let mut table = vec![["median", "p90", "p99", "max", "count"].map(String::from)];
-    table.extend(rows.iter().map(|m| {
-        let [p50, p90, p99] = [m.p50, m.p90, m.p99].map(|v| value(v, &m.unit));
-        [p50, p90, p99, maximum(m), super::format::grouped(m.n)]
-    }));
-    let mut shown = Vec::from_iter(column_widths(&table).into_iter().enumerate());
-    let wide = |shown: &[(usize, usize)]| shown.iter().map(|(_, wide)| wide + 2).sum::<usize>();
-    // If space is short, drop the 90th percentile first, then the 99th.
-    while 2 + name_column + wide(&shown) > style.width && shown.len() > 3 {
-        shown.remove(1);
+/// Appends a line that names the report, and counts the other files that were written.
+pub(super) fn files(out: &mut Document, extras: &SummaryExtras) {
+    let Some(report) = extras.files.iter().find(|file| file.ends_with("report.html")) else {
+        return;
+    };
+    let mut text = report.display().to_string();
+    if extras.files.len() > 1 {
+        text += &format!(" and {}", pluralize(extras.files.len() as u64 - 1, "more file"));
     }
-    let name_column = name_column_width(name_column, wide(&shown), style);
-    out.push('\n');
-    for (i, row) in table.iter().enumerate() {
-        let mut line = match i {
-            0 => format!("{:1$}", "distributions", name_column + 2),
-            _ => format!("  {}", name_cell(result, &rows[i - 1].name, name_column)),
-        };
-        for &(column, wide) in &shown {
-            line.push_str(&format!("  {:>wide$}", row[column]));
-        }
-        table_line(out, &line, i == 0, style);
-    }
-}
-
-/// Returns the width of the name column. The preferred width `names` is reduced if necessary to
-/// leave `figures` columns for the numbers.
-fn name_column_width(names: usize, figures: usize, style: Style) -> usize {
-    names.min(style.width.saturating_sub(figures + 2)).max(NAME_COLUMN_MIN)
-}
-
-/// Pads a metric's name to `column`. A longer name gets its own line.
-fn name_cell(result: &RunResult, name: &str, column: usize) -> String {
-    let name = metric_label_in(result, &one_line(name));
-    match columns(&name) > column {
-        true => format!("{name}\n  {:column$}", ""),
-        false => format!("{name:column$}"),
-    }
-}
-
-/// Appends the list of written files, with one line per folder, such as `out/  report.html,
-/// summary.json, metrics.parquet`. A long line is wrapped between file names. The short summary
-/// names only the report.
-pub(super) fn files(out: &mut String, files: &[PathBuf], limits: Limits, style: Style) {
-    if let Some(report) = files.iter().find(|file| file.ends_with("report.html"))
-        && !limits.verbose
-    {
-        let (report, others) = (report.display().to_string(), files.len() as u64 - 1);
-        let others = if others > 0 {
-            format!(" and {}", pluralize(others, "more file"))
-        } else {
-            String::new()
-        };
-        return labelled(out, "files", &format!("{}{others}", escape_controls(&report)), style);
-    }
-    let mut folders: Vec<(String, Vec<String>)> = Vec::new();
-    for file in files {
-        let folder = file.parent().map(|p| p.display().to_string()).unwrap_or_default();
-        let folder = escape_controls(&folder).into_owned();
-        let folder = if folder.is_empty() { ".".to_string() } else { folder };
-        let name = file.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
-        match folders.iter_mut().find(|(f, _)| *f == folder) {
-            Some((_, names)) => names.push(name),
-            None => folders.push((folder, vec![name])),
-        }
-    }
-    for (i, (folder, names)) in folders.iter().enumerate() {
-        let label = if i == 0 { "files" } else { "     " };
-        let indent = 7 + columns(folder) + 3;
-        let names = match names.len() {
-            ..=6 => hanging(&names.join(", "), indent, style.width.max(indent + 30)),
-            many if names[0].ends_with(".html") => {
-                format!("{} and {} more files", names[0], many - 1)
-            }
-            many => format!("{many} files"),
-        };
-        labelled(out, label, &format!("{folder}{}  {names}", std::path::MAIN_SEPARATOR), style);
-    }
+    out.labelled("files", Text::code(text));
 }
 
 #[cfg(test)]

@@ -116,6 +116,8 @@ pub struct Recording<'a> {
     pub detail: Detail,
     /// Whether the run draws lanes and the overview chart.
     pub draws_lanes: bool,
+    /// Whether the run records the time series that only charts need. Lanes imply this.
+    pub draws_charts: bool,
     #[doc(hidden)]
     pub outputs: RecordingOutputs<'a>,
 }

@@ -143,7 +143,7 @@ pub use pace::WorkPace;
 pub use plan::Plan;
 pub use plugin_conflicts::PluginError;
 pub use plugins::Plugins;
-pub use reference::reference;
+pub use reference::{KeyHelp, key_index, reference};
 pub use registry_file::{
     KEEPS_OLD_VALUE, RegistryFile, RegistryOrigin, RegistryValues, known_key, service_key,
 };

@@ -110,6 +110,24 @@ impl Plan {
         &self.source.texts.sources.scenario.text
     }
 
+    /// Returns the scenario and then every file that it refers to, as they were when the plan was loaded.
+    /// Each comes with its path relative to the scenario's folder, with `/` as the separator.
+    pub fn input_files(&self) -> Vec<(String, Vec<u8>)> {
+        let sources = &self.source.texts.sources;
+        let name = Path::new(&sources.scenario.path).file_name().unwrap_or_default();
+        let mut files = SortedMap::new();
+        for (path, file) in &sources.included {
+            files.insert(path.clone(), file.text.clone().into_bytes());
+        }
+        for (path, bytes) in &self.source.files {
+            // The scenario would not find a copy of a file that it names by an absolute path.
+            files.extend(confined("", path).map(|path| (path, bytes.clone())));
+        }
+        let name = name.to_string_lossy().replace(char::is_control, "_");
+        files.remove(&name);
+        [(name, self.own_text().into())].into_iter().chain(files).collect()
+    }
+
     /// Loads this plan's scenario again with further `path=value` overrides. No file is read again.
     /// A new override replaces an earlier one of the same path.
     ///

@@ -16,19 +16,26 @@ use crate::values::{address, address_range};
 use crate::vary::REMOVE;
 use crate::vary_ranges::expand_ranges;
 
-/// The keys of version 0.2 and their current names. A pair applies in every table that has the new
-/// key and not the old one.
-const RENAMED_KEYS: [(&str, &str); 10] = [
-    ("disk_slow", "slow_disk"),
-    ("disk_full", "full_disk"),
-    ("measure", "metric"),
-    ("rules_hold", "invariants_hold"),
-    ("planted", "injected_bugs"),
-    ("law", "distribution"),
-    ("roll_call_delay", "announcement_request_delay"),
-    ("draft_after", "promote_after"),
-    ("typed_servers_make_h", "static_servers_make_h"),
-    ("statics_to_strangers", "statics_to_non_partners"),
+/// The lists whose entries name their target with `on`.
+const ACTIONS: &[&str] = &["fault", "step", "probe"];
+const ANYWHERE: &[&str] = &[];
+
+/// The keys of earlier versions, their current names, and the top-level keys below which they were
+/// renamed. There, a row applies in every table that has the new key and not the old one.
+const RENAMED_KEYS: [(&str, &str, &[&str]); 13] = [
+    ("host", "on", ACTIONS),
+    ("hosts", "on", ACTIONS),
+    ("server", "on", ACTIONS),
+    ("disk_slow", "slow_disk", ANYWHERE),
+    ("disk_full", "full_disk", ANYWHERE),
+    ("measure", "metric", ANYWHERE),
+    ("rules_hold", "invariants_hold", ANYWHERE),
+    ("planted", "injected_bugs", ANYWHERE),
+    ("law", "distribution", ANYWHERE),
+    ("roll_call_delay", "announcement_request_delay", ANYWHERE),
+    ("draft_after", "promote_after", ANYWHERE),
+    ("typed_servers_make_h", "static_servers_make_h", ANYWHERE),
+    ("statics_to_strangers", "statics_to_non_partners", ANYWHERE),
 ];
 
 /// The old and the new name of the set of alternatives that selects a bug in the shipped swarms.
@@ -43,21 +50,21 @@ const NODE_TYPES: [(&str, &str); 4] =
 struct Position {
     /// The accepted kinds, without `Kind::Either`. Empty if the position is unknown.
     kinds: Vec<Kind>,
-    /// The last two keys of the grammar that lead to the position.
-    keys: [&'static str; 2],
+    /// The keys of the grammar that lead to the position.
+    keys: Vec<&'static str>,
 }
 
 impl Position {
     fn root() -> Position {
-        Position::new([Kind::Table(&SCENARIO)], ["", ""])
+        Position::new([Kind::Table(&SCENARIO)], &[])
     }
 
-    fn new(kinds: impl IntoIterator<Item = Kind>, keys: [&'static str; 2]) -> Position {
+    fn new(kinds: impl IntoIterator<Item = Kind>, keys: &[&'static str]) -> Position {
         let alternatives = |kind| match kind {
             Kind::Either(kinds) => Position::new(kinds.iter().copied(), keys).kinds,
             kind => vec![kind],
         };
-        Position { kinds: kinds.into_iter().flat_map(alternatives).collect(), keys }
+        Position { kinds: kinds.into_iter().flat_map(alternatives).collect(), keys: keys.to_vec() }
     }
 
     fn tables(&self) -> impl Iterator<Item = &'static Spec> {
@@ -72,7 +79,7 @@ impl Position {
             Kind::List(item) | Kind::Named(_, item) => Some(**item),
             _ => None,
         });
-        Position::new(kinds, self.keys)
+        Position::new(kinds, &self.keys)
     }
 }
 
@@ -203,7 +210,7 @@ impl Normalizer<'_> {
                 let element = position.element();
                 items.iter_mut().for_each(|item| self.value(item, &element));
             }
-            (Toml::Text(name), _) if position.keys == ["metric", "name"] => {
+            (Toml::Text(name), _) if position.keys.ends_with(&["metric", "name"]) => {
                 let is_current = self.plugins.catalogue().find(name).is_some();
                 if let Some(new) = current_name(name).filter(|_| !is_current) {
                     self.warn_renamed(node.span, name, &new);
@@ -212,8 +219,9 @@ impl Normalizer<'_> {
             }
             (Toml::Text(text), [Kind::Keyword(words)]) if !words.contains(&text.as_str()) => {
                 let long = NODE_TYPES.iter().find(|it| it.0.eq_ignore_ascii_case(text));
-                let meant =
-                    long.filter(|_| position.keys[1] == "node_type").map_or(&**text, |it| it.1);
+                let meant = long
+                    .filter(|_| position.keys.ends_with(&["node_type"]))
+                    .map_or(&**text, |it| it.1);
                 if let Some(word) = words.iter().find(|word| word.eq_ignore_ascii_case(meant)) {
                     *text = (*word).to_string();
                 }
@@ -244,7 +252,10 @@ impl Normalizer<'_> {
 
     /// Returns the current name of `key` and warns, if `key` is an old name at `position`.
     fn renamed(&mut self, position: &Position, key: &str, span: Span) -> Option<&'static str> {
-        let (old, new) = RENAMED_KEYS.into_iter().find(|(old, _)| *old == key)?;
+        let (old, new, below) = RENAMED_KEYS.into_iter().find(|(old, ..)| *old == key)?;
+        if below != ANYWHERE && !below.contains(position.keys.first()?) {
+            return None;
+        }
         let has =
             |key| position.tables().any(|it| it.find(self.plugins.vocabulary(), key).is_some());
         (has(new) && !has(old)).then_some(new).inspect(|new| self.warn_renamed(span, old, new))
@@ -252,7 +263,7 @@ impl Normalizer<'_> {
 
     fn below(&self, position: &Position, key: &str) -> Position {
         match position.tables().find_map(|spec| spec.find(self.plugins.vocabulary(), key)) {
-            Some(key) => Position::new([key.kind], [position.keys[1], key.name]),
+            Some(key) => Position::new([key.kind], &[&position.keys[..], &[key.name]].concat()),
             None => position.element(),
         }
     }

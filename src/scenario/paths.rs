@@ -4,6 +4,7 @@ use super::diagnose::Diagnostic;
 use super::document::{Item, Span, Table, Toml, span_of};
 use super::grammar::Kind;
 use super::language::SCENARIO;
+use crate::expand::{expand_first, matches};
 use crate::grammar::Vocabulary;
 use crate::host_templates::{HostTemplates, enclosing_template};
 use std::iter::successors;
@@ -44,7 +45,14 @@ pub(crate) fn put(
 /// Fails if there is no value at `path`, or if `path` names members of a host template.
 pub(crate) fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagnostic> {
     let path = path_at(path, span);
-    if let ([(top, _), (name, _)], Some(hosts)) = (&path[..], root.inner_mut("host"))
+    let Some(paths) = expand_host_pattern(root, &path)? else { return take_one(root, &path, span) };
+    // It is enough that one of the hosts has the key.
+    let results = paths.iter().map(|path| take_one(root, path, span));
+    results.reduce(Result::or).expect("the pattern matches a host")
+}
+
+fn take_one(root: &mut Table, path: &[PathSegment], span: Span) -> Result<(), Diagnostic> {
+    if let ([(top, _), (name, _)], Some(hosts)) = (path, root.inner_mut("host"))
         && top == "host"
     {
         if let Some(index) = enclosing_template(hosts, name) {
@@ -60,7 +68,43 @@ pub(crate) fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagn
         let parent = |key: &&str| Some(&*all.entries[templates.enclosing(key)?].key);
         hosts.entries.retain(|it| successors(parent(&&*it.key), parent).all(|key| key != name));
     }
-    take_from(root, &path)
+    take_from(root, path)
+}
+
+/// Returns a path for each host entry that `path` selects with a pattern, as in `host.wins-*.boot`, or
+/// `None` if the path has no pattern. A template that matches only in part gives a path for each member
+/// that matches.
+///
+/// # Errors
+///
+/// Fails if the pattern matches no host.
+fn expand_host_pattern(
+    root: &Table,
+    path: &[PathSegment],
+) -> Result<Option<Vec<Vec<PathSegment>>>, Diagnostic> {
+    let [top, (pattern, span), rest @ ..] = path else { return Ok(None) };
+    if top.0 != "host" || !pattern.contains('*') {
+        return Ok(None);
+    }
+    let (hosts, mut keys) = (root.inner("host"), Vec::new());
+    // An entry whose own name has a `*` is an error, which the loader reports later.
+    for entry in hosts.entries.iter().filter(|entry| !entry.key.contains('*')) {
+        let count = entry.node.keys().count("count").map_or(usize::MAX, |count| count as usize);
+        let mut members = expand_first(&entry.key, count).unwrap_or_default();
+        let all = members.len();
+        members.retain(|member| matches(pattern, &member.name));
+        if members.len() == all && all > 0 {
+            keys.push(entry.key.clone());
+        } else {
+            keys.extend(members.into_iter().map(|member| member.name));
+        }
+    }
+    if keys.is_empty() {
+        let error = Diagnostic::new(*span, format!("`{pattern}` matches no host"));
+        let names = Vec::from_iter(hosts.entries.iter().map(|entry| &entry.key));
+        return Err(error.list("hosts", &names, "the scenario has no hosts"));
+    }
+    Ok(Some(keys.into_iter().map(|key| [&[top.clone(), (key, *span)], rest].concat()).collect()))
 }
 
 /// Removes the placeholders that [`take`] left in lists.
@@ -186,6 +230,9 @@ pub(crate) fn set(
     path: &[PathSegment],
     node: Item,
 ) -> Result<(), Diagnostic> {
+    if let Some(paths) = expand_host_pattern(root, path)? {
+        return paths.iter().try_for_each(|path| set(vocabulary, root, path, node.clone()));
+    }
     let Err(node) = add_labelled(root, path, node) else { return Ok(()) };
     if let [(hosts, _), (name, span), _, ..] = path
         && hosts == "host"

@@ -63,7 +63,8 @@ const SUPPLEMENTS: &[(&str, &str)] = &[
 
 /// Returns the scenario reference as Markdown.
 pub fn reference(plugins: &Plugins) -> String {
-    let mut page = ReferencePage { plugins, text: String::new(), known: Vec::new() };
+    let mut page =
+        ReferencePage { plugins, text: String::new(), known: Vec::new(), index: Vec::new() };
     page.text += include_str!("reference/values.md");
     page.write_top_level();
     page.write_metrics();
@@ -72,12 +73,32 @@ pub fn reference(plugins: &Plugins) -> String {
     format!("{INTRODUCTION}\n{contents}\n{}", page.text)
 }
 
+/// What the reference says of one key.
+#[derive(Clone, Debug, serde::Serialize)]
+pub struct KeyHelp {
+    /// The dotted path from the top of the file, such as `host.NAME.wins.pull_interval`.
+    pub path: String,
+    /// The type of the value, and whether the key is required.
+    pub value: String,
+    /// The meaning and the default.
+    pub description: String,
+}
+
+/// Returns every key that the reference describes, in its order.
+pub fn key_index(plugins: &Plugins) -> Vec<KeyHelp> {
+    let mut page =
+        ReferencePage { plugins, text: String::new(), known: Vec::new(), index: Vec::new() };
+    page.write_top_level();
+    page.index
+}
+
 /// The reference page under construction.
 struct ReferencePage<'a> {
     plugins: &'a Plugins,
     text: String,
     /// The description and section title of each table that has been given a section.
     known: Vec<(&'static str, String)>,
+    index: Vec<KeyHelp>,
 }
 
 /// The position of a value in a scenario file, and the section that describes it.
@@ -145,7 +166,7 @@ impl ReferencePage<'_> {
             "\n## Top-level keys\n\nWrite single values before the first table header.\n\n";
         for key in &keys {
             let section = sections.iter().find(|(own, _)| own.name == key.name);
-            self.write_key(key, section.map(|(_, place)| place.title.as_str()));
+            self.write_key(key, key.name.into(), section.map(|(_, place)| place.title.as_str()));
         }
         for (key, place) in sections {
             self.write_section(key, &place, None);
@@ -159,6 +180,11 @@ impl ReferencePage<'_> {
         let level = if keys.is_empty() { "##" } else { "###" };
         self.text += &format!("\n{level} {title}\n\n{}\n", escape(&key.help()));
         if let Some(help) = real_life {
+            self.index.push(KeyHelp {
+                path: place.path.clone(),
+                value: type_name(&key.kind),
+                description: key.help(),
+            });
             self.text += &format!("\nIn a real network: {}\n", escape(help));
         }
         if real_life.is_some() && !matches!(key.kind, Kind::Table(_)) {
@@ -190,7 +216,7 @@ impl ReferencePage<'_> {
                 nested.push((key, place));
                 inner.title
             });
-            self.write_key(key, section.as_deref());
+            self.write_key(key, format!("{path}.{}", key.name), section.as_deref());
         }
         // An `each_of` entry accepts the same keywords as the table that contains it.
         let mut main = Place { keys: Vec::new(), ..place.clone() };
@@ -223,11 +249,16 @@ impl ReferencePage<'_> {
         minor.iter().chain(&main).for_each(|(key, place)| self.write_section(key, place, None));
     }
 
-    fn write_key(&mut self, key: &Key, section: Option<&str>) {
+    fn write_key(&mut self, key: &Key, path: String, section: Option<&str>) {
         let required = if key.required { "; required" } else { "" };
         // The grammar accepts anything for `small`, whose paths are checked when they are applied.
         let is_table = section.is_some() && matches!(key.kind, Kind::Any);
         let kind = if is_table { "table".into() } else { type_name(&key.kind) };
+        self.index.push(KeyHelp {
+            path,
+            value: format!("{kind}{required}"),
+            description: key.help(),
+        });
         let (name, help) = (key.name, escape(&key.help()));
         let see = section.map(|title| format!(" See {}.", link(title, title))).unwrap_or_default();
         self.text += &format!("- `{name}` ({kind}{required}): {help}{see}\n");

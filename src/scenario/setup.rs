@@ -1,5 +1,5 @@
 //! The hooks through which a protocol extends the topology and hosts of a scenario: its own tables
-//! and keys, parts of the plan, host selectors, `explain` output, and installation into a world.
+//! and keys, parts of the plan, host selectors, `check --expand` output, and installation into a world.
 //!
 //! A service that is configured by one host key, and that nothing else refers to, needs none of
 //! this: it is an [`InstalledService`](super::InstalledService). Any other service needs a
@@ -168,7 +168,7 @@ pub trait Setup: Sync {
         Vec::new()
     }
 
-    /// Adds this protocol's sections to the output of `explain`.
+    /// Adds this protocol's sections to the output of `check --expand`.
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {}
 
     // Phase 5: install.
@@ -264,11 +264,11 @@ pub enum EntityKind {
     Expectation,
 }
 
-/// The cells of one table row in the output of `explain`. The text of the last cell is
+/// The cells of one table row in the output of `check --expand`. The text of the last cell is
 /// word-wrapped, and its line breaks are preserved.
 pub type Cells = Vec<String>;
 
-/// The contributions of the protocols to the output of `explain`.
+/// The contributions of the protocols to the output of `check --expand`.
 #[derive(Default)]
 pub struct ExplainSections {
     /// Whether the encoding of some name depends on the code page.

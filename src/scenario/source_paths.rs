@@ -4,6 +4,7 @@ use super::document::{Item, Span, Toml};
 use super::host_templates::HostTemplates;
 use super::paths::split_path;
 use super::source::ScenarioSource;
+use crate::expand::matches;
 use crate::metrics::Origin;
 use std::iter::successors;
 
@@ -97,9 +98,22 @@ impl ScenarioSource {
 /// Returns `true` if one of the overrides `new` assigns a value to the key of the override `old`, or
 /// to a table that contains the key. The two cannot be given on one command line.
 pub fn is_replaced(old: &str, new: &[String]) -> bool {
-    let old = keys_of(old.split_once('=').map_or(old, |(path, _)| path));
+    let old = old.split_once('=').map_or(old, |(path, _)| path);
     let mut assignments = new.iter().filter_map(|it| it.split_once('='));
-    assignments.any(|(path, value)| !value.is_empty() && old.starts_with(&keys_of(path)))
+    assignments.any(|(path, value)| !value.is_empty() && is_within(old, path))
+}
+
+/// Returns whether `path` equals `above` or lies below it. `above` may have a host pattern.
+pub(crate) fn is_within(path: &str, above: &str) -> bool {
+    let (path, above) = (keys_of(path), keys_of(above));
+    match (&path[..], &above[..]) {
+        ([top, host, rest @ ..], [other, pattern, start @ ..])
+            if top == "host" && other == top && pattern.contains('*') =>
+        {
+            matches(pattern, host) && rest.starts_with(start)
+        }
+        _ => path.starts_with(&above),
+    }
 }
 
 /// Joins `keys` into a path as `--set` accepts it.

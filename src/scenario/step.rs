@@ -40,7 +40,7 @@ impl StepPlan {
         self.describe() + &context.execute_step(step, &self.action.act)
     }
 
-    /// Returns the description that `explain` prints, preceded by the label if the file gives one.
+    /// Returns the description that `check --expand` prints, preceded by the label if the file gives one.
     pub fn describe(&self) -> String {
         let description = &self.action.description;
         if self.is_named { format!("{}: {description}", self.label) } else { description.clone() }

@@ -13,6 +13,7 @@ use super::paths::{put, remove_gaps, take};
 use super::types::{VaryPlan, VaryValue};
 use crate::grammar::Vocabulary;
 use crate::metrics::values::slug;
+use crate::source_paths::is_within;
 use winstorm_base::SortedMap;
 
 /// The maximum length, in characters, of a varied value whose text is used as its name in reports.
@@ -459,11 +460,6 @@ pub(crate) fn check_options(
             out.refuse(span, message, "remove either --set or --vary");
         }
     }
-}
-
-/// Returns whether `path` equals `above` or lies below it.
-fn is_within(path: &str, above: &str) -> bool {
-    path.strip_prefix(above).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
 /// Returns a copy of the document without its `vary` table. Each combination of a sweep is applied

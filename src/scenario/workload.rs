@@ -3,6 +3,7 @@
 
 use super::action_context::ActionContext;
 use super::facts::Facts;
+use super::metrics::{STORM_HOSTS_MIN, Storm};
 use super::world_plan::WorldPlan;
 use std::any::Any;
 use winstorm_base::{RngStream, SimDuration, SimTime};
@@ -69,6 +70,27 @@ impl Workload {
     pub fn with_fact(mut self, fact: impl Any + Send + Sync) -> Workload {
         self.facts.add(fact);
         self
+    }
+}
+
+/// The fact that a workload powers on its hosts in this period.
+pub(crate) struct BootPeriod {
+    pub from: SimTime,
+    pub within: SimDuration,
+}
+
+impl crate::Plan {
+    /// Returns the boot storms among the workloads.
+    pub fn storms(&self) -> impl Iterator<Item = Storm> {
+        self.workloads.iter().filter_map(|WorkloadPlan { name, workload, .. }| {
+            let &BootPeriod { from, within } = workload.facts.of().next()?;
+            Some(Storm { name: name.clone(), from, within, hosts: workload.hosts.len() })
+        })
+    }
+
+    /// Returns whether the plan has a boot storm, or enough hosts for one.
+    pub fn may_have_storm(&self) -> bool {
+        self.hosts.len() >= STORM_HOSTS_MIN || self.storms().next().is_some()
     }
 }
 

@@ -201,7 +201,7 @@ pub struct GroupPlan {
     /// The phase of the periodic timers at the first boot, if the scenario specifies it.
     pub timer_phase: Option<TimerPhase>,
     /// Whether the group consists of a single host with its own protocol configuration. If so, that
-    /// protocol describes the host in the output of `explain`.
+    /// protocol describes the host in the output of `check --expand`.
     pub is_individual: bool,
     /// Whether the host selector `clients` includes these hosts. A protocol sets this flag for
     /// hosts that run its client and not its server.

@@ -59,7 +59,7 @@ pub struct LiveOptions {
     /// TTL IP..
     #[arg(long, value_name = "PROGRAM", display_order = 14)]
     pub on_change: Option<PathBuf>,
-    /// Record every input to this file for `winstorm replay`.
+    /// Record every input to this file for `winstorm admin replay`.
     #[arg(long, value_name = "FILE", display_order = 14)]
     pub record: Option<PathBuf>,
     /// Maximum requests per second from one address, or 0 for no limit. Programs on this computer

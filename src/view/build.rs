@@ -14,8 +14,7 @@ fn main() -> io::Result<()> {
             let entry = entry?;
             let name = format!("{folder}{}", entry.file_name().display());
             if entry.file_type()?.is_dir() {
-                // External programs need permission and packages, and cannot run in the playground.
-                folders.extend((name != "programs").then(|| name + "/"));
+                folders.push(name + "/");
             } else if [".toml", ".lmhosts", ".reg"].iter().any(|it| name.ends_with(it)) {
                 let path = std::path::absolute(entry.path())?;
                 entries.push(format!("({name:?}, include_bytes!({path:?})),\n"));

@@ -5,7 +5,7 @@ use ts_rs::TS;
 use winstorm_scenario::{Diagnostics, document};
 
 /// The path below `scenarios/` and the contents of each file, sorted by path.
-pub(crate) static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/examples.rs"));
+pub static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/examples.rs"));
 
 /// The sections of the gallery: headings, each followed by the names of its scenarios.
 const GALLERY: &str = include_str!("../../scenarios/kb/gallery.txt");
@@ -26,8 +26,11 @@ pub(crate) fn text(name: &str) -> Option<&'static str> {
 
 /// Lists the examples by folder, followed by the documented failures by symptom.
 pub(crate) fn list() -> Vec<Example> {
-    let names =
-        FILES.iter().map(|it| it.0).filter(|it| it.ends_with(".toml") && !it.starts_with("kb/"));
+    // External programs need permission and packages, and cannot run in the playground.
+    let is_listed = |name: &&str| {
+        name.ends_with(".toml") && !name.starts_with("kb/") && !name.starts_with("programs/")
+    };
+    let names = FILES.iter().map(|&(name, _)| name).filter(is_listed);
     let examples = names.filter_map(|name| entry(name, name.split('/').next()?));
     let sections = GALLERY.split("\n## ").skip(1).filter_map(|it| it.split_once('\n'));
     let failures = sections.flat_map(|(heading, names)| {

@@ -24,6 +24,7 @@ mod session;
 mod typescript;
 
 pub use client::Client;
+pub use examples::FILES as SHIPPED_FILES;
 #[cfg(not(target_family = "wasm"))]
 pub use server::Server;
 pub use session::{Session, SessionOptions};

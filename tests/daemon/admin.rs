@@ -118,7 +118,7 @@ fn a_recording_with_commands_replays() {
     assert!(admin(1, &folder, "add FILES#20 --type group").stderr.contains("already exists"));
     assert!(Client::new(address(101), &server).query("FILES", 0x20).is_some());
     assert_eq!(server.stop("TERM"), Some(0));
-    expect_code(0, &["replay", arg(&recording)]);
+    expect_code(0, &["admin", "replay", arg(&recording)]);
 }
 
 #[test]

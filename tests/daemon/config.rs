@@ -125,7 +125,7 @@ fn a_reload_applies_everything_or_nothing_and_can_be_replayed() {
     server.wait_for_log("winstorm admin tombstone 'OLDBOX<20>' --store");
     assert!(!server.log().iter().any(|line| line.contains("mapping KEPT")));
     assert_eq!(server.stop("TERM"), Some(0));
-    output_of(0, &["replay", arg(&folder.path().join("recording"))]);
+    output_of(0, &["admin", "replay", arg(&folder.path().join("recording"))]);
 
     let mut server = Server::start(address(124), &folder, &[]);
     server.wait_for_log("KEPT<20> is not in any --static file");

@@ -133,7 +133,7 @@ fn a_failing_disk_suspends_changes_until_it_recovers_and_the_recording_replays()
         let log = server.stop("TERM").stderr;
         assert!(log.contains("File too large") && log.contains("can be written again"), "{log}");
         Finished::wait(copier).expect_code(0);
-        assert!(output_of(0, &["replay", arg(&recording)]).contains("the database match"));
+        assert!(output_of(0, &["admin", "replay", arg(&recording)]).contains("the database match"));
         let _server = Server::start(address(n), &folder, &[]);
         assert_eq!(client.count_known("OLD", 10) + client.count_known("NEW", 10), 20);
     }

@@ -218,7 +218,7 @@ fn a_recording_is_written_while_the_server_runs() {
         String::from_utf8_lossy(&bytes).contains("a datagram to look for")
     });
     assert_eq!(server.stop("KILL"), None);
-    let report = output_of(0, &["replay", arg(&recording)]);
+    let report = output_of(0, &["admin", "replay", arg(&recording)]);
     assert!(!report.starts_with("0 inputs") && !report.contains(" 0 inputs"), "{report}");
 }
 

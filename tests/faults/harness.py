@@ -236,7 +236,7 @@ class Server:
 
     def check_pull(self, partner):
         """Checks that `partner` can pull the most recently acknowledged name."""
-        command = [WINSTORM, "pull", "--server", self.address, "--from", partner]
+        command = [WINSTORM, "net", "pull", "--server", self.address, "--from", partner]
         pull = subprocess.run(command, capture_output=True, text=True)
         assert pull.returncode == 0, f"the partner cannot pull: {pull.stderr}"
         assert next(reversed(self.acknowledged)) in pull.stdout, "the pull lacks the newest name"

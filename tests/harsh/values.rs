@@ -116,6 +116,10 @@ impl Values<'_> {
                 self.word(&["10.1.0.200", "10.2.0.200"])
             }
             Kind::Name | Kind::BareName => self.word(&["PC-1#20", "PC-3#00", "EXTRA#20", "EXTRA"]),
+            Kind::Hosts if action == "set_zone" => self.hosts("server"),
+            Kind::Ref("host") if action == "set_dhcp_options" => {
+                format!("'{}'", self.host("server"))
+            }
             Kind::Hosts => self.hosts(key),
             Kind::Ref("host") | Kind::HostOrAddress | Kind::Address => {
                 format!("'{}'", self.host(key))

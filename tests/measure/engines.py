@@ -215,8 +215,8 @@ def main():
             wait_until("the end of orphans", lambda shared=shared: not sharers(shared))
             same = files(shared) == files(one)
             print(f"  {len(files(shared))} files, byte for byte those of one process: {same}")
-            chart = subprocess.run([WINSTORM, "chart", shared], check=False, **QUIET).returncode
-            print("  winstorm chart exits with", chart)
+            chart = subprocess.run([WINSTORM, "compare", shared], check=False, **QUIET).returncode
+            print("  winstorm compare exits with", chart)
             if not same or chart != verdict:
                 sys.exit(f"{name} did not give the sweep of one process")
 

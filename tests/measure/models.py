@@ -78,8 +78,8 @@ def server(keys):
     """b registers and loses power; c looks it up at 600 s and claims its name at 900 s."""
     return with_clients("20min", f'boot = "0s", {keys}', boot="1min", rest="""
         fault = [{ at = "5min", power_cut = "b" }]
-        step = [{ at = "10min", lookup = { host = "c", name = "b" } },
-            { at = "15min", register = { host = "c", name = "B#20" } }]""")
+        step = [{ at = "10min", lookup = { on = "c", name = "b" } },
+            { at = "15min", register = { on = "c", name = "B#20" } }]""")
 
 
 def claimed(name, keys="", rest=""):
@@ -87,8 +87,8 @@ def claimed(name, keys="", rest=""):
     return with_clients("11min", "NMBD, wins = true", boot="1min", rest=f"""
         subnet.other = "10.2.0.0/24"
         router.gate.on = ["lan", "other"]
-        step = [{{ at = "3min", claim = {{ host = "b", server = "a", name = "{name}"{keys} }} }},
-            {{ at = "10min", lookup = {{ host = "c", name = "{name}" }} }}]
+        step = [{{ at = "3min", claim = {{ on = "b", server = "a", name = "{name}"{keys} }} }},
+            {{ at = "10min", lookup = {{ on = "c", name = "{name}" }} }}]
         {rest}""").replace('b = { on = "lan"', 'b = { on = ["lan", "other"]')
 
 
@@ -105,7 +105,7 @@ def controllers(keys):
     nbt = 'nbt = { servers = ["a"], domain = "corp", role = "bdc", refresh_every = "1h" }'
     members = (f'boot = "{it}min", {nbt}' for it in (1, 2, 3))
     return scenario("11min", f'boot = "0s", {keys}', *members, 'boot = "4min", nbt.servers = ["a"]',
-                    rest='step = [{ at = "10min", lookup = { host = "e", name = "CORP#1C" } }]')
+                    rest='step = [{ at = "10min", lookup = { on = "e", name = "CORP#1C" } }]')
 
 
 def partners(boot, keys="", rest=""):

@@ -91,6 +91,9 @@ def main(shots, *files):
                 page.set_viewport_size({"width": width, "height": 900})
                 page.goto(file.as_uri())
                 found = page.evaluate(OVERLAPS) + page.evaluate(FLAWS)
+                height = page.evaluate("document.documentElement.scrollHeight")
+                if file.parent.name == "curve" and height > 4000:
+                    found.append(f"a sweep of twelve values is {height} pixels long")
                 complaints += [f"{file.parent.name} at {width}: {flaw}" for flaw in found[:5]]
                 top = {"x": 0, "y": 0, "width": width, "height": 4000}
                 for scheme in ["light", "dark"]:

@@ -18,7 +18,7 @@ fn a_power_cut_loses_only_what_was_not_flushed() {
             "service_crash = { on = 'a', service = 'program' }",
             "has old unflushed flushed renamed direct",
         ),
-        ("restore = { hosts = 'a', image = '50s' }", "has old"),
+        ("restore = { on = 'a', image = '50s' }", "has old"),
         ("wipe = 'a'", "has"),
     ] {
         let lines = under(&host("a", &shell(script)), &format!("lasts = '1min', {fault}"));
@@ -35,7 +35,7 @@ fn a_program_is_rebooted_paused_and_misled_about_the_time() {
     );
     for (fault, expected) in [
         ("lasts = '100s', pause = 'a'", "200 00:03:20"),
-        ("clock_jump = { hosts = 'a', by = '+2h' }", "150 02:02:30"),
+        ("clock_jump = { on = 'a', by = '+2h' }", "150 02:02:30"),
         ("reboot = 'a'", "100 stopping"),
     ] {
         assert_eq!(under(&program, fault)[..2], ["90 00:01:30", expected]);

@@ -29,13 +29,13 @@ fn the_invariants_of_names_catch_the_bugs_of_a_wins_server() {
         format!("{{ at = '{at}', {verb} = {{ host = '{host}', name = 'X#20' }} }},")
     };
     let first = step("5min", "register", "near-1");
-    let cut = "{ at = '4min', lasts = '3min', slow_disk = { hosts = 'a', factor = 1000 } }, { at = '301s', lasts = '1min', power_cut = 'a' }";
+    let cut = "{ at = '4min', lasts = '3min', slow_disk = { on = 'a', factor = 1000 } }, { at = '301s', lasts = '1min', power_cut = 'a' }";
     let foreign =
-        "{ at = '7min', claim = { host = 'far', server = 'a', name = 'X#20', release = true } }";
+        "{ at = '7min', claim = { on = 'far', server = 'a', name = 'X#20', release = true } }";
     // `b` pulls a version that `a` then loses, and `a` assigns it again while they are apart.
     let reused =
         step("629s", "register", "near-1").replace('X', "Y") + &step("15min", "register", "near-1");
-    let lost = "{ at = '10min', lasts = '1min', slow_disk = { hosts = 'a', factor = 1000 } }, \
+    let lost = "{ at = '10min', lasts = '1min', slow_disk = { on = 'a', factor = 1000 } }, \
                 { at = '632s', lasts = '1min', power_cut = 'a' }, { at = '632s', lasts = '8min', partition = ['a', 'b'] }";
     for (bug, invariant, steps, faults) in [
         ("answers-before-commit", "granted-name-answered", first.clone(), cut),
@@ -72,15 +72,15 @@ fn the_invariants_of_names_catch_the_bugs_of_a_wins_server() {
 #[test]
 fn a_running_holder_may_lose_its_name_by_failing_a_challenge() {
     let entries = "fault = [{ at = '6min', lasts = '5min', partition = ['a', 'near-1'] }]
-        step = [{ at = '5min', register = { host = 'near-1', name = 'X#20' } },
-                { at = '7min', register = { host = 'near-2', name = 'X#20' } }]";
+        step = [{ at = '5min', register = { on = 'near-1', name = 'X#20' } },
+                { at = '7min', register = { on = 'near-2', name = 'X#20' } }]";
     assert_eq!(verdict(entries, "live-holder-keeps-name", &[]), Verdict::Pass);
 }
 
 #[test]
 fn an_invariant_that_no_packet_tests_is_inconclusive_and_an_edit_is_no_violation() {
-    let steps = "step = [{ at = '5min', register = { host = 'near-1', name = 'X#20' } }, \
-                 { at = '20min', delete_record = { server = 'a', name = 'X#20' } }]";
+    let steps = "step = [{ at = '5min', register = { on = 'near-1', name = 'X#20' } }, \
+                 { at = '20min', delete_record = { on = 'a', name = 'X#20' } }]";
     assert_eq!(verdict(steps, "live-holder-keeps-name", &[]), Verdict::Pass);
     assert_eq!(verdict(steps, "granted-name-answered", &[]), Verdict::Inconclusive);
 }

@@ -14,8 +14,8 @@ host.wins = { on = 'lan', wins = true, program = 'nmbd' }
 host.dhcp = { on = 'lan', program = 'dnsmasq' }
 host.files = { on = 'lan', boot = '1min', dhcp = true, nbt = { servers = ['wins'], node_type = 'P' } }
 host.client = { on = 'lan', nbt.servers = ['wins'] }
-step = [{ at = '8min', lookup = { host = 'client', name = 'files' } },
-        { at = '8min', lookup = { host = 'client', name = 'wins' } }]
+step = [{ at = '8min', lookup = { on = 'client', name = 'files' } },
+        { at = '8min', lookup = { on = 'client', name = 'wins' } }]
 expect = [{ always = 'found', lookup_success.at_least = '100%' }]
 ";
 
@@ -106,7 +106,7 @@ fn the_limits_of_windows_do_not_apply_to_a_program() {
          host.b = { on = 'lan', wins.partners = ['a'] }
          host.c = { on = 'lan', program = 'nmbd', nbt.servers = ['a', 'b', '10.1.0.99'] }",
     );
-    let text = output(0, &mut folder.command("explain test.toml"));
+    let text = output(0, &mut folder.command("check --expand test.toml"));
     assert!(text.contains("pushChangeCount") && text.contains("10.1.0.99"), "{text}");
 }
 

@@ -39,7 +39,7 @@ fn no_command_runs_a_program_without_the_option() {
     assert!(
         output(0, &mut folder.command("check test.toml")).contains("only with --allow-programs")
     );
-    assert!(output(0, &mut folder.command("explain test.toml")).contains("sh -c touch"));
+    assert!(output(0, &mut folder.command("check --expand test.toml")).contains("sh -c touch"));
     assert!(!folder.0.path().join("ran").exists());
     assert!(
         output(1, &mut folder.command("run test.toml --allow-programs"))

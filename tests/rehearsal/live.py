@@ -46,7 +46,7 @@ def look_up_all(site):
 
 
 def wait_for_wins(site, winstorm):
-    query = f"{winstorm} query --server {WINS} --timeout 200ms --tries 1"
+    query = f"{winstorm} net query --server {WINS} --timeout 200ms --tries 1"
     for name in SERVERS + ["scanner"]:
         wait_until(f"{name} in WINS", lambda: site[name].address in site["dns"].run(f"{query} '{name}#20'", check=False))
 
@@ -64,7 +64,7 @@ def start(site, winstorm, sources):
             computer.renew_lease()
         for unit in computer.units:
             computer.run(f"systemctl start {unit}")
-    site["scanner"].run(f"{winstorm} register 'SCANNER#20' --server {WINS} {site['scanner'].address}")
+    site["scanner"].run(f"{winstorm} net register 'SCANNER#20' --server {WINS} {site['scanner'].address}")
     wait_for_wins(site, winstorm)
     return captures
 
@@ -152,7 +152,7 @@ def rehearse(winstorm, folder, seed):
         answer, hosts = predict(winstorm, sources.parent)
         steps = answer["fix"]["steps"]
         execute(site, hosts, steps, "commands")
-        if site["dns"].run(f"{winstorm} query 'FILES#20' --server {WINS} --tries 1 && echo up", check=False).endswith("up\n"):
+        if site["dns"].run(f"{winstorm} net query 'FILES#20' --server {WINS} --tries 1 && echo up", check=False).endswith("up\n"):
             print("  the checklist keeps the WINS server", file=sys.stderr)
         fixed = look_up_all(site)
         execute(site, hosts, reversed(steps), "undo")

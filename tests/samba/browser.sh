@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Our browser on real sockets beside live nmbd, and `winstorm browse` looking at them all.
+# Our browser on real sockets beside live nmbd, and `winstorm net browse` looking at them all.
 #
 #     tests/samba/browser.sh
 #
@@ -64,8 +64,8 @@ soon() {
 
 # Who answers for the master's name of workgroup $1, as Samba sees it.
 masters() { at client nmblookup -s /dev/null -B 10.99.0.255 -M "$1" | awk '/^10\./ { print $1 }' | sort -u; }
-# `winstorm browse` on machine $1, without the privilege for low ports.
-browse() { at "$1" setpriv --bounding-set -all "$winstorm" browse "${@:2}"; say "status $?"; }
+# `winstorm net browse` on machine $1, without the privilege for low ports.
+browse() { at "$1" setpriv --bounding-set -all "$winstorm" net browse "${@:2}"; say "status $?"; }
 smb1="server min protocol = NT1"
 # Guests of smbd read browse.dat.
 chmod 755 "$work"

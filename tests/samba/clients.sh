@@ -75,7 +75,7 @@ start_server() {
 resolves() { # name address
     local tick
     for tick in $(seq 60); do
-        "$winstorm" query "$1" --server $server --timeout 1s 2>/dev/null | grep -qF "$2" && { echo "$2"; return; }
+        "$winstorm" net query "$1" --server $server --timeout 1s 2>/dev/null | grep -qF "$2" && { echo "$2"; return; }
         sleep 0.5
     done
 }
@@ -96,7 +96,7 @@ fi
 
 list=
 for n in $(seq 25); do
-    "$winstorm" register CORP#1C 10.9.0.$n --group --server $server > "$work/said" 2>&1 || die "$(cat "$work/said")"
+    "$winstorm" net register CORP#1C 10.9.0.$n --group --server $server > "$work/said" 2>&1 || die "$(cat "$work/said")"
     list="$list 10.9.0.$n"
 done
 

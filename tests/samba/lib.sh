@@ -64,7 +64,7 @@ find_winstorm() {
 wait_until_up() {
     local tick
     for tick in $(seq 300); do
-        "$winstorm" query "NOBODY" --server "$1" --timeout 200ms --tries 1 >/dev/null 2>&1
+        "$winstorm" net query "NOBODY" --server "$1" --timeout 200ms --tries 1 >/dev/null 2>&1
         [ $? -le 1 ] && return
         kill -0 "$2" 2>/dev/null || { tail -n 20 "$3" >&2; die "the server at $1 ended"; }
         sleep 0.1

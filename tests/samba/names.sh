@@ -70,7 +70,7 @@ wants() {
 known() {
     local tick
     for tick in $(seq 60); do
-        at client "$winstorm" query "$2" --server "$1" --timeout 400ms --tries 1 >/dev/null 2>&1 && return
+        at client "$winstorm" net query "$2" --server "$1" --timeout 400ms --tries 1 >/dev/null 2>&1 && return
         sleep 0.5
     done
     say "FAIL  $1 does not know $2"

@@ -111,7 +111,7 @@ serve
 ask() {
     local machine=ours
     [ "$1" = $theirs ] && machine=theirs
-    at $machine "$winstorm" query "$2" --server "$1" --format json --timeout 1s --tries 2 2>/dev/null |
+    at $machine "$winstorm" net query "$2" --server "$1" --format json --timeout 1s --tries 2 2>/dev/null |
         grep -oE '"address":"[0-9.]+"' | cut -d'"' -f4 | sort -u | tr '\n' ' '
 }
 
@@ -120,14 +120,14 @@ has_all() { local server=$1 name=$2; shift 2; for address; do has "$server" "$na
 lacks() { ! has "$@"; }
 
 register() { # machine server name address [option]
-    at "$1" "$winstorm" register "$3" "$4" --server "$2" ${5:-} > "$work/last" 2>&1 || {
+    at "$1" "$winstorm" net register "$3" "$4" --server "$2" ${5:-} > "$work/last" 2>&1 || {
         say "FAIL $3 registers at $2: $(tail -n 1 "$work/last")"
         failed=$((failed + 1))
     }
 }
 # A release counts only if it comes from the address that it gives up.
 release() { # machine server name address
-    at "$1" "$winstorm" release "$3" --server "$2" --from "$4" > "$work/last" 2>&1 || {
+    at "$1" "$winstorm" net release "$3" --server "$2" --from "$4" > "$work/last" 2>&1 || {
         say "FAIL $3 is released at $2: $(tail -n 1 "$work/last")"
         failed=$((failed + 1))
     }
@@ -167,7 +167,7 @@ soon "and the other's there" has $theirs NORTH 10.1.0.21
 
 # Names that the test registered, with their addresses, as each server's database holds them.
 held() { # machine server
-    at "$1" "$winstorm" pull --server "$2" --format json > "$work/held.$1" 2> "$work/held.error" || return 1
+    at "$1" "$winstorm" net pull --server "$2" --format json > "$work/held.$1" 2> "$work/held.error" || return 1
     local name
     for name in ALPHA BRAVO CHARLIE SHARED#1C NORTH SOUTH; do
         printf '%s %s\n' "$name" "$(ask "$2" "$name")"

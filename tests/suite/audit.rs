@@ -1,4 +1,4 @@
-//! Tests the verdicts of `winstorm audit` on synthetic captures.
+//! Tests the verdicts of `winstorm net audit` on synthetic captures.
 
 use crate::synthetic::{ALL, DNS, SyntheticCapture, WINS, ip};
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Tests the inputs and outputs of `winstorm audit`: capture formats, damaged files, replication,
+//! Tests the inputs and outputs of `winstorm net audit`: capture formats, damaged files, replication,
 //! recordings and the command line.
 
 use crate::audit::{audit, office, seen};
@@ -62,7 +62,7 @@ fn every_form_of_capture_gives_the_same_audit() {
 #[test]
 fn user_names_are_printed_only_on_request_and_csv_formulas_are_escaped() {
     let file = office().wins(10, "=1+2#20", &[8]).pcap();
-    for form in ["--all", "--json", "--csv"] {
+    for form in ["--verbose", "--format=json", "--format=csv"] {
         let output = command(0, &file, &[form]);
         assert!(
             output.contains("(user 1)<03>")
@@ -71,7 +71,7 @@ fn user_names_are_printed_only_on_request_and_csv_formulas_are_escaped() {
             "{output}"
         );
     }
-    let table = command(0, &file, &["--csv", "--persons"]);
+    let table = command(0, &file, &["--format=csv", "--persons"]);
     assert_contains(&table, &["ANNA BERG", ",'=1+2<20>,"]);
     assert_contains(
         &table,
@@ -86,7 +86,10 @@ fn bad_files_are_reported() {
     assert_contains(&command(2, b"", &[]), &["the file is empty"]);
     assert_contains(&command(2, b"\x1f\x8b\x08\0", &[]), &["compressed; extract it"]);
     assert_contains(&command(2, b"TRSNIFF data", &[]), &["editcap -T ether IN OUT"]);
-    assert_contains(&output_of(2, &["audit", "nowhere.pcap"]), &["cannot read nowhere.pcap"]);
+    assert_contains(
+        &output_of(2, &["net", "audit", "nowhere.pcap"]),
+        &["cannot read nowhere.pcap"],
+    );
     assert_contains(
         &command(1, &SyntheticCapture::default().dns(10, "erp.example", &[5]).pcap(), &[]),
         &["too little data to show which clients depend on WINS"],
@@ -94,7 +97,7 @@ fn bad_files_are_reported() {
     let mut net = office();
     for file in [net.pcap(), pcapng(&net)] {
         assert_contains(&command(2, &file[..10], &[]), &["header is truncated"]);
-        let output = command(0, &file[..file.len() - 9], &["--csv"]);
+        let output = command(0, &file[..file.len() - 9], &["--format=csv"]);
         assert_contains(
             &output,
             &[&format!("truncated or corrupt after {} packets", net.frames.len() - 1)],
@@ -103,7 +106,7 @@ fn bad_files_are_reported() {
     }
     net.frames.iter_mut().for_each(|(_, frame)| frame.truncate(60));
     assert_contains(
-        &command(1, &net.pcap(), &["--json"]),
+        &command(1, &net.pcap(), &["--format=json"]),
         &[&format!("{} packets skipped: truncated", net.frames.len())],
     );
 }
@@ -211,9 +214,9 @@ fn a_recording_of_serve_is_audited_with_its_answers() {
     Client::new(address(232), &server).register("ERP", 0x20);
     assert!(Client::new(address(233), &server).query("ERP", 0x20).is_some());
     let (at, port) = (server.address.to_string(), server.replication().port().to_string());
-    output_of(0, &["pull", "--server", &at, "--port", &port]);
+    output_of(0, &["net", "pull", "--server", &at, "--port", &port]);
     assert_eq!(server.stop("TERM"), Some(0));
-    let output = output_of(0, &["audit", &recording]);
+    let output = output_of(0, &["net", "audit", &recording]);
     assert_contains(&output, &[&format!("only WINS resolved it (WINS {}", address(232))]);
     assert_contains(&output, &[&format!("pulls from {}", address(231))]);
     assert!(!output.contains("(0 records)") && !output.contains("TCP port 42"), "{output}");

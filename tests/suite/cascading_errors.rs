@@ -263,19 +263,15 @@ const CASES: &[(&str, &str, &str)] = &[
     ("label = \"sync\"\nat = \"5h\"", "label = \"sync\"\nat = \"5\"", "invalid value `5` for `at`"),
     ("label = \"sync\"\nat = \"5h\"", r#"label = "sync""#, "this step has no time"),
     (
-        r#"replicate = { server = "wins-a", partner = "wins-b" }"#,
+        r#"replicate = { on = "wins-a", partner = "wins-b" }"#,
         r#"replicat = { server = "wins-a", partner = "wins-b" }"#,
         "unknown key `replicat`",
     ),
+    (r#"replicate = { on = "wins-a""#, r#"replicate = { on = "wins-x""#, "unknown host `wins-x`"),
     (
-        r#"replicate = { server = "wins-a""#,
-        r#"replicate = { server = "wins-x""#,
-        "unknown host `wins-x`",
-    ),
-    (
-        r#"replicate = { server = "wins-a", "#,
+        r#"replicate = { on = "wins-a", "#,
         "replicate = { ",
-        "missing required key `server` in a forced replication",
+        "missing required key `on` in a forced replication",
     ),
     (
         "label = \"sync\"\nat = \"5h\"",

@@ -22,7 +22,7 @@ subnet = { a = "10.1.0.0/24", b = "10.2.0.0/24" }
 link.wan.joins = ["a", "b"]
 host.wins = { on = "a", wins = true, address = "10.1.0.5" }
 host.pc = { on = "b", nbt = { servers = ["10.1.0.5"], node_type = "P" } }
-step = [{ at = "5min", lookup = { host = "pc", name = "files" } }]
+step = [{ at = "5min", lookup = { on = "pc", name = "files" } }]
 host.files = { on = "a", nbt.servers = ["10.1.0.5"] }
 expect = [{ always = "found", lookup_success.at_least = "100%" }]
 "#;
@@ -263,8 +263,8 @@ fn a_goal_is_investigated_at_its_last_failed_lookup() {
         &[
             "host.files.boot=3min",
             "fault=[{ at = '6min', crash = 'wins' }]",
-            "step=[{ at = '2min', lookup = { host = 'pc', name = 'files' } }, \
-                   { at = '7min', lookup = { host = 'pc', name = 'files' } }]",
+            "step=[{ at = '2min', lookup = { on = 'pc', name = 'files' } }, \
+                   { at = '7min', lookup = { on = 'pc', name = 'files' } }]",
             "expect=[{ goal = 'x', within = '9min', lookup_success.at_least = '50%' }]",
         ],
     );
@@ -387,7 +387,7 @@ fn the_events_omit_the_lookup_itself_and_other_clients() {
     let text = SITES.replace("\"P\"", "\"B\"").replace(
         "step = [",
         "host.other = { on = 'b', nbt.node_type = 'B' }\n\
-         step = [{ at = '5min 1s', lookup = { host = 'other', name = 'files' } }, ",
+         step = [{ at = '5min 1s', lookup = { on = 'other', name = 'files' } }, ",
     );
     let json: Value =
         serde_json::from_str(&output(0, &["why", "--format", "json"], &text)).unwrap();

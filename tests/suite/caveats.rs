@@ -85,6 +85,6 @@ fn a_sweep_keeps_the_marks_of_its_runs() {
     assert_contains(&page, &[&format!("b knows {mark}"), &format!("per run {mark}")]);
     assert_contains(&read_file(out.join("runs.csv")), &["lookup.success.caveat", ",estimated,"]);
     assert_contains(&read_file(out.join("summary.json")), &["\"caveat\": \"estimated\""]);
-    output_of(0, &["chart", arg(&out), "--out", arg(&again)]);
+    output_of(0, &["compare", arg(&out), "--out", arg(&again)]);
     assert_eq!(read_file(again.join("report.html")), page);
 }

@@ -78,7 +78,7 @@ fn inconclusive_is_5_unless_something_failed() {
     let named = "  inconclusive  it\n                no lookup finished in that period\n";
     let printed = expect_code(5, &sweep).stdout;
     assert!(printed.starts_with("INCONCLUSIVE") && printed.contains(named), "{printed}");
-    let chart = ["chart", arg(&swept), "--out", arg(&drawn)];
+    let chart = ["compare", arg(&swept), "--out", arg(&drawn)];
     let printed = expect_code(5, &chart).stdout;
     assert!(printed.starts_with("INCONCLUSIVE") && printed.contains(named), "{printed}");
     let (_folder, path) = scenario(|text| text + open + failing);
@@ -94,13 +94,14 @@ fn a_partial_sweep_is_not_charted_as_complete() {
     let [part, drawn] = ["part", "drawn"].map(|name| folder.path().join(name));
     let sweep = ["sweep", arg(&path), "--seeds", "1..2", "--shard", "1/2", "--out", arg(&part)];
     expect_code(0, &sweep);
-    let output = expect_code(5, &["chart", arg(&part), "--out", arg(&drawn)]);
+    let output = expect_code(5, &["compare", arg(&part), "--out", arg(&drawn)]);
     let printed = &output.stdout;
     assert_contains(printed, &["incomplete: 1 of 2 runs is missing", "--seeds 1..2 --shard 2/2"]);
     // A partial sweep also counts as incomplete when charted with other results.
     let run = folder.path().join("run");
     expect_code(0, &["run", arg(&path), "--out", arg(&run)]);
-    let output = expect_code(5, &["chart", arg(&part), arg(&run), "--out", arg(&drawn)]);
+    let output =
+        expect_code(5, &["compare", "--merge", arg(&part), arg(&run), "--out", arg(&drawn)]);
     let printed = &output.stdout;
     assert_contains(printed, &["incomplete: 1 of 3 runs is missing", "--seeds 1..2 --out"]);
 }
@@ -123,16 +124,16 @@ fn every_metric_is_explained_and_an_unknown_one_is_2() {
         &all,
         &["lookup.time · seconds (distribution)", "lower is better", "fault.LABEL.detection_time"],
     );
-    let one = expect_code(0, &["metrics", "fault.power-cut.recovery_time"]).stdout;
+    let one = expect_code(0, &["help", "metrics", "fault.power-cut.recovery_time"]).stdout;
     assert!(
         one.starts_with("Time until lookups were normal (LABEL)") && one.lines().count() < 7,
         "{one}"
     );
-    let listed = expect_code(0, &["metrics", "lookup", "--format", "json"]).json();
+    let listed = expect_code(0, &["help", "metrics", "lookup", "--format", "json"]).json();
     let success = &listed.as_array().expect("a list")[0];
     assert_eq!((&success["name"], &success["unit"]), (&"lookup.success".into(), &"%".into()));
     assert_eq!(success["better"], "more");
-    let output = expect_code(2, &["metrics", "lookup.tiem"]).stderr;
+    let output = expect_code(2, &["help", "metrics", "lookup.tiem"]).stderr;
     assert_contains(&output, &["did you mean `lookup.time`?"]);
 }
 
@@ -156,7 +157,7 @@ fn usage_errors_are_2() {
         &["run", TWO_HOSTS, "--set", "host.client.on=offize"],
         &["run", TWO_HOSTS, "--set", "duration=ten"],
         &["run", "scenarios/no-such-file.toml"],
-        &["run", "scenarios"],
+        &["run", "docs/images"],
         &["run", "Cargo.toml"],
         &["check"],
         &["check", TWO_HOSTS, "Cargo.toml"],
@@ -173,7 +174,7 @@ fn help_and_version_are_not_errors() {
         assert!(!output.stdout.is_empty(), "{arguments:?}");
     }
     let help = expect_code(0, &["--help"]).stdout;
-    assert_contains(&help, &["run", "check", "explain", "schema", "Exit codes"]);
+    assert_contains(&help, &["run", "check", "why", "compare", "Exit codes"]);
 }
 
 #[test]
@@ -253,9 +254,12 @@ fn a_full_disk_is_4_and_leaves_no_damaged_file() {
 #[cfg(target_os = "linux")]
 #[test]
 fn a_standard_output_that_is_full_is_4() {
-    for arguments in
-        [&["run", TWO_HOSTS][..], &["check", TWO_HOSTS], &["explain", TWO_HOSTS], &["schema"]]
-    {
+    for arguments in [
+        &["run", TWO_HOSTS][..],
+        &["check", TWO_HOSTS],
+        &["check", "--expand", TWO_HOSTS],
+        &["schema"],
+    ] {
         let full = fs::OpenOptions::new().write(true).open("/dev/full").expect("/dev/full");
         let status = winstorm(arguments).stdout(full).stderr(Stdio::null()).status();
         assert_eq!(status.expect("the program starts").code(), Some(4), "{arguments:?}");
@@ -266,9 +270,13 @@ fn a_standard_output_that_is_full_is_4() {
 fn a_closed_pipe_is_not_an_error() {
     let all = sample(shipped());
     let check: Vec<&str> = ["check"].into_iter().chain(all.iter().map(String::as_str)).collect();
-    for arguments in
-        [&["run", TWO_HOSTS][..], &check, &["explain", TWO_HOSTS], &["schema"], &["--help"]]
-    {
+    for arguments in [
+        &["run", TWO_HOSTS][..],
+        &check,
+        &["check", "--expand", TWO_HOSTS],
+        &["schema"],
+        &["--help"],
+    ] {
         let mut child = winstorm(arguments).start();
         // Close the read end before anything is written, like `| head -0`.
         drop(child.stdout.take());
@@ -281,7 +289,7 @@ fn a_closed_pipe_is_not_an_error() {
 #[test]
 fn json_has_exactly_its_keys() {
     let result = json(&["run", TWO_HOSTS, "--seed", "5"]);
-    let wanted = "digest events expectations metrics scenario seed sim_time_ns verdict wall_s";
+    let wanted = "digest events expectations headline metrics scenario seed sim_time_ns verdict version wall_s";
     assert_eq!(keys(&result), wanted.split(' ').collect());
     assert_eq!(result["scenario"], TWO_HOSTS);
     assert_eq!(result["seed"], 5);
@@ -304,7 +312,17 @@ fn json_has_exactly_its_keys() {
 fn the_output_folder_gets_well_formed_files() {
     let folder = temp_dir();
     let out = folder.path().join("deep/er/out");
-    let arguments = ["run", TWO_HOSTS, "--out", arg(&out), "--trace", "--pcap", "--format", "json"];
+    let arguments = [
+        "run",
+        TWO_HOSTS,
+        "--out",
+        arg(&out),
+        "--all-files",
+        "--trace",
+        "--pcap",
+        "--format",
+        "json",
+    ];
     let printed = expect_code(0, &arguments).json();
     let files = contents(&out);
 
@@ -327,7 +345,7 @@ fn the_output_folder_gets_well_formed_files() {
                 let about: Value = serde_json::from_str(head).expect("JSON");
                 assert_eq!(about["scenario"], printed["scenario"]);
             }
-            "json" if name == "trace.perfetto.json" => {
+            "json" if name != "summary.json" => {
                 assert!(serde_json::from_slice::<Value>(bytes).is_ok())
             }
             "json" => {
@@ -367,6 +385,7 @@ fn the_output_folder_gets_well_formed_files() {
             "reg" => assert!(bytes.starts_with(b"\xff\xfe"), "{name}: as Windows exports it"),
             // A run in which nothing remarkable happens has an empty timeline.
             "txt" => assert!(as_text().is_empty() || as_text().ends_with('\n'), "{name}"),
+            "toml" => assert_eq!(as_text(), read_file(TWO_HOSTS)),
             other => panic!("{name}: unexpected extension .{other}"),
         }
     }
@@ -429,9 +448,9 @@ fn seed_until_and_set_change_the_run_as_they_say() {
 
 #[test]
 fn explain_and_schema_print_what_they_promise() {
-    let explained = expect_code(0, &["explain", TWO_HOSTS]).stdout;
+    let explained = expect_code(0, &["check", "--expand", TWO_HOSTS]).stdout;
     assert_contains(&explained, &["wins", "files", "client", "10.0.0.0/24"]);
-    expect_code(2, &["explain", "Cargo.toml"]);
+    expect_code(2, &["check", "--expand", "Cargo.toml"]);
     let schema = expect_code(0, &["schema"]).json();
     assert!(schema["properties"]["expect"].is_object(), "the schema knows the top-level tables");
     let kept: Value = serde_json::from_str(&read_file("scenarios/schema.json")).expect("JSON");
@@ -477,7 +496,7 @@ fn names_of_a_scenario_go_through_its_code_page() {
             workload.work.lookups = {{ hosts = "client", names = ["{computer}#20"], distribution = "fixed", every = "1min", from = "2min" }}
             [[step]]
             at = "1min"
-            register = {{ host = "files", name = "{computer}#14" }}
+            register = {{ on = "files", name = "{computer}#14" }}
             [[expect]]
             always = "the client finds the file server"
             lookup_success = {{ at_least = "100%" }}"#
@@ -486,17 +505,17 @@ fn names_of_a_scenario_go_through_its_code_page() {
     };
     scenario("müller", "");
     expect_code(0, &["run", arg(&file)]);
-    let explained = expect_code(0, &["explain", arg(&file)]).stdout;
+    let explained = expect_code(0, &["check", "--expand", arg(&file)]).stdout;
     assert_contains(&explained, &["files registers MÜLLER<14>", "\nnames in code page 850\n"]);
     scenario("łódź", "");
     let output = expect_code(2, &["check", arg(&file)]).stderr;
     assert_contains(&output, &["`łódź`: code page 850 does not contain `ł`"]);
     expect_code(0, &["run", arg(&file), "--set", "code_page=852"]);
     scenario("łódź", "code_page = 852");
-    let explained = expect_code(0, &["explain", arg(&file)]).stdout;
+    let explained = expect_code(0, &["check", "--expand", arg(&file)]).stdout;
     assert_contains(&explained, &["files registers ŁÓDŹ<14>", "\nnames in code page 852\n"]);
     scenario("files", "");
-    let explained = expect_code(0, &["explain", arg(&file)]).stdout;
+    let explained = expect_code(0, &["check", "--expand", arg(&file)]).stdout;
     assert!(!explained.contains("code page"), "it does not matter there: {explained}");
     scenario("files", "code_page = 932");
     assert!(

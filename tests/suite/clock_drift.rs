@@ -26,7 +26,7 @@ fn refreshes_follow_a_drift_but_not_a_jump() {
     let exact = refresh_interval(CLIENT);
     let slow = CLIENT.replace("\"1min\",", "\"1min\", clock.drift = '-100000ppm',");
     assert!((refresh_interval(&slow) * 0.9 - exact).abs() < 1.0);
-    let jump = "fault = [{ every = '25min', clock_jump = { hosts = 'client', by = '+7min' } }]";
+    let jump = "fault = [{ every = '25min', clock_jump = { on = 'client', by = '+7min' } }]";
     assert_eq!(refresh_interval(&format!("{CLIENT}{jump}")), exact);
 }
 
@@ -38,7 +38,7 @@ fn a_fault_moves_the_timers_that_are_already_running() {
         of_client.map(|it| it.at).find(|&at| at > 6000.0).expect("the client refreshes")
     };
     let fault = "fault = [{ at = '90min', lasts = '500s', \
-                 clock_drift = { hosts = 'client', by = '+100000ppm' } }]";
+                 clock_drift = { on = 'client', by = '+100000ppm' } }]";
     assert!((last_timer("") - last_timer(fault) - 50.0).abs() < 0.01);
 }
 

@@ -81,7 +81,10 @@ fn losses(row: &SortedMap<String, String>) -> Losses {
 #[cfg_attr(debug_assertions, ignore = "sweeps a large scenario; use --release")]
 fn the_cluster_loses_fewer_records_the_pair_has_less_downtime_and_both_together_are_best() {
     let folder = temp_dir();
-    expect_code(0, &["sweep", DESIGNS, "--seeds", "1..1", "--out", arg(folder.path())]);
+    expect_code(
+        0,
+        &["sweep", DESIGNS, "--all-files", "--seeds", "1..1", "--out", arg(folder.path())],
+    );
     let read = |name: &str| std::fs::read(folder.path().join(name)).expect(name);
     let text = |name: &str| String::from_utf8(read(name)).expect("text");
 
@@ -104,11 +107,11 @@ fn the_cluster_loses_fewer_records_the_pair_has_less_downtime_and_both_together_
     assert!(reported[1] < reported[0] && reported[2] < reported[0], "stale answers: {reported:?}");
 
     let (chart, page) = (text("charts/losses.svg"), text("report.html"));
-    let (_, costs) = page.split_once("Impact on clients</h2>").expect("the table of losses");
+    let (_, costs) = page.split_once("<h2 id=\"losses").expect("the table of losses");
     let (costs, _) = costs.split_once("<h2").expect("what comes after it");
     for design in DESIGN_NAMES {
         assert!(chart.contains(&format!("\n{design}\n")), "{design} is not in the chart");
-        assert!(costs.contains(&format!("<td>{design}</td>")), "{design} is not in {costs}");
+        assert!(costs.contains(&format!(">{design}</td>")), "{design} is not in {costs}");
     }
     for loss in ["Total slow or failed lookup time", "Stale or wrong answers", "Lost registrations"]
     {

@@ -168,8 +168,8 @@ fn a_new_checkpoint_is_reported_with_its_contents_and_time() {
 fn a_fault_that_is_over_at_once_lasts_no_time() {
     let fault = |at: &str, what: &str| format!("[[fault]]\nlabel = '{at}'\nat = '{at}'\n{what}\n");
     let faults = fault("00:10", "bus_reset = 'mars'")
-        + &fault("00:11", "clock_jump = { hosts = 'node-1', by = '5min' }")
-        + &fault("00:12", "clock_jump = { hosts = 'node-1', by = '5min' }\nlasts = '1min'");
+        + &fault("00:11", "clock_jump = { on = 'node-1', by = '5min' }")
+        + &fault("00:12", "clock_jump = { on = 'node-1', by = '5min' }\nlasts = '1min'");
     let result = run_with(&faults);
     let lasted: Vec<f64> = result.faults.iter().map(|fault| fault.until - fault.from).collect();
     assert_eq!(lasted, [0.0, 0.0, 60.0], "{:?}", result.faults);

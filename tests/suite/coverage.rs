@@ -103,10 +103,11 @@ fn an_impossible_cell_is_reported_with_the_first_run_that_had_it() {
     assert_eq!(summary, ["door: 2 of 3 possible cells; BUG: 1 impossible cell occurred"]);
     let extras = SummaryExtras { verbose: true, ..SummaryExtras::default() };
     let text = winstorm_report::sweep_text(&swept, &extras, Style { colour: false, width: 200 });
-    let bug = "BUG  door: \"timer\" occurred 2 times in the state \"shut\"";
+    let bug = "BUG    door: \"timer\" occurred 2 times in the state \"shut\"";
     let matrix = "         open  shut\n  push      3     .\n  timer     1    !2\n";
     assert_contains(&text, &[matrix, bug, "rerun  winstorm run doors.toml --seed 2\n"]);
-    let files = winstorm_report::sweep_files(&swept, &[], &[]);
+    let files =
+        winstorm_report::sweep_files(&swept, &Default::default(), winstorm_report::FileSet::All);
     let file = |name| str::from_utf8(&files.iter().find(|it| it.0 == name).unwrap().1).unwrap();
     assert_contains(file("coverage.csv"), &["door,shut,push,0,missed,", "shut,timer,2,violated,"]);
     assert_contains(file("coverage.html"), &["<td class=\"violated\">2</td>"]);
@@ -138,7 +139,7 @@ fn coverage_survives_shards_sharing_and_resuming() {
     assert_eq!(json["state_coverage"][0]["machine"], "WINS server");
     run(0, &["--coverage", "--shard", "1/2", "--out", arg(&one)]);
     run(0, &["--coverage", "--shard", "2/2", "--out", arg(&two)]);
-    let text = output_of(0, &["chart", arg(&one), arg(&two), "--out", arg(&merged)]);
+    let text = output_of(0, &["compare", arg(&one), arg(&two), "--out", arg(&merged)]);
     assert_contains(&text, &["state coverage of 4 runs\n  WINS server: "]);
     run(0, &["--coverage", "--share", arg(&shared)]);
     assert_contains(&run(2, &["--share", arg(&shared)]).stderr, &["was started with --coverage"]);
@@ -214,13 +215,13 @@ fn a_sweep_fails_only_if_no_run_of_a_setting_reaches_the_condition() {
     let never = "--set=host.pc.boot=5min";
     assert_contains(&sweep(5, &one, &[never, "--shard", "1/2"]), &["a run that is missing"]);
     sweep(5, &two, &[never, "--shard", "2/2"]);
-    output_of(5, &["chart", arg(&one), "--out", arg(&merged)]);
+    output_of(5, &["compare", arg(&one), "--out", arg(&merged)]);
     assert_contains(
-        &output_of(1, &["chart", arg(&one), arg(&two), "--out", arg(&merged)]),
+        &output_of(1, &["compare", arg(&one), arg(&two), "--out", arg(&merged)]),
         &[missed],
     );
     sweep(5, &out, &[never, "--budget", "1ms"]);
-    output_of(5, &["chart", arg(&out), "--out", arg(&merged)]);
+    output_of(5, &["compare", arg(&out), "--out", arg(&merged)]);
 }
 
 #[test]
@@ -231,7 +232,7 @@ fn a_single_run_that_misses_the_condition_is_inconclusive() {
     output_of(0, &["run", file, "--set=host.pc.boot=2min"]);
     output_of(1, &["run", file, never, "--set=expect.1.in=every-run"]);
     assert_contains(&output_of(5, &["run", file, never, "--out", arg(&out)]), &["another seed"]);
-    output_of(5, &["chart", arg(&out), "--out", arg(&chart)]);
+    output_of(5, &["compare", arg(&out), "--out", arg(&chart)]);
     for command in ["why", "shrink"] {
         assert_contains(&output_of(1, &[command, file, never]), &["no failure to investigate"]);
     }

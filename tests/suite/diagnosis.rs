@@ -17,7 +17,7 @@ host.wins = { on = "office", wins = true }
 host.files = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
 host.printer = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
 host.client = { on = "office", boot = "1min", nbt = { servers = ["wins"], node_type = "P" } }
-step = [{ at = "12min", lookup = { host = "client", name = "files" } }]
+step = [{ at = "12min", lookup = { on = "client", name = "files" } }]
 "#;
 const FINDS: &str =
     r#"expect = [{ always = "the client finds files", lookup_success = { at_least = "100%" } }]"#;
@@ -71,7 +71,7 @@ fn three_lines_name_the_deadline_the_lost_message_and_the_fault_that_was_needed(
         &["fault", "wins", "for 5 min", "without this fault, the failure does not occur"],
     );
     assert!(!brief.contains("printer"), "the later fault is not to blame: {brief}");
-    let full = lines(&json(&["why", "--full"], &[OUTAGE, FINDS])["chain"]);
+    let full = lines(&json(&["why", "--verbose"], &[OUTAGE, FINDS])["chain"]);
     assert_contains_all(
         &full,
         &["printer", "the failure also occurs without this fault", "wins registers FILES<20>"],
@@ -149,7 +149,7 @@ fn without_a_fault_or_a_fix_the_nearest_run_is_another_seed() {
         r#"workload.typo.lookups = { hosts = "client", names = ["FILE#20"], every = "20min" }"#;
     let text = [OFFICE, typo, FINDS].join("\n");
 
-    let diff = json(&["diff", "--seed", &failing_seed(&text)], &[typo, FINDS]);
+    let diff = json(&["why", "--diff", "--seed", &failing_seed(&text)], &[typo, FINDS]);
     let other = diff["other"]["seed"].as_u64().expect("a seed");
     assert!(
         lab::run_seed(&text, other).first_failure().is_none() && diff["rows"][1].is_array(),
@@ -170,7 +170,7 @@ fn why_does_not_repeat_a_verdict_that_covers_the_whole_run() {
 fn the_failure_rate_jumps_when_the_target_of_the_fault_is_drawn() {
     let out = temp_dir();
     let seed = failing_seed(&[OFFICE, RANDOM_OUTAGE, FINDS].join("\n"));
-    let command = ["when", "--seed", &seed, "--moments", "4", "--out", arg(out.path())];
+    let command = ["why", "--onset", "--seed", &seed, "--moments", "4", "--out", arg(out.path())];
     let curve = json(&command, &[RANDOM_OUTAGE, FINDS]);
     let [from, until] =
         [0, 1].map(|end| curve["born_ns"][end].as_u64().expect("a time") / 1_000_000);
@@ -180,7 +180,7 @@ fn the_failure_rate_jumps_when_the_target_of_the_fault_is_drawn() {
         "the fault hits one of two hosts: {curve}"
     );
     assert_eq!(curve["certain_from_ns"], curve["born_ns"][1]);
-    assert!(out.path().join("charts/when.png").is_file());
+    assert!(out.path().join("charts/when.svg").is_file());
 }
 
 #[test]
@@ -216,13 +216,16 @@ fn a_passing_seed_and_a_scenario_that_always_fails_are_reported() {
     ];
     assert_contains_all(&ask(0, &["why"], &never), &["also fails this check without any faults"]);
     assert_contains_all(&ask(1, &["diff"], &never), &["found no passing run", "100 other seeds"]);
-    assert_contains_all(&ask(1, &["when", "--tries", "3"], &never), &["inevitable from the start"]);
+    assert_contains_all(
+        &ask(1, &["why", "--onset", "--tries", "3"], &never),
+        &["inevitable from the start"],
+    );
     assert_contains_all(
         &ask(2, &["why", "--failure", "loud"], &never),
         &["the failures are `quiet`"],
     );
     assert_contains_all(
-        &ask(2, &["diff", "--with", "1"], &never),
+        &ask(2, &["why", "--diff", "--with", "1"], &never),
         &["the seed of the failing run"],
     );
 }
@@ -259,11 +262,11 @@ fn show_prints_the_state_at_the_given_time() {
 #[test]
 fn ineffective_faults_and_lookup_steps_are_not_blamed() {
     let twice = OUTAGE.replace("power_cut = \"printer\"", "crash = \"wins\"");
-    let why = json(&["why", "--full"], &[&twice, FINDS]);
+    let why = json(&["why", "--verbose"], &[&twice, FINDS]);
     assert_contains_all(&lines(&why["brief"]), &["wins loses power"]);
     assert_contains_all(
         &lines(&why["chain"]),
-        &["already off", "without this step, the expectation is inconclusive"],
+        &["already off", "without this step, the check is inconclusive"],
     );
 }
 

@@ -55,7 +55,7 @@ fn a_name_that_was_released_before_it_replicated_is_no_difference_in_any_picture
     let result =
         run_with_lanes(&format!("{SPLIT}step = [{{ at = '28min', shut_down = 'files' }}]"));
     assert_eq!(lab::figure(&result, "fault.split.convergence_time"), 0.0);
-    assert_eq!(result.activity.differing_records.last().expect("measured").1, 0.0);
+    assert_eq!(differing_records(&result).last().expect("measured").1, 0.0);
     assert_eq!(last_tone(&result, "wins-b"), LaneTone::Serving);
 }
 
@@ -63,16 +63,24 @@ fn a_name_that_was_released_before_it_replicated_is_no_difference_in_any_picture
 fn a_stopped_database_counts_in_the_records_but_not_in_the_lanes() {
     let result =
         run_with_lanes(&format!("{SPLIT}step = [{{ at = '28min', shut_down = 'wins-a' }}]"));
-    assert_eq!(result.activity.differing_records.last().expect("measured").1, 3.0);
+    assert_eq!(differing_records(&result).last().expect("measured").1, 3.0);
     assert_eq!(last_tone(&result, "wins-b"), LaneTone::Serving);
 }
 
 #[test]
 fn the_overview_says_when_there_are_too_many_records_to_count() {
     let crowd = "subnet.big = '10.8.0.0/16'\nhost.'pc-{1..50000}' = { on = 'big', boot = 'off' }";
-    let activity = run_with_lanes(&format!("{SPLIT}{crowd}")).activity;
-    assert!(activity.differing_records.is_empty());
-    assert!(activity.omissions[0].contains("more than 50,000 hosts"));
+    let result = run_with_lanes(&format!("{SPLIT}{crowd}"));
+    assert!(differing_records(&result).is_empty());
+    assert!(result.activity.omissions[0].contains("more than 50,000 hosts"));
+}
+
+fn differing_records(result: &RunResult) -> &[(f64, f64)] {
+    result
+        .series
+        .iter()
+        .find(|series| series.chart == "differing-records")
+        .map_or(&[], |series| &series.points)
 }
 
 fn last_tone(result: &RunResult, name: &str) -> LaneTone {
@@ -85,14 +93,11 @@ fn the_overview_leads_the_page_and_agrees_with_the_convergence_time() {
     let result = run_with_lanes(SPLIT);
     let metric = result.metrics.iter().find(|it| it.name == "fault.split.convergence_time");
     let converged = 1800.0 + metric.expect("the databases converge").max;
-    let &(at, differing) = result.activity.differing_records.last().expect("measured");
+    let &(at, differing) = differing_records(&result).last().expect("measured");
     assert!(differing == 0.0 && (at - converged).abs() <= 1.0, "{at} and {converged}");
     let charts = winstorm_report::charts(&result);
     let page = winstorm_report::page(&result, None, &charts);
-    assert!(
-        page.find(">Overview</h2>").expect("a lead")
-            < page.find(">Expectations</h2>").expect("a table")
-    );
+    assert!(page.find("<svg").expect("a lead") < page.find(">Expectations").expect("a table"));
     assert_eq!(charts[0].name(), "overview");
     assert_contains(
         &charts[0].svg(),
@@ -108,19 +113,19 @@ fn overview_of(result: &RunResult) -> String {
 fn the_overview_skips_a_harmless_fault_that_comes_first() {
     let harmless = r#"fault = [{ label = "blip", at = "5min", lasts = "5s", link_down = "wan" }, "#;
     let result = run_with_lanes(&SPLIT.replace("fault = [", harmless));
-    assert_contains(&overview_of(&result), &["Fault 'split'", "after the fault ended"]);
+    assert_contains(&overview_of(&result), &["Convergence time (split)", "after the fault ended"]);
 }
 
 #[test]
 fn the_overview_of_databases_that_never_converge_says_so_and_reaches_the_end() {
     let result = run_with_lanes(&SPLIT.replace("interval = \"10min\"", "interval = \"5h\""));
-    assert_contains(&overview_of(&result), &["had not converged by the end of the run", "01:00"]);
+    assert_contains(&overview_of(&result), &["not reached by the end of the run", "01:00"]);
 }
 
 #[test]
 fn the_overview_states_what_a_fault_cost_in_each_protocol() {
     for (scenario, expected) in [
-        ("cluster/failover", &["Group 'files' offline: ", "group 'cluster-group'"][..]),
+        ("cluster/failover", &["Downtime of group 'files': ", "group 'cluster-group'"][..]),
         ("dhcp/server-dies", &["DHCP requests answered", "leased address: 100 times"]),
         ("browser/master-dies", &["No master browser for", "subnet 'office'", "\n10 %"]),
     ] {
@@ -146,12 +151,15 @@ fn the_page_says_that_it_omits_some_subnets_with_failed_lookups() {
 #[test]
 fn a_sweep_compares_settings_by_when_a_group_had_no_owner() {
     let (out, scenario) = (temp_dir(), "scenarios/cluster/crash-loses-last-change.toml");
-    expect_code(0, &["sweep", scenario, "--seeds", "1", "--out", arg(out.path())]);
+    expect_code(0, &["sweep", scenario, "--all-files", "--seeds", "1", "--out", arg(out.path())]);
     let page = read_file(out.path().join("report.html")).replace("&quot;", "'");
     assert_contains(&page, &["Periods in which group 'count' had no owner"]);
     assert!(!page.contains("Group owners in") && !page.contains("median +0"));
     let place = |text| page.find(text).expect(text);
-    assert!(place("dots: runs") < place("difference on the same seed"), "values come first");
+    assert!(
+        place("line: median; band") < place("difference on the same seed"),
+        "values come first"
+    );
 }
 
 #[test]
@@ -172,10 +180,10 @@ fn a_retirement_page_lists_the_worst_plan_first_and_gives_each_plan_a_row() {
         vary.way.harmful.step = [{ at = "20min", stop_wins = "wins" }]
     "#;
     let ((_folder, file), out) = (temp_file("plans.toml", plans), temp_dir());
-    expect_code(0, &["sweep", arg(&file), "--seeds", "1", "--out", arg(out.path())]);
+    expect_code(0, &["sweep", arg(&file), "--all-files", "--seeds", "1", "--out", arg(out.path())]);
     let page = read_file(out.path().join("report.html"));
     let place = |text| page.find(text).expect(text);
-    assert!(place("<h3>harmful, ") < place("<h3>harmless, "));
+    assert!(place(">harmful") < place(">harmless"));
     assert_contains(&page, &["each row runs from 0 to 100 %", "the change begins"]);
 }
 
@@ -202,7 +210,12 @@ fn a_captured_dhcp_request_comes_from_the_ethernet_address_in_its_chaddr() {
 #[test]
 fn the_diagrams_show_links_servers_nodes_and_partners() {
     let diagram = |plan, name: &str| {
-        let files = winstorm_report::render_all(&RunResult::default(), Some(plan), None);
+        let files = winstorm_report::render_all(
+            &RunResult::default(),
+            Some(plan),
+            None,
+            winstorm_report::FileSet::All,
+        );
         let file = files.into_iter().find(|file| file.0 == format!("charts/{name}.svg"));
         String::from_utf8(file.expect(name).1).expect("text")
     };

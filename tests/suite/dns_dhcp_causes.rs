@@ -130,7 +130,7 @@ subnet.lan = "10.1.0.0/24"
 host.admin = { on = "lan", profile = "w2008", dns = { servers = ["dc"], domain = "corp.example" } }
 host.laptop-a = { on = "lan", profile = "w7", boot = "5min", dhcp = true, dns.domain = "corp.example" }
 host.laptop-b = { on = "lan", profile = "w7", boot = "2d", dhcp = true, dns.domain = "corp.example" }
-step = [{ at = "20min", shut_down = "laptop-a" }, { at = "2d 1h", lookup = { host = "admin", name = "laptop-a" } }]
+step = [{ at = "20min", shut_down = "laptop-a" }, { at = "2d 1h", lookup = { on = "admin", name = "laptop-a" } }]
 expect = [{ always = "no name leads to another computer", wrong_answers.at_most = 0 }]
 
 [host.dc]

@@ -18,15 +18,15 @@ power_cut = "wins-a"
 [[step]]
 label = "move"
 at = "2h"
-roam = { host = "files", to = "south", address = "10.2.0.99" }
+roam = { on = "files", to = "south", address = "10.2.0.99" }
 [[step]]
 label = "claim"
 at = "20min"
-register = { host = "client-n1", name = "KIOSK#20" }
+register = { on = "client-n1", name = "KIOSK#20" }
 [[step]]
 label = "ask"
 at = "30min"
-lookup = { host = "client-n*", name = "KIOSK#20" }
+lookup = { on = "client-n*", name = "KIOSK#20" }
 [[fault]]
 label = "alone"
 at = "2h 20min"
@@ -44,7 +44,7 @@ from = "10min"
 [[step]]
 label = "ask for a missing name"
 at = "35min"
-lookup = { host = "client-n2", name = "MISSING#20" }
+lookup = { on = "client-n2", name = "MISSING#20" }
 "#;
 
 /// The test cases: the required verdict, the period, and the condition.
@@ -209,10 +209,10 @@ lasts = "30min"
 partition = ["north", "south"]
 [[step]]
 at = "1h 5min"
-register = { host = "client-n1", name = "KIOSK#20" }
+register = { on = "client-n1", name = "KIOSK#20" }
 [[step]]
 at = "1h 10min"
-register = { host = "client-s1", name = "KIOSK#20" }
+register = { on = "client-s1", name = "KIOSK#20" }
 "#;
 
 #[test]
@@ -238,7 +238,7 @@ fn two_owners_and_the_end_of_their_conflict_are_detected() {
 const MISTYPED: &str = r#"
 [[step]]
 at = "10s"
-add_static = { server = "wins-a", name = "FILES#20", addresses = ["10.1.0.200"] }
+add_static = { on = "wins-a", name = "FILES#20", addresses = ["10.1.0.200"] }
 "#;
 
 #[test]

@@ -15,7 +15,7 @@ subnet.office = "10.1.0.0/24"
 host.wins = { on = "office", boot = "00:00", wins = true }
 host.files = { on = "office", boot = "1min", nbt.servers = ["wins"], service.Orders.automatic = true }
 host.client = { on = "office", boot = "1min", nbt = { servers = ["wins"], node_type = "P" } }
-step = [{ at = "12min", lookup = { host = "client", name = "files" } }]
+step = [{ at = "12min", lookup = { on = "client", name = "files" } }]
 fault = [
     { at = "10min", lasts = "5min", power_cut = "wins" },
     { at = "17min", power_cut = "files" },
@@ -131,7 +131,7 @@ fn a_host_cannot_be_found_while_its_only_server_is_down() {
 #[test]
 fn a_forbidden_event_names_the_host_that_logged_it() {
     let twin = "host.twin = { on = 'office', nbt.servers = ['wins'] }";
-    let claim = "step = [{ at = '6min', register = { host = 'twin', name = 'CLIENT#20' } }, ";
+    let claim = "step = [{ at = '6min', register = { on = 'twin', name = 'CLIENT#20' } }, ";
     let scenario =
         office_with("never = 'x', event_logged.id = 4319").replace("step = [", claim) + twin;
     assert_eq!(violation_of(&scenario), json!(["event_logged", ["twin"], [], [360, 360]]));

@@ -212,7 +212,7 @@ fn a_one_way_partition_lets_requests_pass_and_no_answers() {
 [[step]]
 label = "claim"
 at = "1h 1s"
-register = { host = "client-s1", name = "NEW#20" }
+register = { on = "client-s1", name = "NEW#20" }
 [[expect]]
 reach = "wins-a has the claim"
 server_knows = { server = "wins-a", name = "NEW#20", owner = "wins-a" }
@@ -352,7 +352,7 @@ at = "10min"
 crash = "ghost"
 [[step]]
 at = "1h 50min"
-scavenge = { server = "wins", force = true }
+scavenge = { on = "wins", force = true }
 [[expect]]
 always = "the ghost's record is active"
 server_knows = { server = "wins", name = "ghost" }
@@ -394,7 +394,7 @@ fn slow_disk_delays_answers_that_wait_for_it() {
 [[step]]
 label = "claim"
 at = "40min"
-register = { host = "client", name = "NEW#20" }
+register = { on = "client", name = "NEW#20" }
 [[expect]]
 goal = "the name is registered at once"
 registered = { hosts = "client" }

@@ -38,7 +38,7 @@ fn one_file_cannot_serve_two_purposes_under_any_name() {
         }
     }
     for other in &names[..5] {
-        assert_prints(2, &["replay", arg(&store), "--store", other], "are the same file");
+        assert_prints(2, &["admin", "replay", arg(&store), "--store", other], "are the same file");
     }
     assert!(fs::read(&store).expect("still there") == before, "the database must be unchanged");
     // For files that do not exist yet, the paths are compared.
@@ -60,7 +60,11 @@ fn foreign_files_are_not_overwritten() {
         assert!(output.contains(&shown), "{option}: {output}");
     }
     output_of(2, &Server::arguments(own, &notes, &[]));
-    assert_prints(2, &["pull", "--server", "127.0.0.1", "--store", &shown], "already exists");
+    assert_prints(
+        2,
+        &["net", "pull", "--server", "127.0.0.1", "--store", &shown],
+        "already exists",
+    );
     assert_prints(
         2,
         &["run", "scenarios/wins/primary-failover.toml", "--out", &shown],
@@ -120,7 +124,7 @@ fn the_inputs_of_a_scenario_are_not_overwritten() {
     fs::write(&scenario, format!("{head}host.wins = {{ on = \"a\", wins = true }}\n"))
         .expect("written");
     let (scenario, shown) = (scenario.display().to_string(), out.display().to_string());
-    assert_prints(0, &["run", &scenario, "--out", &shown, "--verbose"], "registry/");
+    assert_prints(0, &["run", &scenario, "--out", &shown, "--all-files"], "PASS");
     // Use the exported registry as the input of the next run.
     let exported = out.join("registry/wins.reg");
     let before = fs::read(&exported).expect("exported");
@@ -146,12 +150,12 @@ fn control_characters_from_input_are_escaped() {
     let (scenario, out) =
         (scenario.display().to_string(), folder.path().join("\u{1b}[2J").display().to_string());
     for (code, arguments) in [
-        (0, &["explain", &scenario][..]),
+        (0, &["check", "--expand", &scenario][..]),
         (0, &["check", &scenario]),
         (0, &["run", &scenario, "--out", &out]),
         (0, &["sweep", &scenario, "--seeds", "1", "--out", &out]),
-        (0, &["chart", &out]),
-        (2, &["run", &out]),
+        (0, &["compare", &out]),
+        (0, &["run", &out]),
     ] {
         let output = winstorm(arguments).current_dir(&folder).finish().expect_code(code).text();
         let hidden = output.chars().find(|&c| c.is_control() && c != '\n');

@@ -361,7 +361,7 @@ fn members_are_described_and_removed_correctly() {
     let names = Vec::from_iter(split.groups.iter().map(|group| &*group.name));
     assert_eq!(names, ["wins", "client-1..client-2", "client-3", "client-4..client-5", "last"]);
     let (folder, _) = temp_file("a.toml", &format!("{BASE}host.client-3.service.zz = {{}}"));
-    let text = winstorm(&["explain", "a.toml"]).current_dir(&folder).finish().text();
+    let text = winstorm(&["check", "--expand", "a.toml"]).current_dir(&folder).finish().text();
     let row = text.lines().find(|line| line.trim_start().starts_with("zz ")).expect(&text);
     assert_contains(row, &["client-3"]);
     let without = "host.client-2.boot = '1s'\nvary.a.b.remove = ['host.client-{1..5}']";

@@ -217,8 +217,8 @@ fn a_failover_ends_when_another_server_is_back_although_the_client_asks_later() 
         let rest = format!(
             "host.other = {{ on = 'lan', nbt.servers = ['wb'] }}
              step = [
-                 {{ at = '31min', lookup = {{ host = 'pc', name = 'wb' }} }},
-                 {{ at = '100min', lookup = {{ host = 'pc', name = 'wa' }} }},
+                 {{ at = '31min', lookup = {{ on = 'pc', name = 'wb' }} }},
+                 {{ at = '100min', lookup = {{ on = 'pc', name = 'wa' }} }},
              ]
              fault = [{{ at = '30min', power_cut = 'wa' }}, {{ at = '30min', {outage} }}]"
         );
@@ -229,8 +229,8 @@ fn a_failover_ends_when_another_server_is_back_although_the_client_asks_later() 
 #[test]
 fn only_a_server_that_has_come_back_alone_ends_a_failover() {
     let lookups = "step = [
-        { at = '31min', lookup = { host = 'pc', name = 'wb' } },
-        { at = '61min', lookup = { host = 'pc', name = 'wa' } },
+        { at = '31min', lookup = { on = 'pc', name = 'wb' } },
+        { at = '61min', lookup = { on = 'pc', name = 'wa' } },
     ]\n";
     let with_faults = |own: &str| {
         let other = "{ at = '30min', lasts = '30min', pause = 'wb' }";
@@ -248,7 +248,7 @@ fn only_a_server_that_has_come_back_alone_ends_a_failover() {
 #[test]
 fn a_failover_never_ends_while_a_filter_blocks_all_servers() {
     let rest = "
-        step = [{ at = '61min', lookup = { host = 'pc', name = 'wb' } }]
+        step = [{ at = '61min', lookup = { on = 'pc', name = 'wb' } }]
         fault = [{ at = '1h', block = { to = 'w*', ports = [137] } }]";
     let result = run(PARTNERS, rest);
     let time = metric(&result, "failover.time");
@@ -258,7 +258,7 @@ fn a_failover_never_ends_while_a_filter_blocks_all_servers() {
 #[test]
 fn a_step_on_a_client_does_not_take_the_blame_for_its_failover() {
     let rest = "
-        step = [{ at = '61min', register = { host = 'pc', name = 'fax#20' } }]
+        step = [{ at = '61min', register = { on = 'pc', name = 'fax#20' } }]
         fault = [{ label = 'cut', at = '1h', lasts = '5min', power_cut = 'wa' }]";
     assert_eq!(metric(&run(PARTNERS, rest), "fault.cut.failover_time").n, 1);
 }

@@ -146,7 +146,7 @@ fn packet_faults_on_a_host_affect_the_broadcasts_that_it_receives() {
         passes(&format!(
             "host = {{ bad.on = 'a', good.on = 'a', sender.on = 'a' }}
 fault = [{{ at = '2min', lasts = '5min', {fault} }}]
-step = [{{ at = '3min', send_datagram = {{ host = 'sender', to = '*' }} }}]
+step = [{{ at = '3min', send_datagram = {{ on = 'sender', to = '*' }} }}]
 expect = [
     {{ always = 'at first', until = '3min 30s',
         received_datagrams = {{ hosts = 'bad', at_most = {at_first} }} }},
@@ -239,7 +239,7 @@ fn a_crashed_wins_server_loses_uncommitted_changes() {
     passes(
         "host.wins = { on = 'a', wins = true }
 host.pc = { on = 'a', nbt.servers = ['wins'] }
-step = [{ at = '10min', register = { host = 'pc', name = 'FAX#20' } }]
+step = [{ at = '10min', register = { on = 'pc', name = 'FAX#20' } }]
 fault = [{ at = '10min 100ms', lasts = '1s', service_crash = { on = 'wins', service = 'WINS' } }]
 expect = [
     { reach = 'stored', server_knows = { server = 'wins', name = 'FAX#20' } },
@@ -300,7 +300,7 @@ fn a_static_group_of_outside_machines_causes_no_warning_unless_its_name_differs(
             "host.wins = {{ on = 'a', wins.statics = [
     {{ name = 'OLD', kind = '{kind}', addresses = ['10.1.0.200'] }}] }}
 host.pc = {{ on = 'a', nbt.servers = ['wins'] }}
-step = [{{ at = '5min', lookup = {{ host = 'pc', name = 'OLD#1C' }} }}]"
+step = [{{ at = '5min', lookup = {{ on = 'pc', name = 'OLD#1C' }} }}]"
         )))
     };
     assert_eq!(warnings("domain-name"), "");

@@ -145,7 +145,7 @@ fn what_a_run_cannot_know_is_not_reported_as_unaffected() {
     );
     let dhcp = "host.dhcp = { on = 'office', dhcp_server.scopes = [{ subnet = 'office', \
                 range = '10.2.0.99' }] }\n";
-    let option = step("set_dhcp_options = { server = 'dhcp', wins = [] }");
+    let option = step("set_dhcp_options = { on = 'dhcp', wins = [] }");
     assert_eq!(
         impact_on_clients("'old'", &[dhcp, &option].concat()),
         open,
@@ -165,9 +165,9 @@ fn a_name_is_evaluated_by_its_host_and_a_host_by_its_own_history() {
     );
     // At a fixed pace, every client has the old address in its cache when the host moves.
     let cached = "'SQL#20', distribution = 'fixed'";
-    let moves = step("20min", "roam = { host = 'db', to = 'office' }");
+    let moves = step("20min", "roam = { on = 'db', to = 'office' }");
     assert_eq!(impact_on_clients(cached, &(sql + &moves)), [(Interrupted, 4)]);
-    let never = step("1min", "set_wins_servers = { hosts = 'client-1', servers = [] }");
+    let never = step("1min", "set_wins_servers = { on = 'client-1', servers = [] }");
     assert_eq!(impact_on_clients("'old'", &never), [(FailedBefore, 1)]);
     assert_eq!(
         impact_on_clients("'old'", &(never + &step("20min", "stop_wins = 'wins'"))),

@@ -155,7 +155,7 @@ fn what_dns_cannot_use_causes_a_warning_or_an_error() {
         (host("dns.library = 'musl'"), "only to Samba hosts"),
         (zone("wins_cache = '1h'"), "the zone has no `wins`"),
         (
-            step("lookup = { host = 'client', name = 'files', by = 'sockets' }"),
+            step("lookup = { on = 'client', name = 'files', by = 'sockets' }"),
             "none of these hosts has `dns`",
         ),
     ] {
@@ -169,10 +169,10 @@ fn what_dns_cannot_use_causes_a_warning_or_an_error() {
         (host("profile = 'w11', dns_server = {}"), "Windows 11 has no DNS server"),
         (zone("records.a = '10.0.0.300'"), "neither an address nor"),
         (zone("records.'a b' = '10.0.0.3'"), "is not a valid DNS name"),
-        (step("set_zone = { server = 'x', zone = 'b.example', wins = [] }"), "has no zone"),
+        (step("set_zone = { on = 'x', zone = 'b.example', wins = [] }"), "has no zone"),
         (step("netbios_off = 'wins'"), "needs NetBIOS"),
         (
-            step("lookup = { host = 'client', name = 'files', by = 'locator' }"),
+            step("lookup = { on = 'client', name = 'files', by = 'locator' }"),
             "names with the suffix 1C",
         ),
     ] {

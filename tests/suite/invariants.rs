@@ -24,7 +24,7 @@ fn first_violation(script: &str, expected: &str) -> Option<String> {
 const QUIET: &str = "
 host.first = { on = 'lan', nbt = { injected_bugs = ['no-defence'] } }
 host.second = { on = 'lan', nbt = {} }
-step = [{ at = '00:10', register = { host = 'second', name = 'FIRST#20' } }]
+step = [{ at = '00:10', register = { on = 'second', name = 'FIRST#20' } }]
 ";
 
 #[test]

@@ -17,7 +17,7 @@ subnet.office = "10.0.0.0/24"
 host.wins = {{ on = "office", wins = true }}
 host.files = {{ on = "office", computer = "{computer}", nbt = {{ servers = ["wins"] }} }}
 host.client = {{ on = "office", nbt = {{ servers = ["wins"] }} }}
-step = [{{ at = "2min", lookup = {{ host = "client", name = "{computer}#20" }} }}]
+step = [{{ at = "2min", lookup = {{ on = "client", name = "{computer}#20" }} }}]
 "#
     );
     crate::lab::plan(&text)

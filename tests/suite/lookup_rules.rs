@@ -124,7 +124,7 @@ fn an_outage_of_the_owner_does_not_hide_an_outage_of_the_server() {
 #[test]
 fn a_lookup_that_is_overdue_at_the_end_prevents_a_pass() {
     let ending_at = |at| {
-        let step = format!("step = [{{ at = '{at}', lookup = {{ host = 'pc', name = 'late' }} }}]");
+        let step = format!("step = [{{ at = '{at}', lookup = {{ on = 'pc', name = 'late' }} }}]");
         let base = &SITES[..SITES.find("workload").expect("a workload")];
         let lookups = "workload.w.lookups = { hosts = 'idle', names = ['wb'], every = '10min' }";
         let fault = "fault = [{ at = '119min 55s', partition = ['pc', 'wb'] }]";

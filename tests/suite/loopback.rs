@@ -71,8 +71,7 @@ fn a_simulated_host_refuses_its_own_name_at_once_as_a_served_one_does() {
         }
     }
     let objections = |name: &str| {
-        let claim =
-            format!("claim = {{ host = \"client\", server = \"wins\", name = \"{name}\" }}");
+        let claim = format!("claim = {{ on = \"client\", server = \"wins\", name = \"{name}\" }}");
         let plan = plan(&format!("{ONE_SERVER}[[step]]\nat = \"10min\"\n{claim}\n"));
         let (sender, receiver) = channel();
         let options = RunOptions { capture: Some(Box::new(Answers(sender))), ..Default::default() };
@@ -246,7 +245,7 @@ fn non_partners_may_not_pull() {
     let folder = Folder::new();
     let mut server = Server::start(address(23), &folder, &[]);
     let (at, port) = (server.address.to_string(), server.replication().port().to_string());
-    let output = winstorm(&["pull", "--server", &at, "--port", &port]).finish();
+    let output = winstorm(&["net", "pull", "--server", &at, "--port", &port]).finish();
     assert_ne!(output.code, Some(0), "a non-partner received records");
     server.wait_for_log("a pull request from a server that is not a partner was refused");
 }
@@ -355,12 +354,12 @@ fn a_recording_replays_to_the_same_answers_and_the_same_database() {
         assert_eq!(server.stop("TERM"), Some(0));
     }
     let again = folder.path().join("again.db").display().to_string();
-    let output = expect_code(0, &["replay", &shown, "--store", &again]).stdout;
+    let output = expect_code(0, &["admin", "replay", &shown, "--store", &again]).stdout;
     assert_contains(&output, &["the responses and the database match"]);
     assert_eq!(fs::read(&again).expect("replayed"), fs::read(folder.store()).expect("recorded"));
     // The verdict is printed even if the database cannot be saved.
     let nowhere = folder.path().join("nowhere").join("again.db").display().to_string();
-    let output = output_of(4, &["replay", &shown, "--store", &nowhere]);
+    let output = output_of(4, &["admin", "replay", &shown, "--store", &nowhere]);
     assert!(output.contains("the responses and") && output.contains(&nowhere), "{output}");
     injected_changes_are_detected(&folder, &fs::read(&recording).expect("the recording"));
 }
@@ -374,7 +373,7 @@ fn injected_changes_are_detected(folder: &Folder, recording: &[u8]) {
         let at = recording.len() / 20 * part;
         changed[at] ^= 0x10;
         fs::write(&path, changed).expect("written");
-        let output = winstorm(&["replay", &shown]).finish();
+        let output = winstorm(&["admin", "replay", &shown]).finish();
         assert!(output.code != Some(0), "byte {at} of {} went unnoticed", recording.len());
     }
     // A recording from another program version is reported as such; another format is rejected.
@@ -384,12 +383,12 @@ fn injected_changes_are_detected(folder: &Folder, recording: &[u8]) {
         [(version, "made this recording; this is"), (15, "the recording has format version 57")]
     {
         fs::write(&path, [&recording[..at], b"9", &recording[at + 1..]].concat()).expect("written");
-        let output = winstorm(&["replay", &shown]).finish();
+        let output = winstorm(&["admin", "replay", &shown]).finish();
         assert!(output.stderr.contains(expected), "{output:?}");
     }
     // A truncated recording ends early, and this is reported.
     fs::write(&path, &recording[..recording.len() - 60]).expect("written");
-    let output = winstorm(&["replay", &shown]).finish();
+    let output = winstorm(&["admin", "replay", &shown]).finish();
     assert!(output.stdout.contains("is truncated"));
 }
 

@@ -63,15 +63,12 @@ fn a_domain_is_found_as_long_as_one_of_its_controllers_lives() {
 #[test]
 fn names_that_steps_and_mappings_bring_are_found_while_they_are_held() {
     let holders = [
-        ("SALES#20", "register = { host = 'wins', name = 'SALES#20' }"),
-        ("SALES#20", "register = { host = 'wins', name = 'SALES#20', group = true }"),
-        ("ANNA#03", "log_on = { host = 'wins', user = 'ANNA' }"),
-        (
-            "PLOTTER#20",
-            "add_static = { server = 'wins', name = 'PLOTTER', addresses = ['10.1.0.99'] }",
-        ),
-        ("AGENT#21", "claim = { host = 'client', server = 'wins', name = 'AGENT#21' }"),
-        ("PRINTER#20", "import_lmhosts = { server = 'wins', file = 'lmhosts' }"),
+        ("SALES#20", "register = { on = 'wins', name = 'SALES#20' }"),
+        ("SALES#20", "register = { on = 'wins', name = 'SALES#20', group = true }"),
+        ("ANNA#03", "log_on = { on = 'wins', user = 'ANNA' }"),
+        ("PLOTTER#20", "add_static = { on = 'wins', name = 'PLOTTER', addresses = ['10.1.0.99'] }"),
+        ("AGENT#21", "claim = { on = 'client', server = 'wins', name = 'AGENT#21' }"),
+        ("PRINTER#20", "import_lmhosts = { on = 'wins', file = 'lmhosts' }"),
     ];
     for (name, step) in holders {
         let result = domain(name, "", &format!("[[step]]\nat = '5min'\n{step}\n"));
@@ -109,7 +106,7 @@ fn a_name_that_is_never_held_is_reported_before_the_run() {
             && !reported.contains("lookup"),
         "{reported}"
     );
-    let late = "[[step]]\nat = '50min'\nregister = { host = 'client', name = 'CLEINT#20' }\n";
+    let late = "[[step]]\nat = '50min'\nregister = { on = 'client', name = 'CLEINT#20' }\n";
     assert_eq!(warnings_of(&(asks("CLEINT#20") + late)), "");
 }
 

@@ -25,7 +25,7 @@ fn a_network_name_registers_again_when_its_group_moves() {
     let wipe = r#"fault=[{ at = "10min", lasts = "1min", wipe = "dns" }]"#;
     let moves = r#"step=[
         { at = "20min", move_group = { group = "sql" } },
-        { at = "30min", lookup = { host = "client", name = "SQL" } },
+        { at = "30min", lookup = { on = "client", name = "SQL" } },
     ]"#;
     assert_eq!(verdict(&[wipe]), Verdict::Fail);
     assert_eq!(verdict(&[wipe, moves]), Verdict::Pass);

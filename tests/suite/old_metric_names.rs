@@ -10,7 +10,7 @@ const WARNING: &str =
 #[test]
 fn the_metrics_command_describes_a_metric_by_its_old_name() {
     let [old, new] = ["wins.answered_yes", "wins.positive_responses"]
-        .map(|name| expect_code(0, &["metrics", name]));
+        .map(|name| expect_code(0, &["help", "metrics", name]));
     assert_eq!(old.stdout, new.stdout);
     assert_contains(&old.stderr, &[WARNING]);
     assert_eq!(new.stderr, "");
@@ -21,10 +21,11 @@ fn sweep_and_chart_draw_a_metric_by_its_old_name() {
     let folder = temp_dir();
     let [swept, old, new] = ["swept", "old", "new"].map(|name| folder.path().join(name));
     let run = |command: &[&str], out, metric| {
-        expect_code(0, &[command, &["--out", out, "--metric", metric]].concat()).stderr
+        expect_code(0, &[command, &["--all-files", "--out", out, "--metric", metric]].concat())
+            .stderr
     };
     let sweep = ["sweep", "scenarios/kb/Q155744.toml", "--seeds", "1"];
-    let chart = ["chart", arg(&swept)];
+    let chart = ["compare", arg(&swept)];
     for (command, out) in [(&sweep[..], &swept), (&chart, &old)] {
         let stderr = run(command, arg(out), "wins.answered_yes");
         assert_eq!(stderr.matches(WARNING).count(), 1, "{stderr}");

@@ -20,7 +20,7 @@ router.gate = {{ on = ["north", "south"] }}
 host.wins = {{ on = "north", wins = true }}
 host.files = {{ on = "south", boot = "1min", nbt = {nbt} }}
 host."client-{{1..{clients}}}" = {{ on = "south", boot = "1min..2min", nbt = {nbt} }}
-step = [{{ at = "4min", lookup = {{ host = "client-*", name = "files" }} }}]
+step = [{{ at = "4min", lookup = {{ on = "client-*", name = "files" }} }}]
 "#
     );
     let plan = crate::lab::plan(&text);

@@ -16,7 +16,7 @@ router.r.on = ["a", "b"]
 host.wins = { on = "a", wins = true }
 host."spare-{1..2}" = { on = "a", nbt.servers = ["wins"] }
 host.pc = { on = "b", nbt.servers = ["wins"] }
-step = [{ at = "5min", lookup = { host = "pc", name = "wins" } }]
+step = [{ at = "5min", lookup = { on = "pc", name = "wins" } }]
 "#;
 const FOUND: &str = "expect = [{ always = 'found', lookup_success.at_least = '100%' }]";
 

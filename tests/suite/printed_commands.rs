@@ -90,12 +90,12 @@ fn printed_commands_run_and_merge_missing_parts() {
     // The behavior is the same however many parts are missing, because any missing run might have
     // failed.
     for parts in ["'k 1'", "'k 1' 'k 3'"] {
-        let put = paste(&place, &format!("winstorm chart {parts} --out together"));
+        let put = paste(&place, &format!("winstorm compare {parts} --out together"));
         let output = put.text();
         assert!(output.starts_with("INCONCLUSIVE") && output.contains("of 3 runs"), "{output}");
         assert_eq!(put.code, Some(5), "{put:?}");
     }
-    let put = paste(&place, "winstorm chart 'k 1' 'k 3' --out together");
+    let put = paste(&place, "winstorm compare 'k 1' 'k 3' --out together");
     let lines = commands(&put.text());
     let [part, chart] = &lines[..] else { panic!("{}", put.text()) };
     let made = paste(&place, part);

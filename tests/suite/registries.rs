@@ -267,8 +267,9 @@ fn a_node_takes_keys_of_the_cluster_into_its_database() {
     }
     // A debug build stops early, which leaves the later expectations inconclusive.
     let until = sized(&[][..], &["--until", "10min"]);
-    let output = folder
-        .program(&[&["run", "case.toml", "--out", "out", "--format", "json"], until].concat());
+    let output = folder.program(
+        &[&["run", "case.toml", "--out", "out", "--all-files", "--format", "json"], until].concat(),
+    );
     assert!(output.code == Some(0) || !FULL_SIZE && output.code == Some(5), "{output:?}");
     assert_eq!(output.json()["expectations"][0]["verdict"], "pass");
     let names = files_in(&[folder.0.path().join("out/checkpoints")], &[""]);
@@ -293,7 +294,7 @@ fn a_registry_can_be_taken_elsewhere_after_a_run() {
     let more = "[host.client]\non = 'office'\n[host.app]\non = 'office'\nservice.App = {}\n";
     let folder = Folder::new(&server("a.reg", more), &[("a.reg", text.as_bytes())]);
     let run = |arguments: &[&str]| {
-        let all = [&["run", "case.toml", "--out", "out"], arguments].concat();
+        let all = [&["run", "case.toml", "--out", "out", "--all-files"], arguments].concat();
         let output = folder.program(&all);
         (output.code, output.stderr)
     };

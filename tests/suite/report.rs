@@ -98,7 +98,7 @@ fn the_json_has_the_keys_that_were_promised() {
     assert_eq!(json["metrics"]["lookup.time"]["n"], 48_211);
     assert!(json["metrics"]["never.measured"]["p50"].is_null());
     let keys: Vec<&str> = json.as_object().expect("an object").keys().map(String::as_str).collect();
-    assert_eq!(keys.len(), 11, "{keys:?}");
+    assert_eq!(keys.len(), 13, "{keys:?}");
 }
 
 /// Asserts that tags are properly nested and that every `&` starts an entity, which is enough to
@@ -155,8 +155,10 @@ fn charts_come_in_order_as_text_and_as_pictures_of_1200_by_600() {
 
 #[test]
 fn the_same_result_gives_the_same_bytes() {
-    let once = winstorm_report::render_all(&sample::failover(), None, None);
-    let twice = winstorm_report::render_all(&sample::failover(), None, None);
+    let once =
+        winstorm_report::render_all(&sample::failover(), None, None, winstorm_report::FileSet::All);
+    let twice =
+        winstorm_report::render_all(&sample::failover(), None, None, winstorm_report::FileSet::All);
     assert!(once == twice);
 }
 
@@ -195,7 +197,7 @@ fn the_page_is_one_file_with_everything_in_it() {
     let page = winstorm_report::page(&run, None, &winstorm_report::charts(&run));
     for part in [
         "FAIL",
-        "INCONCLUSIVE",
+        "inconclusive",
         "databases agree",
         "wins-b lacks 3 of 812",
         "<svg",

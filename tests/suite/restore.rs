@@ -21,7 +21,7 @@ host.late = { on = "office", boot = "15min", nbt.servers = ["server"] }
 [[fault]]
 at = "20min"
 lasts = "1min"
-restore = { hosts = "server", image = "10min" }
+restore = { on = "server", image = "10min" }
 [[expect]]
 always = "guarantees"
 invariants_hold = true
@@ -67,7 +67,7 @@ host.server.on = "office"
 host.server.dhcp_server.scopes = [{ subnet = "office", range = "10.1.0.100..10.1.0.120" }]
 host.first = { on = "office", boot = "15min", dhcp = true }
 host.second = { on = "office", boot = "25min", dhcp = true }
-fault = [{ at = "20min", lasts = "1min", restore = { hosts = "server", image = "10min" } }]
+fault = [{ at = "20min", lasts = "1min", restore = { on = "server", image = "10min" } }]
 expect = [{ always = "guarantees", invariants_hold = true }]
 "#;
     let result = lab::run(text);
@@ -98,7 +98,7 @@ cluster.mars.networks.office = "all"
 cluster.mars.quorum = "majority-node-set"
 fault = [
     { at = "00:04", lasts = "7min", power_cut = "node-3" },
-    { at = "00:08", lasts = "1min", restore = { hosts = "node-{1..2}", image = "00:05" } },
+    { at = "00:08", lasts = "1min", restore = { on = "node-{1..2}", image = "00:05" } },
 ]
 step = [{ at = "00:06", cluster_registry = { cluster = "mars", key = "Stock", value = "Limit", data = 7 } }]
 expect = [

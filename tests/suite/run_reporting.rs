@@ -136,17 +136,17 @@ fn steps_are_reported_with_their_outcome() {
         r#"
 [[step]]
 at = "10min"
-lookup = { host = "client", name = "ghost" }
+lookup = { on = "client", name = "ghost" }
 [[step]]
 at = "20min"
-delete_record = { server = "wins", name = "MISSING#20" }
+delete_record = { on = "wins", name = "MISSING#20" }
 [[step]]
 label = "the end of WINS"
 at = "30min"
 stop_wins = "wins"
 [[step]]
 at = "40min"
-scavenge = { server = "wins" }
+scavenge = { on = "wins" }
 "#
     );
     let result = run(&text);
@@ -244,7 +244,7 @@ fn the_epoch_moves_captures_and_timeline_together() {
     assert_eq!(moved, 946_598_400 / 86_400);
     let text = format!(
         "epoch = '1999-12-31'\n{ONE_SERVER}\n[[step]]\nat = '1h'\n\
-         scavenge = {{ server = 'wins' }}\n"
+         scavenge = {{ on = 'wins' }}\n"
     );
     assert!(winstorm_report::timeline(&run(&text)).starts_with("Friday, 1999-12-31\n"));
 }
@@ -337,10 +337,10 @@ host.client = { on = "office", nbt = { servers = ["wins"] } }
     };
     let step = |what: &str| reported(&format!("[[step]]\nat = '5min'\n{what}\n"));
     let fault = |what: &str| reported(&format!("[[fault]]\nat = '5min'\nlasts = '1min'\n{what}\n"));
-    let release = step("release = { host = 'client', name = 'SERVICE' }");
+    let release = step("release = { on = 'client', name = 'SERVICE' }");
     assert_contains(&release, &["`client` never owns SERVICE"]);
-    assert_eq!(step("release = { host = 'client', name = 'CLIENT' }"), "");
-    let slow = fault("slow_disk = { hosts = 'client', factor = 10 }");
+    assert_eq!(step("release = { on = 'client', name = 'CLIENT' }"), "");
+    let slow = fault("slow_disk = { on = 'client', factor = 10 }");
     assert_contains(&slow, &["never write to a disk"]);
     let cut = fault("link_down = 'cable'");
     assert_contains(&cut, &["one side of the link has no hosts"]);

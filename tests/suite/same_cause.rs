@@ -15,7 +15,7 @@ host."idle-{1..3}".on = "head"
 expect = [{ always = "SQL is found", lookup_success.at_least = "100%" }]
 "#;
 
-const LOOKUP: &str = r#"step = [{ at = "2h", lookup = { host = "client", name = "sql" } }]"#;
+const LOOKUP: &str = r#"step = [{ at = "2h", lookup = { on = "client", name = "sql" } }]"#;
 
 const SLOW_PULL: &str = r#"
 host.hub = { on = "head", boot = "00:00", wins.partners = ["spoke"] }
@@ -101,12 +101,12 @@ host.client = { on = "branch", profile = "w10", boot = "2min", dns = { servers =
 
 const RETIREMENT: &str = r#"step = [
     { at = "1h", shut_down = "dns-1" },
-    { at = "2h", lookup = { host = "client", name = "sql" } },
+    { at = "2h", lookup = { on = "client", name = "sql" } },
 ]"#;
 
 const HARMFUL_STEP: &str = r#"step = [
-    { at = "1h", delete_record = { server = "wins", name = "SQL#20" } },
-    { at = "2h", lookup = { host = "client", name = "sql" } },
+    { at = "1h", delete_record = { on = "wins", name = "SQL#20" } },
+    { at = "2h", lookup = { on = "client", name = "sql" } },
 ]"#;
 
 fn first_cause(file: &str) -> Value {
@@ -200,14 +200,18 @@ fn shrink_says_whether_it_kept_a_second_cause() {
 #[test]
 fn diff_removes_a_step() {
     let (_folder, file) = temp_file("s.toml", &format!("{SITES}{HARMFUL_STEP}{HEALTHY}"));
-    assert_contains(&output_of(0, &["diff", arg(&file)]), &["without this step", "SQL<20>"]);
+    assert_contains(
+        &output_of(0, &["why", "--diff", arg(&file)]),
+        &["without this step", "SQL<20>"],
+    );
 }
 
 #[test]
 fn diff_compares_with_another_setting() {
     let (_folder, file) = temp_file("s.toml", &format!("{SITES}{LOOKUP}{SLOW_PULL}"));
-    let diff =
-        |code, set| expect_code(code, &["diff", arg(&file), "--format=json", "--with-set", set]);
+    let diff = |code, set| {
+        expect_code(code, &["why", "--diff", arg(&file), "--format=json", "--with-set", set])
+    };
     let set = "host.spoke.wins.pull_interval=10min";
     let given = diff(0, set).json();
     assert_eq!(
@@ -219,12 +223,12 @@ fn diff_compares_with_another_setting() {
     assert_contains(&diff(2, "expect=").stderr, &["removes the failed expectation"]);
     assert_contains(&diff(2, "seed=4").stderr, &["use --with"]);
     // Without the option, the setting is the one that `why` blames.
-    assert_contains(&output_of(0, &["diff", arg(&file)]), &["with host.spoke.wins."]);
+    assert_contains(&output_of(0, &["why", "--diff", arg(&file)]), &["with host.spoke.wins."]);
 }
 
 #[test]
 fn a_sweep_groups_failures_with_one_message_by_their_causes() {
-    let steps = r#"step = [{ at = "2h", lookup = { host = "client", name = "sql" } }]
+    let steps = r#"step = [{ at = "2h", lookup = { on = "client", name = "sql" } }]
         fault = [{ at = "110min", lasts = "1h", power_cut = "one of {hub,spoke}" }]
         host.hub = { on = "head", wins = true }
         host.spoke = { on = "branch", wins = true }

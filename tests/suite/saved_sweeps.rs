@@ -24,7 +24,8 @@ fn swept(name: &str, section: &str, groups: &[&str]) -> String {
     if groups.is_empty() {
         return format!("{part}\n");
     }
-    let (heading, rows) = part.split_once('\n').expect("rows");
+    let (_title, table) = part.split_once('\n').expect("a table");
+    let (heading, rows) = table.split_once('\n').expect("rows");
     let (mut shown, mut seen, mut is_wanted) = (format!("{heading}\n...\n"), 0, false);
     for row in rows.lines() {
         if !row.starts_with("    ") {

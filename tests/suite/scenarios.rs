@@ -97,7 +97,7 @@ fn examine(
             Some(definition) if definition.unit == metric.unit => {
                 recorded.insert(definition.name);
             }
-            _ => wrong.push(format!("{name}: {} is not in `winstorm metrics`", metric.name)),
+            _ => wrong.push(format!("{name}: {} is not in `winstorm help metrics`", metric.name)),
         }
     }
     let run = (name, size.to_string(), result.seed);

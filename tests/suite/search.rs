@@ -242,7 +242,7 @@ host.wins-a = { on = "south", wins.partners = ["wins-b"] }
 host.wins-b = { on = "south", wins.partners = ["wins-a"] }
 host.files = { on = "north", nbt.servers = ["wins-a", "wins-b"] }
 host.client = { on = "south", boot = "1min", nbt.servers = ["wins-a", "wins-b"] }
-step = [{ at = "5min", lookup = { host = "client", name = "files" } }]
+step = [{ at = "5min", lookup = { on = "client", name = "files" } }]
 expect = [{ always = "two losses", metric = { name = "lookup.time", at_most = "2s" } }]
 "#;
     let options = SearchOptions { tries_pairs: true, ..DEFAULT };

@@ -204,9 +204,13 @@ fn every_setting_has_its_blocks_and_the_file_may_have_another_name() {
     let mut words = fixture.arguments(all);
     words[1] = arg(&copy);
     assert_eq!(made(&expect_code(0, &words)), sized(10, 2));
+    // The stored input is named after the file of the worker that wrote the results.
+    fs::remove_file(fixture.shared.join("inputs/copy.toml")).expect("removed");
+    assert_eq!(made(&fixture.share(0, all)), 0);
     assert_eq!(fixture.assert_is_whole(all), 1);
     // The shared directory is read like any other, and `chart` writes nothing outside it.
-    let chart = winstorm(&["chart", "shared"]).args(FEW_CHARTS).current_dir(&fixture.root).finish();
+    let chart =
+        winstorm(&["compare", "shared"]).args(FEW_CHARTS).current_dir(&fixture.root).finish();
     chart.expect_code(1);
     assert!(!fixture.root.path().join("comparison").exists());
     let out = fixture.root.path().join("out");
@@ -300,7 +304,7 @@ fn a_stray_file_is_found_before_any_run_without_advice_to_empty_the_folder() {
 fn a_result_that_was_removed_is_written_again() {
     let fixture = SweepFixture::new();
     fixture.share(0, "1..2");
-    fs::remove_file(fixture.shared.join("metrics.parquet")).expect("removed");
+    fs::remove_file(fixture.shared.join("runs.csv")).expect("removed");
     assert_eq!(made(&fixture.share(0, "1..2")), 0);
     fixture.assert_is_whole("1..2");
 }

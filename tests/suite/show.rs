@@ -41,9 +41,9 @@ host.files-2 = { on = 'a', nbt.servers = ['wins'] }
 host.old = { on = 'a', nbt.servers = ['wins'] }
 host.new = { on = 'a', profile = 'w11', dns = { servers = ['dc'], domain = 'corp.example' } }
 step = [
-    { at = '5min', lookup = { host = 'old', name = 'files' } },
-    { at = '6min', lookup = { host = 'new', name = 'files', by = 'sockets' } },
-    { at = '20min', lookup = { host = 'old', name = 'files' } },
+    { at = '5min', lookup = { on = 'old', name = 'files' } },
+    { at = '6min', lookup = { on = 'new', name = 'files', by = 'sockets' } },
+    { at = '20min', lookup = { on = 'old', name = 'files' } },
     { at = '22min', reload_cache = 'old' },
     { at = '30min', stop_wins = 'wins' },
     { at = '35min', start_wins = 'wins' },

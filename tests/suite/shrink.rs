@@ -149,7 +149,7 @@ fn file_paths_are_relative_to_the_output() {
         "title = 'a table'\nduration = '1h'\nsubnet = { a = '10.1.0.0/24', b = '10.2.0.0/24' }\n\
          host.files = { on = 'b', address = '10.2.0.9' }\n\
          host.client = { on = 'a', nbt.lmhosts = 'own' }\n\
-         step = [{ at = '9min', lookup = { host = 'client', name = 'files' } }]\n\
+         step = [{ at = '9min', lookup = { on = 'client', name = 'files' } }]\n\
          expect = [{ never = 'found', hosts_resolve = { hosts = 'client', name = 'files' } }]",
     );
     fixture.write("own", "#INCLUDE more\n");
@@ -232,7 +232,7 @@ host.wins-a = { on = "a", wins = { partners = ["wins-b"] } }
 host.wins-b = { on = "b", wins = { partners = ["wins-a"] } }
 host.files = { on = "b", boot = "10s", nbt.servers = ["wins-b"] }
 host.client = { on = "a", boot = "10s", nbt.servers = ["wins-a"] }
-step = [{ at = "44min", lookup = { host = "client", name = "files" } }]
+step = [{ at = "44min", lookup = { on = "client", name = "files" } }]
 expect = [{ always = "found", hosts_resolve = { hosts = "client", name = "files" } }]
 "#;
 
@@ -253,7 +253,7 @@ fn where_only_randomness_differs_the_scenario_can_still_pass() {
         "title = 'timing'\nduration = '11min'\nsubnet.a = '10.1.0.0/24'\n\
          host = { files = { on = 'a', boot_takes = '1s' }, client.on = 'a', other.on = 'a' }\n\
          fault = [{ at = '9min', lasts = '40s..80s', power_cut = 'files' }]\n\
-         step = [{ at = '10min', lookup = { host = 'client', name = 'files' } }]\n\
+         step = [{ at = '10min', lookup = { on = 'client', name = 'files' } }]\n\
          expect = [{ always = 'found', hosts_resolve = { hosts = 'client', name = 'files' } }]",
     );
     let (output, text, plan) = fixture.shrunk("--seed 4 --log tried.txt");
@@ -272,7 +272,7 @@ fn another_failure_does_not_count() {
         "title = 'two ask'\nduration = '5min'\nsubnet.a = '10.1.0.0/24'\n\
          host = { files.on = 'a', client.on = 'a', laptop.on = 'a' }\n\
          fault = [{ at = '1min', power_cut = 'files' }]\n\
-         step = [{ at = '2min', lookup = { host = 'laptop', name = 'files' } }]\n\
+         step = [{ at = '2min', lookup = { on = 'laptop', name = 'files' } }]\n\
          workload.day.lookups = { hosts = 'client', names = 'files', every = '2s', from = '121s' }\n\
          expect = [{ always = 'found', hosts_resolve = { hosts = ['client', 'laptop'], \
          name = 'files' } }]",

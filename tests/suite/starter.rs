@@ -13,13 +13,19 @@ use winstorm_test_support::sized;
 const SCHEMA: &str = "winstorm.schema.json";
 
 /// Each template, with sets of overrides that between them make all of its expectations fail.
-const TEMPLATES: [(&str, &[&[&str]]); 5] = [
+const TEMPLATES: [(&str, &[&[&str]]); 8] = [
     (
         "failover",
         &[
             &["host.wins-a.wins.partners=[]", "host.wins-b.wins.partners=[]"],
             &["fault.outage.power_cut=client-1"],
         ],
+    ),
+    ("convergence", &[&["host.wins-*.wins.pull_interval=10h"]]),
+    ("storm", &[&["expect.1.within=1s"]]),
+    (
+        "checkpoint",
+        &[&["fault.outage.power_cut=node-*"], &["cluster.mars.checkpoint_save_delay=1min"]],
     ),
     (
         "cluster",
@@ -62,14 +68,19 @@ fn run_suggestions(folder: &Path, text: &str) -> usize {
 fn every_template_passes_without_warnings_and_each_expectation_can_fail() {
     let folder = temp_dir();
     let list = run_in(folder.path(), 0, &["new", "--list"]).stdout;
-    assert!(list.lines().map(|line| line.split(' ').next().unwrap()).eq(TEMPLATES.map(|it| it.0)));
+    let (_, templates) = list.split_once("Templates:\n").expect("a heading");
+    let listed = templates.lines().map_while(|line| line.split_whitespace().next());
+    assert_eq!(Vec::from_iter(listed), TEMPLATES.map(|(name, _)| name));
     assert!(contents(folder.path()).is_empty());
     for (name, breakages) in TEMPLATES {
         run_in(folder.path(), 0, &["new", name]);
         let file = folder.path().join(format!("{name}.toml"));
         assert!((30..=60).contains(&read_file(&file).lines().count()), "{name}");
         assert_eq!(expect_code(0, &["check", arg(&file)]).stderr, "");
-        expect_code(0, &["check", "--each-entry", arg(&file)]);
+        // These two only limit what their fault costs, so they pass without it too.
+        if !["convergence", "checkpoint"].contains(&name) {
+            expect_code(0, &["check", "--each-entry", arg(&file)]);
+        }
         let plan = plan_of(&file, &[]);
         assert!(!plan.opening_comment[0].contains("schema"), "{:?}", plan.opening_comment);
         for seed in 2..sized(30, 5) {
@@ -94,7 +105,7 @@ fn every_template_passes_without_warnings_and_each_expectation_can_fail() {
 fn the_commands_in_the_help_work_in_an_empty_folder() {
     for option in ["-h", "--help"] {
         let help = expect_code(0, &[option]).stdout;
-        assert_contains(&help, &["Windows Internet Name Service", "Commands:\n  new "]);
+        assert_contains(&help, &["Windows Internet Name Service", "Simulate:\n  new "]);
         assert_eq!(run_suggestions(temp_dir().path(), &help), 2);
     }
 }
@@ -154,8 +165,8 @@ fn every_command_has_a_manual_page() {
 #[test]
 fn the_old_name_of_metrics_works_with_a_warning() {
     let old = expect_code(0, &["measures", "lookup"]);
-    assert_eq!(old.stdout, expect_code(0, &["metrics", "lookup"]).stdout);
-    assert_contains(&old.stderr, &["warning", "`metrics`"]);
+    assert_eq!(old.stdout, expect_code(0, &["help", "metrics", "lookup"]).stdout);
+    assert_contains(&old.stderr, &["warning", "`help metrics`"]);
     assert!(!expect_code(0, &["--help"]).stdout.contains("measures"));
 }
 

@@ -43,7 +43,7 @@ fn every_metric_has_a_distinct_title() {
         assert!(plugins.catalogue().find_by_printed_name(&title).any(|it| it == metric), "{title}");
         assert!(seen.insert(title.to_lowercase()), "two metrics have the title {title}");
     }
-    let listed = output_of(0, &["metrics", "lookup.within_1s"]);
+    let listed = output_of(0, &["help", "metrics", "lookup.within_1s"]);
     assert_contains(&listed, &["Lookups answered within 1 s\n", "% · higher is better"]);
 }
 
@@ -173,8 +173,8 @@ fn a_sweep_with_many_settings_keeps_the_baseline_the_worst_and_the_most_frequent
     let limit = "[[expect]]\nalways = 'few fail'\nmetric = { name = 'lookup.failed', at_most = 5 }";
     let text = swept(1, &(scenario + limit), &vary);
     assert!(text.lines().count() <= LINES_MAX, "{text}");
-    assert_contains(&text, &["  lasts = 1min ", "  lasts = 20min ", "FAIL  lasts "]);
-    for failure in text.lines().filter_map(|line| line.strip_prefix("  FAIL  ")) {
+    assert_contains(&text, &["  lasts = 1min ", "  lasts = 20min ", "FAIL   lasts "]);
+    for failure in text.lines().filter_map(|line| line.strip_prefix("  FAIL   ")) {
         assert_contains(&text, &[&format!("\n  {} ", failure.split_once(':').unwrap().0)]);
     }
 }
@@ -207,7 +207,7 @@ fn verbose_prints_what_the_short_summary_omits() {
     for (command, omitted) in [
         (vec!["run", TWO_HOSTS], "Name registrations"),
         ([&sweep[..], &["--out", arg(&swept)]].concat(), "coverage"),
-        (vec!["chart", arg(&swept), "--out", arg(&charted)], "coverage"),
+        (vec!["compare", arg(&swept), "--out", arg(&charted)], "coverage"),
     ] {
         let short = output_of(0, &command);
         assert!(short.contains("--verbose") && !short.contains(omitted), "{short}");
@@ -217,8 +217,9 @@ fn verbose_prints_what_the_short_summary_omits() {
     let shared = folder.path().join("shared");
     let full = output_of(0, &[&sweep[..], &["--share", arg(&shared), "-v"]].concat());
     assert_contains(&full, &["coverage"]);
-    let old = ["chart", arg(&swept), "--out", arg(&charted), "--measure", "net.bytes"];
-    assert_contains(&output_of(0, &old), &["`--measure` has been renamed to `--metric`"]);
+    let old =
+        ["compare", arg(&swept), "--out", arg(&charted), "--all-files", "--measure", "net.bytes"];
+    assert_contains(&output_of(0, &old), &["`--measure` has been renamed; use `--metric`"]);
     assert!(charted.join("charts/network-traffic.svg").exists());
 }
 
@@ -231,9 +232,12 @@ fn the_retirement_sweep_names_hosts_and_names_in_a_short_summary() {
     import.current_dir(&folder).finish().expect_code(0);
     let seeds = sized("1..20", "1..2");
     let mut sweep = winstorm(&["sweep", "f.toml", "--seeds", seeds, "--metric", "impact.slowed"]);
-    let text = sweep.current_dir(&folder).finish().expect_code(0).stdout;
+    let output = sweep.current_dir(&folder).finish().expect_code(0);
+    assert_eq!(output.stderr, "", "the imported scenario uses no old key");
+    let text = output.stdout;
     assert!(text.lines().count() <= LINES_MAX, "{text}");
-    let place = |part| text.find(part).unwrap_or_else(|| panic!("no {part} in {text}"));
+    let place =
+        |part| text.find(&format!("\n  {part}  ")).unwrap_or_else(|| panic!("no {part} in {text}"));
     assert!(place("switch-off") < place("without-wins-a"));
     assert!(place("without-wins-a") < place("without-wins-b"));
     assert_contains(
@@ -281,7 +285,7 @@ fn results_of_version_0_2_are_refused_with_the_reason_and_left_intact() {
         folder_of_version_0_2(&old, header_file);
         let before = contents(&old);
         let resume = option.map(|it| vec!["sweep", TWO_HOSTS, "--seeds", "1..4", it, arg(&old)]);
-        for command in resume.into_iter().chain([vec!["chart", arg(&old), "--out", arg(&out)]]) {
+        for command in resume.into_iter().chain([vec!["compare", arg(&old), "--out", arg(&out)]]) {
             assert_contains(
                 &output_of(2, &command),
                 &["winstorm 0.2.0", env!("CARGO_PKG_VERSION")],
@@ -296,7 +300,7 @@ fn a_finished_folder_of_version_0_2_is_replaced_like_any_other() {
     for command in [&["run", TWO_HOSTS][..], &["sweep", TWO_HOSTS, "--seeds", "1"]] {
         let folder = temp_dir();
         folder_of_version_0_2(folder.path(), "rows.jsonl");
-        expect_code(0, &[command, &["--out", arg(folder.path())]].concat());
+        expect_code(0, &[command, &["--all-files", "--out", arg(folder.path())]].concat());
         assert!(folder.path().join("metrics.parquet").exists());
         assert!(!folder.path().join("measures.parquet").exists());
     }

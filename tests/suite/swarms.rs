@@ -22,7 +22,7 @@ host."client-{{1..2}}" = {{ on = "office", nbt = {{ servers = ["wins-a", "wins-b
 workload.day.lookups = {{ hosts = "client-1", names = ["client-2"], every = "30s", from = "4min", cache = false }}
 fault = [
     {{ at = "5min", every = "1min..3min", lasts = "1min..4min", power_cut = "one of wins-*" }},
-    {{ at = "5min", slow_disk = {{ hosts = "wins-a", factor = 2 }} }},
+    {{ at = "5min", slow_disk = {{ on = "wins-a", factor = 2 }} }},
     {{ at = "6min", lasts = "1s", pause = "client-2", family = "naps" }},
 ]
 expect = [
@@ -165,6 +165,7 @@ fn the_page_of_a_sweep_has_differences_outliers_and_heat_maps() {
         "swarm.odds=15%,100%",
         "--vary",
         "swarm.heal_at=10min,20min",
+        "--all-files",
     ];
     let (_, summary, page) = sweep(&cuts("odds = \"50%\""), &options);
     let section = |title: &str| {
@@ -177,6 +178,6 @@ fn the_page_of_a_sweep_has_differences_outliers_and_heat_maps() {
     let maps = section("Heat maps: swarm.odds and swarm.heal_at");
     assert!(maps.contains(&hottest), "{hottest} in {maps}");
     assert!(section("Outliers").contains("--set swarm.odds=15%"), "a rare power cut is an outlier");
-    assert!(section("Charts").contains("difference on the same seed"));
-    assert!(section("Comparison on the same seeds").contains("<td class=\"n\">+"));
+    assert!(section("More charts").contains("difference on the same seed"));
+    assert!(section("Metrics").contains("class=\"n\">+"));
 }

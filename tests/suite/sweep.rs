@@ -82,13 +82,13 @@ fn threads_and_parts_make_no_difference_to_any_byte() {
     let runs: usize = parts.iter().map(|p| read_file(p.join("runs.csv")).lines().count() - 1).sum();
     assert_eq!(runs, 18, "each run is in one part");
     let merged = out("merged");
-    let mut all = vec!["chart", "--out", arg(&merged)];
+    let mut all = vec!["compare", "--out", arg(&merged)];
     all.extend(parts.iter().map(|p| arg(p)).chain(charts.iter().copied()));
     expect_code(1, &all);
     assert_same_files(&contents(&one), &contents(&merged));
     // A duplicated part counts once, and the missing runs are reported with the commands that
     // produce them.
-    let merge = ["chart", arg(&parts[0]), arg(&parts[0]), "--out", arg(&merged)];
+    let merge = ["compare", arg(&parts[0]), arg(&parts[0]), "--out", arg(&merged)];
     let output = expect_code(5, &[&merge, charts].concat());
     assert!(output.stdout.contains("incomplete: 12 of 18 runs are missing"), "{output:?}");
     for part in ["1/3", "3/3"] {
@@ -115,7 +115,7 @@ fn parts_are_identified_by_what_they_simulated_not_by_file_name() {
     let (one, two) = (part(&path, "1/2", "one"), part(&copy, "2/2", "two"));
     let whole = out("whole");
     let merge = |b: &Path| {
-        winstorm(&["chart", arg(&one), arg(b), "--out", arg(&whole)]).args(FEW_CHARTS).finish()
+        winstorm(&["compare", arg(&one), arg(b), "--out", arg(&whole)]).args(FEW_CHARTS).finish()
     };
     let merged = merge(&two);
     assert!(merged.stdout.contains("8 runs"), "{merged:?}");
@@ -179,7 +179,8 @@ fn a_failing_seed_is_named_and_can_be_repeated() {
 fn the_folder_holds_tables_a_page_and_charts() {
     let (folder, path) = folder();
     let out = folder.path().join("out");
-    let arguments = ["sweep", arg(&path), "--seeds", "3..8", "--out", arg(&out), "--jobs", "2"];
+    let arguments =
+        ["sweep", arg(&path), "--all-files", "--seeds", "3..8", "--out", arg(&out), "--jobs", "2"];
     let output = expect_code(1, &arguments).stdout;
     assert!(output.starts_with("FAIL  a small outage\n"), "{output}");
     assert_contains(&output, &["one", "two", "winstorm run", "report.html"]);
@@ -216,12 +217,7 @@ fn the_folder_holds_tables_a_page_and_charts() {
                 assert!(!page.contains("<script") && !page.contains("<link"), "it opens offline");
                 assert_contains(
                     page,
-                    &[
-                        "Settings",
-                        "Failed expectations",
-                        "Comparison on the same seeds",
-                        "Failed runs",
-                    ],
+                    &["by setting", "Failures", "on the same seeds", "Failed runs"],
                 );
             }
             "json" => drop(serde_json::from_slice::<Value>(bytes).expect("JSON")),
@@ -245,7 +241,7 @@ fn a_label_of_any_length_has_its_charts_and_its_metrics_are_found_as_they_are_pr
     fs::write(&path, scenario).expect("written");
     let out = folder.path().join("out");
     let sweep = |metric: &str| {
-        let seeds = ["sweep", arg(&path), "--seeds", "1..3", "--vary", "design=one"];
+        let seeds = ["sweep", arg(&path), "--all-files", "--seeds", "1..3", "--vary", "design=one"];
         let output = winstorm(&seeds).args(["--out", arg(&out), "--metric", metric]).finish();
         assert!(matches!(output.code, Some(0 | 1)), "{output:?}");
         assert!(!output.stderr.contains("warning"), "{output:?}");
@@ -279,7 +275,7 @@ fn metrics_can_be_chosen() {
         ["sweep", arg(&path), "--seeds", "2..3", "--out", arg(&out), "--metric", "net.*"];
     expect_code(1, &arguments);
     let charts = contents(&out.join("charts"));
-    assert!(charts.contains_key("packets-sent.png"));
+    assert!(charts.contains_key("packets-sent.svg"));
     assert!(!charts.keys().any(|name| name.starts_with("lookup-")));
 }
 
@@ -298,7 +294,7 @@ fn folders_of_sweeps_and_runs_are_compared() {
     let pick = "vary.design=two";
     expect_code(0, &["run", arg(&path), "--set", pick, "--out", arg(&run), "--seed", "2"]);
     let output =
-        expect_code(0, &["chart", arg(&slow), arg(&fast), arg(&run), "--out", arg(&both)]).stdout;
+        expect_code(0, &["compare", arg(&slow), arg(&fast), arg(&run), "--out", arg(&both)]).stdout;
     assert_contains(&output, &["slow, two", "fast, two", "run"]);
     let svg = fs::read_to_string(both.join("charts/lookup-time-median-per-run.svg"))
         .or_else(|_| fs::read_to_string(both.join("charts/lookup-time-worst-per-run.svg")))
@@ -307,9 +303,9 @@ fn folders_of_sweeps_and_runs_are_compared() {
     let summary: Value = serde_json::from_str(&read_file(both.join("summary.json"))).expect("JSON");
     assert_eq!(summary["results"][2]["runs"], 1);
     // The output of a comparison is itself valid input.
-    expect_code(0, &["chart", arg(&both), "--out", arg(&out("again"))]);
+    expect_code(0, &["compare", arg(&both), "--out", arg(&out("again"))]);
     assert_same_files(&contents(&both), &contents(&out("again")));
-    let output = expect_code(2, &["chart", arg(folder.path()), "--out", arg(&both)]).stderr;
+    let output = expect_code(2, &["compare", arg(folder.path()), "--out", arg(&both)]).stderr;
     assert_contains(&output, &["is not the output folder of a sweep or run: rows.jsonl"]);
 }
 
@@ -351,7 +347,7 @@ fn usage_errors_are_reported_and_nothing_runs() {
         assert!(!out.exists(), "{arguments:?}: something was run");
     }
     expect_code(2, &["sweep", file, "--seeds", "1..2", "--shard", "1/2"]);
-    expect_code(2, &["sweep", file, "--out", arg(&out)]);
+
     expect_code(2, &["sweep", "Cargo.toml", "--seeds", "1", "--out", arg(&out)]);
     // A file that blocks the output directory is also detected before the runs.
     let taken = folder.path().join("outage.toml/out");
@@ -367,7 +363,7 @@ fn equivalent_settings_are_reported_and_printed_metrics_can_be_requested() {
     let again = "fault.outage={ label = \"outage\", at = \"3min\", every = \"2min\", \
                  lasts = \"30s\", crash = \"wins\" }";
     let wanted = "Packets sent (outage), median per run";
-    let more = ["--set", again, "--metric", wanted, "--out", arg(&out)];
+    let more = ["--all-files", "--set", again, "--metric", wanted, "--out", arg(&out)];
     let output = winstorm(&[&sweep[..], &more].concat()).finish();
     let printed = &output.stderr;
     assert_contains(printed, &["` produced the same events"]);
@@ -378,7 +374,7 @@ fn equivalent_settings_are_reported_and_printed_metrics_can_be_requested() {
     assert!(drawn.count() >= 2);
     // An unknown metric is rejected wherever it can be requested.
     for name in ["lookup.tiem", "lookup.tiem*"] {
-        let printed = expect_code(2, &["chart", arg(&out), "--metric", name]).stderr;
+        let printed = expect_code(2, &["compare", arg(&out), "--metric", name]).stderr;
         assert!(printed.contains("unknown metric"), "{name}: {printed}");
     }
     let read = |file: &'static str| fs::read_to_string(out.join(file)).map_err(|e| e.to_string());
@@ -443,7 +439,7 @@ fn the_same_command_resumes_a_killed_sweep() {
     interrupt(&mut sweep(&cut), "KILL", &rows);
     // A power cut may truncate the last row.
     assert!(
-        expect_code(2, &["chart", arg(&cut)]).stderr.contains("finish it with `winstorm sweep")
+        expect_code(2, &["compare", arg(&cut)]).stderr.contains("finish it with `winstorm sweep")
     );
     let text_of = read_file(&rows);
     fs::write(&rows, &text_of[..text_of.trim_end().len() - 40]).expect("written");

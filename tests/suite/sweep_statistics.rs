@@ -61,9 +61,11 @@ fn file(files: &Files, name: &str) -> String {
 
 #[test]
 fn medians_and_differences_have_intervals_everywhere() {
-    let sweep = sweep(2, 20, |c, seed| run(seed, seed * (c as u64 + 1), false));
+    let mut sweep = sweep(2, 20, |c, seed| run(seed, seed * (c as u64 + 1), false));
+    // Settings that are not numbers are charted as strips, which have room for the intervals.
+    sweep.combinations[0].values[0] = "first".into();
     let intervals = ["6 s to 15 s", "12 s to 30 s", "+6 s to +15 s"];
-    let files = sweep_files(&sweep, &[], &[]);
+    let files = sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All);
     for report in [text(&sweep, false), text(&sweep, true), file(&files, "report.html")] {
         assert_contains(&report, &intervals);
         assert_contains(&report, &["0 to 17 %"]);
@@ -104,7 +106,13 @@ fn a_sweep_without_an_interval_says_why() {
         (sweep(1, 20, |_, seed| run(seed, 30, false)), "no_spread", "made no difference to"),
         (identical.clone(), "identical_runs", "Every seed gave the same run"),
     ] {
-        let (json, page) = (summary(&sweep), file(&sweep_files(&sweep, &[], &[]), "report.html"));
+        let (json, page) = (
+            summary(&sweep),
+            file(
+                &sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All),
+                "report.html",
+            ),
+        );
         for report in [text(&sweep, false), text(&sweep, true), page, json["notes"].to_string()] {
             assert_contains(&report, &[note]);
         }
@@ -122,7 +130,7 @@ fn equal_settings_are_reported_once() {
     let sweep = sweep(3, 9, |_, seed| run(seed, seed, false));
     let short = text(&sweep, false);
     assert_contains(&short, &["The settings do not differ", "with each setting"]);
-    let files = sweep_files(&sweep, &[], &[]);
+    let files = sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All);
     for report in [short, file(&files, CHART)] {
         assert!(!report.contains("x = 2s"), "{report}");
     }
@@ -132,7 +140,7 @@ fn equal_settings_are_reported_once() {
 #[test]
 fn a_setting_that_never_converges_is_shown_as_such_everywhere() {
     let whole = sweep(2, 3, |c, seed| run(seed, [30, 3600][c], c == 1));
-    let files = sweep_files(&whole, &[], &[]);
+    let files = sweep_files(&whole, &Default::default(), winstorm_report::FileSet::All);
     let json = &summary(&whole)["metrics"][METRIC]["combinations"][1];
     let (page, chart) = (file(&files, "report.html"), file(&files, CHART));
     for report in [text(&whole, false), text(&whole, true), page, chart, json.to_string()] {
@@ -149,12 +157,12 @@ fn a_setting_that_never_converges_is_shown_as_such_everywhere() {
         let mut part = whole.clone();
         part.rows.retain(|row| row.seed % 2 == u64::from(number % 2));
         part.shard = Some((number, 2));
-        let saved = sweep_files(&part, &[], &[]);
+        let saved = sweep_files(&part, &Default::default(), winstorm_report::FileSet::All);
         let read = read_sweep(&whole.catalogue, &|name| Ok(file(&saved, name)));
         (number.to_string(), read.expect("its own files"))
     };
     let merged = compare_sweeps(vec![shard(2), shard(1)]).expect("parts of one sweep");
-    assert!(sweep_files(&merged, &[], &[]) == files);
+    assert!(sweep_files(&merged, &Default::default(), winstorm_report::FileSet::All) == files);
 }
 
 #[test]
@@ -179,7 +187,7 @@ fn a_value_that_one_setting_lacks_is_a_difference() {
         result.metrics.truncate(1 - c);
         result
     });
-    let files = sweep_files(&sweep, &[], &[]);
+    let files = sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All);
     let page = file(&files, "report.html");
     assert!(!page.contains("Identical in all runs") && !page.contains("do not differ"));
     for report in [text(&sweep, false), text(&sweep, true), page, file(&files, CHART)] {
@@ -211,7 +219,7 @@ vary.'host.wb.wins.pull_interval' = ['10min', '20min', '5h']";
     let (folder, path) = temp_file("never.toml", scenario);
     let [out, again] = ["out", "again"].map(|name| folder.path().join(name));
     let swept = output_of(0, &["sweep", arg(&path), "--seeds", "1..3", "--out", arg(&out)]);
-    let charted = output_of(0, &["chart", arg(&out), "--out", arg(&again)]);
+    let charted = output_of(0, &["compare", arg(&out), "--out", arg(&again)]);
     for text in [swept, charted] {
         for (setting, time) in [("10min", " 30 s"), ("20min", " 30 s"), ("5h", NEVER)] {
             let start = format!("  pull_interval = {setting} ");

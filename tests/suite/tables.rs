@@ -123,7 +123,10 @@ fn a_run_has_the_tables_that_a_sweep_of_its_seed_has() {
     sweep.combinations[0].plan = None; // a single run does not know it
     sweep.add(0, run.seed, finished(run.clone()));
     sweep.finish();
-    let (alone, swept) = (render_all(&run, None, None), sweep_files(&sweep, &[], &[]));
+    let (alone, swept) = (
+        render_all(&run, None, None, winstorm_report::FileSet::All),
+        sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All),
+    );
     for name in ["metrics.parquet", "runs.parquet", "expectations.parquet", "series.parquet"] {
         assert!(bytes(&alone, name) == bytes(&swept, name), "{name} differs");
     }
@@ -137,7 +140,7 @@ fn a_run_has_the_tables_that_a_sweep_of_its_seed_has() {
 
 #[test]
 fn every_table_names_the_plan() {
-    let files = sweep_files(&three_runs().0, &[], &[]);
+    let files = sweep_files(&three_runs().0, &Default::default(), winstorm_report::FileSet::All);
     for name in ["metrics", "runs", "expectations", "varied", "series"] {
         let rows = table(&files, &format!("{name}.parquet"));
         assert_eq!(shown(&rows[..1], &["plan"]), ["0000000000000001"], "{name}");
@@ -146,7 +149,10 @@ fn every_table_names_the_plan() {
 
 #[test]
 fn histograms_of_runs_add_up_and_a_plain_number_has_none() {
-    let rows = table(&sweep_files(&three_runs().0, &[], &[]), "metrics.parquet");
+    let rows = table(
+        &sweep_files(&three_runs().0, &Default::default(), winstorm_report::FileSet::All),
+        "metrics.parquet",
+    );
     assert_eq!(
         shown(&rows[..3], &["seed", "metric", "n", "mean", "deviation", "max"]),
         [
@@ -170,7 +176,7 @@ fn histograms_of_runs_add_up_and_a_plain_number_has_none() {
 
 #[test]
 fn what_is_not_known_is_null() {
-    let files = sweep_files(&three_runs().0, &[], &[]);
+    let files = sweep_files(&three_runs().0, &Default::default(), winstorm_report::FileSet::All);
     let runs = table(&files, "runs.parquet");
     assert_eq!(shown(&runs, &["verdict", "events"]), ["pass 7", "fail 7", "panic null"]);
     assert_eq!([cell(&runs[0], "failed"), cell(&runs[2], "digest")], [&Field::Null; 2]);
@@ -205,7 +211,10 @@ fn varied_values_are_numbers_with_units_where_they_can_be() {
     let mut sweep = over(&known.map(|(value, _)| value));
     (0..known.len()).for_each(|c| sweep.add(c, 1, FinishedRun::Result(Box::default(), Vec::new())));
     sweep.finish();
-    let rows = table(&sweep_files(&sweep, &[], &[]), "varied.parquet");
+    let rows = table(
+        &sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All),
+        "varied.parquet",
+    );
     assert_eq!(
         shown(&rows, &["value", "number", "number_max", "unit"]),
         known.map(|(value, numbers)| format!("{value} {numbers}"))
@@ -217,7 +226,10 @@ fn a_table_of_several_row_groups_has_every_row() {
     let mut sweep = over(&["1s"]);
     (1..=300).for_each(|seed| sweep.add(0, seed, finished(result(seed, &[1, 2]))));
     sweep.finish();
-    let series = table(&sweep_files(&sweep, &[], &[]), "series.parquet");
+    let series = table(
+        &sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All),
+        "series.parquet",
+    );
     assert_eq!(series.len(), 300 * 241);
     assert_eq!(shown(&series[series.len() - 1..], &["seed", "time"]), ["300 240.0"]);
 }
@@ -230,7 +242,7 @@ fn rows_keep_everything_and_damaged_ones_are_refused() {
     resume_rows(&mut resumed, &head, &rows, "out".as_ref()).expect("its own");
     resumed.finish();
     assert_eq!(resumed, sweep);
-    let files = sweep_files(&sweep, &[], &[]);
+    let files = sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All);
     let text = std::str::from_utf8(bytes(&files, "rows.jsonl")).expect("text");
     let read = |text: &str| {
         read_sweep(winstorm::plugins().catalogue(), &|_| Ok(text.to_string()))

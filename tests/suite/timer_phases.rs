@@ -180,7 +180,7 @@ fn failing_for_some_phases(folder: &std::path::Path) -> (String, String) {
 fn explain_says_that_the_phase_is_random() {
     let folder = temp_dir();
     let (file, _) = failing_for_some_phases(folder.path());
-    let text = output_of(0, &["explain", &file, "--set", "host.w1.boot=00:00"]);
+    let text = output_of(0, &["check", "--expand", &file, "--set", "host.w1.boot=00:00"]);
     assert_eq!(text.matches("timers start at a random phase").count(), 1, "{text}");
 }
 
@@ -188,7 +188,7 @@ fn explain_says_that_the_phase_is_random() {
 fn when_traces_a_failure_to_the_start_at_which_the_phase_is_drawn() {
     let folder = temp_dir();
     let (file, seed) = failing_for_some_phases(folder.path());
-    let command = ["when", &file, "--seed", &seed, "--moments", "3", "--format", "json"];
+    let command = ["why", "--onset", &file, "--seed", &seed, "--moments", "3", "--format", "json"];
     let curve = expect_code(0, &command).json();
     assert!(curve["born_ns"][1].as_u64().expect("a time") < 60_000_000_000, "{curve}");
 }

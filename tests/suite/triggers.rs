@@ -230,7 +230,7 @@ host.client = {{ on = "office", boot = "1min", nbt.servers = ["wins"] }}
 [[fault]]
 at = "1min"
 when = {{ disk_write = {{ kind = "WINS database", on = "wins" }}, delay = "90ms" }}
-each_of = [{{ power_cut = {{ hosts = "wins", writes = "{writes}" }}, lasts = "30s" }}, {{ crash = "client" }}]
+each_of = [{{ power_cut = {{ on = "wins", writes = "{writes}" }}, lasts = "30s" }}, {{ crash = "client" }}]
 [[expect]]
 reach = "kept"
 server_knows = {{ server = "wins", name = "CLIENT#00" }}

@@ -84,7 +84,7 @@ host.wb = {{ on = "b", wins = {{ partners = ["wa"] }} }}
 host.files = {{ on = "a", nbt = {{ servers = ["wa"] }} }}
 [[step]]
 at = "100min"
-register = {{ host = "files", name = "SQL" }}
+register = {{ on = "files", name = "SQL" }}
 {}{}"#,
         fault("cut", "90min", "link_down = \"wan\""),
         at_most("replication.lag", "45min")

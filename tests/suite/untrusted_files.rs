@@ -82,7 +82,7 @@ fn files_outside_the_scenarios_folder_are_not_read() {
     let absolute = here.join("secret").display().to_string();
     for path in ["../secret", r"..\secret", &absolute, "link", "up/secret", "up/missing"] {
         for key in [
-            "step = [{ at = '1s', import_lmhosts = { server = 'wins', file = 'PATH' } }]",
+            "step = [{ at = '1s', import_lmhosts = { on = 'wins', file = 'PATH' } }]",
             "step = [{ at = '1s', import_reg = { on = 'wins', file = 'PATH' } }]",
             "host.a = { on = 'big', nbt.lmhosts = 'PATH' }",
             "host.a = { on = 'big', wins.lmhosts = 'PATH' }",
@@ -106,7 +106,7 @@ fn shrink_copies_the_files_that_its_result_needs() {
     let here = folder.path();
     let scenario = "subnet.b = '10.2.0.0/24'\nhost.files = { on = 'b', address = '10.2.0.9' }\n\
         host.client = { on = 'big', nbt.lmhosts = 'data/own' }\n\
-        step = [{ at = '9min', lookup = { host = 'client', name = 'files' } }]\n\
+        step = [{ at = '9min', lookup = { on = 'client', name = 'files' } }]\n\
         expect = [{ never = 'found', hosts_resolve = { hosts = 'client', name = 'files' } }]";
     write(here, "in/a.toml", &format!("{HEAD}{scenario}"));
     write(here, "in/data/own", "10.2.0.9 files #PRE\n");

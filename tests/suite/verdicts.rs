@@ -41,7 +41,7 @@ fn a_never_condition_is_not_reported_as_if_it_held() {
     let text = terminal(&result);
     assert_contains(&text, &["pass  never: the client loses its name  "]);
     let page = winstorm_report::page(&result, None, &[]);
-    assert_contains(&page, &["<td>never: the client loses its name</td>"]);
+    assert_contains(&page, &[">never: the client loses its name<"]);
     let json = winstorm_report::json(&result, None);
     assert!(json.contains(r#"{"name":"the client loses its name","kind":"never","#), "{json}");
 }
@@ -198,12 +198,12 @@ fn an_event_that_no_host_logs_is_an_error() {
 #[test]
 fn what_cannot_happen_is_not_reported_as_done() {
     let cases = [
-        ("lookup = { host = 'spare', name = 'files' }", "spare is off"),
-        ("register = { host = 'spare', name = 'EXTRA#20' }", "spare is off"),
+        ("lookup = { on = 'spare', name = 'files' }", "spare is off"),
+        ("register = { on = 'spare', name = 'EXTRA#20' }", "spare is off"),
         ("start_wins = 'wins'", "wins is already running WINS"),
         ("boot = 'files'", "files is already on"),
         ("shut_down = 'spare'", "spare is off"),
-        ("release = { host = 'late', name = 'late' }", "late is off"),
+        ("release = { on = 'late', name = 'late' }", "late is off"),
         ("release_refresh = ['client', 'spare']", "spare is off"),
     ];
     let spare = "[host.spare]\non = 'a'\nboot = 'off'\nnbt.servers = ['wins']\n[host.late]\n\

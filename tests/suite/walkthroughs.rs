@@ -46,7 +46,12 @@ fn checkout() -> TempDir {
 fn run(folder: &Path, arguments: &str, code: i32) -> String {
     assert!(!arguments.contains(['\'', '\\', '#']), "cmd.exe misreads `{arguments}`");
     let program = std::env::var_os("WINSTORM").unwrap_or_else(|| PROGRAM.into());
-    let words = arguments.split(' ').map(|word| word.trim_matches('"'));
+    let mut is_quoted = false;
+    let words = arguments.split(|character| {
+        is_quoted ^= character == '"';
+        character == ' ' && !is_quoted
+    });
+    let words = words.map(|word| word.trim_matches('"'));
     let mut command = Command::new(std::path::absolute(program).expect("a path"));
     let output = command.current_dir(folder).args(words).finish().expect_code(code);
     match code {
@@ -57,12 +62,24 @@ fn run(folder: &Path, arguments: &str, code: i32) -> String {
 
 /// Removes the elapsed time from the heading of a summary.
 fn without_elapsed_time(arguments: &str, text: &str) -> String {
-    if arguments.starts_with("run ") {
-        // The line breaks of this heading depend on the length of the elapsed time.
-        let (heading, rest) = text.split_once("digest ").expect("a digest");
-        let heading = heading.replace("\n      ", " · ");
-        let (heading, _) = heading.rsplit_once(" in ").expect("an elapsed time");
-        format!("{heading}\n      digest {rest}")
+    if arguments.starts_with("run ") && text.contains("digest ") {
+        // Which facts fit on the title line depends on the length of the elapsed time.
+        let (opening, rest) = text.split_at(text.find("\n\n").map_or(text.len(), |end| end + 1));
+        let (mut title, mut others, mut digest) = (Vec::new(), String::new(), "");
+        for (number, line) in opening.lines().enumerate() {
+            if number > 0 && !line.contains("digest ") {
+                others.extend([line, "\n"]);
+                continue;
+            }
+            for fact in line.trim().split(" · ") {
+                match fact.find(" simulated in ") {
+                    Some(at) => title.push(&fact[..at + " simulated".len()]),
+                    None if fact.starts_with("digest ") => digest = fact,
+                    None => title.push(fact),
+                }
+            }
+        }
+        format!("{}\n{others}      {digest}\n{rest}", title.join(" · "))
     } else if arguments.starts_with("sweep ") {
         // The elapsed time ends the list of facts, and a line break can fall anywhere in it.
         let (title, facts) = text.split_once(" · ").expect("a list of facts");
@@ -85,18 +102,6 @@ fn excerpt(text: &str, starts: &str) -> String {
     }
     shown.dedup();
     (shown.join("\n\n") + "\n").replace("\n\n...\n", "\n...\n").replace("...\n\n", "...\n")
-}
-
-/// Returns a smaller encoding of a PNG image. The program's own encoder prefers speed to size.
-fn recompressed(image: &[u8]) -> Vec<u8> {
-    let mut reader = png::Decoder::new(image).read_info().expect("a PNG image");
-    let (mut pixels, mut smaller) = (vec![0; reader.output_buffer_size()], Vec::new());
-    let frame = reader.next_frame(&mut pixels).expect("a frame");
-    let mut encoder = png::Encoder::new(&mut smaller, frame.width, frame.height);
-    encoder.set_color(frame.color_type);
-    encoder.set_compression(png::Compression::Best);
-    encoder.write_header().and_then(|mut it| it.write_image_data(&pixels)).expect("valid pixels");
-    smaller
 }
 
 /// Follows the page at `path` as a reader would, and checks its output blocks and images.
@@ -140,6 +145,8 @@ fn check_page(path: &Path, folder: &Path) {
                     }
                 }
             }
+            // A job for a CI server cannot run here, and its page says so.
+            ("yaml", None) => {}
             _ => panic!("{}: cannot check a `{language}` block after {marker:?}", path.display()),
         }
         page.extend([&body, "```\n"]);
@@ -148,7 +155,7 @@ fn check_page(path: &Path, folder: &Path) {
     generated::check(path, page);
     // Images come last, because a page can show one above the command that writes it.
     for (source, target) in images {
-        generated::check(target, recompressed(&fs::read(source).expect("a command wrote it")));
+        generated::check(target, read_file(source));
     }
 }
 
@@ -161,6 +168,7 @@ fn check_pages(pages: &[PathBuf], folder: &TempDir) {
 #[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
 fn generated_readme_shows_what_its_commands_print() {
     check_pages(&["README.md".into()], &checkout());
+    check_pages(&["docs/jobs.md".into(), "docs/ci.md".into()], &temp_dir());
 }
 
 #[test]

@@ -42,7 +42,7 @@ fn wildcards_skip_hidden_and_unrelated_files() {
     assert!(!output_in(&folder, 0, &["check", "*.toml"]).contains(".b.toml"));
     assert_contains(&output_in(&folder, 0, &["check", ".*.toml"]), &[".b.toml"]);
     fs::write(folder.path().join("c.toml"), SCENARIO).expect("a new file");
-    assert_contains(&output_in(&folder, 2, &["run", "?.toml"]), &["matches 2 files"]);
+    assert_contains(&output_in(&folder, 2, &["why", "?.toml"]), &["matches 2 files"]);
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn an_escaped_line_break_in_a_reg_file_is_read_with_a_warning() {
     };
     let exported = |value: &str| {
         write(value);
-        output_in(&folder, 0, &["run", "a.toml", "--out", "out"]);
+        output_in(&folder, 0, &["run", "a.toml", "--out", "out", "--all-files"]);
         fs::read(folder.path().join("out/registry/prn~.reg")).expect("an export")
     };
     assert_eq!(exported("one\r\ntwo"), exported(r"one\r\ntwo"));

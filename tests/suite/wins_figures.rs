@@ -71,7 +71,7 @@ fn queries_registrations_and_refreshes_each_fail_over_once() {
 
 #[test]
 fn a_failover_belongs_to_the_fault_and_not_to_the_step_that_meets_it() {
-    let events = "step = [{ at = '140min', lookup = { host = 'pc', name = 'wb' } }]
+    let events = "step = [{ at = '140min', lookup = { on = 'pc', name = 'wb' } }]
 fault = [{ label = 'outage', at = '2h', lasts = '30min', power_cut = 'wa' }]";
     let result = run(&format!("{PAIR}{events}"));
     assert_near(figure(&result, "fault.outage.failover_time"), 4.5, 0.1);

@@ -276,7 +276,7 @@ fn a_roaming_host_whose_address_is_taken_stays_where_it_is() {
 workload.day.lookups = { hosts = "ghost", names = ["client"], every = "1min", from = "1h", cache = false }
 [[step]]
 at = "1h"
-roam = { host = "client", to = "cabin", address = "10.2.0.2" }
+roam = { on = "client", to = "cabin", address = "10.2.0.2" }
 [[expect]]
 always = "the client is found where it stayed"
 from = "1h 5min"
@@ -322,7 +322,7 @@ fn add_static_makes_a_static_record() {
         "server_knows = { server = 'wins', name = 'ARCHIVE#20', static = true, kind = 'unique', \
          addresses = ['10.1.0.240'] }",
     );
-    let word = "add_static = { server = 'wins', name = 'CLERKS', kind = 'group' }";
+    let word = "add_static = { on = 'wins', name = 'CLERKS', kind = 'group' }";
     step_decides(
         ONE_SERVER,
         &format!("at = '1h'\n{word}"),
@@ -375,7 +375,7 @@ fn set_partners_makes_servers_replicate() {
     step_decides(
         &strangers,
         "at = '61min'\n\
-         set_partners = { server = 'wins-b', pull_from = ['wins-a'], pull_interval = '10min' }",
+         set_partners = { on = 'wins-b', pull_from = ['wins-a'], pull_interval = '10min' }",
         "server_knows = { server = 'wins-b', name = 'files' }",
     );
 }
@@ -504,7 +504,7 @@ const INVENTED: &str = "at = '1h'\n[step.put_record]\nserver = 'wins-b'\nname = 
 
 #[test]
 fn put_record_invents_and_check_consistency_finds_out() {
-    // The inline form is: put_record = { server = "wins-b", ... }
+    // The inline form is: put_record = { on = "wins-b", ... }
     step_decides(
         SITES,
         INVENTED,
@@ -533,7 +533,7 @@ fn stop_wins_and_start_wins_leave_the_host_alone() {
 #[test]
 fn a_claim_is_a_packet_and_nothing_else() {
     let claim = "at = '1h'\n\
-                 claim = { host = 'client', server = 'wins', name = 'SQL#20', kind = 'multihomed', \
+                 claim = { on = 'client', server = 'wins', name = 'SQL#20', kind = 'multihomed', \
                  address = '10.1.0.99' }";
     step_decides(
         ONE_SERVER,
@@ -575,7 +575,7 @@ fn a_service_can_start_later_than_its_host() {
 
 #[test]
 fn disabling_netbios_or_removing_servers_survives_a_restart() {
-    for step in ["netbios_off = 'ghost'", "set_wins_servers = { hosts = 'ghost', servers = [] }"] {
+    for step in ["netbios_off = 'ghost'", "set_wins_servers = { on = 'ghost', servers = [] }"] {
         let result = run(&format!(
             "{ONE_SERVER}step = [{{ at = '5min', {step} }}]
              fault = [{{ at = '2h', lasts = '1min', reboot = 'ghost' }}]

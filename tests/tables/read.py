@@ -2,7 +2,7 @@
 
     PYTHONPATH=target/tables python3 tests/tables/read.py target/release/winstorm
 
-Needs duckdb and polars, as .ci/run installs them.
+Also reads the XML of `run --junit`. Needs duckdb, polars and junitparser, as .ci/run installs them.
 """
 
 import glob
@@ -17,6 +17,7 @@ import tempfile
 from pathlib import Path
 
 import duckdb
+import junitparser
 import polars as pl
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -129,9 +130,9 @@ def an_edited_file_is_distinguished_in_a_comparison_and_in_shared_folders():
     for name, duration in [("before", "11min"), ("after", "12min")]:
         Path("net.toml").write_text(re.sub(r"(?m)^duration *=.*", f'duration = "{duration}"', text, count=1))
         sweep = ["sweep", "net.toml", "--seeds", "1..3", "--vary", "title=a,b", "--share", f"shared/out/{name}"]
-        subprocess.run([WINSTORM, *sweep], check=True, capture_output=True)
-    chart = ["chart", "shared/out/before", "shared/out/after", "--out", "compared/out/both"]
-    subprocess.run([WINSTORM, *chart], check=True, capture_output=True)
+        subprocess.run([WINSTORM, *sweep, "--all-files"], check=True, capture_output=True)
+    chart = ["compare", "shared/out/before", "shared/out/after", "--out", "compared/out/both"]
+    subprocess.run([WINSTORM, *chart, "--all-files"], check=True, capture_output=True)
     varied = [("title", "a", 0, 6), ("title", "b", 0, 6)]
     folders = [("folder", "after", 0, 6), ("folder", "before", 0, 6)]
     for place, counted in [("shared", varied), ("../compared", folders + varied)]:
@@ -143,11 +144,27 @@ def an_edited_file_is_distinguished_in_a_comparison_and_in_shared_folders():
         assert python["wide"].height == 12, place
 
 
+def the_junit_file_has_the_verdicts():
+    Path("broken.toml").write_text("title =")
+    for template in ["storm", "failover"]:
+        subprocess.run([WINSTORM, "new", template], check=True, capture_output=True)
+    odd = r'expect.1={ always = "<a> & ]]> \u001b", lookup_success.at_least = "1%", lookups_min = 99999 }'
+    run = [WINSTORM, "run", "--junit", "junit.xml", "--deny-warnings"]
+    for files, code, results in [
+        (["broken.toml", "storm.toml", "failover.toml"], 2, [["Error"], ["Failure"], []]),
+        (["failover.toml", "--set", odd], 5, [["Skipped"]]),
+    ]:
+        assert subprocess.run(run + files, capture_output=True).returncode == code
+        suites = junitparser.JUnitXml.fromfile("junit.xml")
+        assert [[type(result).__name__ for case in suite for result in case.result] for suite in suites] == results
+
+
 with tempfile.TemporaryDirectory() as folder:
     os.chdir(folder)
     os.symlink(ROOT / "scenarios", "scenarios")
     script = 'winstorm() { "$0" "$@"; }\n' + block("sh")
     subprocess.run(["sh", "-ec", script, WINSTORM], check=True, stdout=subprocess.DEVNULL)
+    the_junit_file_has_the_verdicts()
     both_read_the_columns_of_the_page_and_the_same_values()
     printed = {key: alone(*key) for key in read("runs").select(KEY).rows()}
     assert len(printed) == 13

@@ -162,7 +162,7 @@ fn only_partners_disagree_and_a_stopped_service_is_a_problem() {
         .replace("{}", "{ partners = ['wins'] }");
     assert!(states(&source(&partners)).contains("diverged"));
     let joined = format!(
-        "{apart}\nstep = [{{ at = '9min', set_partners = {{ server = 'other', partners = ['wins'] }} }}]"
+        "{apart}\nstep = [{{ at = '9min', set_partners = {{ on = 'other', partners = ['wins'] }} }}]"
     );
     assert!(states(&source(&joined)).contains("diverged"));
     let crash =

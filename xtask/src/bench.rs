@@ -13,7 +13,7 @@ use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
 use xshell::{Cmd, Shell, cmd};
 
-use self::Job::{Bench, Check, Run, Sweep};
+use self::Job::{Bench, Check, Report, Run, Sweep};
 use self::Source::{Exports, Generated, Resized, Shipped, Site};
 use crate::checkout::Checkout;
 use crate::process::{ANY_VERDICT, Cost, cost, side_by_side};
@@ -48,6 +48,8 @@ enum Source {
 
 enum Job {
     Run(Source),
+    /// A run that writes its output folder.
+    Report(Source),
     Check(Source),
     /// A sweep with a range of seeds.
     Sweep(Source, &'static str),
@@ -57,6 +59,7 @@ enum Job {
 
 const WORKLOADS: &[(&str, Job)] = &[
     ("main-job", Sweep(Shipped(MAIN_JOB), "1..10")),
+    ("main-report", Report(Shipped(MAIN_JOB))),
     ("names-swarm", Sweep(Shipped("scenarios/swarms/names.toml"), "1..100")),
     ("cluster-swarm", Sweep(Shipped(CLUSTER_SWARM), "1..60")),
     ("idle-cluster", Run(Shipped("scenarios/cluster/quiet-day.toml"))),
@@ -241,6 +244,11 @@ impl<'a> Build<'a> {
                 (words("run --format json --set=vary.plan=switch-off"), source)
             }
             Run(source) => (words("run --format json"), source),
+            Report(source) => {
+                let mut arguments = words("run --format json --out");
+                arguments.push(self.folder.join("report").display().to_string());
+                (arguments, source)
+            }
             Check(source) => (words("check"), source),
             Sweep(source, seeds) => {
                 let mut arguments = words(&format!("sweep --seeds {seeds} --jobs 1 --out"));
@@ -295,7 +303,7 @@ impl<'a> Build<'a> {
     fn events(&self, job: &Job, cost: &Cost) -> Result<Option<u64>> {
         let rows = match job {
             Check(_) | Bench(..) => return Ok(None),
-            Run(_) => vec![serde_json::from_str::<Value>(&cost.stdout)?],
+            Run(_) | Report(_) => vec![serde_json::from_str::<Value>(&cost.stdout)?],
             Sweep(..) => {
                 let text = self.sh.read_file(self.folder.join("sweep/rows.jsonl"))?;
                 text.lines().map(serde_json::from_str).collect::<Result<_, _>>()?

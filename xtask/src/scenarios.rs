@@ -90,9 +90,9 @@ pub(crate) fn book_sweeps(sh: &Shell, save: bool) -> Result<Vec<String>> {
         let body = printed.lines().skip_while(|line| !line.is_empty()).skip(1);
         text.extend(body.take_while(|line| !line.starts_with("files ")).flat_map(|it| [it, "\n"]));
         files.push((format!("results/{name}/printed.txt"), text.into_bytes()));
-        if book.contains(&format!("images/{name}.png)")) {
-            let chart = sh.read_binary_file(format!("{out}/charts/losses.png"))?;
-            files.push((format!("docs/images/{name}.png"), chart));
+        if book.contains(&format!("images/{name}.svg)")) {
+            let chart = sh.read_binary_file(format!("{out}/charts/losses.svg"))?;
+            files.push((format!("docs/images/{name}.svg"), chart));
         }
     }
     ensure!(!files.is_empty(), "the book quotes no sweep");

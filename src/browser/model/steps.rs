@@ -22,7 +22,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         key("browse", Table(&ONCE), "Makes hosts request the browse list once."),
         "A user opens Network Neighborhood or runs `net view`.",
         |builder, table| {
-            let (hosts, domain, description) = request(builder, table, "host")?;
+            let (hosts, domain, description) = request(builder, table, "on")?;
             let step =
                 Step::at_each(&hosts, description, unavailable_reason, move |host, context| {
                     browse(host, domain, context)
@@ -102,7 +102,7 @@ pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
                 return NextWork::default();
             }
             browse(host, domain, context);
-            let keys = |host: &str| format!("browse = {{ host = {host:?}{of} }}");
+            let keys = |host: &str| format!("browse = {{ on = {host:?}{of} }}");
             context.record_equivalent_entry("step", context.now(), host, keys);
             NextWork { returns_at: None, after: Some(pace.gap(stream)) }
         };
@@ -142,7 +142,7 @@ const DOMAIN: Key = key(
 );
 static ONCE: Spec = spec(
     "a browse request",
-    &[required_key("host", Hosts, "The hosts that request the browse list."), DOMAIN],
+    &[required_key("on", Hosts, "The hosts that request the browse list."), DOMAIN],
 );
 static BROWSING: Spec = Spec {
     more: WorkPace::KEYS,

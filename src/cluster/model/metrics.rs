@@ -6,9 +6,10 @@
 use super::ClusterProtocolEvent::Observed;
 use super::current::GroupState;
 use super::history::{GroupHistory, ObservedCluster};
+use super::lowering::CLUSTER_GROUP;
 use super::lowering::refs::group_key;
 use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
-use super::topology::{display_name, lane_name};
+use super::topology::{checkpointed_keys, display_name, lane_name};
 use super::{ClusterWorld, invariant};
 use crate::{ClusterObservation, ResourceState};
 use winstorm_base::{SimTime, SortedMap};
@@ -16,7 +17,10 @@ use winstorm_scenario::View;
 use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::{metrics, slug};
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::metrics::{Counts, Excuse, Failover, Heading, LaneTone, Readings, TimeLane};
+use winstorm_scenario::metrics::{
+    Counts, Excuse, Failover, Heading, Headline, LaneTone, Readings, Subject, TimeLane,
+    TrackedValue, ValueLoss,
+};
 use winstorm_sim::HostEventKind;
 
 metrics! {
@@ -145,6 +149,8 @@ pub(super) fn measure(
         out.resource_lanes.push(measurement.lane(group));
     }
     measurement.totals(out);
+    measurement.headlines(out);
+    measurement.track_value(out);
 }
 
 /// One cluster at the end of a run.
@@ -169,6 +175,49 @@ impl Measurement<'_> {
         if let Some(metric) = GROUP_DOWNTIME.summarize(&[self.name, &slug(name)], &lengths) {
             out.labels.insert(metric.name.clone(), GROUP_DOWNTIME.title_for(&[self.name, key]));
             out.under(Heading::FAILOVER).push(metric);
+        }
+    }
+
+    /// Proposes the longest downtime of a group, and the lost changes, for the top of a report.
+    fn headlines(&self, out: &mut Readings) {
+        let outages = self.observed.groups.iter().flat_map(|group| {
+            group.outages.iter().map(|outage| (self.group_name(group), outage.period()))
+        });
+        // Clients use the groups of the scenario, and only administrators use the cluster's own.
+        let worst = outages.max_by_key(|&(name, (from, until))| {
+            (name != CLUSTER_GROUP.1, until.unwrap_or(self.end).since(from))
+        });
+        let subject = Subject::Availability;
+        if let Some((name, period)) = worst {
+            let metric = GROUP_DOWNTIME.named(&[self.name, &slug(name)]);
+            out.headlines.push(Headline { subject, metric, period: Some(period) });
+        }
+        if self.observed.keys.checkpointed(None).next().is_some() {
+            out.headlines.push(Headline::new(subject, LOST_CHANGES.named(&[self.name])));
+        }
+    }
+
+    /// Chooses the registry key for the overview chart: the one with the largest loss, or else the first.
+    fn track_value(&self, out: &mut Readings) {
+        let tracked = &mut out.activity.tracked_value;
+        if let Some(loss) = self.observed.keys.losses.iter().rev().max_by_key(|loss| loss.count) {
+            let ((first, last), name) = (loss.changed, loss.key.to_string());
+            let host = self.view.plan.name_of(self.plan.host(loss.node)).into();
+            let loss = ValueLoss {
+                at: loss.at,
+                first,
+                last,
+                count: loss.count,
+                host,
+                place: "registry",
+                entry: loss.entry_name(),
+            };
+            *tracked = Some(TrackedValue { name, loss: Some(loss), ..TrackedValue::default() });
+        } else if let Some(key) = checkpointed_keys(self.view.plan, self.cluster).first() {
+            tracked.get_or_insert_with(|| TrackedValue {
+                name: key.to_string(),
+                ..TrackedValue::default()
+            });
         }
     }
 

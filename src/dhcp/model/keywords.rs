@@ -123,12 +123,12 @@ pub(super) static STEPS: &[Keyword<Step>] = &[keyword(
 
 fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     let table = entry.node.table()?;
-    let host = builder.host(table.get("server")?)?;
+    let host = builder.host(table.get("on")?)?;
     let options = options(builder, table);
     let name = builder.plan.name_of(host).to_string();
     let Some(server) = ServerFact::on(&builder.plan, host) else {
         let hint = "add `dhcp_server` to that host, or specify another host";
-        builder.out.refuse(table.span("server"), format!("`{name}` is not a DHCP server"), hint);
+        builder.out.refuse(table.span("on"), format!("`{name}` is not a DHCP server"), hint);
         return None;
     };
     let cluster = server.clustered.and(builder.plan.failover_set_of(host));
@@ -238,7 +238,7 @@ static CHANGE: Spec = Spec {
         "a change of DHCP options",
         &[
             required_key(
-                "server",
+                "on",
                 Ref("host"),
                 "The DHCP server to change; for a clustered server, any of its nodes.",
             ),

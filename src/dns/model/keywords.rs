@@ -237,7 +237,7 @@ pub(super) static CHANGE: Spec = Spec {
     ..spec(
         "a zone change",
         &[
-            required_key("server", Hosts, "The DNS servers on which the zone is changed."),
+            required_key("on", Hosts, "The DNS servers on which the zone is changed."),
             required_key("zone", Text, "The name of the zone, or `GlobalNames`."),
         ],
     )

@@ -243,14 +243,14 @@ fn without_deleted(mut records: ZoneRecords) -> ZoneRecords {
 }
 
 fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let servers = builder.host_set(table.get("server")?);
+    let servers = builder.host_set(table.get("on")?);
     let zone = dns_name(builder, table.text("zone")?, table.span("zone"))?;
     let zone = Some(zone).filter(|zone| !is_global(zone));
     for &server in &servers {
         let name = builder.plan.name_of(server).to_string();
         match (builder.plan.dns_server_of(server), &zone) {
             (None, _) => {
-                builder.report_error(table.span("server"), format!("`{name}` has no `dns_server`"))
+                builder.report_error(table.span("on"), format!("`{name}` has no `dns_server`"))
             }
             (Some(&DnsServerConfig { software, .. }), None) => {
                 needs_global_names(builder, server, software, table.span("zone"))

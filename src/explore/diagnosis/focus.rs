@@ -70,7 +70,7 @@ impl Focus {
         subjects: &[String],
     ) -> Focus {
         let violation = diagnosis.violation;
-        // `diff` may trace another plan, which numbers its hosts differently.
+        // `why --diff` may trace another plan, which numbers its hosts differently.
         let hosts = violation
             .host_names
             .iter()

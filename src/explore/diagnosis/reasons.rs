@@ -63,7 +63,7 @@ impl Shape {
     }
 }
 
-/// An action as `diff` and `when` list it.
+/// An action as `why --diff` and `why --onset` list it.
 pub(super) struct Moment {
     pub reason: Reason,
     /// The key that matches the action with its counterpart in another run, whose values may differ.

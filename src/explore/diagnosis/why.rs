@@ -271,7 +271,7 @@ impl Diagnosis<'_> {
             let (weight, outcome) = match trial.as_ref().map(|trial| self.violation_in(trial)) {
                 None => (guess, String::new()),
                 Some(None) if is_open => {
-                    (guess - 1, format!("; without {this}, the expectation is inconclusive"))
+                    (guess - 1, format!("; without {this}, the check is inconclusive"))
                 }
                 Some(None) => {
                     let bonus = if is_fault { 3 } else { 1 };

@@ -121,7 +121,7 @@ impl Point {
         outage: SimDuration,
     ) -> AddedFault {
         let cut = |host, writes: &str| {
-            format!("power_cut = {{ hosts = {}, writes = {writes:?} }}", quoted(plan.name_of(host)))
+            format!("power_cut = {{ on = {}, writes = {writes:?} }}", quoted(plan.name_of(host)))
         };
         let after = |it: Message| {
             format!("when = {{ message = {{ {} }}, nth = {} }}", it.keys(plan), it.nth)

@@ -7,7 +7,7 @@ use winstorm_base::SortedMap;
 use winstorm_base::figures::{abbreviate_list, duration, grouped, pluralize};
 use winstorm_base::text::hanging;
 
-/// The maximum length of a list in the text report, unless `--all` is given. The limit applies to
+/// The maximum length of a list in the text report, unless `--verbose` is given. The limit applies to
 /// the tasks of each kind, the clients in each category, and the names of each client.
 const SHOWN_MAX: usize = 20;
 /// The minimum width, in columns, to which the text after a line's label is wrapped. This matters
@@ -48,7 +48,7 @@ impl AuditText<'_> {
 
     fn more(&mut self, indent: &str, left_out: usize) {
         if left_out > 0 {
-            self.line(indent, &format!("and {} more (use --all)", grouped(left_out as u64)));
+            self.line(indent, &format!("and {} more (use --verbose)", grouped(left_out as u64)));
         }
     }
 

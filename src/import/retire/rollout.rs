@@ -159,10 +159,7 @@ pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<Stri
     for change in changes {
         let mut set_zone = |after, zone: &str, what: String| {
             let (servers, zone) = (quoted_list(servers_of(site, zone)), quoted(zone));
-            steps.push((
-                after,
-                format!("set_zone = {{ server = {servers}, zone = {zone}, {what} }}"),
-            ));
+            steps.push((after, format!("set_zone = {{ on = {servers}, zone = {zone}, {what} }}")));
         };
         match change {
             Change::Record { zone, label, data } => {
@@ -230,7 +227,7 @@ pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<Stri
             HostChange::Wins(servers) => {
                 let after = if servers.is_empty() { HOSTS_AFTER } else { SimDuration::ZERO };
                 let servers = quoted_list(servers);
-                (after, format!("set_wins_servers = {{ hosts = {list}, servers = {servers} }}"))
+                (after, format!("set_wins_servers = {{ on = {list}, servers = {servers} }}"))
             }
             HostChange::NetbiosOff => (STOP_AFTER, format!("netbios_off = {list}")),
             HostChange::LlmnrOff => (STOP_AFTER, format!("llmnr_off = {list}")),

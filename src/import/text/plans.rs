@@ -219,7 +219,7 @@ impl ImportedNetwork {
             self.scopes().filter(|(.., scope)| scope.options.wins.iter().any(|it| !it.is_empty()));
         let take_out = |(subnet, server, _): (&ImportedSubnet, Ipv4Addr, _)| {
             let (server, subnet) = (self.reference(&server), toml_string(&subnet.id));
-            let options = format!("server = {server}, subnet = {subnet}, wins = {servers}");
+            let options = format!("on = {server}, subnet = {subnet}, wins = {servers}");
             step(at, format_args!("set_dhcp_options = {{ {options} }}"))
         };
         naming.map(take_out).collect()
@@ -243,7 +243,7 @@ impl ImportedNetwork {
     fn manual_steps(&self, at: SimDuration, servers: &str) -> Vec<String> {
         let manual = self.machines.iter().filter(|(_, it)| it.has_manual_wins_servers());
         let hosts = self.host_texts(manual.map(|it| *it.0)).map(|it| {
-            step(at, format_args!("set_wins_servers = {{ hosts = {it}, servers = {servers} }}"))
+            step(at, format_args!("set_wins_servers = {{ on = {it}, servers = {servers} }}"))
         });
         let zones = self.zones.iter().filter(|(_, it)| it.wins.is_some());
         let change = format!("wins = {servers}");
@@ -261,7 +261,7 @@ impl ImportedNetwork {
             all => self.references(all),
         };
         let zone = toml_string(zone);
-        Some(step(at, format_args!("set_zone = {{ server = {server}, zone = {zone}, {change} }}")))
+        Some(step(at, format_args!("set_zone = {{ on = {server}, zone = {zone}, {change} }}")))
     }
 
     /// Returns plan steps that add DNS records for the names that clients look up.

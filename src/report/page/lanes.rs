@@ -4,6 +4,7 @@ use super::messages::{Interner, micros};
 use crate::format::pluralize;
 use serde::Serialize;
 use ts_rs::TS;
+use winstorm_scenario::metrics::catalogue::DIFFERING_RECORDS;
 use winstorm_scenario::metrics::{EventOrigin, LaneTone, RunResult, Tally, TimeLane};
 
 /// The maximum number of faults that are marked. The same limit applies separately to steps.
@@ -183,8 +184,8 @@ pub(super) fn chart(result: &RunResult) -> LeadChart {
         }
         panels.push(ChartPanel { title: format!("{service} answers"), is_count: true, layers });
     }
-    let points = &activity.differing_records;
-    if !points.is_empty() {
+    let differing = result.series.iter().find(|series| series.chart == DIFFERING_RECORDS.id);
+    if let Some(points) = differing.map(|series| &series.points) {
         let mut peaks = vec![0; count];
         for (&(from, records), until) in
             points.iter().zip(points[1..].iter().map(|it| it.0).chain([end]))

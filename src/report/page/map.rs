@@ -32,8 +32,7 @@ pub(super) struct Map {
 #[derive(Default, Serialize, TS)]
 #[ts(rename = "MapNode")]
 pub(super) struct Node {
-    // Plugins supply the last three kinds as strings.
-    #[ts(type = r#""subnet" | "router" | "link" | "hosts" | "cluster" | "disk" | "group""#)]
+    /// `subnet`, `router`, `link`, `hosts`, or a kind that a plugin supplies.
     kind: &'static str,
     name: String,
     detail: String,

@@ -1,12 +1,12 @@
 //! The JSON summary of a search, and the tables, the chart and the page in its output folder.
 
 use super::result::{OutcomeKind, PointCounts, ReproductionFile, SearchReport};
-use super::single_points::{self, COLUMNS};
-use crate::chart::{Chart, Placement, RenderedChart, chart_files};
+use super::single_points;
+use super::text::page;
+use crate::chart::{Chart, chart_files};
 use crate::coverage::{coverage_files, coverage_json};
-use crate::format::{capitalize, escape, grouped};
-use crate::html::{Html, Markup, td};
 use crate::json::{OrderedObject, compact, indented};
+use crate::output::FileSet;
 use serde::Serialize;
 use std::path::Path;
 use winstorm_base::csv_row;
@@ -14,10 +14,8 @@ use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::search::{AddedFault, PointKind};
 use winstorm_scenario::metrics::single_points::SinglePoint;
 
-/// The name of the file from which `winstorm chart` reads a [`SearchReport`].
+/// The name of the file from which `winstorm compare` reads a [`SearchReport`].
 pub(crate) const SAVED_REPORT: &str = "search-state.json";
-/// The maximum number of single points of failure on the page.
-const PAGE_POINTS_MAX: usize = 200;
 
 /// The JSON summary. The digest is sixteen hex digits, as in the summary of a run.
 #[derive(Serialize)]
@@ -94,7 +92,7 @@ pub fn search_files(report: &SearchReport) -> Vec<(String, Vec<u8>)> {
     ];
     let texts = texts.map(|(name, text)| (name.to_string(), text.into_bytes()));
     let coverage = coverage_files(&report.results.coverage, &report.catalogue, &report.facts());
-    texts.into_iter().chain(coverage).chain(chart_files(charts)).collect()
+    texts.into_iter().chain(coverage).chain(chart_files(charts, FileSet::Main)).collect()
 }
 
 fn summary<'a>(
@@ -194,55 +192,4 @@ fn single_points_csv(report: &SearchReport) -> String {
         csv_row(&mut out, cells);
     }
     out
-}
-
-fn page(report: &SearchReport, charts: &[RenderedChart<'_>]) -> String {
-    let mut page =
-        Html::begin(Some(report.verdict()), report.title(), &report.facts(), report.missing());
-    report.statements().iter().for_each(|it| page.paragraph("", &format!("{}.", capitalize(it))));
-    let files = report.reproductions();
-    if !files.is_empty() {
-        page.paragraph("soft", "Run the commands below in the folder of this page.");
-    }
-    for group in files.chunk_by(|a, b| a.kind == b.kind) {
-        page.heading(&capitalize(group[0].kind.title()));
-        if let Some(explanation) = group[0].kind.explanation() {
-            page.paragraph("soft", &format!("{}.", capitalize(explanation)));
-        }
-        for file in group {
-            let link = format!("<a href=\"{0}\">{0}</a>", escape(&file.name));
-            page.markup(&format!("<h3>{}</h3>\n<p>{link}</p>", escape(&file.headline())));
-            let details =
-                report.details(file.reproduction).into_iter().chain(file.commands(Path::new("")));
-            page.table(&[], details.map(|(label, text)| td("t", label) + td("", text)));
-        }
-    }
-    let points = report.single_points();
-    if !points.is_empty() {
-        page.charts("Single points of failure", charts, Placement::Lead);
-        let rows = points.iter().take(PAGE_POINTS_MAX).map(|point| {
-            let cells = single_points::cells(point);
-            let effects = single_points::effects(point, usize::MAX, 4);
-            let effects = Vec::from_iter(effects.iter().map(|it| escape(it))).join("<br>");
-            let counts = cells[1..].iter().map(|it| td("n", it)).collect();
-            td("", &cells[0]) + counts + Markup(format!("<td>{effects}</td>"))
-        });
-        let [cut_off, interrupted, slower] = [1, 2, 3].map(|n| format!("#{}", COLUMNS[n]));
-        page.table(&[COLUMNS[0], &cut_off, &interrupted, &slower, "effects"], rows);
-        page.more(points.len(), PAGE_POINTS_MAX, "are in single-points.csv");
-        single_points::caveats(report)
-            .iter()
-            .for_each(|it| page.paragraph("soft", &capitalize(it)));
-    }
-    page.heading("What was tried");
-    let rows = report.counts_by_kind().into_iter().map(|(kind, it)| {
-        let counts = [it.classes, it.points, it.tried].map(|n| td("n", grouped(n)));
-        td("", kind.title()) + counts.into_iter().collect()
-    });
-    page.table(&["kind of fault", "#classes", "#points", "#tried"], rows);
-    report.outline.notes.iter().for_each(|it| page.paragraph("soft", it));
-    if !report.results.coverage.is_empty() {
-        page.markup("<p><a href=\"coverage.html\">The state coverage of these runs</a></p>");
-    }
-    page.end()
 }

@@ -1,27 +1,27 @@
-//! The terminal summary of a search: the verdict, the findings, the impact, the single points of
+//! The report on a search: the verdict, the findings, the impact, the single points of
 //! failure, and what was covered.
 
 use super::result::{OutcomeKind, ReproductionFile, SearchReport};
 use super::single_points::{self, COLUMNS, NOT_MEASURED, part};
+use crate::chart::{Placement, RenderedChart};
 use crate::command::{command_line, path_argument};
-use crate::coverage::{coverage_summary, coverage_text};
-use crate::format::{duration, grouped};
-use crate::impact::table;
-use crate::limits::fit;
-use crate::summary::{
-    Paint, Style, SummaryExtras, WIDTH_MIN, files, heading, labelled, more, verdict_paint,
-    verdict_word,
-};
+use crate::document::{Column, Document, Row, Text, TextKind, row};
+use crate::format::grouped;
+use crate::limits::{self, Limits};
+use crate::style::{Paint, Style};
+use crate::summary::{SummaryExtras, files};
 use serde::Serialize;
 use std::path::Path;
-use winstorm_base::escape_controls;
+
 use winstorm_base::figures::abbreviate_list;
-use winstorm_base::text::{hanging, one_line};
+
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::search::Reproduction;
 
 /// The number of findings, of impacts and of single points of failure in the short summary.
 const SHOWN_MAX: usize = 5;
+/// The maximum number of single points of failure on the page.
+const PAGE_POINTS_MAX: usize = 200;
 
 /// Information for the summary of a search that is not part of its results.
 #[derive(Clone, Default, Debug)]
@@ -60,10 +60,8 @@ impl<'a> EarlyFailure<'a> {
 
     /// Returns the terminal summary, with a trailing newline.
     pub fn text(&self, style: Style) -> String {
-        let style = Style { width: style.width.max(WIDTH_MIN), ..style };
-        let word = style.paint(Paint::Bad, verdict_word(Verdict::Fail));
-        let text = "the scenario already fails without an added fault, so nothing was searched";
-        let mut out = format!("{word}  {}\n", hanging(text, 6, style.width));
+        let title = "the scenario already fails without an added fault, so nothing was searched";
+        let mut out = Document::new(Some(Verdict::Fail), title, Vec::new());
         let cause = self.cause.unwrap_or_default();
         let lines = [
             ("fails", self.violated),
@@ -72,10 +70,10 @@ impl<'a> EarlyFailure<'a> {
             ("cause", cause),
         ];
         for (label, text) in lines.into_iter().filter(|it| !it.1.is_empty()) {
-            detail(&mut out, label, &hanging(text, 13, style.width), style);
+            out.labelled(label, text);
         }
-        detail(&mut out, "why", &escape_controls(&self.why), style);
-        out
+        out.labelled("why", Text::code(&self.why));
+        out.terminal(style)
     }
 
     /// Returns the summary as one line of JSON, without a trailing newline.
@@ -86,136 +84,146 @@ impl<'a> EarlyFailure<'a> {
 
 /// Renders the terminal summary of a search. The text ends with a newline.
 pub fn search_text(report: &SearchReport, extras: &SearchExtras<'_>, style: Style) -> String {
-    let style = Style { width: style.width.max(WIDTH_MIN), ..style };
-    let (verdict, verbose) = (report.verdict(), extras.summary.verbose);
-    let word = style.paint(verdict_paint(verdict), verdict_word(verdict));
-    let mut out = format!("{word}  {}\n", style.paint(Paint::Strong, &one_line(report.title())));
+    let mut out = document(report, extras, &[], limits::generous(extras.summary.verbose));
+    files(&mut out, &extras.summary);
+    if !extras.summary.verbose {
+        out.labelled("hint", "add --verbose for the full summary");
+    }
+    extras.summary.render(&out, style)
+}
+
+/// Renders the page of a search. Its paths are relative to the output folder.
+pub(super) fn page(report: &SearchReport, charts: &[RenderedChart<'_>]) -> String {
+    let extras = SearchExtras { folder: Some(Path::new("")), ..SearchExtras::default() };
+    document(report, &extras, charts, limits::PAGE).html()
+}
+
+fn document(
+    report: &SearchReport,
+    extras: &SearchExtras<'_>,
+    charts: &[RenderedChart<'_>],
+    limits: Limits,
+) -> Document {
+    let mut out = Document::new(Some(report.verdict()), report.title(), Vec::new());
     for statement in report.statements() {
-        out += &format!("      {}\n", hanging(&statement, 6, style.width));
+        out.paragraph(statement);
     }
     if let Some(missing) = report.missing() {
-        let reason = extras.stop_reason.map(|it| format!("{it}: ")).unwrap_or_default();
-        let text = hanging(&format!("{reason}{missing}; to continue, run"), 6, style.width);
-        out += &format!("      {}\n", style.paint(Paint::Open, &text));
-        // Commands are never wrapped, because a wrapped command cannot be pasted.
-        out.extend(
-            extras
-                .summary
-                .resume_commands
-                .iter()
-                .map(|it| format!("      {}\n", escape_controls(it))),
-        );
+        let commands = &extras.summary.resume_commands;
+        let reason = extras.stop_reason.map(|reason| format!("{reason}: ")).unwrap_or_default();
+        let advice = if commands.is_empty() { "" } else { "; to continue, run" };
+        out.paragraph(Paint::Open.text(format!("{reason}{missing}{advice}")));
+        for command in commands {
+            out.paragraph(Text::code(command));
+        }
     }
-    for all in report.reproductions().chunk_by(|a, b| a.kind == b.kind) {
-        let mut title = all[0].kind.title().to_string();
-        title.extend(all[0].kind.explanation().map(|explanation| format!(": {explanation}")));
-        heading(&mut out, &hanging(&title, 0, style.width), style);
-        reproductions(&mut out, report, all, extras, style);
+    let files = report.reproductions();
+    if limits.is_page && !files.is_empty() {
+        out.paragraph(Paint::Dim.text("Run the commands below in the folder of this page."));
+    }
+    for all in files.chunk_by(|a, b| a.kind == b.kind) {
+        out.section_with(all[0].kind.title(), all[0].kind.explanation().unwrap_or_default());
+        reproductions(&mut out, report, all, extras.folder, limits);
     }
     if !report.results.single_points.is_empty() {
-        points(&mut out, report, verbose, style);
+        out.section_with("single points of failure", &single_points::conditions(report));
+        out.charts(charts, Placement::Lead);
+        points(&mut out, report, limits);
     }
-    tried(&mut out, report, verbose, style);
-    let (coverage, catalogue) = (&report.results.coverage, &report.catalogue);
-    if verbose {
-        out += &coverage_text(coverage, catalogue, style);
-    } else if !coverage.is_empty() && !report.has_only_single_points() {
-        heading(&mut out, "state coverage", style);
-        out.extend(coverage_summary(coverage, catalogue).iter().map(|it| format!("  {it}\n")));
+    tried(&mut out, report, limits);
+    if limits.verbose || !report.has_only_single_points() {
+        out.section("state coverage");
+        crate::coverage::append(&mut out, &report.results.coverage, &report.catalogue, limits);
     }
-    out.push('\n');
-    let wall = extras.summary.wall_s.map(|s| format!(" in {}", duration(s))).unwrap_or_default();
-    labelled(&mut out, "runs ", &(report.facts() + &wall), style);
-    out += &fit(verbose, |limits| {
-        let mut lines = String::new();
-        files(&mut lines, &extras.summary.files, limits, style);
-        lines
-    });
-    if !verbose {
-        labelled(&mut out, "hint ", "add --verbose for the full summary", style);
-    }
+    out.gap();
+    out.labelled("runs", report.facts() + &extras.summary.in_wall_time());
     out
 }
 
 fn reproductions(
-    out: &mut String,
+    out: &mut Document,
     report: &SearchReport,
     all: &[ReproductionFile<'_>],
-    extras: &SearchExtras<'_>,
-    style: Style,
+    folder: Option<&Path>,
+    limits: Limits,
 ) {
-    let verbose = extras.summary.verbose;
-    let shown = if verbose { all.len() } else { SHOWN_MAX };
+    let shown = if limits.verbose { all.len() } else { SHOWN_MAX };
     for (number, file) in (1..).zip(all.iter().take(shown)) {
-        *out +=
-            &format!("  {:4}{}\n", format!("{number}."), hanging(&file.headline(), 6, style.width));
-        let is_brief = file.kind == OutcomeKind::Impact && !verbose;
+        let mut rows = vec![row![format!("{number}."), Paint::Strong.text(file.headline())]];
+        let mut detail =
+            |label: &str, text: Text| rows.push(row!["", Paint::Dim.text(label), text]);
+        let is_brief = file.kind == OutcomeKind::Impact && !limits.verbose;
         for (label, text) in report.details(file.reproduction) {
             if !is_brief || label == "fault" {
-                detail(out, label, &hanging(&text, 13, style.width), style);
+                detail(label, text.into());
             }
         }
-        let Some(folder) = extras.folder else { continue };
-        let lines = match verbose || number == 1 && file.kind == OutcomeKind::Finding {
-            true => file.commands(folder),
-            false => vec![("file", file.path(folder))],
-        };
-        lines.iter().for_each(|(label, line)| detail(out, label, &escape_controls(line), style));
+        if let Some(folder) = folder {
+            let has_commands = limits.verbose || number == 1 && file.kind == OutcomeKind::Finding;
+            if limits.is_page || !has_commands {
+                detail("file", Text::of_kind(TextKind::File, file.path(folder)));
+            }
+            if has_commands {
+                for (label, command) in file.commands(folder) {
+                    detail(label, Text::code(command));
+                }
+            }
+        }
+        out.list(rows);
     }
-    more(out, all.len(), shown, "");
+    out.more(all.len(), shown, "");
 }
 
-fn detail(out: &mut String, label: &str, text: &str, style: Style) {
-    *out += &format!("      {} {text}\n", style.paint(Paint::Dim, &format!("{label:6}")));
-}
-
-fn points(out: &mut String, report: &SearchReport, verbose: bool, style: Style) {
-    let title = format!("single points of failure: {}", single_points::conditions(report));
-    heading(out, &hanging(&title, 0, style.width), style);
+fn points(out: &mut Document, report: &SearchReport, limits: Limits) {
     let (harmful, others): (Vec<_>, Vec<_>) =
-        report.single_points().into_iter().partition(|it| it.is_harmful());
-    let (shown, effects, listed) =
-        if verbose { (harmful.len(), usize::MAX, 8) } else { (SHOWN_MAX, 2, 2) };
+        report.single_points().into_iter().partition(|point| point.is_harmful());
+    let (shown, effects, listed) = match (limits.is_page, limits.verbose) {
+        (true, _) => (PAGE_POINTS_MAX, usize::MAX, 4),
+        (false, true) => (harmful.len(), usize::MAX, 8),
+        (false, false) => (SHOWN_MAX, 2, 2),
+    };
     let columns = if single_points::is_about_services(report) { 1 } else { COLUMNS.len() };
     let rows = harmful.iter().take(shown).map(|point| {
-        [&single_points::cells(point)[..columns], &single_points::effects(point, effects, listed)]
-            .concat()
+        Row::new(&single_points::cells(point)[..columns])
+            .with_notes(single_points::effects(point, effects, listed))
     });
-    table(out, &COLUMNS[..columns], rows.collect(), style);
-    more(out, harmful.len(), shown, " with an effect");
-    let mut lines = Vec::new();
+    out.table(Column::all(&COLUMNS[..1], &COLUMNS[1..]), rows.collect());
+    out.more(harmful.len(), shown, " with an effect");
     for (label, is_measured) in [("no effect on lookups in that time", true), (NOT_MEASURED, false)]
     {
-        let parts = Vec::from_iter(
-            others.iter().filter(|it| it.lookups.is_some() == is_measured).map(|it| part(it)),
-        );
-        let list = if verbose { parts.join(", ") } else { abbreviate_list(&parts) };
-        lines.extend((!parts.is_empty()).then(|| format!("{label}: {list}")));
+        let points = others.iter().filter(|point| point.lookups.is_some() == is_measured);
+        let parts = Vec::from_iter(points.map(|point| part(point)));
+        if !parts.is_empty() {
+            let list = if limits.verbose { parts.join(", ") } else { abbreviate_list(&parts) };
+            out.paragraph(format!("{label}: {list}"));
+        }
     }
-    lines.extend(single_points::caveats(report).iter().map(|it| format!("note: {it}")));
-    out.extend(lines.iter().map(|it| format!("  {}\n", hanging(it, 4, style.width))));
+    for caveat in single_points::caveats(report) {
+        out.paragraph(format!("note: {caveat}"));
+    }
 }
 
-fn tried(out: &mut String, report: &SearchReport, verbose: bool, style: Style) {
-    out.push('\n');
+fn tried(out: &mut Document, report: &SearchReport, limits: Limits) {
+    out.section("what was tried");
     let row = |title: &str, tried: u64, points: u64| {
-        let counts = format!("{} of {}", grouped(tried), grouped(points));
-        vec![title.into(), counts, grouped(points.saturating_sub(tried))]
+        row![
+            title,
+            format!("{} of {}", grouped(tried), grouped(points)),
+            grouped(points.saturating_sub(tried))
+        ]
     };
     let kinds = report.counts_by_kind().into_iter();
     let rows = kinds.map(|(kind, counts)| row(kind.title(), counts.tried, counts.points));
-    table(out, &["kind of fault", "tried", "left out"], rows.collect(), style);
-    if verbose {
-        out.push('\n');
-        let classes = report.outline.classes.iter().enumerate();
-        let rows = classes.map(|(index, it)| row(&it.description, report.tried(index), it.points));
-        table(out, &["class", "tried", "left out"], rows.collect(), style);
+    out.table(Column::all(&["kind of fault"], &["tried", "left out"]), rows.collect());
+    for note in &report.outline.notes {
+        out.paragraph(format!("note: {note}"));
     }
-    out.extend(
-        report
-            .outline
-            .notes
-            .iter()
-            .map(|it| format!("  {}\n", hanging(&format!("note: {it}"), 4, style.width))),
-    );
+    if limits.verbose {
+        out.fold(true);
+        out.section("classes of faults");
+        let classes = report.outline.classes.iter().enumerate();
+        let rows = classes
+            .map(|(index, class)| row(&class.description, report.tried(index), class.points));
+        out.table(Column::all(&["class"], &["tried", "left out"]), rows.collect());
+    }
 }

@@ -331,7 +331,7 @@ fn begin(dir: &Path, (head, header): (&str, &str), keeps_results: bool) -> Resul
     if keeps_results && ours.has_results() {
         return Err(ours.refused(
             "it contains results that were not created with `--share`; choose another folder \
-             (`winstorm chart` can compare the two), or delete this folder",
+             (`winstorm compare` can compare the two), or delete this folder",
         ));
     }
     let (part, blocks) =

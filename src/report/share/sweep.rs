@@ -59,8 +59,8 @@ impl SharedSweep {
 
     /// Returns the stamp of the results that are made from the blocks in `list` with the selection
     /// of charted `metrics`.
-    pub fn stamp(&self, list: &BlockList, metrics: &[String]) -> String {
-        let all = (list.seeds_or(&self.definition.seeds), &list.done, metrics);
+    pub fn stamp(&self, list: &BlockList, metrics: &[String], files: crate::FileSet) -> String {
+        let all = (list.seeds_or(&self.definition.seeds), &list.done, metrics, files);
         format!("{:016x}\n", hash_bytes(format!("{all:?}").as_bytes()))
     }
 

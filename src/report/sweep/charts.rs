@@ -1,23 +1,29 @@
-//! The charts of a sweep: the distribution of each important metric over the seeds, per setting,
-//! and the median of each time series over all runs.
+//! The charts of a sweep: how each important metric depends on the setting, and the median of each time
+//! series over all runs.
 
 use super::contrasts::difference_charts;
+use super::curve::curve;
 use super::losses;
 use super::marks;
+use super::notes::differs_visibly;
 use super::stats::{ComparedMetric, EVERY_SETTING, compared_metrics, is_detail};
+use super::text::SweepReport;
 use crate::Chart;
-use crate::chart::{ChartLine, finish, with_unique_names};
+use crate::chart::{ChartLine, Placement, finish, with_unique_names};
 use crate::format::{
     ascending, capitalize, duration, metric_label, pluralize, quantile, sorted_by_key,
     unique_in_order,
 };
+use crate::output::FileSet;
 use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
 use winstorm_scenario::metrics::definition::{Better, slug};
 use winstorm_scenario::metrics::sampled::{CELLS, SampledSeries, close_up};
 use winstorm_scenario::metrics::sweep::{CommonFaults, Sweep};
-use winstorm_scenario::metrics::{Catalogue, FaultSpan, catalogue};
+use winstorm_scenario::metrics::{Catalogue, FaultSpan, catalogue, faults};
 
-/// The maximum number of metric charts, unless metrics are chosen explicitly.
+/// The maximum number of key metrics that have a chart among the main files.
+const KEY_METRICS_MAX: usize = 2;
+/// The maximum number of further metrics that have a chart among all files.
 const METRICS_MAX: usize = 10;
 /// The maximum number of time charts.
 const LINES_MAX: usize = 10;
@@ -27,16 +33,57 @@ const OVERLAID_MAX: usize = 4;
 /// The same limit for the share of correct lookups, which jumps from one time window to the next.
 const OVERLAID_SHARES_MAX: usize = 2;
 
-/// Returns all charts of a sweep.
-pub(super) fn charts(sweep: &Sweep, metrics: &[ComparedMetric], chosen: &[String]) -> Vec<Chart> {
-    let mut all = Vec::from_iter(losses::chart(sweep, metrics, subtitle(sweep)));
-    all.extend(strips(sweep, metrics, chosen));
-    all.extend(difference_charts(sweep, metrics));
-    all.extend(over_time(sweep));
+/// Returns the charts of a sweep, of which the first opens its page.
+///
+/// What does not vary has no chart, unless it was chosen with `--metric` and all files are written.
+pub(super) fn charts(report: &SweepReport<'_>, files: FileSet) -> Vec<Chart> {
+    let SweepReport { sweep, metrics, .. } = report;
+    let is_compared = sweep.combinations.len() > 1;
+    let varies = |metric: &&ComparedMetric| {
+        if is_compared { differs_visibly(sweep, metric) } else { !metric.is_constant() }
+    };
+    let chart = |metric| curve(sweep, metric).unwrap_or_else(|| strip(sweep, metric));
+    let mut key = Vec::from_iter(report.key.iter().filter(varies));
+    let mut rest = Vec::new();
+    if report.extras.metrics.is_empty() {
+        key.truncate(KEY_METRICS_MAX);
+        rest.extend(losses::chart(sweep, metrics, subtitle(sweep)));
+        let mut time_charts = over_time(sweep);
+        if files == FileSet::All {
+            let others = further_metrics(sweep, metrics).into_iter();
+            rest.extend(
+                others.filter(|other| key.iter().all(|own| own.name != other.name)).map(chart),
+            );
+            rest.extend(difference_charts(sweep, metrics));
+        } else {
+            let is_about_convergence = report
+                .key
+                .first()
+                .is_some_and(|metric| faults::CONVERGENCE_TIME.parts(&metric.key).is_some());
+            let wanted = if is_about_convergence {
+                catalogue::DIFFERING_RECORDS
+            } else {
+                catalogue::FIRST_CHARTS[0]
+            };
+            time_charts.retain(|chart| !is_compared || chart.lines.len() > 1);
+            time_charts.sort_by_key(|chart| {
+                (chart.key != wanted.id, chart.key != catalogue::HOSTS_FOUND.id)
+            });
+            time_charts.truncate(1);
+        }
+        rest.extend(time_charts);
+    } else if files == FileSet::All {
+        rest.extend(report.key.iter().filter(|metric| !varies(metric)).map(chart));
+    }
+    let mut all = Vec::from_iter(key.into_iter().map(chart).chain(rest));
+    // The answer of an impact analysis is its table.
+    if let Some(first) = all.first_mut().filter(|_| !report.key.is_empty()) {
+        first.placement = Placement::Lead;
+    }
     with_unique_names(all)
 }
 
-fn subtitle(sweep: &Sweep) -> String {
+pub(super) fn subtitle(sweep: &Sweep) -> String {
     let (seeds, same) = sweep.seeds_run();
     let settings = match (sweep.combinations.len(), same) {
         (1, _) => String::new(),
@@ -46,21 +93,17 @@ fn subtitle(sweep: &Sweep) -> String {
     format!("{} · {}{settings}", sweep.title, pluralize(seeds, "seed"))
 }
 
-/// Returns one strip chart per metric in `chosen`, or for a default selection if `chosen` is empty.
-/// Each chart shows the value from every run, grouped by combination of settings.
-fn strips(sweep: &Sweep, metrics: &[ComparedMetric], chosen: &[String]) -> Vec<Chart> {
-    let wanted = |s: &&ComparedMetric| {
-        if chosen.is_empty() {
-            // Losses that differ between settings have a chart of their own.
-            let beside = losses::is_loss(&s.key) && s.depends_on_setting();
-            return !is_detail(&sweep.catalogue, &s.key) && !s.is_constant() && !beside;
-        }
-        chosen.iter().any(|wanted| is_selected(sweep, s, wanted))
-    };
-    let most = if chosen.is_empty() { METRICS_MAX } else { usize::MAX };
+/// Returns the metrics that deserve a chart when all files are written.
+fn further_metrics<'a>(sweep: &Sweep, metrics: &'a [ComparedMetric]) -> Vec<&'a ComparedMetric> {
+    let wanted = metrics.iter().filter(|metric| {
+        // Losses that differ between settings have a chart of their own.
+        let is_elsewhere = losses::is_loss(&metric.key) && metric.depends_on_setting();
+        !is_detail(&sweep.catalogue, &metric.key) && !metric.is_constant() && !is_elsewhere
+    });
     // Metrics that differ only in whether they were measured make the least informative charts.
-    let all = sorted_by_key(metrics.iter().filter(wanted), |s| !s.has_different_values());
-    all.into_iter().take(most).map(|s| strip(sweep, s)).collect()
+    let mut all = sorted_by_key(wanted, |metric| !metric.has_different_values());
+    all.truncate(METRICS_MAX);
+    all
 }
 
 /// Returns whether any run has data for the `--metric` argument `wanted`.
@@ -68,11 +111,20 @@ pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
     compared_metrics(sweep).iter().any(|metric| is_selected(sweep, metric, wanted))
 }
 
-fn is_selected(sweep: &Sweep, metric: &ComparedMetric, wanted: &str) -> bool {
+/// Returns whether the `--metric` argument `wanted` selects `metric`.
+pub(super) fn is_selected(sweep: &Sweep, metric: &ComparedMetric, wanted: &str) -> bool {
     let names = metric.metrics.iter().map(|&id| &sweep.metrics[id as usize].0);
     // A name that is copied from a table may end with a caveat.
     let wanted = wanted.strip_suffix(&metric.mark).unwrap_or(wanted);
-    names.chain([&metric.key]).any(|name| is_wanted(&sweep.catalogue, name, wanted))
+    let is_named = |name: &String| is_wanted(&sweep.catalogue, name, wanted);
+    // The title or pattern of a definition, such as `Convergence time`, selects it for every fault or group,
+    // unless it is the whole title of another metric.
+    let has_definition = sweep.catalogue.find(&metric.key).is_some_and(|definition| {
+        definition.display_pattern() == wanted
+            || slug(definition.title) == slug(printed_name(wanted))
+    });
+    names.chain([&metric.key]).any(is_named)
+        || has_definition && !sweep.metrics.iter().any(|(name, _)| is_named(name))
 }
 
 /// Returns whether `wanted` selects the metric `name`: by its name, by a prefix followed by `*`, or

@@ -19,14 +19,23 @@ const FOLDER: &str = "folder";
 ///
 /// Returns a [`MergeError`] if the parts do not belong to the same sweep.
 pub fn compare_sweeps(sweeps: Vec<(String, Sweep)>) -> Result<Sweep, MergeError> {
-    let is_part = |s: &Sweep| s.shard.is_some() || s.missing() > 0;
-    let alike = sweeps.windows(2).all(|pair| pair[0].1.is_same_sweep(&pair[1].1));
-    if sweeps.len() == 1
-        || sweeps.iter().all(|(_, s)| s.shard.is_some())
-        || alike && sweeps.iter().any(|(_, s)| is_part(s))
-    {
+    if are_parts(&Vec::from_iter(sweeps.iter().map(|(_, sweep)| sweep))) {
         return Sweep::merge(sweeps.into_iter().map(|(_, sweep)| sweep).collect());
     }
+    Ok(side_by_side(sweeps))
+}
+
+/// Returns whether `sweeps` are meant as parts of one sweep, which [`compare_sweeps`] merges.
+pub fn are_parts(sweeps: &[&Sweep]) -> bool {
+    let is_part = |sweep: &Sweep| sweep.shard.is_some() || sweep.missing() > 0;
+    let are_alike = sweeps.windows(2).all(|pair| pair[0].is_same_sweep(pair[1]));
+    sweeps.len() == 1
+        || sweeps.iter().all(|sweep| sweep.shard.is_some())
+        || are_alike && sweeps.iter().any(|sweep| is_part(sweep))
+}
+
+/// Returns a sweep that has the combinations of all `sweeps` in order. Its first axis names the folder.
+pub(super) fn side_by_side(sweeps: Vec<(String, Sweep)>) -> Sweep {
     let varied = sweeps.iter().flat_map(|(_, sweep)| sweep.axes.iter().skip(folders(sweep)));
     let mut axes = unique_in_order(varied.cloned());
     let mut folder = FOLDER.to_string();
@@ -53,7 +62,7 @@ pub fn compare_sweeps(sweeps: Vec<(String, Sweep)>) -> Result<Sweep, MergeError>
     }
     whole.compared = Some(runs);
     whole.finish();
-    Ok(whole)
+    whole
 }
 
 /// Returns 1 if `sweep` compares several result folders, and 0 otherwise. In such a comparison, the
@@ -94,7 +103,7 @@ fn append_sweep(whole: &mut Sweep, name: &str, sweep: Sweep) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::page::facts;
+    use super::super::text::facts;
     use super::super::{read_sweep, sweep_files};
     use super::*;
     use std::ops::RangeInclusive;
@@ -134,7 +143,7 @@ mod tests {
         let whole = swept(7..=7, &[7]);
         let first = compared(&[("part", &part), ("whole", &whole)]);
         assert_eq!((first.planned(), first.outcome()), (10, Verdict::Inconclusive));
-        let files = sweep_files(&first, &[], &[]);
+        let files = sweep_files(&first, &Default::default(), crate::FileSet::All);
         let read = |name: &str| {
             let (_, bytes) = files.iter().find(|(own, _)| own == name).ok_or("no such file")?;
             String::from_utf8(bytes.clone()).map_err(|e| e.to_string())
@@ -158,8 +167,8 @@ mod tests {
         let facts = facts(&apart);
         assert!(facts.contains(" 2 seeds from 0 to 18446744073709551615 "), "{facts}");
         assert_eq!(low.seeds_run(), (1, true));
-        let page =
-            |sweep| String::from_utf8(sweep_files(sweep, &[], &[]).remove(0).1).expect("text");
-        assert!(!page(&apart).contains("the same seeds") && page(&low).contains("the same seeds"));
+        let (_, page) = sweep_files(&apart, &Default::default(), crate::FileSet::All).remove(0);
+        assert!(!String::from_utf8(page).expect("text").contains("the same seeds"));
+        assert!(crate::sweep::charts::subtitle(&apart).ends_with("on different seeds"));
     }
 }

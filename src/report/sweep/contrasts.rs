@@ -5,8 +5,9 @@ use super::intervals::{Bounds, Sample};
 use super::marks;
 use super::stats::{ComparedMetric, informative_metrics, tally};
 use crate::Chart;
-use crate::format::{capitalize, escape, sorted_by_key, unique_in_order, value};
-use crate::html::{Html, Markup, td};
+use crate::document::{Column, Document, Text, TextKind, row};
+use crate::format::{capitalize, sorted_by_key, unique_in_order, value};
+use crate::style::Paint;
 use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::axis_label;
 use winstorm_scenario::metrics::definition::Better;
@@ -102,18 +103,18 @@ pub(crate) fn outliers(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<Outlier
 
 /// Appends heat maps for each pair of varied axes: the share of failing runs, and the medians of
 /// the most sensitive metrics.
-pub(crate) fn heat_maps(page: &mut Html, sweep: &Sweep, metrics: &[ComparedMetric]) {
+pub(crate) fn heat_maps(page: &mut Document, sweep: &Sweep, metrics: &[ComparedMetric]) {
     let axes: Vec<usize> =
         (0..sweep.axes.len()).filter(|&axis| values_on(sweep, axis).len() > 1).collect();
     let pairs = (0..axes.len()).flat_map(|second| (0..second).map(move |first| [first, second]));
     for pair in pairs.map(|pair| pair.map(|place| axes[place])).take(PAIRS_MAX) {
-        page.heading(&format!("Heat maps: {} and {}", sweep.axes[pair[0]], sweep.axes[pair[1]]));
+        page.section(&format!("heat maps: {} and {}", sweep.axes[pair[0]], sweep.axes[pair[1]]));
         let others = if axes.len() > 2 {
             " Each cell combines the runs of all other varied settings."
         } else {
             ""
         };
-        page.paragraph("soft", &format!("A stronger color means a higher value.{others}"));
+        page.paragraph(Paint::Dim.text(format!("A stronger color means a higher value.{others}")));
         heat_map(page, sweep, pair, "Failed runs", |cell| {
             let failed: u64 = cell.iter().map(|&c| tally(sweep, c)[1]).sum();
             let runs: usize = cell.iter().map(|&c| sweep.rows_of(c).len()).sum();
@@ -131,14 +132,14 @@ pub(crate) fn heat_maps(page: &mut Html, sweep: &Sweep, metrics: &[ComparedMetri
     }
 }
 
-fn values_on(sweep: &Sweep, axis: usize) -> Vec<&str> {
+pub(super) fn values_on(sweep: &Sweep, axis: usize) -> Vec<&str> {
     unique_in_order(sweep.combinations.iter().map(|combination| &*combination.values[axis]))
 }
 
 /// Appends one heat map, as a table that includes the values, so that it is readable without
 /// color. `figure` returns the value and the text of the cell for some combinations.
 fn heat_map(
-    page: &mut Html,
+    page: &mut Document,
     sweep: &Sweep,
     [down, across]: [usize; 2],
     title: &str,
@@ -156,20 +157,14 @@ fn heat_map(
     let (low, high) =
         (all().fold(f64::INFINITY, f64::min), all().fold(f64::NEG_INFINITY, f64::max));
     let cell = |figure: &Option<(f64, String)>| match figure {
-        None => td("n soft", "not measured"),
-        Some((figure, text)) => {
-            let heat = if high > low { 0.6 * (figure - low) / (high - low) } else { 0.0 };
-            let text = escape(text);
-            Markup(format!(
-                "<td class=\"n\" style=\"background:rgba(230,110,30,{heat:.2})\">{text}</td>"
-            ))
-        }
+        None => Paint::Dim.text("not measured"),
+        Some((figure, text)) => Text::of_kind(
+            TextKind::Heat(if high > low { (figure - low) / (high - low) } else { 0.0 }),
+            text,
+        ),
     };
-    page.markup(&format!("<h3>{}</h3>", escape(title)));
+    page.paragraph(Paint::Strong.text(title));
     let [down, across] = [down, across].map(|axis| axis_label(&sweep.axes[axis], &sweep.axes));
-    let mut head = vec![format!("{down} ↓  {across} →")];
-    head.extend(columns.iter().map(|it| format!("#{it}")));
-    let rows = rows.iter().zip(&figures);
-    let rows = rows.map(|(name, row)| td("", name) + row.iter().map(cell).collect());
-    page.table(&head.iter().map(String::as_str).collect::<Vec<_>>(), rows);
+    let rows = rows.iter().zip(&figures).map(|(name, row)| row![name].and(row.iter().map(cell)));
+    page.table(Column::all(&[&format!("{down} ↓  {across} →")], &columns), rows.collect());
 }

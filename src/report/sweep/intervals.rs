@@ -60,6 +60,12 @@ impl Bounds {
         Bounds { low: self.low - other.high, high: self.high - other.low }
     }
 
+    /// Returns the range of the ratio of two values that are not negative, or `None` if `other` may be zero.
+    pub(super) fn divided_by(self, other: Bounds) -> Option<Bounds> {
+        (other.low > 0.0)
+            .then(|| Bounds { low: self.low / other.high, high: self.high / other.low })
+    }
+
     /// Describes the range, using `number` to format its ends.
     pub(super) fn describe(self, number: impl Fn(f64) -> String) -> String {
         match (self.low.is_finite(), self.high.is_finite()) {

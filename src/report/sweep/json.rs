@@ -316,7 +316,7 @@ fn summary<'a>(
         runs: sweep.rows.len() as u64,
         planned: sweep.planned(),
         events: sweep.rows.iter().map(|row| row.events).sum(),
-        notes: notes(sweep, metrics, &key_metrics(sweep, metrics)),
+        notes: notes(sweep, metrics, &key_metrics(sweep, metrics, &[])),
         results: (0..sweep.combinations.len()).map(outcome).collect(),
         failures: failures.collect(),
         always_inconclusive: open.collect(),

@@ -1,14 +1,36 @@
 //! Selects the few metrics by which the short summary of a sweep describes and compares settings.
 
+use super::charts::is_selected;
 use super::intervals::Bounds;
-use super::stats::{ComparedMetric, Statistic, without_occurrence};
-use crate::format::sorted_by_key;
+use super::stats::{ComparedMetric, MEDIAN_SUFFIX, Statistic, label, without_occurrence};
+use super::text::describe_median;
+use crate::format::{sorted_by_key, unique_in_order};
 use winstorm_scenario::metrics::definition::Prominence;
 use winstorm_scenario::metrics::sweep::Sweep;
 
 /// Returns the metrics of the short summary, most important first. A distribution is represented by
-/// its worst value in each run.
-pub(super) fn key_metrics(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<ComparedMetric> {
+/// its worst value in each run. If any metrics are `chosen` with `--metric`, only those are returned.
+pub(super) fn key_metrics(
+    sweep: &Sweep,
+    metrics: &[ComparedMetric],
+    chosen: &[String],
+) -> Vec<ComparedMetric> {
+    if !chosen.is_empty() {
+        let place = |metric: &ComparedMetric| {
+            chosen.iter().position(|wanted| {
+                // A median is shown only if its printed name asks for it.
+                let wants_median =
+                    wanted.contains(MEDIAN_SUFFIX) && metric.statistic != Statistic::Value;
+                is_selected(sweep, metric, wanted)
+                    && wants_median == (metric.statistic == Statistic::Median)
+            })
+        };
+        return sorted_by_key(
+            metrics.iter().filter(|metric| place(metric).is_some()).cloned(),
+            place,
+        );
+    }
+    let headlines = headline_keys(sweep);
     if sweep.rows.iter().any(|row| row.impact.is_some()) {
         return Vec::new();
     }
@@ -25,7 +47,7 @@ pub(super) fn key_metrics(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<Comp
             && match sweep.catalogue.prominence(&metric.key) {
                 Prominence::Headline => true,
                 Prominence::Cost if is_nonzero(metric) => true,
-                _ => is_expected(metric),
+                _ => is_expected(metric) || headlines.contains(&metric.key),
             }
     });
     let mut all = sorted_by_key(all, |metric| {
@@ -39,7 +61,17 @@ pub(super) fn key_metrics(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<Comp
         let is_lacking = spreads.len() < settings().len();
         // The metrics of the whole run include what its faults cost, but not their recovery times.
         let of_fault = metric.key.starts_with("fault.") && !metric.is_time_until_event();
-        (!is_unreached, !differs, !is_expected(metric), !is_lacking, of_fault)
+        // The first headline figure that the settings change is what the sweep asks about.
+        let is_comparable = settings().len() == 1 || differs && !is_lacking;
+        let place = headlines.iter().position(|key| *key == metric.key && is_comparable);
+        (
+            place.unwrap_or(usize::MAX),
+            !is_unreached,
+            !differs,
+            !is_expected(metric),
+            !is_lacking,
+            of_fault,
+        )
     });
     if sweep.combinations.len() > 1 {
         // Omit a column that would repeat an earlier one. Two zeros are separate findings.
@@ -53,4 +85,40 @@ pub(super) fn key_metrics(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<Comp
         });
     }
     all
+}
+
+/// Returns the sentence with which the report opens: how the first of the `key` metrics that is a
+/// headline figure, or was `chosen`, depends on the setting.
+pub(super) fn headline(sweep: &Sweep, key: &[ComparedMetric], chosen: &[String]) -> Option<String> {
+    let headlines = headline_keys(sweep);
+    let first = key.first().filter(|metric| !chosen.is_empty() || headlines.contains(&metric.key));
+    let metric =
+        first.or_else(|| key.iter().find(|metric| headlines.first() == Some(&metric.key)))?;
+    let settings = sweep.combinations.len();
+    let mut medians =
+        Vec::from_iter((0..settings).filter_map(|c| Some((c, metric.spread(c)?.median))));
+    medians.sort_by(|(_, a), (_, b)| a.high.total_cmp(&b.high).then(a.low.total_cmp(&b.low)));
+    let (&(lowest, _), &(highest, _)) = (medians.first()?, medians.last()?);
+    let [low, high] = [lowest, highest].map(|c| describe_median(sweep, metric, c));
+    let range = if settings == 1 {
+        low
+    } else if low != high {
+        format!(
+            "{low} at the lowest ({}), {high} at the highest ({})",
+            label(sweep, lowest),
+            label(sweep, highest)
+        )
+    } else if medians.len() == settings {
+        format!("{low} with every setting")
+    } else {
+        format!("{low} with {}", label(sweep, lowest))
+    };
+    let statistic = if sweep.rows.len() > settings { "median " } else { "" };
+    Some(format!("{}: {statistic}{range}", metric.name))
+}
+
+/// Returns the keys of the runs' headline figures, the most relevant first.
+fn headline_keys(sweep: &Sweep) -> Vec<String> {
+    let names = unique_in_order(sweep.rows.iter().flat_map(|row| &row.headlines));
+    names.into_iter().map(|name| without_occurrence(name)).collect()
 }

@@ -6,7 +6,7 @@
 
 use super::tables::{describe_failures, verdict_of};
 use crate::parquet::ParquetTable;
-use crate::summary::verdict_name;
+use crate::style::verdict_name;
 use winstorm_base::SortedMap;
 use winstorm_base::columnar::Cell::{
     self, Bins, Boolean, Double, Doubles, Floats, Integer, Null, Text,

@@ -6,6 +6,7 @@ use super::marks;
 use super::stats::{ComparedMetric, EVERY_SETTING, label};
 use crate::Chart;
 use crate::chart::Panel;
+use crate::document::{Column, Document, row};
 use crate::panels::BARS_MAX;
 use winstorm_scenario::metrics::axis_label;
 use winstorm_scenario::metrics::sweep::Sweep;
@@ -35,18 +36,12 @@ fn loss_metrics<'a>(
     LOSSES.iter().filter_map(|&(name, what)| Some((find(name)?, what))).collect()
 }
 
-/// Returns the header and rows of the table that compares losses between settings. Each row names a
-/// setting, and gives the median and the range from the 10th to the 90th percentile of each loss
-/// metric.
-///
-/// Returns `None` if the sweep has only one setting or recorded no loss metric.
-pub(super) fn table(
-    sweep: &Sweep,
-    metrics: &[ComparedMetric],
-) -> Option<(Vec<String>, Vec<Vec<String>>)> {
+/// Appends the table that compares losses between settings, unless the sweep has only one setting or
+/// recorded no loss metric.
+pub(super) fn section(out: &mut Document, sweep: &Sweep, metrics: &[ComparedMetric]) {
     let metrics = loss_metrics(sweep, metrics);
     if metrics.is_empty() {
-        return None;
+        return;
     }
     let first = match sweep.axes.as_slice() {
         [axis] => axis_label(axis, &sweep.axes).to_string(),
@@ -64,10 +59,11 @@ pub(super) fn table(
             }
         });
         let name = if is_alike { EVERY_SETTING.to_string() } else { label(sweep, c) };
-        [name].into_iter().chain(cells).collect()
+        row![name].and(cells)
     };
     let count = if is_alike { 1 } else { sweep.combinations.len() };
-    Some((head.collect(), (0..count).map(row).collect()))
+    out.section_with("losses", "median over the runs (10th to 90th percentile)");
+    out.table(head.map(|title| Column::text(&title)).collect(), (0..count).map(row).collect());
 }
 
 /// Returns the chart that compares losses between settings, with a panel per loss metric. Returns

@@ -4,9 +4,12 @@
 //! stored in `rows.jsonl`. Reading that file back reproduces the same files byte for byte.
 
 mod advice;
+mod baseline;
 mod charts;
 mod compare;
 mod contrasts;
+mod curve;
+mod details;
 mod intervals;
 mod json;
 mod key_metrics;
@@ -15,7 +18,6 @@ mod losses;
 mod marks;
 mod metric_tables;
 mod notes;
-mod page;
 mod reach;
 mod rows;
 mod some_run;
@@ -23,17 +25,21 @@ mod state_coverage;
 mod stats;
 mod tables;
 mod text;
+mod threshold;
 
+pub use baseline::Comparison;
 pub use charts::{is_measured, printed_name};
-pub use compare::compare_sweeps;
+pub use compare::{are_parts, compare_sweeps};
 pub(super) use json::SweepHeader;
 pub use json::sweep_json;
 pub(super) use rows::unfinished_sweep_message;
 pub use rows::{ReadError, RowWriter, read_sweep, resume_rows};
 pub use text::sweep_text;
+pub use threshold::Threshold;
 
-use super::chart::{Chart, chart_files};
+use super::chart::{Chart, RenderedChart, chart_files};
 use super::coverage::coverage_files;
+use super::{FileSet, SummaryExtras};
 use winstorm_base::SimDuration;
 use winstorm_scenario::metrics::sweep::{
     Combination, CommonFaults, FinishedRun, Sweep, VERSION, distinct,
@@ -41,39 +47,41 @@ use winstorm_scenario::metrics::sweep::{
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// Renders the files of a sweep as (relative name, contents).
-///
-/// `chosen` selects the metrics to chart, by name or by a prefix followed by `*`; if it is empty,
-/// the most important ones are charted. `resume_commands` would execute the missing runs.
-pub fn sweep_files(
+pub fn sweep_files(sweep: &Sweep, extras: &SummaryExtras, set: FileSet) -> Vec<(String, Vec<u8>)> {
+    files_with_page(sweep, extras, set, |report, charts| report.page(charts))
+}
+
+fn files_with_page(
     sweep: &Sweep,
-    chosen: &[String],
-    resume_commands: &[String],
+    extras: &SummaryExtras,
+    set: FileSet,
+    page: impl Fn(&text::SweepReport<'_>, &[RenderedChart<'_>]) -> String,
 ) -> Vec<(String, Vec<u8>)> {
-    let metrics = &stats::compared_metrics(sweep);
-    let charts = charts::charts(sweep, metrics, chosen);
+    let report = text::SweepReport::new(sweep, extras);
+    let charts = charts::charts(&report, set);
     let charts = Vec::from_iter(charts.iter().map(Chart::render));
-    let page = page::page(sweep, metrics, &charts, resume_commands);
+    let (page, metrics) = (page(&report, &charts), &report.metrics);
     let mut files = vec![
         ("report.html".to_string(), page.into_bytes()),
         ("summary.json".to_string(), json::pretty(sweep, metrics).into_bytes()),
         ("runs.csv".to_string(), tables::runs_csv(sweep).into_bytes()),
         ("failures.csv".to_string(), tables::failures_csv(sweep).into_bytes()),
     ];
-    files.extend(tables_of(sweep));
-    let facts = format!("{} · {}", page::facts(sweep), state_coverage::title(sweep));
+    files.extend(tables_of(sweep, set));
+    let facts = format!("{} · {}", text::facts(sweep), state_coverage::title(sweep));
     files.extend(coverage_files(&sweep.coverage(), &sweep.catalogue, &facts));
-    files.extend(chart_files(charts));
+    files.extend(chart_files(charts, set));
     files
 }
 
 /// Renders the tables of a single run, which have the same format as those of a sweep.
-pub(super) fn run_files(result: &RunResult) -> Vec<(String, Vec<u8>)> {
-    tables_of(&whole_run(result))
+pub(super) fn run_files(result: &RunResult, set: FileSet) -> Vec<(String, Vec<u8>)> {
+    tables_of(&whole_run(result), set)
 }
 
 /// Renders the files common to runs and sweeps.
-fn tables_of(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
-    let mut files = long::long_tables(sweep);
+fn tables_of(sweep: &Sweep, set: FileSet) -> Vec<(String, Vec<u8>)> {
+    let mut files = if set == FileSet::All { long::long_tables(sweep) } else { Vec::new() };
     files.push((rows::ROWS.to_string(), rows::all_rows(sweep).into_bytes()));
     files.extend(tables::impact_csv(sweep).map(|table| ("impact.csv".into(), table.into_bytes())));
     files

@@ -98,7 +98,7 @@ pub(super) fn are_settings_alike(sweep: &Sweep, shown: &[ComparedMetric]) -> boo
 }
 
 /// Returns whether the printed statistics of `metric` differ between settings.
-fn differs_visibly(sweep: &Sweep, metric: &ComparedMetric) -> bool {
+pub(super) fn differs_visibly(sweep: &Sweep, metric: &ComparedMetric) -> bool {
     let printed = |c| {
         let it = metric.spread(c)?;
         let figures = [it.median, it.p10, it.p90].into_iter().chain(it.worst);

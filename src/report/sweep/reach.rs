@@ -1,7 +1,10 @@
 //! The coverage of a sweep: what its runs reached, and what none did. A passing sweep says little
 //! about situations that it never produced.
 
+use super::advice::replay_command;
+use crate::document::{Document, Text, row};
 use crate::format::{grouped, metric_label, sorted_by_key};
+use crate::limits::Limits;
 use serde::Serialize;
 use winstorm_scenario::metrics::sweep::Sweep;
 use winstorm_scenario::metrics::{Verdict, faults};
@@ -53,12 +56,41 @@ pub(super) fn families_never_injected(sweep: &Sweep) -> Vec<&str> {
     families.collect()
 }
 
-/// Describes the sweep's coverage as two lists. The first has the coverage items that some run
-/// reached, each with the number of such runs. The second has the items that no run reached.
-pub(crate) fn describe_coverage(sweep: &Sweep) -> [Vec<String>; 2] {
-    let (never, some): (Vec<_>, Vec<_>) = reached(sweep).into_iter().partition(|it| it.runs == 0);
-    let (all, some): (Vec<_>, Vec<_>) =
-        some.into_iter().partition(|it| it.runs == sweep.rows.len() as u64);
-    let counted = some.iter().chain(&all).map(|it| format!("{} ({})", it.what, grouped(it.runs)));
-    [counted.collect(), never.into_iter().map(|it| it.what).collect()]
+/// Appends the items that some run reached, each with the number of such runs, and those that none did.
+pub(super) fn sections(out: &mut Document, sweep: &Sweep, limits: Limits) {
+    /// The maximum number of items in each list on a terminal.
+    const LISTED_MAX: usize = 16;
+    if sweep.rows.is_empty() {
+        return;
+    }
+    let most = if limits.is_page { usize::MAX } else { LISTED_MAX };
+    let list = |out: &mut Document, items: Vec<String>| {
+        if !items.is_empty() {
+            out.paragraph(items[..items.len().min(most)].join(" · "));
+            out.more(items.len(), most, " in the output files");
+        }
+    };
+    let (never, some): (Vec<_>, Vec<_>) =
+        reached(sweep).into_iter().partition(|item| item.runs == 0);
+    let (always, sometimes): (Vec<_>, Vec<_>) =
+        some.into_iter().partition(|item| item.runs == sweep.rows.len() as u64);
+    out.section("coverage (number of runs)");
+    list(
+        out,
+        sometimes
+            .iter()
+            .chain(&always)
+            .map(|item| format!("{} ({})", item.what, grouped(item.runs)))
+            .collect(),
+    );
+    if limits.is_page {
+        for item in &sometimes {
+            out.item(
+                row![&item.what]
+                    .and(item.first.map(|(c, seed)| Text::code(replay_command(sweep, c, seed)))),
+            );
+        }
+    }
+    out.section("not covered by any run");
+    list(out, never.into_iter().map(|item| item.what).collect());
 }

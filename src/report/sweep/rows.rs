@@ -1,7 +1,7 @@
 //! Reads and writes the rows of a sweep, one line of JSON per run.
 //!
 //! Rows are written as runs finish, so completed work survives however the program ends. At the end
-//! all rows are written to [`ROWS`], which `winstorm chart` reads.
+//! all rows are written to [`ROWS`], which `winstorm compare` reads.
 //!
 //! The first line identifies the sweep, so rows of another sweep are never accepted by accident.
 //! Metrics are numbered in the order in which the lines first name them.
@@ -86,6 +86,8 @@ struct RowJson {
     impact: Option<Impact>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     for_some_run: Vec<u32>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    headlines: Vec<String>,
     #[serde(default, skip_serializing_if = "Coverage::is_empty")]
     coverage: Coverage,
 }
@@ -235,6 +237,7 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         caveats: row.caveats.clone(),
         impact: row.impact.clone(),
         for_some_run: row.for_some_run.clone(),
+        headlines: row.headlines.clone(),
         coverage: row.coverage.clone(),
         numbers,
         distributions,
@@ -328,6 +331,7 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         caveats: line.caveats,
         impact: line.impact,
         for_some_run: line.for_some_run,
+        headlines: line.headlines,
         coverage: line.coverage,
         figures,
         lines: series.collect::<Option<_>>()?,

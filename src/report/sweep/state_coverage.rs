@@ -1,49 +1,23 @@
 //! The state coverage of a sweep, in its terminal summary and on its page.
 
 use super::advice::replay_command;
-use crate::coverage::{PAGE, coverage_summary, coverage_text, describe_violation};
+use crate::coverage::{self, describe_violation};
+use crate::document::{Document, Text, row};
 use crate::format::{grouped, pluralize};
-use crate::html::Html;
-use crate::summary::{Paint, Style, heading};
-use winstorm_base::text::hanging;
+use crate::limits::Limits;
+use crate::style::Paint;
 use winstorm_scenario::metrics::sweep::{Row, Sweep};
 use winstorm_scenario::metrics::{Coverage, CoverageCell};
 
-/// Appends the summary lines, or the matrices if `verbose` is `true`, and then the impossible cells
-/// that occurred. Appends nothing if the sweep recorded no coverage.
-pub(super) fn text(out: &mut String, sweep: &Sweep, verbose: bool, style: Style) {
-    let coverage = sweep.coverage();
-    if coverage.is_empty() {
-        return;
+/// Appends the state coverage, if the sweep recorded any, and the impossible cells that occurred.
+pub(super) fn section(out: &mut Document, sweep: &Sweep, limits: Limits) {
+    let recorded = sweep.coverage();
+    out.section(&title(sweep));
+    coverage::append(out, &recorded, &sweep.catalogue, limits);
+    for (description, rerun) in violations(sweep, &recorded) {
+        out.item(row![Paint::Bad.text("BUG"), description]);
+        out.labelled("rerun", Text::code(rerun));
     }
-    heading(out, &title(sweep), style);
-    if verbose {
-        *out += &coverage_text(&coverage, &sweep.catalogue, style);
-    } else {
-        for line in coverage_summary(&coverage, &sweep.catalogue) {
-            *out += &format!("  {}\n", hanging(&line, 4, style.width));
-        }
-    }
-    for (description, rerun) in violations(sweep, &coverage) {
-        let (mark, text) = (style.paint(Paint::Bad, "BUG"), hanging(&description, 7, style.width));
-        *out += &format!("  {mark}  {text}\n  rerun  {rerun}\n");
-    }
-}
-
-/// Appends the summary lines, the impossible cells that occurred and a link to the matrices.
-pub(super) fn section(page: &mut Html, sweep: &Sweep) {
-    let coverage = sweep.coverage();
-    let lines = coverage_summary(&coverage, &sweep.catalogue);
-    if lines.is_empty() {
-        return;
-    }
-    page.heading("State coverage");
-    for (description, rerun) in violations(sweep, &coverage) {
-        page.paragraph("fail", &description);
-        page.lines(&rerun);
-    }
-    page.lines(&lines.join("\n"));
-    page.markup(&format!("<p><a href=\"{PAGE}\">{PAGE}</a> shows the {}.</p>", title(sweep)));
 }
 
 /// Says how many runs the coverage comes from, because merged folders need not all have it.

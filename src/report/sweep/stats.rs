@@ -11,6 +11,8 @@ use winstorm_scenario::metrics::{Catalogue, Rank, Verdict, faults};
 
 /// The label of a row or line that stands for all settings, because their values are equal.
 pub(super) const EVERY_SETTING: &str = "every setting";
+/// The text that follows the title of a metric in the name of its [`Statistic::Median`].
+pub(super) const MEDIAN_SUFFIX: &str = ", median per run";
 
 /// A per-run statistic by which the settings of a sweep are compared.
 #[derive(Clone, Debug)]
@@ -142,7 +144,7 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         if metrics.len() == 1 && is_single(i) {
             add(Statistic::Value, name);
         } else {
-            add(Statistic::Median, format!("{name}, median per run"));
+            add(Statistic::Median, format!("{name}{MEDIAN_SUFFIX}"));
             let end = if better[i] == Better::Neither { "highest" } else { "worst" };
             add(Statistic::Worst, format!("{name}, {end} per run"));
         }

@@ -7,7 +7,7 @@
 //! failed in a run.
 
 use super::advice::replay_command;
-use crate::summary::verdict_name;
+use crate::style::verdict_name;
 use std::fmt::{self, Write};
 use winstorm_base::csv_row;
 use winstorm_scenario::metrics::Verdict;

@@ -1,147 +1,208 @@
-//! The terminal summary of a sweep: the verdict, the result of each setting, the failures and how
-//! to reproduce them, the metrics that differ, and the output files.
+//! The report on a sweep: the verdict, the headline figure, the result of each setting, the failures and
+//! how to reproduce them, and the metrics that differ.
 
 use super::advice::{missing, replay_command, why_command};
+use super::charts::run_length;
 use super::intervals::Rate;
-use super::key_metrics::key_metrics;
-use super::metric_tables::{
-    all_metrics, intervals, loss_comparison, metric_table, setting_label, table,
-};
-use super::notes::{are_settings_alike, notes};
-use super::page::facts;
-use super::reach;
+use super::key_metrics::{headline, key_metrics};
+use super::metric_tables::{all_metrics, intervals, metric_table, same_everywhere, setting_label};
+use super::notes::{are_settings_alike, differs_visibly, notes};
 use super::some_run::some_run_lines;
-use super::state_coverage;
 use super::stats::{
-    ComparedMetric, compared_metrics, failure_rate, failure_rate_difference, tally,
+    ComparedMetric, compared_metrics, failure_rate, failure_rate_difference, label, tally,
 };
-use crate::format::{duration, grouped, pluralize, sorted_by_key, value};
-use crate::impact::table as wrapped_table;
-use crate::limits::{Limits, fit, select};
-use crate::summary::{
-    DONE, Paint, Style, SummaryExtras, WIDTH_MIN, files, heading, labelled, more, table_line,
-    verdict_paint, verdict_word,
-};
+use super::{contrasts, details, losses, reach, state_coverage};
+use crate::chart::{Placement, RenderedChart};
+use crate::document::{Column, Document, Text, row};
+use crate::format::{grouped, pluralize, sorted_by_key, unique_in_order, value};
+use crate::impact;
+use crate::limits::{Limits, PAGE, fit, select};
+use crate::style::{Paint, Style};
+use crate::summary::{SummaryExtras, files, mark};
 use winstorm_base::SortedMap;
-use winstorm_base::text::{column_widths, hanging, one_line, wrap};
+use winstorm_base::text::one_line;
+use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::failures::FailureGroup;
 use winstorm_scenario::metrics::sweep::{INTERNAL_EXPECTATION, Sweep};
 
 /// Maximum number of failure kinds printed. The output files list all of them.
 const FAILURES_MAX: usize = 12;
-/// Maximum number of entries printed in each of the two coverage lists.
-const REACHED_MAX: usize = 16;
-/// The maximum number of metrics by which the short summary compares settings.
+/// The maximum number of metrics by which the table of settings compares them.
 const COMPARED_MAX: usize = 4;
 
-/// Renders the terminal summary of a sweep. The text ends with a newline.
-pub fn sweep_text(sweep: &Sweep, extras: &SummaryExtras, style: Style) -> String {
-    let style = Style { width: style.width.max(WIDTH_MIN), ..style };
-    let metrics = &compared_metrics(sweep);
-    let key = key_metrics(sweep, metrics);
-    let notes = notes(sweep, metrics, &key);
-    fit(extras.verbose, |limits| render(sweep, extras, metrics, &key, &notes, limits, style))
+/// The maximum number of settings whose confidence intervals get a table of their own in the short summary.
+const PAIRED_SETTINGS_MAX: usize = 6;
+
+/// A sweep with the statistics on which all forms of its report draw.
+pub(super) struct SweepReport<'a> {
+    pub sweep: &'a Sweep,
+    pub extras: &'a SummaryExtras,
+    pub metrics: Vec<ComparedMetric>,
+    /// The metrics that the report is about, most important first.
+    pub key: Vec<ComparedMetric>,
+    notes: Vec<String>,
 }
 
-/// Renders the summary within `limits`. `key` holds those of `metrics` that are in the short summary.
-fn render(
-    sweep: &Sweep,
-    extras: &SummaryExtras,
-    metrics: &[ComparedMetric],
-    key: &[ComparedMetric],
-    notes: &[String],
-    limits: Limits,
-    style: Style,
-) -> String {
-    let mut out = String::new();
-    let verdict = sweep.outcome();
-    let word = match sweep.is_impact_only() {
-        true => DONE.into(),
-        false => style.paint(verdict_paint(verdict), verdict_word(verdict)),
-    };
-    let title = style.paint(Paint::Strong, &one_line(&sweep.title));
-    out.push_str(&format!("{word}  {title}\n"));
-    let wall = extras.wall_s.map(|s| format!(" in {}", duration(s))).unwrap_or_default();
-    out.push_str(&format!("      {}\n", hanging(&(facts(sweep) + &wall), 6, style.width)));
-    let impacts = sweep.impacts();
-    crate::impact::health(&mut out, &impacts, style);
-    for line in missing(sweep).iter().flat_map(|text| wrap(text.split(' '), " ", style.width - 6)) {
-        out.push_str(&format!("      {}\n", style.paint(Paint::Open, &line)));
+/// Renders the summary of a sweep. The text ends with a newline.
+pub fn sweep_text(sweep: &Sweep, extras: &SummaryExtras, style: Style) -> String {
+    let report = SweepReport::new(sweep, extras);
+    let document = fit(extras.verbose, style, |limits| {
+        let mut out = report.document(&[], limits);
+        out.gap();
+        files(&mut out, extras);
+        if !limits.verbose {
+            out.labelled("hint", "add --verbose for the full summary");
+        }
+        out
+    });
+    extras.render(&document, style)
+}
+
+impl<'a> SweepReport<'a> {
+    pub(super) fn new(sweep: &'a Sweep, extras: &'a SummaryExtras) -> SweepReport<'a> {
+        let metrics = compared_metrics(sweep);
+        let key = key_metrics(sweep, &metrics, &extras.metrics);
+        let notes = notes(sweep, &metrics, &key);
+        SweepReport { sweep, extras, metrics, key, notes }
     }
-    // Commands are never wrapped, because a wrapped command cannot be pasted.
-    for line in &extras.resume_commands {
-        out.push_str(&format!("      {line}\n"));
+
+    /// Renders the page, with `charts` embedded.
+    pub(super) fn page(&self, charts: &[RenderedChart<'_>]) -> String {
+        let mut page = self.document(charts, PAGE);
+        contrasts::heat_maps(&mut page, self.sweep, &self.metrics);
+        details::sections(&mut page, self.sweep, &self.metrics);
+        page.html()
     }
-    for note in notes {
-        out += &format!("      {}\n", style.paint(Paint::Open, &hanging(note, 6, style.width)));
-    }
-    let ranks = setting_ranks(sweep, key.first().filter(|_| !limits.verbose));
-    let is_compared = sweep.combinations.len() > 1 && !are_settings_alike(sweep, key);
-    if !sweep.is_impact_only() {
-        match (limits.verbose, is_compared) {
-            (true, _) => settings(&mut out, sweep, limits, style),
-            (false, true) => comparison(&mut out, sweep, key, &ranks, limits, style),
-            (false, false) => {
-                let [passed, failed, inconclusive] = tally(sweep, 0);
-                let (failed, inconclusive) = (grouped(failed), grouped(inconclusive));
-                let mut counts = format!(
-                    "{} passed, {failed} failed, {inconclusive} inconclusive",
-                    pluralize(passed, "run")
+
+    fn document(&self, charts: &[RenderedChart<'_>], limits: Limits) -> Document {
+        let SweepReport { sweep, key, .. } = self;
+        let (mut out, impacts) = (self.opening(charts, limits), sweep.impacts());
+        impact::health(&mut out, &impacts);
+        let ranks = setting_ranks(sweep, key.first());
+        let is_compared = sweep.combinations.len() > 1 && !are_settings_alike(sweep, key);
+        if !sweep.is_impact_only() {
+            if sweep.expectations.is_empty() && !sweep.rows.is_empty() {
+                out.paragraph(
+                    "The scenario has no expectations, so a pass means only that it ran.",
                 );
-                if sweep.combinations.len() > 1 {
-                    counts += " with each setting";
-                } else if sweep
-                    .combinations
-                    .iter()
-                    .any(|it| it.values.len() + it.overrides.len() > 0)
-                {
-                    counts += &format!(" with {}", one_line(&super::stats::label(sweep, 0)));
-                }
-                out.push_str(&format!("      {}\n", hanging(&counts, 6, style.width)));
-                if let Some(rate) = failure_rate(sweep, 0).filter(|it| it.interval.is_ok()) {
-                    let (percent, interval) = (value(rate.percent, "%"), rate.describe_interval());
-                    let text =
-                        format!("failure rate {percent}, 95 % confidence interval (CI) {interval}");
-                    out.push_str(&format!("      {}\n", hanging(&text, 6, style.width)));
-                }
+            }
+            if is_compared {
+                comparison(&mut out, sweep, key, &ranks, limits);
+            } else {
+                verdict_counts(&mut out, sweep);
             }
         }
-        if sweep.expectations.is_empty() && !sweep.rows.is_empty() {
-            let text = "The scenario has no expectations, so a pass means only that it ran.";
-            heading(&mut out, &hanging(text, 0, style.width), style);
-        }
-    }
-    failures(&mut out, sweep, &ranks, limits, style);
-    always_inconclusive(&mut out, sweep, limits, style);
-    some_run(&mut out, sweep, limits, style);
-    if limits.verbose {
-        // An impact analysis shows its metrics on the report page only.
-        if impacts.is_empty() {
-            loss_comparison(&mut out, sweep, metrics, limits, style);
-            all_metrics(&mut out, sweep, metrics, limits, style);
-            coverage(&mut out, sweep, style);
-        }
-    } else {
-        if !is_compared {
-            metric_table(&mut out, sweep, key, limits.metrics, false, style);
+        failures(&mut out, sweep, &ranks, limits);
+        always_inconclusive(&mut out, sweep, limits);
+        some_run(&mut out, sweep, limits);
+        if !is_compared && (limits.is_page || !limits.verbose) {
+            out.gap();
+            metric_table(&mut out, sweep, key, limits.metrics, false);
         }
         let unused = reach::families_never_injected(sweep);
         if !unused.is_empty() {
-            let text = format!("Warning: no run injected these faults: {}", unused.join(", "));
-            out += &format!("\n{}\n", style.paint(Paint::Open, &hanging(&text, 2, style.width)));
+            out.gap();
+            out.paragraph(
+                Paint::Open
+                    .text(format!("Warning: no run injected these faults: {}", unused.join(", "))),
+            );
         }
+        impact::sections(&mut out, &impacts, limits);
+        out.fold(true);
+        out.section("more charts");
+        out.charts(charts, Placement::Charts);
+        // An impact analysis shows its metrics on the page only.
+        if limits.is_page || limits.verbose && impacts.is_empty() {
+            self.details(&mut out, limits);
+        }
+        state_coverage::section(&mut out, sweep, limits);
+        out
     }
-    crate::impact::text(&mut out, &impacts, limits, style);
-    state_coverage::text(&mut out, sweep, limits.verbose, style);
-    if !extras.files.is_empty() || !limits.verbose {
-        out.push('\n');
+
+    fn opening(&self, charts: &[RenderedChart<'_>], limits: Limits) -> Document {
+        let SweepReport { sweep, extras, .. } = self;
+        let verdict = Some(sweep.outcome()).filter(|_| !sweep.is_impact_only());
+        let mut out = Document::new(verdict, &sweep.title, Vec::new());
+        if let Some(line) = headline(sweep, &self.key, &extras.metrics) {
+            out.headline(line);
+        }
+        // The files of a sweep must be the same however long it took.
+        let wall_time = if limits.is_page { String::new() } else { extras.in_wall_time() };
+        out.paragraph(facts(sweep) + &wall_time);
+        if let Some(missing) = missing(sweep) {
+            out.paragraph(Paint::Open.text(missing));
+        }
+        for command in &extras.resume_commands {
+            out.paragraph(Text::code(command));
+        }
+        out.charts(charts, Placement::Lead);
+        for note in &self.notes {
+            out.paragraph(Paint::Open.text(note));
+        }
+        out
     }
-    files(&mut out, &extras.files, limits, style);
-    if !limits.verbose {
-        labelled(&mut out, "hint ", "add --verbose for the full summary", style);
+
+    /// Appends the sections that the short summary lacks.
+    fn details(&self, out: &mut Document, limits: Limits) {
+        failure_rates(out, self.sweep, limits);
+        if self.sweep.combinations.len() <= limits.settings {
+            if self.extras.metrics.is_empty() {
+                losses::section(out, self.sweep, &self.metrics);
+                all_metrics(out, self.sweep, &self.metrics, limits);
+            } else {
+                out.section("metrics");
+                metric_table(out, self.sweep, &self.key, usize::MAX, true);
+            }
+        }
+        reach::sections(out, self.sweep, limits);
     }
-    out
+}
+
+/// Describes in one line what was run.
+pub(super) fn facts(sweep: &Sweep) -> String {
+    let scenarios = unique_in_order(sweep.combinations.iter().map(|c| c.scenario.as_str()));
+    let runs = sweep.rows.len() as u64;
+    let runs = match sweep.missing() {
+        0 => pluralize(runs, "run"),
+        _ => format!("{} of {}", grouped(runs), pluralize(sweep.planned(), "run")),
+    };
+    let each = if sweep.rows.len() == 1 { "" } else { " each" };
+    let seeds = match (sweep.seeds.start(), sweep.seeds.end(), sweep.seeds_run().0) {
+        (one, last, _) if one == last => format!("seed {one}"),
+        // Sweeps that are compared may have any seeds.
+        (first, last, seeds) if sweep.compared.is_some() && last - first >= seeds => {
+            format!("{} from {first} to {last}", pluralize(seeds, "seed"))
+        }
+        (first, last, _) => format!("seeds {first} to {last}"),
+    };
+    let shard = sweep.shard.map_or(String::new(), |(i, n)| format!(" · part {i} of {n}"));
+    let settings = match sweep.combinations.len() {
+        1 => String::new(),
+        n => format!(" · {n} settings"),
+    };
+    let (scenarios, length) = (scenarios.join(", "), run_length(sweep));
+    format!("{scenarios} · {seeds}{settings} · {runs} of {length}{each}{shard}")
+}
+
+/// Appends the verdicts of the first setting, which stands for all.
+fn verdict_counts(out: &mut Document, sweep: &Sweep) {
+    let [passed, failed, inconclusive] = tally(sweep, 0);
+    let (failed, inconclusive) = (grouped(failed), grouped(inconclusive));
+    let mut counts = format!(
+        "{} passed, {failed} failed, {inconclusive} inconclusive",
+        pluralize(passed, "run")
+    );
+    match &sweep.combinations[..] {
+        [only] if only.values.is_empty() && only.overrides.is_empty() => {}
+        [_] => counts += &format!(" with {}", label(sweep, 0)),
+        _ => counts += " with each setting",
+    }
+    out.paragraph(counts);
+    if let Some(rate) = failure_rate(sweep, 0).filter(|rate| rate.interval.is_ok()) {
+        let (percent, interval) = (value(rate.percent, "%"), rate.describe_interval());
+        out.paragraph(format!("failure rate {percent}, 95 % confidence interval (CI) {interval}"));
+    }
 }
 
 /// Returns the median of `metric` under the setting `c`, negated if necessary so that higher is
@@ -160,71 +221,92 @@ fn setting_ranks(sweep: &Sweep, metric: Option<&ComparedMetric>) -> Vec<usize> {
     sorted_by_key(0..all.len(), |&rank| all[rank].0)
 }
 
-/// Appends the table of the short summary that compares settings by their verdicts and by the
-/// medians of the first few `metrics`. If there are too many settings, the table keeps the first,
-/// the best and the worst by the first metric, and then those with the lowest `ranks`.
+/// Appends the table that compares settings by their verdicts and by the medians of the first few of the
+/// `key` metrics that differ. If there are too many settings, the table keeps the first, the best and the
+/// worst by the first metric, and then those with the lowest `ranks`.
 fn comparison(
-    out: &mut String,
+    out: &mut Document,
     sweep: &Sweep,
-    metrics: &[ComparedMetric],
+    key: &[ComparedMetric],
     ranks: &[usize],
     limits: Limits,
-    style: Style,
 ) {
+    let (mut metrics, mut same): (Vec<_>, Vec<_>) =
+        key.iter().partition(|metric| differs_visibly(sweep, metric));
+    metrics.truncate(COMPARED_MAX.min(limits.metrics / 2));
+    same.truncate(limits.metrics / 2);
     let all = Vec::from_iter(0..sweep.combinations.len());
-    let medians = all.iter().filter_map(|&c| Some((c, badness(metrics.first(), c)?)));
-    let mut medians = Vec::from_iter(medians);
-    medians.sort_by(|a, b| a.1.total_cmp(&b.1));
-    let extremes = [medians.first(), medians.last()].map(|it| it.map_or(0, |it| it.0));
-    let metrics = &metrics[..metrics.len().min(COMPARED_MAX).min(limits.metrics / 2)];
+    let mut medians = Vec::from_iter(
+        all.iter().filter_map(|&c| Some((c, badness(metrics.first().copied(), c)?))),
+    );
+    medians.sort_by(|(_, a), (_, b)| a.total_cmp(b));
+    let extremes = [medians.first(), medians.last()].map(|extreme| extreme.map_or(0, |&(c, _)| c));
     let shown = select(&all, limits.settings, |c| (c > 0 && !extremes.contains(&c), ranks[c]));
+
     let has_inconclusive = all.iter().any(|&c| tally(sweep, c)[2] > 0);
-    let verdicts = &["passed", "failed", "inconclusive"][..2 + usize::from(has_inconclusive)];
-    let has_rates = has_rate_intervals(sweep);
-    let titles = Vec::from_iter(metrics.iter().map(|metric| metric.name.as_str()));
+    let has_interval_table = all.len() <= PAIRED_SETTINGS_MAX && !limits.verbose;
+    let has_rates = has_rate_intervals(sweep)
+        && (has_interval_table || all.iter().any(|&c| tally(sweep, c)[1] > 0));
+    let mut columns =
+        Column::all(&["setting"], &["passed", "failed", "failure rate CI", "inconclusive"]);
+    if let [first, others @ ..] = &metrics[..] {
+        columns.extend([Column::number(&first.name), Column::optional("its 95 % CI", u8::MAX)]);
+        columns.extend(
+            (1..)
+                .zip(others)
+                .map(|(place, metric)| Column::optional(&metric.name, u8::MAX - place)),
+        );
+    }
     let row = |&c: &usize| {
-        let mut counts =
-            Vec::from_iter(tally(sweep, c).into_iter().take(verdicts.len()).map(grouped));
-        if has_rates {
-            counts.insert(2, describe_rate(failure_rate(sweep, c)));
+        let [passed, failed, inconclusive] = tally(sweep, c).map(grouped);
+        let rate = if has_rates { describe_rate(failure_rate(sweep, c)) } else { String::new() };
+        let inconclusive = if has_inconclusive { inconclusive } else { String::new() };
+        let mut medians =
+            Vec::from_iter(metrics.iter().map(|metric| describe_median(sweep, metric, c)));
+        if let Some(first) = metrics.first() {
+            let spread =
+                first.spread(c).filter(|spread| spread.interval.is_ok() && !has_interval_table);
+            medians.insert(
+                1,
+                spread.map(|spread| first.describe_interval(&spread)).unwrap_or_default(),
+            );
         }
-        let medians = metrics.iter().map(|metric| {
-            let Some(spread) = metric.spread(c) else { return "not measured".to_string() };
-            // A flawless median would hide a loss in fewer than half of the runs.
-            let flawless = metric.flawless();
-            let worst = spread.worst.filter(|&it| spread.median == flawless && it != flawless);
-            let worst = worst.map(|it| format!("worst {}", metric.describe_briefly(it)));
-            let unfinished = (spread.unfinished > 0 && spread.median.high.is_finite())
-                .then(|| format!("{} unfinished", grouped(spread.unfinished)));
-            let notes = [worst, metric.partial_coverage(sweep, c), unfinished];
-            let notes = Vec::from_iter(notes.into_iter().flatten());
-            match metric.describe(spread.median) {
-                median if notes.is_empty() => median,
-                median => format!("{median} ({})", notes.join(", ")),
-            }
-        });
-        [setting_label(sweep, c)].into_iter().chain(counts).chain(medians).collect()
+        row![setting_label(sweep, c, limits), passed, failed, rate, inconclusive].and(medians)
     };
-    let title =
-        if metrics.is_empty() { "runs by setting" } else { "runs and median metrics by setting" };
-    heading(out, title, style);
-    let mut head =
-        Vec::from_iter([&["setting"], verdicts, &titles].concat().into_iter().map(String::from));
-    if has_rates {
-        head.insert(3, "failure rate CI".into());
-    }
-    let rows = [head].into_iter().chain(shown.iter().map(row)).collect();
-    numbered_table(out, rows, 1 + verdicts.len() + usize::from(has_rates), style);
+    out.section(if metrics.is_empty() {
+        "runs by setting"
+    } else {
+        "runs and median metrics by setting"
+    });
+    out.table(columns, shown.iter().map(row).collect());
     let failing = all.iter().filter(|&c| tally(sweep, *c)[1] > 0 && !shown.contains(c)).count();
-    more(out, all.len(), shown.len(), &format!(", of which {failing} had failures"));
-    // Failover and convergence times are what settings are usually compared by.
-    if let Some(metric) = metrics.iter().find(|it| it.is_time_until_event()).or(metrics.first()) {
-        let settings = select(&shown, limits.settings / 3, |c| (c > 0, ranks[c]));
-        // The first setting alone would compare nothing.
-        if settings.len() > 1 {
-            intervals(out, sweep, metric, &settings, style);
-        }
+    out.more(all.len(), shown.len(), &format!(", of which {failing} had failures"));
+    same_everywhere(out, sweep, "The same with every setting", &same);
+
+    let settings = select(&shown, limits.settings / 3, |c| (c > 0, ranks[c]));
+    // The first setting alone would compare nothing.
+    if let Some(metric) = metrics.first().filter(|_| settings.len() > 1 && has_interval_table) {
+        intervals(out, sweep, metric, &settings, limits);
     }
+}
+
+/// Formats the median of `metric` under the setting `c`, with what that median hides.
+pub(super) fn describe_median(sweep: &Sweep, metric: &ComparedMetric, c: usize) -> String {
+    let Some(spread) = metric.spread(c) else { return "not measured".to_string() };
+    let mut notes = Vec::new();
+    // A flawless median would hide a loss in fewer than half of the runs.
+    if let Some(worst) = spread.worst
+        && spread.median == metric.flawless()
+        && worst != spread.median
+    {
+        notes.push(format!("worst {}", metric.describe_briefly(worst)));
+    }
+    notes.extend(metric.partial_coverage(sweep, c));
+    if spread.unfinished > 0 && spread.median.high.is_finite() {
+        notes.push(format!("{} unfinished", grouped(spread.unfinished)));
+    }
+    let median = metric.describe(spread.median);
+    if notes.is_empty() { median } else { format!("{median} ({})", notes.join(", ")) }
 }
 
 /// Returns whether the failure rate of any setting has a confidence interval.
@@ -237,61 +319,22 @@ fn describe_rate(rate: Option<Rate>) -> String {
     rate.map_or("-".into(), Rate::describe_interval)
 }
 
-/// Appends a table whose headings, the first of `rows`, stay on one line. If the table is too wide,
-/// the headings after the first `fixed` are replaced by numbers, which a legend explains. If the
-/// table is still too wide, the widest numbered columns other than the first are dropped.
-fn numbered_table(out: &mut String, mut rows: Vec<Vec<String>>, fixed: usize, style: Style) {
-    let fits = |rows: &[Vec<String>]| {
-        column_widths(rows).iter().map(|width| width + 2).sum::<usize>() <= style.width
+fn failure_rates(out: &mut Document, sweep: &Sweep, limits: Limits) {
+    if sweep.combinations.len() < 2 || !has_rate_intervals(sweep) {
+        return;
+    }
+    out.section_with("failure rates", "95 % confidence intervals (CI)");
+    let row = |c| {
+        row![setting_label(sweep, c, limits)]
+            .and([failure_rate(sweep, c), failure_rate_difference(sweep, c)].map(describe_rate))
     };
-    let mut legend = Vec::new();
-    if !fits(&rows) {
-        legend = rows[0].split_off(fixed);
-        rows[0].extend((1..=legend.len()).map(|number| format!("[{number}]")));
-        while !fits(&rows)
-            && let widths = column_widths(&rows)
-            && let Some(widest) = (fixed + 1..widths.len()).max_by_key(|&n| widths[n])
-        {
-            legend.remove(widest - fixed);
-            rows[0].pop();
-            rows[1..].iter_mut().for_each(|row| drop(row.remove(widest)));
-        }
-        (1..).zip(&mut legend).for_each(|(n, title)| title.insert_str(0, &format!("[{n}] ")));
-    }
-    let head = rows.remove(0);
-    wrapped_table(out, &Vec::from_iter(head.iter().map(String::as_str)), rows, style);
-    for line in wrap(legend.iter().map(String::as_str), " · ", style.width - 2) {
-        table_line(out, &format!("  {}", hanging(&line, 2, style.width)), true, style);
-    }
-}
-
-fn settings(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
-    let head = ["setting", "runs", "passed", "failed", "inconclusive"];
-    let mut rows = vec![head.map(String::from).to_vec()];
-    for c in 0..sweep.combinations.len().min(limits.settings) {
-        let [passed, failed, inconclusive] = tally(sweep, c);
-        let counts = [passed + failed + inconclusive, passed, failed, inconclusive].map(grouped);
-        rows.push([setting_label(sweep, c)].into_iter().chain(counts).collect());
-    }
-    table(out, rows, style);
-    more(out, sweep.combinations.len(), limits.settings, "");
-    if has_rate_intervals(sweep) {
-        heading(out, "95 % confidence intervals (CI)", style);
-        let width = if sweep.combinations.len() > 1 { 3 } else { 2 };
-        let row = |c| {
-            let [own, difference] =
-                [failure_rate(sweep, c), failure_rate_difference(sweep, c)].map(describe_rate);
-            [setting_label(sweep, c), own, difference][..width].to_vec()
-        };
-        let rows = (0..sweep.combinations.len().min(limits.settings)).map(row).collect();
-        let head = ["setting", "failure rate", "difference from the first"];
-        wrapped_table(out, &head[..width], rows, style);
-    }
+    let rows = (0..sweep.combinations.len().min(limits.settings)).map(row).collect();
+    out.table(Column::all(&["setting"], &["failure rate", "difference from the first"]), rows);
 }
 
 /// Appends the kinds of failure. If there are too many, those of the settings with the lowest
 /// `ranks` are kept.
-fn failures(out: &mut String, sweep: &Sweep, ranks: &[usize], limits: Limits, style: Style) {
+fn failures(out: &mut Document, sweep: &Sweep, ranks: &[usize], limits: Limits) {
     let is_internal = |group: &FailureGroup| group.expectation == INTERNAL_EXPECTATION;
     let rank = |group: &FailureGroup| ranks[group.combination as usize];
     // Internal errors come first, so that they are never omitted.
@@ -311,34 +354,46 @@ fn failures(out: &mut String, sweep: &Sweep, ranks: &[usize], limits: Limits, st
     for kind in &mut kinds {
         winstorm_base::sort_by_key(kind, |group| rank(group));
     }
-    heading(out, "failures", style);
-    let most = limits.failures.min(FAILURES_MAX);
+    out.section("failures");
+    let most = most_failures(limits);
     let shown =
         select(&Vec::from_iter(&kinds), most, |kind| (!is_internal(kind[0]), rank(kind[0])));
+    let mut has_cause_command = false;
     for kind in &shown {
         let example = kind[0];
         let seen = example.cause.as_ref().unwrap_or(&example.detail);
-        finding(out, (Paint::Bad, "FAIL"), [&failure_heading(sweep, kind), seen], style);
-        let command = replay_command(sweep, example.combination as usize, example.first_seed);
-        out.push_str(&format!("  rerun  {command}\n"));
-    }
-    let mut examples = shown.iter().map(|kind| kind[0]).chain(&groups);
-    if let Some(first) = examples.find(|group| !is_internal(group)) {
-        out.push_str(&format!("  cause  {}\n", why_command(sweep, first)));
+        out.item(
+            row![Verdict::Fail, failure_heading(sweep, kind, limits)]
+                .with_notes(vec![seen.clone()]),
+        );
+        out.labelled(
+            "rerun",
+            Text::code(replay_command(sweep, example.combination as usize, example.first_seed)),
+        );
+        if !is_internal(example) && (limits.is_page || !has_cause_command) {
+            out.labelled("cause", Text::code(why_command(sweep, example)));
+            has_cause_command = true;
+        }
     }
     if kinds.len() > most {
-        let more = pluralize((kinds.len() - most) as u64, "more kind");
-        out.push_str(&format!("  and {more} of failure\n"));
+        out.paragraph(format!(
+            "and {} of failure",
+            pluralize((kinds.len() - most) as u64, "more kind")
+        ));
     }
+}
+
+fn most_failures(limits: Limits) -> usize {
+    if limits.is_page { limits.failures } else { limits.failures.min(FAILURES_MAX) }
 }
 
 /// Says how often a kind of failure occurs under the setting of its first group, and under how many
 /// other settings it occurs too.
-fn failure_heading(sweep: &Sweep, kind: &[&FailureGroup]) -> String {
+fn failure_heading(sweep: &Sweep, kind: &[&FailureGroup], limits: Limits) -> String {
     let example = kind[0];
     let mut text = String::new();
     if !sweep.axes.is_empty() {
-        text += &format!("{}: ", setting_label(sweep, example.combination as usize));
+        text += &format!("{}: ", setting_label(sweep, example.combination as usize, limits));
     }
     text += &format!(
         "{} · {} of {} ({}), first with seed {}",
@@ -355,55 +410,26 @@ fn failure_heading(sweep: &Sweep, kind: &[&FailureGroup]) -> String {
     text
 }
 
-/// Appends one finding to the summary. The first line has the verdict and `texts[0]`, which names
-/// what was checked. The next line has `texts[1]`, which describes what was observed.
-fn finding(out: &mut String, (paint, verdict): (Paint, &str), texts: [&str; 2], style: Style) {
-    let indent = verdict.len() + 4;
-    let [what, seen] = texts.map(|text| hanging(text, indent, style.width));
-    out.push_str(&format!("  {}  {what}\n{:indent$}{seen}\n", style.paint(paint, verdict), ""));
-}
-
 /// Lists the expectations that were inconclusive in every run of a setting, with the reasons.
-fn always_inconclusive(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
-    let open = sweep.always_inconclusive();
-    if open.is_empty() {
-        return;
-    }
-    let most = limits.failures.min(FAILURES_MAX);
-    heading(out, "inconclusive in every run", style);
+fn always_inconclusive(out: &mut Document, sweep: &Sweep, limits: Limits) {
+    let (open, most) = (sweep.always_inconclusive(), most_failures(limits));
+    out.section("inconclusive in every run");
     for (id, setting, why) in open.iter().take(most) {
-        let of = setting.as_ref().map(|it| one_line(it) + ": ").unwrap_or_default();
-        let what = of + &sweep.expectations[*id as usize];
-        finding(out, (Paint::Open, "inconclusive"), [&what, why], style);
+        let setting = setting.as_ref().map(|label| format!("{label}: ")).unwrap_or_default();
+        out.item(
+            row![mark(Verdict::Inconclusive), setting + &sweep.expectations[*id as usize]]
+                .with_notes(vec![why.to_string()]),
+        );
     }
-    more(out, open.len(), most, "");
+    out.more(open.len(), most, "");
 }
 
 /// Lists the expectations that only some run has to reach.
-fn some_run(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
-    let lines = some_run_lines(sweep);
-    if lines.is_empty() {
-        return;
-    }
-    let most = limits.failures.min(FAILURES_MAX);
-    heading(out, "expected in some run", style);
+fn some_run(out: &mut Document, sweep: &Sweep, limits: Limits) {
+    let (lines, most) = (some_run_lines(sweep), most_failures(limits));
+    out.section("expected in some run");
     for line in lines.iter().take(most) {
-        let mark = (verdict_paint(line.verdict), verdict_word(line.verdict));
-        finding(out, mark, [&one_line(&line.title), &line.detail], style);
+        out.item(row![line.verdict, &line.title].with_notes(vec![line.detail.clone()]));
     }
-    more(out, lines.len(), most, "");
-}
-
-fn coverage(out: &mut String, sweep: &Sweep, style: Style) {
-    let titles = ["coverage (number of runs)", "not covered by any run"];
-    for (title, all) in titles.into_iter().zip(reach::describe_coverage(sweep)) {
-        if !all.is_empty() && !sweep.rows.is_empty() {
-            heading(out, title, style);
-            let items = all.iter().take(REACHED_MAX).map(String::as_str);
-            for line in wrap(items, " · ", style.width - 2) {
-                out.push_str(&format!("  {}\n", hanging(&line, 2, style.width)));
-            }
-            more(out, all.len(), REACHED_MAX, " in the output files");
-        }
-    }
+    out.more(lines.len(), most, "");
 }

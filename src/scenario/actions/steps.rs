@@ -52,7 +52,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
 static ROAM: Spec = spec(
     "a move",
     &[
-        required_key("host", Hosts, "The hosts to move to another subnet."),
+        required_key("on", Hosts, "The hosts to move to another subnet."),
         required_key("to", Ref("subnet"), "The subnet to which the hosts move."),
         key(
             "address",
@@ -63,7 +63,7 @@ static ROAM: Spec = spec(
 );
 
 fn roam(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let hosts = builder.host_set(table.get("host")?);
+    let hosts = builder.host_set(table.get("on")?);
     let to_node = table.get("to")?;
     let to = builder.subnet(to_node)?;
     let mut addresses = Vec::new();

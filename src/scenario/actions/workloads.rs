@@ -120,7 +120,9 @@ fn boot_storm(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> 
     let who = builder.describer().hosts(&hosts);
     let (begins, all) = (amounts::clock(at), amounts::time(within));
     let description = format!("{who} powered on within {all} of {begins}, {spread}");
-    Some(Workload::new(description, hosts, move |stream| at + arrival(law, within, stream), None))
+    let workload =
+        Workload::new(description, hosts, move |stream| at + arrival(law, within, stream), None);
+    Some(workload.with_fact(crate::workload::BootPeriod { from: at, within }))
 }
 
 /// Draws the offset of one arrival in a period of length `within`.
@@ -208,7 +210,7 @@ fn roaming(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
                 let moved = context.world.roam(host, there, address, context.sched);
                 assert!(moved.is_ok(), "a host can move to a free address: {moved:?}");
                 let to = &context.plan.subnets[there.index()].name;
-                let keys = |host: &str| format!("roam = {{ host = {host:?}, to = {to:?} }}");
+                let keys = |host: &str| format!("roam = {{ on = {host:?}, to = {to:?} }}");
                 context.record_equivalent_entry("step", context.now(), host, keys);
             }
         }

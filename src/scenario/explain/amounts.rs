@@ -1,4 +1,4 @@
-//! Formats times, probabilities, sizes and counts for `explain`.
+//! Formats times, probabilities, sizes and counts for `check --expand`.
 
 use crate::condition::MetricCondition;
 use crate::limits::{Amount, CountRange, Figure, LimitValue};

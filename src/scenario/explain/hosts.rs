@@ -1,4 +1,4 @@
-//! Describes hosts for `explain`, one row per file entry.
+//! Describes hosts for `check --expand`, one row per file entry.
 
 use super::amounts::{clock, drawn, signed, size, time};
 use crate::plan::Plan;
@@ -10,7 +10,7 @@ use winstorm_base::SortedMap;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::{AdapterSpec, HostId};
 
-/// Returns the row that describes `host` in the output of `explain`. `text` holds the description
+/// Returns the row that describes `host` in the output of `check --expand`. `text` holds the description
 /// lines that protocols contributed for the host.
 pub fn host_row(plan: &Plan, host: HostId, text: Vec<String>) -> Cells {
     let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));

@@ -36,7 +36,7 @@ const WIDTH: usize = 100;
 /// The minimum width of the last column, however wide the preceding ones are.
 const LAST_COLUMN_WIDTH_MIN: usize = 30;
 
-/// Returns the description of `plan` that `winstorm explain` prints.
+/// Returns the description of `plan` that `winstorm check --expand` prints.
 pub fn explain(plan: &Plan) -> String {
     let mut out = String::new();
     let describer = Describer { plan };

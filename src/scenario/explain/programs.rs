@@ -1,4 +1,4 @@
-//! Describes registry values and scenario-defined programs for `explain`.
+//! Describes registry values and scenario-defined programs for `check --expand`.
 
 use super::amounts::{between, odds, time};
 use super::describer::Describer;

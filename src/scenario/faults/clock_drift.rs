@@ -9,7 +9,7 @@ pub(super) const CLOCK_DRIFT: Keyword<Fault> = table_keyword(
     "A computer has an inaccurate oscillator, or a virtual machine misses clock ticks. The clock \
      is correct today but minutes off in a month.",
     |builder, table| {
-        let hosts = builder.target(table.get("hosts")?);
+        let hosts = builder.target(table.get("on")?);
         // The drift is in parts per billion.
         let (low, high) = table.parse("by", values::drift_range)?;
         if low != high {
@@ -31,7 +31,7 @@ pub(super) const CLOCK_DRIFT: Keyword<Fault> = table_keyword(
 static DRIFT: Spec = spec(
     "a clock drift",
     &[
-        required_key("hosts", Hosts, "The hosts whose clocks drift."),
+        required_key("on", Hosts, "The hosts whose clocks drift."),
         required_key("by", Drift, "The rate at which the clocks gain time, such as `+200ppm`."),
     ],
 );

@@ -10,7 +10,7 @@ pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
     "An administrator sets the clock manually, or the clock battery is dead. Records and \
      leases then expire immediately or much too late.",
     |builder, table| {
-        let hosts = builder.target(table.get("hosts")?);
+        let hosts = builder.target(table.get("on")?);
         let by = table.parse("by", values::signed)?;
         let who = builder.describer().target(hosts.as_ref()?);
         let description = format!("the clock of {who} jumps by {}", amounts::signed(by));
@@ -32,7 +32,7 @@ pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
 static JUMP: Spec = spec(
     "a clock jump",
     &[
-        required_key("hosts", Hosts, "The hosts whose clocks jump."),
+        required_key("on", Hosts, "The hosts whose clocks jump."),
         required_key(
             "by",
             Signed,

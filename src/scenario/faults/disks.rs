@@ -39,14 +39,14 @@ pub(super) const FULL_DISK: Keyword<Fault> = keyword(
 const FULL_KINDS: &[Kind] = &[Hosts, Refs("disk"), Table(&FILLED)];
 
 const HOSTS: Key = key(
-    "hosts",
+    "on",
     Hosts,
-    "The hosts whose local disks are affected. Specify either `hosts` or `disk`. Default: none.",
+    "The hosts whose local disks are affected. Specify either `on` or `disk`. Default: none.",
 );
 const DISK: Key = key(
     "disk",
     Refs("disk"),
-    "The shared disks that are affected. Specify either `hosts` or `disk`. Default: none.",
+    "The shared disks that are affected. Specify either `on` or `disk`. Default: none.",
 );
 
 static FILLED: Spec = spec("a full disk", &[HOSTS, DISK]);
@@ -71,12 +71,12 @@ fn read_table(
     span: Span,
     impairment: DiskImpairment,
 ) -> Option<Fault> {
-    match (table.get("hosts"), table.get("disk")) {
+    match (table.get("on"), table.get("disk")) {
         (Some(hosts), None) => on_local_disks(builder, hosts, impairment),
         (None, Some(disks)) => on_shared_disks(builder, disks, impairment),
         _ => {
-            let hint = "write `hosts` for local disks, or `disk` for the shared disks of a cluster";
-            builder.out.refuse(span, "this fault needs either `hosts` or `disk`", hint);
+            let hint = "write `on` for local disks, or `disk` for the shared disks of a cluster";
+            builder.out.refuse(span, "this fault needs either `on` or `disk`", hint);
             None
         }
     }
@@ -90,7 +90,7 @@ fn fill_by_name(builder: &mut PlanBuilder<'_>, names: &Item) -> Option<Fault> {
         return on_local_disks(builder, names, DiskImpairment::Full);
     }
     if plan.host(first).is_some() {
-        let hint = format!("write {{ hosts = \"{first}\" }} or {{ disk = \"{first}\" }}");
+        let hint = format!("write {{ on = \"{first}\" }} or {{ disk = \"{first}\" }}");
         builder.out.refuse(names.span, format!("`{first}` is both a host and a shared disk"), hint);
         return None;
     }

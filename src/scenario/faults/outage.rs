@@ -38,7 +38,7 @@ const CUT_SYNTAXES: &[Kind] = &[Hosts, Table(&CUT)];
 static CUT: Spec = spec(
     "a power cut",
     &[
-        required_key("hosts", Hosts, "The hosts that lose power."),
+        required_key("on", Hosts, "The hosts that lose power."),
         key(
             "writes",
             Kind::Keyword(&["lost", "kept", "torn"]),
@@ -80,7 +80,7 @@ fn outage(
     how: StopKind,
     predicate: [&str; 2],
 ) -> Option<Fault> {
-    let hosts = builder.target(entry.node.or_key("hosts")?)?;
+    let hosts = builder.target(entry.node.or_key("on")?)?;
     let mut description = builder.describer().clause(&hosts, predicate);
     let word = entry.node.keys().text("writes");
     description.extend(word.map(|word| format!(", and unflushed writes are {word}")));

@@ -82,6 +82,16 @@ impl Side {
         let mut side = Side::default();
         for item in node.items() {
             let Some(text) = item.text() else { continue };
+            if text.contains("owner-of ") {
+                let hint =
+                    format!("name the nodes, or cut this one off with `cable_pulled = \"{text}\"`");
+                builder.out.refuse(
+                    item.span,
+                    "the sides are fixed before the run, so they cannot name a role",
+                    hint,
+                );
+                continue;
+            }
             match builder.subnet_named(text.trim_start_matches("subnet ")) {
                 Some(subnet) => side.subnets.push(subnet),
                 None => side.hosts.extend(builder.select(text, item.span).unwrap_or_default()),

@@ -13,7 +13,7 @@ pub(super) const RESTORE: Keyword<Fault> = table_keyword(
     "A server is restored from last night's backup, or a virtual machine is reverted to a \
      snapshot. It has forgotten everything that it has done since, but its peers have not.",
     |builder, table| {
-        let hosts = builder.target(table.get("hosts")?);
+        let hosts = builder.target(table.get("on")?);
         let (taken, hosts) = (table.parse("image", values::time)?, hosts?);
         let restored = builder.describer().clause(&hosts, ["is restored", "are restored"]);
         let description = format!("{restored} from an image taken at {}", amounts::clock(taken));
@@ -37,7 +37,7 @@ pub(super) const RESTORE: Keyword<Fault> = table_keyword(
 static IMAGE: Spec = spec(
     "a restore from an image",
     &[
-        required_key("hosts", Hosts, "The hosts that are restored."),
+        required_key("on", Hosts, "The hosts that are restored."),
         required_key(
             "image",
             Time,

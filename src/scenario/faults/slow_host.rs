@@ -14,7 +14,7 @@ pub(super) const SLOW_HOST: Keyword<Fault> = table_keyword(
     "A runaway process or a virus scan takes most of the processor, or a virtual machine shares an \
      overloaded host. The server still responds, but late, and its queues grow.",
     |builder, table| {
-        let hosts = builder.target(table.get("hosts")?);
+        let hosts = builder.target(table.get("on")?);
         let factor = u32::try_from(table.count("factor")?).ok()?;
         let hosts = hosts?;
         let who = builder.describer().target(&hosts);
@@ -48,7 +48,7 @@ pub(super) const SLOW_HOST: Keyword<Fault> = table_keyword(
 static SLOWER: Spec = spec(
     "a slow host",
     &[
-        required_key("hosts", Hosts, "The servers whose processors are slow."),
+        required_key("on", Hosts, "The servers whose processors are slow."),
         required_key(
             "factor",
             Number(2, 100_000),

@@ -144,7 +144,7 @@ const ALIASES: Synonyms = &[
     (&["2019", "server_2019", "w2k19"], &["w2019"]),
     (&["2022", "server_2022", "w2k22"], &["w2022"]),
     (&["2025", "server_2025", "w2k25"], &["w2025"]),
-    (&["nmbd", "linux", "unix"], &["samba"]),
+    (&["nmbd", "samba_ad", "linux", "unix"], &["samba"]),
 ];
 
 /// The key to suggest when a scenario uses a known alias in place of a valid key, and the table in

@@ -82,7 +82,7 @@ impl PlanBuilder<'_> {
         // If the name fits a pattern, the valid values of its placeholders help most.
         let pattern = self.plugins.catalogue().find(name);
         error.notes.extend(pattern.map(|definition| self.describe_placeholders(definition)));
-        self.out.add(error.note("`winstorm metrics` lists and explains all metrics"));
+        self.out.add(error.note("`winstorm help metrics` lists and explains all metrics"));
         None
     }
 

@@ -82,7 +82,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Parses a moment: `heal`, `heal of LABEL`, a label, or a time.
+    /// Parses a moment: `heal`, `heal of LABEL`, a label, the name of a boot storm, or a time.
     pub(super) fn moment(&mut self, node: &Item) -> Option<Moment> {
         let text = node.text()?.trim();
         if let ("heal", Some(swarm)) = (text, &self.plan.swarm) {
@@ -110,6 +110,9 @@ impl PlanBuilder<'_> {
         if let Some(&step) = self.step_labels.get(text) {
             return step.map(Moment::Step);
         }
+        if let Some(storm) = self.plan.storms().find(|storm| storm.name == text) {
+            return Some(Moment::At(storm.from));
+        }
         let time = values::time(text).map_err(|_| self.unknown_moment(text, node)).ok()?;
         self.check_within_run(time, node.span);
         Some(Moment::At(time))
@@ -128,8 +131,14 @@ impl PlanBuilder<'_> {
     }
 
     fn unknown_moment(&mut self, text: &str, node: &Item) {
-        let labels: Vec<&str> =
-            self.fault_labels.keys().chain(self.step_labels.keys()).map(String::as_str).collect();
+        let storms = Vec::from_iter(self.plan.storms().map(|storm| storm.name));
+        let labels: Vec<&str> = self
+            .fault_labels
+            .keys()
+            .chain(self.step_labels.keys())
+            .chain(&storms)
+            .map(String::as_str)
+            .collect();
         let diagnostic = Diagnostic::new(node.span, format!("unknown time or label `{text}`"));
         let diagnostic = diagnostic.suggest(nearest(text, labels.iter().copied().chain(["heal"])));
         let known = match labels.is_empty() {

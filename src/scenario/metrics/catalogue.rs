@@ -63,7 +63,14 @@ impl Catalogue {
         Catalogue {
             metrics: lists.into_iter().flat_map(|(_, list)| list.iter().copied()).collect(),
             ranks: RANKS.iter().chain(ranks).copied().collect(),
-            captions: FIRST_CHARTS.iter().chain(others).chain(captions).copied().collect(),
+            captions: FIRST_CHARTS
+                .iter()
+                .chain(&STORM_CHARTS)
+                .chain([&DIFFERING_RECORDS])
+                .chain(others)
+                .chain(captions)
+                .copied()
+                .collect(),
             events: sorted_events(events).into(),
             invariants: invariants.into_iter().collect(),
             state_machines: Arc::default(),
@@ -187,6 +194,26 @@ pub static FIRST_CHARTS: [Caption; 3] = [
         axis: "time from a change until it is replicated",
     },
 ];
+
+/// The chart of convergence. A stopped server counts with the records that it last had.
+pub static DIFFERING_RECORDS: Caption = Caption {
+    id: "differing-records",
+    title: "Records on which the servers disagree",
+    axis: "records",
+};
+/// The chart of the running hosts that have become findable since their start.
+pub const HOSTS_FOUND: Caption = Caption {
+    id: "hosts-found",
+    title: "Hosts that can be found after their start",
+    axis: "hosts",
+};
+/// The chart of the requests that wait in each server.
+pub const QUEUE: Caption = Caption { id: "queue", title: "Queue length", axis: "requests waiting" };
+/// The chart of the requests that overloaded servers have not processed in the normal way.
+pub const DROPPED_REQUESTS: Caption =
+    Caption { id: "dropped-requests", title: "Dropped requests so far", axis: "requests" };
+/// The charts that show a storm, in display order.
+pub static STORM_CHARTS: [Caption; 3] = [HOSTS_FOUND, QUEUE, DROPPED_REQUESTS];
 
 /// Formats an event ID together with its message from `among`, if any, as in
 /// `event 4224 (the database failed)`.

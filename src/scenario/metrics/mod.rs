@@ -11,6 +11,7 @@ mod diagnosis;
 pub mod distribution;
 pub mod failures;
 pub mod faults;
+mod headline;
 pub mod impact;
 mod incident;
 pub mod lookups;
@@ -39,6 +40,7 @@ pub use cause::{BlamedSetting, Cause, CauseKind, FailureCause, Findings, Hop, Or
 pub use coverage::{Coverage, CoverageCell, CoverageMatrix};
 pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
+pub use headline::{Headline, STORM_HOSTS_MIN, Storm, Subject};
 pub use incident::{Incident, IncidentKind, PacketDescription, Topic};
 pub use outcomes::{
     EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
@@ -47,7 +49,7 @@ pub use outcomes::{
 pub use packet_fields::PacketFields;
 pub use picture::{
     Activity, CompositePart, EntryKind, Equipment, Excerpt, HostComposite, LaneMarker, LaneTone,
-    MessageDelivery, OfferedAction, Tally, TimeLane, Topology,
+    MessageDelivery, OfferedAction, Tally, TimeLane, Topology, TrackedValue, ValueLoss,
 };
 pub use readings::{Caption, Failover, Heading, Rank, Readings};
 pub use result::RunResult;
@@ -57,5 +59,5 @@ pub use state::{
     NameChange, NameChangeKind, NameEntries, NameEntry, PlaceUpdate, StateTable, StateTableHeader,
     StateTables,
 };
-pub use values::{Dispersion, Histogram, Metric, Series};
+pub use values::{Dispersion, Histogram, Metric, Series, StepSeries};
 pub use violation::{Excuse, Violation};

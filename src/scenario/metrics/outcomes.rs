@@ -210,6 +210,9 @@ pub struct FaultSpan {
     /// Whether the fault had no effect; `hit` then gives the reason.
     #[serde(skip)]
     pub had_no_effect: bool,
+    /// Whether the fault acts on links or packets rather than on hosts.
+    #[serde(skip)]
+    pub acts_on_network: bool,
     /// The time at which the fault first kept a host from booting, if it had no effect until then.
     #[serde(skip)]
     pub effective_from: Option<winstorm_base::SimTime>,

@@ -80,9 +80,8 @@ pub struct Activity {
     pub correct: Tally,
     /// The lookups that returned a correct answer within one second.
     pub prompt: Tally,
-    /// The number of records on which the replicated databases disagree, as `(seconds, records)`.
-    /// A stopped server counts with the records that it last had. Empty if not measured.
-    pub differing_records: Vec<(f64, f64)>,
+    /// The stored value whose copies the overview chart shows, if there is one.
+    pub tracked_value: Option<TrackedValue>,
     /// The lanes of the hosts that the timeline leaves out. Empty unless details were requested.
     pub other_lanes: Vec<TimeLane>,
     /// Every lookup, whether it failed or not, with the time at which it ended. `None` unless
@@ -90,6 +89,38 @@ pub struct Activity {
     pub lookup_log: Option<Vec<(SimTime, FailedLookup)>>,
     /// Sentences that state what was not recorded because the run is too large.
     pub omissions: Vec<String>,
+}
+
+/// A value of which several hosts or disks have a copy.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct TrackedValue {
+    /// The name under which `winstorm show --name` finds the value, such as a registry key.
+    pub name: String,
+    /// The largest loss of changes to the value, if there was any.
+    pub loss: Option<ValueLoss>,
+    /// The part of the value that `copies` show, such as one value of the registry key.
+    pub entry: String,
+    /// The content of each copy over time. Empty until the run has been repeated to read it.
+    pub copies: Vec<TimeLane>,
+}
+
+/// Changes to a [`TrackedValue`] that were lost together.
+#[derive(Clone, PartialEq, Debug)]
+pub struct ValueLoss {
+    /// The time at which the service continued without the changes.
+    pub at: SimTime,
+    /// The time of the first lost change.
+    pub first: SimTime,
+    /// The time of the last lost change.
+    pub last: SimTime,
+    /// The number of lost changes.
+    pub count: u64,
+    /// The name of the host on which the changes were made.
+    pub host: String,
+    /// The [`NameEntry::place`](super::NameEntry::place) of that host's copy.
+    pub place: &'static str,
+    /// The [`NameEntry::name`](super::NameEntry::name) of the part that was changed.
+    pub entry: String,
 }
 
 impl Activity {

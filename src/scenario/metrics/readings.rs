@@ -74,6 +74,8 @@ pub struct Failover {
 pub struct Readings {
     /// The metrics, grouped by display section.
     pub metrics: SortedMap<Heading, Vec<Metric>>,
+    /// The metrics with which a report could open. See [`super::RunResult::rank_headlines`].
+    pub headlines: Vec<super::Headline>,
     /// See [`super::RunResult::metric_caveats`].
     pub metric_caveats: SortedMap<String, String>,
     /// Display labels for metrics. See [`super::RunResult::labels`].

@@ -52,6 +52,10 @@ pub struct RunResult {
     pub causes: Vec<FailureCause>,
     /// Distributions and counts, in a fixed order.
     pub metrics: Vec<Metric>,
+    /// The metrics with which a report can open, the most relevant first.
+    pub headlines: Vec<super::Headline>,
+    /// The boot storms that began during the run.
+    pub storms: Vec<super::Storm>,
     /// The names of the metrics that the expectations test.
     pub expected_metrics: Vec<String>,
     /// The caveat of each metric that depends on a guess, by metric name: `estimated` for a
@@ -79,6 +83,8 @@ pub struct RunResult {
     pub notes: Vec<Note>,
     /// Warnings about the run that no metric conveys by itself, such as overloaded servers.
     pub warnings: Vec<String>,
+    /// Whether the absence of warnings was one of the expectations, as with `--deny-warnings`.
+    pub denies_warnings: bool,
     /// The state coverage, if requested.
     pub coverage: Coverage,
     /// The timeline lanes of hosts and resources, if requested.
@@ -134,7 +140,12 @@ impl RunResult {
     /// time, the invariant is returned because it is more informative.
     pub fn first_failure(&self) -> Option<&ExpectationResult> {
         let failed = self.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
-        failed.min_by_key(|one| one.violation.as_ref().map(|it| (it.at, it.invariant.is_none())))
+        // A failure that has no time, such as a denied warning, comes last.
+        failed.min_by_key(|one| {
+            one.violation.as_ref().map_or((SimTime::MAX, true), |violation| {
+                (violation.at, violation.invariant.is_none())
+            })
+        })
     }
 
     /// Returns the overall verdict: fail if any expectation failed, otherwise inconclusive if any

@@ -126,6 +126,8 @@ pub struct Row {
     pub caveats: Vec<(u32, String)>,
     /// The metric values, each with its index in [`Sweep::metrics`].
     pub figures: Vec<(u32, MetricValues)>,
+    /// The names of the metrics in [`RunResult::headlines`].
+    pub headlines: Vec<String>,
     /// The sampled time series of the run. Only the runs with the first seeds of a sweep keep their
     /// series.
     pub lines: Vec<SampledSeries>,
@@ -256,6 +258,7 @@ impl Sweep {
             inconclusive: Vec::new(),
             caveats: Vec::new(),
             figures: Vec::new(),
+            headlines: Vec::new(),
             lines: Vec::new(),
             impact: None,
             for_some_run: Vec::new(),
@@ -268,6 +271,8 @@ impl Sweep {
                 (row.digest, row.events, row.lines) = (result.digest, result.events, lines);
                 self.combinations[combination].faults.add(&result.faults);
                 self.record_verdicts(&result, &mut row);
+                row.headlines =
+                    result.headlines.iter().map(|headline| headline.metric.clone()).collect();
                 row.figures.reserve_exact(result.metrics.len());
                 let mut id = u32::MAX;
                 for m in result.metrics.into_iter().filter(|m| m.n > 0 && m.max.is_finite()) {

@@ -1,6 +1,7 @@
 //! The recorded values of a run: metrics, time series and histograms.
 
 use serde::{Deserialize, Serialize};
+use winstorm_base::{SimDuration, SimTime};
 
 /// The recorded value of a metric, created from its
 /// [`MetricDefinition`](super::definition::MetricDefinition).
@@ -95,4 +96,28 @@ pub fn slug(text: &str) -> String {
         is_new_word = !c.is_alphanumeric();
     }
     slug
+}
+
+/// Records a value over time for a chart, in a bounded number of points.
+#[derive(Clone, Default, Debug)]
+pub struct StepSeries {
+    /// The changes as `(seconds, value)`. Each value holds until the next point.
+    pub points: Vec<(f64, f64)>,
+}
+
+impl StepSeries {
+    /// Sets the value from `now` on. Changes within `grain` are drawn as one.
+    pub fn set(&mut self, now: SimTime, value: u64, grain: SimDuration) {
+        let (at, value) = (now.as_secs_f64(), value as f64);
+        match self.points.last_mut() {
+            Some((_, last)) if *last == value => {}
+            Some((since, last)) if at - *since < grain.as_secs_f64() => *last = value,
+            _ => self.points.push((at, value)),
+        }
+    }
+
+    /// Returns the points of a count that is 0 until its first change.
+    pub fn starting_at_zero(&self) -> Vec<(f64, f64)> {
+        [&[(0.0, 0.0)], &self.points[..]].concat()
+    }
 }

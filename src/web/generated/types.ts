@@ -178,7 +178,11 @@ from: number, last: Lookup, };
 /**
  * A subnet, router, link, box of hosts, cluster, shared disk or cluster group.
  */
-export type MapNode = { kind: "subnet" | "router" | "link" | "hosts" | "cluster" | "disk" | "group", name: string, detail: string,
+export type MapNode = {
+/**
+ * `subnet`, `router`, `link`, `hosts`, or a kind that a plugin supplies.
+ */
+kind: string, name: string, detail: string,
 /**
  * The index of the subnet or cluster that contains the node.
  */

@@ -82,10 +82,10 @@ pub(super) fn packet_faults(n: usize) -> String {
 pub(super) fn steps(n: usize) -> String {
     let step = |i: usize| {
         let what = match i % 2 {
-            0 => format!(
-                "add_static = {{ server = 'wins-a', name = 'S{i}', addresses = ['10.9.0.9'] }}"
-            ),
-            _ => format!("lookup = {{ host = 'pc-1', name = 'S{}#20' }}", i - 1),
+            0 => {
+                format!("add_static = {{ on = 'wins-a', name = 'S{i}', addresses = ['10.9.0.9'] }}")
+            }
+            _ => format!("lookup = {{ on = 'pc-1', name = 'S{}#20' }}", i - 1),
         };
         format!("[[step]]\nat = {}\n{what}\n", spread(i, n))
     };

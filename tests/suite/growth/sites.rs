@@ -143,7 +143,7 @@ pub(super) fn relayed_scopes(n: usize) -> String {
             "[host.'d{i}-{{1..5}}']\non = 's{i}'\ndhcp = true\nnbt = false\nboot = '00:01..00:09'
             [[host.dc.dhcp_server.scopes]]\nsubnet = 's{i}'\nrange = '{net}.100..{net}.220'
             [[step]]\nat = '00:10'
-            set_dhcp_options = {{ server = 'dc', subnet = 's{i}', node_type = 'H' }}\n"
+            set_dhcp_options = {{ on = 'dc', subnet = 's{i}', node_type = 'H' }}\n"
         )
     };
     subnets("20min", n)

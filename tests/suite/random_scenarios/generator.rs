@@ -148,8 +148,8 @@ impl Generator {
             format!("duplicate = {{ on = '{subnet}', odds = '{odds}%' }}"),
             format!("delay = {{ on = '{subnet}', by = '{}ms' }}", odds * 20),
             format!("block = {{ to = '{server}', ports = [{}] }}", self.pick(&[42, 137])),
-            format!("clock_jump = {{ hosts = '{server}', by = '+{odds}h' }}"),
-            format!("slow_disk = {{ hosts = '{server}', factor = {} }}", odds + 1),
+            format!("clock_jump = {{ on = '{server}', by = '+{odds}h' }}"),
+            format!("slow_disk = {{ on = '{server}', factor = {} }}", odds + 1),
             format!("full_disk = '{server}'"),
         ];
         if self.has_cluster {
@@ -166,18 +166,18 @@ impl Generator {
         let n = self.between(1, 9);
         let mut all = vec![
             format!("shut_down = '{client}'"),
-            format!("register = {{ host = '{client}', name = 'EXTRA{n}#20' }}"),
-            format!("lookup = {{ host = '{client}', name = 'files' }}"),
-            format!("send_datagram = {{ host = '{client}', to = '*' }}"),
+            format!("register = {{ on = '{client}', name = 'EXTRA{n}#20' }}"),
+            format!("lookup = {{ on = '{client}', name = 'files' }}"),
+            format!("send_datagram = {{ on = '{client}', to = '*' }}"),
             format!("stop_wins = '{server}'"),
-            format!("scavenge = {{ server = '{server}' }}"),
-            format!("delete_record = {{ server = '{server}', name = 'FILES#20' }}"),
+            format!("scavenge = {{ on = '{server}' }}"),
+            format!("delete_record = {{ on = '{server}', name = 'FILES#20' }}"),
             format!(
-                "add_static = {{ server = '{server}', name = 'PRINTER{n}', addresses = ['10.1.0.24{n}'] }}"
+                "add_static = {{ on = '{server}', name = 'PRINTER{n}', addresses = ['10.1.0.24{n}'] }}"
             ),
         ];
         if self.has_browsers {
-            all.push(format!("browse = {{ host = '{client}' }}"));
+            all.push(format!("browse = {{ on = '{client}' }}"));
             all.push(format!("force_election = '{client}'"));
         }
         if self.has_cluster {

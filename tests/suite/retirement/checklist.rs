@@ -585,7 +585,7 @@ fn a_server_that_only_a_guess_keeps_labels_the_steps_of_its_clients() {
 #[test]
 fn a_static_mapping_on_a_stopped_server_is_not_called_unknown() {
     let steps = "step = [{ at = '1h', stop_wins = 'wins' }, \
-                 { at = '1h', set_wins_servers = { hosts = 'archive', servers = [] } }]\n";
+                 { at = '1h', set_wins_servers = { on = 'archive', servers = [] } }]\n";
     let (head, tail) = SITE.split_once("vary.plan").unwrap();
     let tail = &tail[tail.find("[host.wins]").unwrap()..];
     let wanted = lookups("archive", "LABEL_PRINTER#20");

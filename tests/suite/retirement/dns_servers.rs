@@ -22,7 +22,7 @@ fn network(server: &str, steps: &str) -> String {
         host.dns = {{ on = 'lan', profile = 'w2019', dns_server = {{ {server} }} }}
         host.pc = {{ on = 'lan', profile = 'samba', nbt = false,
                      dns = {{ servers = ['dns'], domain = 'c.example' }} }}
-        step = [{steps} {{ at = '10min', lookup = {{ host = 'pc', name = 'erp' }} }}]"
+        step = [{steps} {{ at = '10min', lookup = {{ on = 'pc', name = 'erp' }} }}]"
     )
 }
 
@@ -44,7 +44,7 @@ fn scenario(exports: &[Export]) -> String {
 
 #[test]
 fn only_windows_has_global_names_and_wins_lookup() {
-    let step = "{ at = '5min', set_zone = { server = 'dns', zone = 'GlobalNames', records.erp = '10.1.0.50' } },";
+    let step = "{ at = '5min', set_zone = { on = 'dns', zone = 'GlobalNames', records.erp = '10.1.0.50' } },";
     let cases = [
         ("zones = [{ name = 'c.example' }], global_names.erp = '10.1.0.50'", ""),
         ("zones = [{ name = 'c.example', wins = ['wins'] }]", ""),
@@ -70,7 +70,7 @@ fn an_address_record_with_an_underscore_takes_a_bind_zone_down() {
         |keys| format!("{keys}, zones = [{{ name = 'c.example', records.erp = '10.1.0.50' }}]");
     let add = |data| {
         format!(
-            "{{ at = '5min', set_zone = {{ server = 'dns', zone = 'c.example', records.a_b = '{data}' }} }},"
+            "{{ at = '5min', set_zone = {{ on = 'dns', zone = 'c.example', records.a_b = '{data}' }} }},"
         )
     };
     let (bind, address) = (server("software = 'bind'"), add("10.1.0.60"));
@@ -185,7 +185,7 @@ fn a_client_of_a_public_resolver_does_not_get_the_server_of_its_lease() {
     assert_contains(&scenario(&all), &["dns.servers = []"]);
     let text = "title = 'lease'\nduration = '20min'\nsubnet.lan = '10.1.0.0/24'
         host.pc = { on = 'lan', profile = 'w10', dhcp = true, dns.servers = [] }
-        step = [{ at = '10min', lookup = { host = 'pc', name = 'ERP#20', by = 'sockets' } }]
+        step = [{ at = '10min', lookup = { on = 'pc', name = 'ERP#20', by = 'sockets' } }]
         [host.dns]\non = 'lan'\nprofile = 'w2019'
         dns_server.zones = [{ name = 'c.example', records.erp = '10.1.0.50' }]
         dhcp_server.scopes = [{ subnet = 'lan', range = '10.1.0.100..10.1.0.200', dns = ['dns'], domain = 'c.example' }]";
@@ -233,7 +233,7 @@ fn each_zone_is_on_the_server_that_it_names() {
             "[[host.nsb.dns_server.zones]] name = \"b.test\" dynamic_update",
             "[[host.nsb.dns_server.zones]] name = \"a.test\" forwarders = [\"ns\"] # guessed",
             "\"host.nsb.dns_server.zones.2\"",
-            "server = [\"nsb\", \"ns\"], zone = \"GlobalNames\"",
+            "on = [\"nsb\", \"ns\"], zone = \"GlobalNames\"",
         ],
     );
     let bind =
@@ -244,7 +244,7 @@ fn each_zone_is_on_the_server_that_it_names() {
         &[
             "[host.ns.dns_server] software = \"windows\" [[",
             "[host.nsb.dns_server] software = \"bind\" [[",
-            "server = \"ns\", zone = \"a.test\", records.fs1",
+            "on = \"ns\", zone = \"a.test\", records.fs1",
         ],
     );
     assert!(!mixed.contains("zone = \"GlobalNames\""));
@@ -259,13 +259,13 @@ fn a_replica_repeats_the_records_only_if_it_may_answer_differently() {
         format!(";  Server:  nsb.a.test\n{}", windows_zone("a.test", &["ns.a.test"], SERVERS));
     for zone in [&listed, &header] {
         let text = site(&[zone]);
-        assert_contains(&text, &["[\"ns\"] # stands in for replication", "server = \"ns\", zone"]);
+        assert_contains(&text, &["[\"ns\"] # stands in for replication", "on = \"ns\", zone"]);
         assert_eq!(text.matches("dns_server.zones]]").count(), 1);
         assert!(!text.contains("have the same data"));
     }
     assert_contains(
         &site(&[&listed, &read_file("tests/exports/named.conf")]),
-        &["[[host.nsb.dns_server.zones]]", "server = [\"ns\", \"nsb\"], zone = \"a.test\""],
+        &["[[host.nsb.dns_server.zones]]", "on = [\"ns\", \"nsb\"], zone = \"a.test\""],
     );
 }
 

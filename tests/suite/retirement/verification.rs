@@ -101,7 +101,7 @@ fn a_program_that_starts_after_the_change_is_compared_with_the_others() {
 fn a_wrong_address_before_the_change_does_not_hide_a_different_result() {
     let after = |step: &str| run(&with_stale_record(SITE).replace("stop_wins = 'wins'", step));
     let record = |to| {
-        format!("set_zone = {{ server = 'dns', zone = 'corp.example', records.archive = '{to}' }}")
+        format!("set_zone = {{ on = 'dns', zone = 'corp.example', records.archive = '{to}' }}")
     };
     assert_contains(&after("stop_wins = 'wins'"), &["ARCHIVE<20> already failing"]);
     assert_contains(&after(&record("10.1.0.98")), &["misdirected for pc: was resolved by DNS"]);

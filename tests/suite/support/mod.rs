@@ -4,6 +4,7 @@
 pub(crate) mod files;
 pub(crate) mod program;
 pub(crate) mod runs;
+pub(crate) mod workspace;
 
 /// Asserts that `text` contains every one of `parts`.
 #[track_caller]

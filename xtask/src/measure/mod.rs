@@ -16,7 +16,7 @@ use crate::{target_dir, winstorm};
 const TOPICS: &str = "\
 topics (see results/README.md):
   admin [RECORDS]              how long `winstorm admin` commands delay queries
-  audit [MEGABYTES [ROUNDS]]   `winstorm audit` beside tshark
+  audit [MEGABYTES [ROUNDS]]   `winstorm net audit` beside tshark
   browsers                     time and memory of the large browser scenarios
   build COMMIT                 build and test times of HEAD against COMMIT
   cluster [SEEDS]              what the cluster swarms find, and what they cover

@@ -155,7 +155,7 @@ fn digest_of(sh: &Shell, line: &str) -> Result<String> {
 fn wildcards(sh: &Shell) -> Result<()> {
     expect(sh, r"winstorm check scenarios\basics\*.TOML", 0, r"basics\two-hosts.toml")?;
     expect(sh, "winstorm import docs/retire/*.txt --out imported.toml", 0, "imported.toml")?;
-    expect(sh, "winstorm audit *.pcap", 2, "no file matches")
+    expect(sh, "winstorm net audit *.pcap", 2, "no file matches")
 }
 
 fn quoting(sh: &Shell) -> Result<()> {
@@ -190,7 +190,7 @@ fn open_file(sh: &Shell) -> Result<()> {
 }
 
 fn file_names(sh: &Shell) -> Result<()> {
-    let run = "winstorm run devices.toml --out names";
+    let run = "winstorm run devices.toml --all-files --out names";
     paste(sh, run, &[0])?;
     sh.write_file("names/registry/Thumbs.db", "")?;
     paste(sh, run, &[0])?;
@@ -257,7 +257,7 @@ mod tests {
         let readme =
             "winstorm is fast.\n```sh\ncargo build\nwinstorm new\n```\nwinstorm has tests.";
         assert_eq!(readme_commands(readme), ["winstorm new"]);
-        let output = "see `winstorm metrics` for a.toml\nagain  winstorm run a.toml --seed 1\r\n\
+        let output = "see `winstorm help metrics` for a.toml\nagain  winstorm run a.toml --seed 1\r\n\
                       again  winstorm --escaped run a.toml --seed 2\nor `winstorm why a.toml`.";
         let expected = ["winstorm run a.toml --seed 1", "winstorm why a.toml"];
         assert_eq!(suggested_commands(output), expected);

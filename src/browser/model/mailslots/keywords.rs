@@ -45,7 +45,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[table_keyword(
 static SEND: Spec = spec(
     "a datagram",
     &[
-        required_key("host", Hosts, "The hosts that send the datagram."),
+        required_key("on", Hosts, "The hosts that send the datagram."),
         required_key(
             "to",
             Text,
@@ -133,7 +133,7 @@ pub(super) fn check(builder: &mut PlanBuilder<'_>) {
 }
 
 fn send(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let hosts = netbt_hosts(builder, table.get("host")?);
+    let hosts = netbt_hosts(builder, table.get("on")?);
     let to = destination(builder, table.get("to")?)?;
     let message = vec![b'.'; table.count("bytes").unwrap_or(BYTES_DEFAULT) as usize];
     for &host in &hosts {

@@ -71,7 +71,7 @@ fn registry(service: &str, line: &str) -> String {
 
 #[test]
 fn a_host_takes_part_only_where_the_scenario_says_so() {
-    let ask = r#"step.ask={ at = "10min", browse.host = "files" }"#;
+    let ask = r#"step.ask={ at = "10min", browse.on = "files" }"#;
     assert!(timeline_has(&run("", &[ask]), "operator", "files sees 2 servers"));
     let alone = run("", &[ask, "host.client.browser=false"]);
     assert!(timeline_has(&alone, "operator", "files sees 1 server"));
@@ -81,7 +81,7 @@ fn a_host_takes_part_only_where_the_scenario_says_so() {
 
 #[test]
 fn a_host_that_moves_is_listed_where_it_is_now() {
-    let roam = r#"step.move={ at = "5min", roam = { host = "client", to = "south" } }"#;
+    let roam = r#"step.move={ at = "5min", roam = { on = "client", to = "south" } }"#;
     let asleep = r#"fault.lid={ at = "4min", lasts = "2min", pause = "client" }"#;
     let server = r#"host.dhcp={ on = "north", also_on = "south", dhcp_server.scopes = [
         { subnet = "north", range = "10.1.0.50..10.1.0.59" }, { subnet = "south", range = "10.2.0.50..10.2.0.59" }] }"#;
@@ -96,8 +96,7 @@ fn a_host_that_moves_is_listed_where_it_is_now() {
 
 #[test]
 fn each_adapter_has_a_browser_and_a_list_of_its_own() {
-    let both =
-        [FAR, "host.files.also_on=south", r#"step.ask={ at = "10min", browse.host = "far" }"#];
+    let both = [FAR, "host.files.also_on=south", r#"step.ask={ at = "10min", browse.on = "far" }"#];
     assert!(!is("far", "master", &both) && in_the_end("master_browsers = {}", &both));
     assert!(in_the_end(r#"browse_succeeds = { hosts = "far", shows = ["far", "files"] }"#, &both));
     assert!(in_the_end(r#"browse_fails = { hosts = "far", shows = "client" }"#, &both));
@@ -298,7 +297,7 @@ fn samba_is_domain_master_without_being_a_controller() {
 
 #[test]
 fn finding_no_master_of_another_domain_forces_an_election_there() {
-    let ask = r#"step.ask={ at = "10min", browse = { host = "client", domain = "lab" } }"#;
+    let ask = r#"step.ask={ at = "10min", browse = { on = "client", domain = "lab" } }"#;
     let result = run("domain.lab = \"LAB\"", &[ask]);
     assert!(timeline_has(&result, "client", "forces an election for LAB on north"));
     assert!(timeline_has(&result, "operator", "error 6118"));
@@ -317,7 +316,7 @@ fn random_faults_never_leave_two_masters_or_an_incomplete_list() {
 fn invalid_settings_are_rejected() {
     let (samba, master) = ("host.client.profile=samba", "host.client.browser.domain_master=true");
     let pdc = "host.files.nbt.role=pdc";
-    let browse = r#"step.a={ at = "5min", browse.host = "client" }"#;
+    let browse = r#"step.a={ at = "5min", browse.on = "client" }"#;
     for (sets, description) in [
         (&[pdc, "host.client.nbt.role=pdc"][..], "`files` and `client` are both the PDC of CORP"),
         (&[pdc, samba, master], "both the domain master browser of CORP"),

@@ -466,6 +466,11 @@ impl KeyLoss {
         self.place.full_name(&self.key)
     }
 
+    /// Returns the name of the changed part, as the history of its key spells it.
+    pub(crate) fn entry_name(&self) -> String {
+        self.place.name()
+    }
+
     /// Describes the lost changes, when and where they were made, and the current content. `node`
     /// is the name of [`KeyLoss::node`].
     pub(crate) fn text(&self, node: &str) -> String {

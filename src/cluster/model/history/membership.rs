@@ -60,6 +60,8 @@ impl Membership {
             (_, Some(Down(_))) => {
                 self.arbitrations.remove(&node);
                 self.views.remove(&node);
+                // This may have been the last node that could have detected an earlier failure.
+                self.undetected = self.undetected.filter(|failure| self.is_missed(failure.node));
                 self.failed(node, at);
             }
             (HostEventKind::Paused(true), _) => self.failed(node, at),

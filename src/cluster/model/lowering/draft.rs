@@ -7,7 +7,7 @@ use winstorm_netbios::wins::model::plan::WinsPlan;
 use winstorm_scenario::document::{Span, Table};
 
 /// The scenario key and the display name of the group that every cluster has.
-pub(super) const CLUSTER_GROUP: (&str, &str) = ("cluster-group", "Cluster Group");
+pub(crate) const CLUSTER_GROUP: (&str, &str) = ("cluster-group", "Cluster Group");
 
 /// A cluster definition that is still being read from the scenario file. The draft keeps the file's
 /// tables so that errors can point to their source.

@@ -15,6 +15,8 @@ pub(super) mod refs;
 pub(super) mod resources;
 pub(super) mod servers;
 
+pub(crate) use draft::CLUSTER_GROUP;
+
 use super::CLUSTER_KEY;
 use super::explain::describe_profile;
 use super::plan::{ClusterPlan, SharedDiskPlan};

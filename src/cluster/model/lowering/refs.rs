@@ -253,14 +253,13 @@ fn owner_target(
     group: Option<GroupId>,
     others: bool,
 ) -> Option<HostTarget> {
-    let (describer, site) = (builder.describer(), cluster.index());
+    let site = cluster.index();
     let owned = match group {
         Some(id) => describe_group(builder, cluster, id),
         None => describe_quorum_of(builder, cluster),
     };
-    let but = format!("all of {} except ", describer.hosts(&builder.plan.cluster(cluster).hosts));
     let who = DynamicTarget {
-        description: format!("{}the owner of {owned}", if others { &but } else { "" }),
+        description: format!("{}the owner of {owned}", if others { "all nodes but " } else { "" }),
         matches: Box::new(move |host, world| {
             (owner_now(site, group, world) == Some(host)) != others
         }),

@@ -84,10 +84,10 @@ fn partners_that_an_administrator_sets_survive_a_failover() {
     let added = r#"
 [[step]]
 at = "00:15"
-set_partners = { server = "naming", pull_from = [{ host = "far", interval = "2min" }] }
+set_partners = { on = "naming", pull_from = [{ host = "far", interval = "2min" }] }
 [[step]]
 at = "00:28"
-register = { host = "far", name = "LATE#20" }
+register = { on = "far", name = "LATE#20" }
 [[fault]]
 label = "power cut"
 at = "00:20"

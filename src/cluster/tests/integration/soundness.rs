@@ -119,9 +119,9 @@ fn faults_of_disks_and_filters_reach_the_quorum_shares() {
         Case::run("slow-disk", &[&format!("fault=[{{ at = '5min', {fault} }}, {cut}]")])
             .figure(DOWNTIME)
     };
-    let usual = downtime("slow_disk = { hosts = 'node-*', factor = 2 }");
+    let usual = downtime("slow_disk = { on = 'node-*', factor = 2 }");
     for fault in [
-        "slow_disk = { hosts = 'node-*', factor = 100000 }",
+        "slow_disk = { on = 'node-*', factor = 100000 }",
         "full_disk = 'node-*'",
         "block = { to = 'node-*', ports = [139, 445] }",
     ] {

@@ -95,8 +95,8 @@ host.a = { on = "hall", wins = { partners = ["b"] } }
 host.b = { on = "hall", wins = { partners = ["a"] } }
 fault = [{ at = "39min", partition = ["a", "b"] }]
 step = [
-    { at = "40min", put_record = { server = "a", name = "N#20", scope = "X", addresses = ["10.2.0.99"] } },
-    { at = "45min", delete_record = { server = "a", name = "N#20", scope = "X" } },
+    { at = "40min", put_record = { on = "a", name = "N#20", scope = "X", addresses = ["10.2.0.99"] } },
+    { at = "45min", delete_record = { on = "a", name = "N#20", scope = "X" } },
 ]
 expect = [
     { never = "with it", from = "41min", until = "44min", databases_agree = true },
@@ -164,7 +164,7 @@ fn lookup_evaluation_considers_scopes_and_lmhosts() {
     let hosts = "
 host.x = { on = 'office', names = ['DATA#20'], nbt = { scope = 'X', local_master = true } }
 host.y = { on = 'office', address = '10.1.0.77', names = ['DATA#20'], nbt.local_master = true }
-step = [{ at = '1min', shut_down = 'x' }, { at = '5min', lookup = { host = 'client', name = 'ASKED' } }]";
+step = [{ at = '1min', shut_down = 'x' }, { at = '5min', lookup = { on = 'client', name = 'ASKED' } }]";
     for (keys, name, failed_and_wrong) in [
         ("scope = 'X'", "DATA#20", [0.0, 0.0]),
         ("scope = 'TYPO'", "DATA#20", [1.0, 0.0]),
@@ -230,7 +230,7 @@ fn a_name_that_cannot_be_registered_in_a_new_scope_is_lost_with_any_number_of_se
             host.'w{{1..2}}' = {{ on = 'lan', wins = true }}
             host.'spare-{{1..{spares}}}' = {{ on = 'lan', boot = 'off', wins = true }}
             host.pc = {{ on = 'lan', profile = 'nt40', nbt.node_type = 'P', dhcp = true }}
-            step = [{{ at = '5min', set_dhcp_options = {{ server = 'dh', netbios_scope = 'x.y' }} }}]
+            step = [{{ at = '5min', set_dhcp_options = {{ on = 'dh', netbios_scope = 'x.y' }} }}]
             [host.dh]\non = 'lan'\nprofile = 'w2k'\ndhcp_server.lease = '6min'
             dhcp_server.wins = ['w1']
             dhcp_server.scopes = [{{ subnet = 'lan', range = '10.1.0.100..10.1.0.120' }}]

@@ -385,7 +385,7 @@ fn step(at: &str, what: &str) -> String {
 }
 
 fn roam_step(at: &str, to: &str) -> String {
-    step(at, &format!("roam = {{ host = \"laptop\", to = \"{to}\" }}"))
+    step(at, &format!("roam = {{ on = \"laptop\", to = \"{to}\" }}"))
 }
 
 #[test]
@@ -412,7 +412,7 @@ fn leases_and_changed_options_follow_a_clustered_server() {
     let text = CLUSTERED.replace("clustered = true", "clustered = true\nlease = \"20min\"")
         + "[host.wins]\non = \"office\"\nwins = {}\n[[expect]]\nalways = \"told\"\nfrom = \
            \"25min\"\ncurrent_server = { hosts = [\"early-*\", \"late-*\"], server = \"wins\" }\n";
-    let set = "set_dhcp_options = { server = \"node-2\", wins = [\"wins\"], node_type = \"H\" }";
+    let set = "set_dhcp_options = { on = \"node-2\", wins = [\"wins\"], node_type = \"H\" }";
     let result = run(&(text.clone() + &step("4min", set)));
     assert!(holds(&result, "told") && !holds(&run(&text), "told"));
     // A server that had lost the leases could not renew those of the early clients.
@@ -436,7 +436,7 @@ fn option_44_can_be_taken_away() {
         "{SITES}{LAPTOP}[[expect]]\nreach = \"asks\"\nfrom = \"1h\"\ncurrent_server = {{ hosts = \
          \"laptop\", server = \"wins\" }}\n"
     );
-    let none = text.clone() + &step("10min", "set_dhcp_options = { server = \"dhcp\", wins = [] }");
+    let none = text.clone() + &step("10min", "set_dhcp_options = { on = \"dhcp\", wins = [] }");
     assert_eq!([&text, &none].map(|text| holds(&run(text), "asks")), [true, false]);
 }
 
@@ -509,13 +509,13 @@ fn a_change_of_the_clock_neither_raises_a_false_alarm_nor_hides_an_expired_lease
     let pause = r#"{ at = "6min", lasts = "1s", pause = "desk" }"#;
     // Each case has the minute in which the host's timers reach the end of the lease.
     for (change, minute) in [
-        (r#"at = "5min", clock_jump = { hosts = "desk", by = "+2h" }"#, 61),
-        (r#"at = "5min", clock_jump = { hosts = "desk", by = "-2h" }"#, 181),
-        (r#"at = "5min", lasts = "2min", clock_jump = { hosts = "desk", by = "+2h" }"#, 61),
+        (r#"at = "5min", clock_jump = { on = "desk", by = "+2h" }"#, 61),
+        (r#"at = "5min", clock_jump = { on = "desk", by = "-2h" }"#, 181),
+        (r#"at = "5min", lasts = "2min", clock_jump = { on = "desk", by = "+2h" }"#, 61),
         // The client sets its timer while the clock is behind.
-        (r#"at = "20min", lasts = "20min", clock_jump = { hosts = "desk", by = "-2h" }"#, 181),
-        (r#"at = "7min", clock_drift = { hosts = "desk", by = "-100000ppm" }"#, 67),
-        (r#"at = "6min", clock_drift = { hosts = "desk", by = "+100000ppm" }"#, 56),
+        (r#"at = "20min", lasts = "20min", clock_jump = { on = "desk", by = "-2h" }"#, 181),
+        (r#"at = "7min", clock_drift = { on = "desk", by = "-100000ppm" }"#, 67),
+        (r#"at = "6min", clock_drift = { on = "desk", by = "+100000ppm" }"#, 56),
         (r#"at = "50min", lasts = "20min", pause = "desk""#, 70),
     ] {
         let text = ABANDONED.replace("FAULTS", &format!("{{ {change} }}, {pause}"));

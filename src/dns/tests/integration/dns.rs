@@ -39,7 +39,7 @@ fn step(at: &str, what: &str) -> String {
 }
 
 fn lookup_step(at: &str, name: &str) -> String {
-    step(at, &format!("lookup = {{ host = 'client', name = '{name}' }}"))
+    step(at, &format!("lookup = {{ on = 'client', name = '{name}' }}"))
 }
 
 fn with_client(profile: &str, more: &str) -> String {
@@ -218,8 +218,7 @@ fn a_lease_switches_netbios_off_and_on_but_not_at_nt() {
     let server = "dhcp = true\nbrowser = true\n[host.dhcp]\non = 'office'\n[host.dhcp.dhcp_server]
         scopes = [{ subnet = 'office', range = '10.2.0.50..10.2.0.60' }]
         lease = '10min'\nwins = ['wins']\nnetbios = false";
-    let set =
-        |at, on| step(at, &format!("set_dhcp_options = {{ server = 'dhcp', netbios = {on} }}"));
+    let set = |at, on| step(at, &format!("set_dhcp_options = {{ on = 'dhcp', netbios = {on} }}"));
     let lookups = ["5min", "20min", "40min"].map(|at| lookup_step(at, "WONLY#20")).concat();
     let role = |kind, from, until| {
         format!(
@@ -251,7 +250,7 @@ fn an_option_changes_in_one_scope_only() {
 
 #[test]
 fn manually_set_servers_apply_at_once_and_after_a_restart() {
-    let typed = step("2min", "set_wins_servers = { hosts = 'client', servers = ['wins'] }");
+    let typed = step("2min", "set_wins_servers = { on = 'client', servers = ['wins'] }");
     assert_lookup("1 0", "xp", &typed, "WONLY#20");
     let restarted = typed + "[[fault]]\nat = '5min'\nlasts = '1min'\ncrash = 'client'";
     assert_lookup("1 0", "xp", &restarted, "WONLY#20");
@@ -279,7 +278,7 @@ fn an_alias_follows_its_host_and_dns_locates_only_the_own_domain() {
     );
     let text =
         with_client("w11", &more).replace("a = 'b'", "a = 'dc', '_ldap._tcp.dc._msdcs' = 'dc'");
-    let moves = step("2min", "roam = { host = 'dc', to = 'servers', address = '10.1.0.77' }");
+    let moves = step("2min", "roam = { on = 'dc', to = 'servers', address = '10.1.0.77' }");
     let locates = (lookup_step("6min", "CORP#1C") + &lookup_step("7min", "OTHER#1C"))
         .replace(" }", ", by = 'locator' }");
     let result = run(&[text, moves, lookup_step("5min", "A#20"), locates].concat());

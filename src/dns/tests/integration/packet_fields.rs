@@ -7,8 +7,8 @@ const SCENARIO: &str = "title = 'packet fields'
 duration = '10min'
 subnet.office = '10.1.0.0/24'
 step = [
-    { at = '5min', lookup = { host = 'client', name = 'files#20' } },
-    { at = '6min', lookup = { host = 'client', name = 'missing#20' } },
+    { at = '5min', lookup = { on = 'client', name = 'files#20' } },
+    { at = '6min', lookup = { on = 'client', name = 'missing#20' } },
 ]
 [host.dns]
 on = 'office'

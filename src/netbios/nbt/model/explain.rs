@@ -1,4 +1,4 @@
-//! Describes domains, NetBT clients and their names for `winstorm explain`.
+//! Describes domains, NetBT clients and their names for `winstorm check --expand`.
 
 use super::plan::{DomainRef, NbtPlan, NbtPlanExt};
 use super::possible_holders::LookupTarget;

@@ -5,15 +5,17 @@
 //! client has given up.
 
 use super::lost_names::LOST_AFTER;
+use super::metrics::TIME_UNTIL_FOUND;
 use super::waits::{HostWait, Waits};
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::{NameState, NbtClient, Registrar};
 use crate::wins::model::plan::WinsPlanExt;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, SortedSet};
-use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_scenario::metrics::catalogue::HOSTS_FOUND;
+use winstorm_scenario::metrics::{Activity, Heading, Headline, Readings, StepSeries, Subject};
 use winstorm_scenario::serving::is_serving;
-use winstorm_scenario::{Recording, WorldPlan, host_at};
+use winstorm_scenario::{Plan, Recording, WorldPlan, host_at};
 use winstorm_sim::{HostId, World};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -24,21 +26,54 @@ pub(crate) struct TimeUntilFound {
     waits: Waits,
     /// The names of the waiting hosts. An entry of a host that has gone down is harmless.
     awaited: SortedSet<(NetbiosName, HostId)>,
+    /// Whether each host has been found since its latest start, by host index.
+    is_found: Vec<bool>,
+    /// The number of those hosts, now and over time.
+    found_count: u64,
+    found_counts: StepSeries,
+    /// The time resolution of `found_counts`.
+    grain: SimDuration,
+    /// The longest wait, once the run has ended.
+    longest_at_end: Option<HostWait>,
 }
 
 impl TimeUntilFound {
-    pub(super) fn new(host_count: usize) -> TimeUntilFound {
-        TimeUntilFound { waits: Waits::new(host_count), awaited: SortedSet::new() }
+    pub(super) fn new(plan: &Plan) -> TimeUntilFound {
+        TimeUntilFound {
+            waits: Waits::new(plan.hosts.len()),
+            awaited: SortedSet::new(),
+            is_found: vec![false; plan.hosts.len()],
+            found_count: 0,
+            found_counts: StepSeries::default(),
+            grain: Activity::grain(plan.duration),
+            longest_at_end: None,
+        }
     }
 
-    /// Returns the times of the hosts that are no longer waiting.
-    pub(super) fn lengths(&self) -> &Distribution {
-        self.waits.lengths()
+    /// Adds the metric and, if `plan` may have a storm, its chart and headline.
+    pub(super) fn report(&self, plan: &Plan, out: &mut Readings) {
+        let Some(metric) = TIME_UNTIL_FOUND.summarize(&[], self.waits.lengths()) else { return };
+        if plan.may_have_storm() {
+            let period = self.longest_at_end.map(|wait| (wait.since, wait.until));
+            out.headlines.push(Headline {
+                subject: Subject::Storm,
+                metric: metric.name.clone(),
+                period,
+            });
+            out.steps(HOSTS_FOUND.id, "", "hosts", self.found_counts.starting_at_zero());
+        }
+        out.under(Heading::CLIENTS).push(metric);
     }
 
     /// Returns the longest wait so far, whether or not it has ended.
     pub(crate) fn longest(&self, now: SimTime, world: &World) -> Option<HostWait> {
         self.waits.longest(now, |host| !has_netbios_off(host, world))
+    }
+
+    /// Returns `true` if a host has waited for so long that its name counts as lost.
+    pub(crate) fn was_any_overdue(&self, now: SimTime, world: &World) -> bool {
+        self.longest(now, world)
+            .is_some_and(|wait| wait.until.unwrap_or(now).since(wait.since) > LOST_AFTER)
     }
 
     /// Records that the services of `host` have started.
@@ -60,6 +95,7 @@ impl TimeUntilFound {
         let Some(name) = computer_name(nbt) else { return };
         if can_be_found(name, host, nbt, run.plan, run.world) {
             self.waits.finish(host, run.now);
+            self.set_found(host, true, run.now);
             // A host is awaited under its Workstation name until its Server service has started.
             for suffix in [Suffix::WORKSTATION, Suffix::SERVER] {
                 self.awaited.remove(&(name.with_suffix(suffix), host));
@@ -109,6 +145,7 @@ impl TimeUntilFound {
 
     /// Records that `host` has gone down.
     pub(super) fn on_host_down(&mut self, host: HostId, now: SimTime) {
+        self.set_found(host, false, now);
         if self.is_overdue(host, now) {
             self.waits.fail(host, now);
         } else {
@@ -118,6 +155,7 @@ impl TimeUntilFound {
 
     /// Records the hosts that cannot be found at the end of the run.
     pub(super) fn end(&mut self, run: &Recording<'_>) {
+        self.longest_at_end = self.longest(run.now, run.world);
         for host in self.waits.hosts() {
             if has_netbios_off(host, run.world) {
                 continue;
@@ -128,6 +166,12 @@ impl TimeUntilFound {
                 self.waits.cut_short(host, run.now);
             }
         }
+    }
+
+    fn set_found(&mut self, host: HostId, is_found: bool, now: SimTime) {
+        let was_found = std::mem::replace(&mut self.is_found[host.index()], is_found);
+        self.found_count = self.found_count + u64::from(is_found) - u64::from(was_found);
+        self.found_counts.set(now, self.found_count, self.grain);
     }
 
     /// Returns `true` if `host` has waited for longer than an ordinary registration takes.
@@ -206,7 +250,7 @@ fn can_be_found(
 
 /// Returns the name under which others look for a host: that of its Server service or, if it shares
 /// nothing, that of its Workstation service.
-fn computer_name(nbt: &NbtClient) -> Option<NetbiosName> {
+pub(crate) fn computer_name(nbt: &NbtClient) -> Option<NetbiosName> {
     let workstation = nbt.owned_names().next()?.name;
     let server = workstation.with_suffix(Suffix::SERVER);
     Some(if nbt.owned_names().any(|own| own.name == server) { server } else { workstation })

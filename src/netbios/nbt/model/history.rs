@@ -6,9 +6,7 @@ use super::findable::TimeUntilFound;
 use super::ground_truth::{NameGroundTruth, unregistered_name};
 use super::holders::UniqueNameHolders;
 use super::lost_names::LostNames;
-use super::metrics::{
-    self, NAMES_IN_CONFLICT, NAMES_REGISTERED, REGISTER_TIME, SERVER_SWITCHES, TIME_UNTIL_FOUND,
-};
+use super::metrics::{self, NAMES_IN_CONFLICT, NAMES_REGISTERED, REGISTER_TIME, SERVER_SWITCHES};
 use super::outstanding::OutstandingLookups;
 use super::plan::NbtPlanExt;
 use super::waits::Waits;
@@ -55,7 +53,7 @@ pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
         lookups: OutstandingLookups::default(),
         lost: LostNames::new(plan),
         registering: Waits::new(plan.hosts.len()),
-        found: TimeUntilFound::new(plan.hosts.len()),
+        found: TimeUntilFound::new(plan),
         failovers: ClientFailovers::default(),
         counts: Counts::of(metrics::METRICS, MetricDefinition::is_counter),
     }))
@@ -119,8 +117,8 @@ impl History for NbtHistory {
         out.under(Heading::NAMES).extend(self.lost.metric(end));
         self.failovers.report(view.plan, out);
         if view.plan.host_refs().any(|host| view.plan.nbt_of(host).is_some()) {
+            self.found.report(view.plan, out);
             let clients = out.under(Heading::CLIENTS);
-            clients.extend(TIME_UNTIL_FOUND.summarize(&[], self.found.lengths()));
             clients.extend(REGISTER_TIME.summarize(&[], self.registering.lengths()));
             clients.extend(self.counts.metrics(&[]));
         }

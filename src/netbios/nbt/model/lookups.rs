@@ -37,7 +37,7 @@ pub(crate) const LOOKUP: Keyword<Step> = table_keyword(
     key("lookup", Table(&ONE_LOOKUP), "Makes hosts look up a name once."),
     "A user runs `net use` or `ping FILES` once.",
     |builder, table| {
-        let hosts = builder.host_set(table.get("host")?);
+        let hosts = builder.host_set(table.get("on")?);
         let target = table.get("name").and_then(|n| lookup_target(builder, n))?;
         let look = if hosts.len() == 1 { "looks" } else { "look" };
         let description =
@@ -97,7 +97,7 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
         ),
         "A monitoring tool looks up the same name repeatedly and records the response time.",
         |builder, table| {
-            let node = table.get("host")?;
+            let node = table.get("on")?;
             let hosts = builder.host_set(node);
             if hosts.len() > 1 {
                 builder.report_error(node.span, "a lookup probe needs exactly one host");
@@ -147,7 +147,7 @@ static LOOKUPS: Spec = Spec {
 
 static ONE_LOOKUP: Spec = spec(
     "a lookup",
-    &[required_key("host", Hosts, "The hosts that perform the lookups."), QUERIED_NAME, BY],
+    &[required_key("on", Hosts, "The hosts that perform the lookups."), QUERIED_NAME, BY],
 );
 
 const BY: Key = key(
@@ -262,7 +262,7 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
             context.record_equivalent_entry("step", context.now(), host, |host| {
                 let name =
                     target.host.map_or(target.name.to_string(), |it| plan.name_of(it).into());
-                format!("lookup = {{ host = {host:?}, name = {name:?}{by_key} }}")
+                format!("lookup = {{ on = {host:?}, name = {name:?}{by_key} }}")
             });
         }
         NextWork { returns_at: None, after }

@@ -170,7 +170,7 @@ const CLAIM_DOC: &str = "Sends a single registration or release request to a WIN
 static REGISTER: Spec = spec(
     "a registration",
     &[
-        required_key("host", Ref("host"), "The host that registers the name."),
+        required_key("on", Ref("host"), "The host that registers the name."),
         required_key("name", Name, "The NetBIOS name, with its suffix."),
         key("group", Switch, "Whether the name is a group name. Default: `false`."),
     ],
@@ -178,7 +178,7 @@ static REGISTER: Spec = spec(
 static CLAIM: Spec = spec(
     "a single name request",
     &[
-        required_key("host", Ref("host"), "The host that sends the packet."),
+        required_key("on", Ref("host"), "The host that sends the packet."),
         required_key(
             "server",
             HostOrAddress,
@@ -202,14 +202,14 @@ static CLAIM: Spec = spec(
 static RELEASE: Spec = spec(
     "a release",
     &[
-        required_key("host", Ref("host"), "The host that releases the name."),
+        required_key("on", Ref("host"), "The host that releases the name."),
         required_key("name", Name, "The NetBIOS name, with its suffix."),
     ],
 );
 static LOG_ON: Spec = spec(
     "a logon",
     &[
-        required_key("host", Ref("host"), "The host to which the user logs on."),
+        required_key("on", Ref("host"), "The host to which the user logs on."),
         required_key("user", BareName, "The name of the user who logs on."),
     ],
 );
@@ -217,7 +217,7 @@ static LOG_ON: Spec = spec(
 static SET_SERVERS: Spec = spec(
     "a change of WINS servers",
     &[
-        required_key("hosts", Hosts, "The hosts whose WINS servers are changed."),
+        required_key("on", Hosts, "The hosts whose WINS servers are changed."),
         required_key(
             "servers",
             List(&HostOrAddress),
@@ -241,7 +241,7 @@ fn input_step(
 }
 
 fn set_servers(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let hosts = netbt_hosts(builder, table.get("hosts")?);
+    let hosts = netbt_hosts(builder, table.get("on")?);
     let servers: std::sync::Arc<[_]> = builder.addresses_of(table.get("servers")?.items()).into();
     let which =
         if servers.is_empty() { "none".into() } else { builder.describer().addresses(&servers) };
@@ -254,7 +254,7 @@ fn set_servers(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
 
 /// Resolves the host of a step, and reports an error if it has no NetBT client.
 fn client(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostId> {
-    let node = table.get("host")?;
+    let node = table.get("on")?;
     let host = builder.host(node)?;
     needs_netbt(builder, host, node.span);
     Some(host)
@@ -282,7 +282,7 @@ fn may_hold(plan: &Plan, host: HostId, name: &NetbiosName) -> bool {
 
 /// Builds a step that sends a single registration or release packet.
 fn claim(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let host = table.get("host").and_then(|n| builder.host(n));
+    let host = table.get("on").and_then(|n| builder.host(n));
     let server = table.get("server").and_then(|n| builder.address_of(n));
     let address = match table.get("address") {
         Some(node) => builder.address_of(node).map(|(address, _)| address),

@@ -9,7 +9,7 @@ subnet.office = '10.1.0.0/24'
 host.one = { on = 'office', wins = { renewal_interval = '2h', partners = ['two'] } }
 host.two = { on = 'office', boot = '2min', wins.partners = ['one'] }
 host.client = { on = 'office', boot = '1min', nbt.servers = ['one'] }
-step = [{ at = '5min', lookup = { host = 'client', name = 'MÜLLER#20' } }]
+step = [{ at = '5min', lookup = { on = 'client', name = 'MÜLLER#20' } }]
 ";
 
 #[test]

@@ -4,9 +4,10 @@
 use super::databases::Databases;
 use super::history::ServerHistory;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 use winstorm_base::figures::grouped;
-use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_scenario::metrics::{Activity, LaneTone};
+use winstorm_scenario::metrics::catalogue::DIFFERING_RECORDS;
+use winstorm_scenario::metrics::{Activity, LaneTone, Readings, StepSeries};
 use winstorm_scenario::{Plan, Recording};
 use winstorm_sim::{HostId, World};
 use winstorm_wire::NetbiosName;
@@ -52,8 +53,7 @@ struct DifferingNames {
     started: Vec<usize>,
     names: SortedMap<NetbiosName, Answers>,
     count: u64,
-    /// The count over time, as seconds and names.
-    points: Vec<(f64, f64)>,
+    counts: StepSeries,
 }
 
 #[derive(Clone, Default)]
@@ -95,19 +95,23 @@ impl Differences {
             }
         }
         if has_changed {
-            self.mark_lanes(databases, run);
+            if run.draws_lanes {
+                self.mark_lanes(databases, run);
+            }
             if let Some(names) = &mut self.names {
-                names.draw(run.now, Activity::grain(run.plan.duration));
+                names.counts.set(run.now, names.count, Activity::grain(run.plan.duration));
             }
         }
     }
 
-    /// Adds the chart of differing names to `activity`, or the reason why there is none.
-    pub(super) fn report(&self, activity: &mut Activity) {
+    /// Adds the chart of differing names to `out`, or the reason why there is none.
+    pub(super) fn report(&self, out: &mut Readings) {
         match &self.names {
             Some(names) if names.started.len() < 2 => {}
-            Some(names) => activity.differing_records.clone_from(&names.points),
-            None => activity.omissions.push(format!(
+            Some(names) => {
+                out.steps(DIFFERING_RECORDS.id, "", "records", names.counts.points.clone())
+            }
+            None => out.activity.omissions.push(format!(
                 "The records on which the servers disagree are not counted, because the scenario \
                  has more than {} hosts.",
                 grouped(COUNTED_HOSTS_MAX as u64)
@@ -201,15 +205,5 @@ impl DifferingNames {
         self.count -= u64::from(*differ);
         *differ = !databases.is_released(&name) && hashes.iter().any(|&hash| hash != hashes[0]);
         self.count += u64::from(*differ);
-    }
-
-    /// Adds the current count to the chart. Changes within `grain` are drawn as one.
-    fn draw(&mut self, now: SimTime, grain: SimDuration) {
-        let (at, count) = (now.as_secs_f64(), self.count as f64);
-        match self.points.last_mut() {
-            Some((_, last)) if *last == count => {}
-            Some((since, last)) if at - *since < grain.as_secs_f64() => *last = count,
-            _ => self.points.push((at, count)),
-        }
     }
 }

@@ -21,7 +21,7 @@ use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::distribution::Period;
-use winstorm_scenario::metrics::{Counts, Heading, Metric, Readings};
+use winstorm_scenario::metrics::{Activity, Counts, Heading, Metric, Readings, StepSeries};
 use winstorm_scenario::serving::{Reachable, is_unreachable};
 use winstorm_scenario::{Annotation, Detail, History, Plan, Recording, View};
 use winstorm_sim::cpu::{NAME_CHANGES, QUERIES};
@@ -45,8 +45,10 @@ pub(crate) struct WinsHistory {
     indices: Vec<(HostId, usize)>,
     /// The totals over all servers.
     pub(super) counts: Counts,
+    /// The number of registrations that all servers have answered in burst mode, over time.
+    pub(super) burst_answers: StepSeries,
     pub(crate) convergence: Convergence,
-    /// `None` unless the run draws lanes and has several servers.
+    /// `None` unless the run draws charts and has several servers.
     differences: Option<Box<Differences>>,
     lag: ReplicationLag,
     pub(super) rule_effects: RuleEffects,
@@ -71,6 +73,8 @@ pub(super) struct ServerHistory {
     started: SimTime,
     pub(super) counts: Counts,
     pub(super) queue: QueueHistory,
+    /// The number of requests that were dropped because the queue was full, over time.
+    pub(super) dropped: StepSeries,
     /// An estimate of the longest time that a request waited for the processor.
     pub(super) longest_delay: SimDuration,
     /// The highest version that the server has of each owner. It is recorded during the run,
@@ -93,7 +97,8 @@ pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
             is_clustered: plan.wins_cluster(id).is_some(),
             started: SimTime::ZERO,
             counts: Counts::of(METRICS, |metric| !metric.is_counter()),
-            queue: QueueHistory::new(grain),
+            queue: QueueHistory::new(grain, Activity::grain(plan.duration)),
+            dropped: StepSeries::default(),
             longest_delay: SimDuration::ZERO,
             known: SortedMap::new(),
             waited_for_versions: false,
@@ -107,6 +112,7 @@ pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
     Some(Box::new(WinsHistory {
         convergence: Convergence::new(servers.len(), grain),
         differences: None,
+        burst_answers: StepSeries::default(),
         lag: ReplicationLag::new(servers.len()),
         rule_effects: RuleEffects::default(),
         servers,
@@ -177,12 +183,13 @@ impl History for WinsHistory {
     fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
         self.lag.metrics(&self.servers, out);
         out.under(Heading::NAMES).extend(self.convergence.divergence_time(end));
+        if let Some(differences) = &self.differences {
+            differences.report(out);
+        }
         for (index, server) in self.servers.iter().enumerate() {
             out.steps("names-known", &server.name, "names", self.convergence.chart(index, end));
         }
-        if let Some(differences) = &self.differences {
-            differences.report(&mut out.activity);
-        }
+
         add_server_metrics(self, view.plan, out);
     }
 
@@ -220,7 +227,14 @@ impl WinsHistory {
         let server = &mut self.servers[index];
         match event.kind {
             HostEventKind::Logged(_) => server.counts.add(&SERVER_EVENTS, 1),
-            HostEventKind::QueueFull => server.counts.add(&QUEUE_DROPPED, 1),
+            HostEventKind::QueueFull => {
+                server.counts.add(&QUEUE_DROPPED, 1);
+                server.dropped.set(
+                    run.now,
+                    server.counts.get(&QUEUE_DROPPED),
+                    Activity::grain(run.plan.duration),
+                );
+            }
             HostEventKind::Down(how) => {
                 if how != StopKind::ShutDown {
                     run.note(event.host, how.description().into());
@@ -308,6 +322,11 @@ impl WinsHistory {
             }
             Observation::BurstAnswered { .. } => {
                 totals.add(&BURST_ANSWERED, 1);
+                self.burst_answers.set(
+                    run.now,
+                    totals.get(&BURST_ANSWERED),
+                    Activity::grain(run.plan.duration),
+                );
                 server.had_burst = true;
             }
             Observation::ChallengeBegan { .. } => totals.add(&CHALLENGES, 1),
@@ -353,7 +372,7 @@ impl WinsHistory {
 
     #[inline]
     fn note_change(&mut self, index: usize, change: Change, run: &Recording<'_>) {
-        if run.draws_lanes && self.servers.len() > 1 {
+        if run.draws_charts && self.servers.len() > 1 {
             let new = || Box::new(Differences::new(self.servers.len(), run.plan));
             self.differences.get_or_insert_with(new).note(index, change);
         }

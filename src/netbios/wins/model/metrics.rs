@@ -4,6 +4,7 @@ use super::history::{ServerHistory, WinsHistory};
 use crate::nbt::model::plan::NbtPlanExt;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::{abbreviate_list, pluralize};
+use winstorm_scenario::metrics::catalogue::{DROPPED_REQUESTS, QUEUE};
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::{Heading, Readings};
 use winstorm_scenario::{Plan, amounts};
@@ -63,8 +64,22 @@ pub(super) fn add_server_metrics(history: &WinsHistory, plan: &Plan, out: &mut R
     for server in &history.servers {
         out.under(Heading::EACH_SERVER).extend(server.counts.metrics(&[&server.name]));
         if let Some(points) = server.queue.chart() {
-            out.steps("queue", &server.name, "requests waiting", points);
+            out.steps(QUEUE.id, &server.name, "requests waiting", points);
+            out.steps(
+                DROPPED_REQUESTS.id,
+                &format!("queue of {} full", server.name),
+                "requests",
+                server.dropped.starting_at_zero(),
+            );
         }
+    }
+    if !history.burst_answers.points.is_empty() {
+        out.steps(
+            DROPPED_REQUESTS.id,
+            "not stored (burst mode)",
+            "requests",
+            history.burst_answers.starting_at_zero(),
+        );
     }
     out.warnings.extend(overload_warning(history));
     out.warnings.extend(delay_warning(history, plan));

@@ -29,7 +29,7 @@ mod steps;
 mod timeline;
 pub mod warnings;
 
-use winstorm_scenario::metrics::{Caption, Heading, Rank};
+use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
 pub(crate) use events::FingerprintTracker;
@@ -76,7 +76,7 @@ pub static WINS: Plugin = Plugin {
             ("wins.", Rank::Detail(10)),
             ("server.", Rank::Detail(30)),
         ],
-        charts: &[Caption { id: "queue", title: "Queue length", axis: "requests waiting" }],
+
         events: events::events,
         packets: packets::FORMAT,
         write_kinds: &[winstorm_scenario::WriteKind {

@@ -2,11 +2,16 @@
 
 use winstorm_base::{SimDuration, SimTime};
 
+/// The number of waiting requests from which a queue counts as a backlog.
+const BACKLOG: f64 = 10.0;
+
 /// The number of requests to change a name record that waited for a server's processor.
 #[derive(Clone)]
 pub(super) struct QueueHistory {
     /// The time resolution of the chart. Samples that are closer together share a point.
     grain: SimDuration,
+    /// The finer resolution with which a backlog is drawn.
+    close_up_grain: SimDuration,
     /// The latest sample, which is NaN while the host is off.
     waiting: f64,
     /// The points of the chart, as time in seconds and number of waiting requests. Each value holds
@@ -15,8 +20,13 @@ pub(super) struct QueueHistory {
 }
 
 impl QueueHistory {
-    pub(super) fn new(grain: SimDuration) -> QueueHistory {
-        QueueHistory { grain, waiting: f64::NAN, points: Vec::new() }
+    pub(super) fn new(grain: SimDuration, close_up_grain: SimDuration) -> QueueHistory {
+        QueueHistory {
+            grain,
+            close_up_grain: close_up_grain.min(grain),
+            waiting: f64::NAN,
+            points: Vec::new(),
+        }
     }
 
     /// Returns `true` if requests were waiting at the latest sample.
@@ -38,7 +48,9 @@ impl QueueHistory {
     }
 
     fn draw(&mut self, waiting: f64, at: f64) {
-        let (grain, queue) = (self.grain.as_secs_f64(), &mut self.points);
+        // The overview of a storm zooms in on a backlog, so its rise must not be drawn early.
+        let grain = if waiting >= BACKLOG { self.close_up_grain } else { self.grain };
+        let (grain, queue) = (grain.as_secs_f64(), &mut self.points);
         match queue[..] {
             [.., (_, last)] if last == waiting || last.is_nan() && waiting.is_nan() => {}
             // Merge peaks that are less than a pixel apart, dropping the zero between them.
@@ -53,5 +65,18 @@ impl QueueHistory {
             }
             _ => queue.push((at, waiting)),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_backlog_is_not_drawn_before_it_has_built_up() {
+        let mut queue = QueueHistory::new(SimDuration::from_secs(60), SimDuration::from_secs(1));
+        queue.draw(40.0, 30.0);
+        queue.draw(1800.0, 40.0);
+        assert_eq!(queue.points, [(30.0, 40.0), (40.0, 1800.0)]);
     }
 }

@@ -200,7 +200,7 @@ pub(crate) struct Operation {
 }
 
 const WHERE: Key =
-    required_key("server", Ref("WINS server"), "The WINS server on which the step is performed.");
+    required_key("on", Ref("WINS server"), "The WINS server on which the step is performed.");
 const DELETE_DOC: &str = "Deletes a record on one server. The deletion does not replicate.";
 const OWNER_DOC: &str = "Deletes an owner and all its records on one server.";
 
@@ -208,11 +208,7 @@ static ADD_STATIC: Spec = Spec {
     more: STATIC.keys,
     ..spec(
         "an added static mapping",
-        &[required_key(
-            "server",
-            Ref("WINS server"),
-            "The WINS server to which the mapping is added.",
-        )],
+        &[required_key("on", Ref("WINS server"), "The WINS server to which the mapping is added.")],
     )
 };
 static IMPORT: Spec = spec(
@@ -267,11 +263,7 @@ static SET_PARTNERS: Spec = Spec {
     ],
     ..spec(
         "a change of partners",
-        &[required_key(
-            "server",
-            Ref("WINS server"),
-            "The WINS server whose partners are replaced.",
-        )],
+        &[required_key("on", Ref("WINS server"), "The WINS server whose partners are replaced.")],
     )
 };
 static SCAVENGE: Spec = spec(
@@ -338,7 +330,7 @@ fn runs_wins(host: HostId, world: &World) -> bool {
 }
 
 fn server_of(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostId> {
-    wins_host(builder, table.get("server")?)
+    wins_host(builder, table.get("on")?)
 }
 
 /// Creates a step that deletes a record or, if `tombstone` is `true`, turns it into a tombstone.

@@ -46,7 +46,7 @@ fn master_goes(seed: u64, figures: &mut Figures) {
     ] {
         let asked = soon + 3.0;
         let with_client = three.clone().host(4, "nt40", 25.0, MEMBER).at(table, soon, end);
-        let run = with_client.at("step", asked, "browse.host = 'h4'").run(100.0);
+        let run = with_client.at("step", asked, "browse.on = 'h4'").run(100.0);
         let (forced, master) =
             (run.first(4, RequestElection, asked), run.first(0, LocalMasterAnnouncement, asked));
         if table == "fault" {

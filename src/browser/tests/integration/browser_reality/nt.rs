@@ -85,7 +85,7 @@ fn gaps(seed: u64, figures: &mut Figures) {
         .host(1, "xp", 0.0, "")
         .host(11, "nt40", 0.0, "")
         .host(21, "nt40", 0.0, MEMBER);
-    let run = lab.at("step", 10.0, "browse.host = 'h21'").run(60.0);
+    let run = lab.at("step", 10.0, "browse.on = 'h21'").run(60.0);
     let asked = run.times(11, AnnouncementRequest, 0.0);
     let seconds = nth(&asked, 2) - nth(&asked, 0);
     figures.about("nt40: first to third request for the master", 3.0, 0.05, seconds);

@@ -94,6 +94,7 @@ impl<'a> Case<'a, '_> {
                     self.wiped(it, SimTime::ZERO, consequence)
                         || self.restored(it, (SimTime::ZERO, self.at), consequence)
                 })
+                || self.history.found.was_any_overdue(self.at, self.world) && self.found_late()
         } else if metric == NAMES_IN_CONFLICT.name {
             let clients = self.clients;
             clients.conflicts.keys().any(|&(host, name)| self.refused(host, name))

@@ -45,8 +45,8 @@ pub(super) struct ServerDetails {
     pub queries: SortedMap<NetbiosName, (SimTime, bool)>,
     /// The names that burst handling acknowledged and that have not been stored since.
     pub burst: SortedSet<NetbiosName>,
-    /// The names that burst handling has ever acknowledged.
-    pub burst_answers: SortedMap<NetbiosName, SimTime>,
+    /// The times at which burst handling has acknowledged each name.
+    pub burst_answers: SortedMap<NetbiosName, Vec<SimTime>>,
     /// The names whose owner did not answer a challenge.
     pub undefended: SortedMap<NetbiosName, SimTime>,
     /// The names whose latest replica could not be stored.
@@ -159,7 +159,7 @@ impl ServerDetails {
             }
             Observation::BurstAnswered { name, .. } => {
                 self.burst.insert(name);
-                self.burst_answers.insert(name, at);
+                self.burst_answers.entry(name).or_default().push(at);
             }
             Observation::MembersChanged { name } => {
                 self.member_changes.insert(name, at);

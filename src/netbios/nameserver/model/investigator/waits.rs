@@ -4,7 +4,7 @@ use super::case::{Case, clock, reason};
 use super::queues::Queue;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::model::failovers::ClientFailover;
-use crate::nbt::model::findable::unfindable_name;
+use crate::nbt::model::findable::{computer_name, unfindable_name};
 use crate::nbt::model::waits::HostWait;
 use crate::nbt::{NameState, Registrar};
 use crate::wins::model::plan::WinsPlanExt;
@@ -12,7 +12,6 @@ use winstorm_base::SimDuration;
 use winstorm_scenario::Unreachable;
 use winstorm_scenario::metrics::CauseKind::{Event, Timer};
 use winstorm_sim::HostId;
-use winstorm_wire::Suffix;
 
 impl Case<'_, '_> {
     /// Reports why the longest failover of a WINS client in the failover time `metric` took so long.
@@ -48,21 +47,17 @@ impl Case<'_, '_> {
 
         let profile = &nbt.config().profile;
         let patience = profile.server_timeout * u64::from(profile.server_tries);
-        for holder in self.names_of(host) {
-            let acknowledged =
-                self.past(server).and_then(|past| past.burst_answers.get(&holder.name));
-            if Suffix::OF_COMPUTER.contains(&holder.name.suffix())
-                && acknowledged.is_some_and(|at| (since..=until).contains(at))
-            {
-                let summary = format!(
-                    "{own} was overloaded and acknowledged {} without storing it (burst handling). \
-                     {consequence}",
-                    holder.name
-                );
-                let setting = self.wins_setting(server, "burst_handling", Some(&true));
-                let cause = reason(server, Event, "wins.burst-not-stored", summary);
-                return self.report(cause.fix(setting, [false]));
-            }
+        if let Some(name) = computer_name(nbt)
+            && let Some(times) = self.past(server).and_then(|past| past.burst_answers.get(&name))
+            && times.iter().any(|at| (since..=until).contains(at))
+        {
+            let summary = format!(
+                "{own} was overloaded and acknowledged {name} without storing it (burst handling). \
+                 {consequence}"
+            );
+            let setting = self.wins_setting(server, "burst_handling", Some(&true));
+            let cause = reason(server, Event, "wins.burst-not-stored", summary);
+            return self.report(cause.fix(setting, [false]));
         }
         if self.ask(&Unreachable { until, ..self.unreachable(host, address, since) }, &consequence)
         {

@@ -1,37 +1,36 @@
-//! `winstorm when`: finds the time from which a failure was inevitable.
+//! `winstorm why --onset`: finds the time from which a failure was inevitable.
 
 use super::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
-use super::failure_selection::{CODES, FailureSelection};
+use super::failure_selection::FailedRun;
 use super::files::open_output;
 use super::memory::jobs;
-use super::run::SummaryFormat;
+use super::output::SummaryFormat;
 use clap::{Args, value_parser};
 use std::path::PathBuf;
 use winstorm_report::{when_files, when_json, when_text};
-use winstorm_scenario::Plugins;
 
 #[derive(Args, Debug)]
-#[command(after_help = CODES)]
-pub(super) struct WhenArguments {
-    #[command(flatten)]
-    chosen: FailureSelection,
+#[command(next_help_heading = "Options of --onset")]
+pub(super) struct OnsetArguments {
     /// The number of evenly spaced branch times before the failure. Up to ten more are added to
     /// narrow down the result.
-    #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u32).range(2..=1000))]
+    #[arg(long, value_name = "N", requires = "onset")]
+    #[arg(default_value_t = 10, value_parser = value_parser!(u32).range(2..=1000))]
     moments: u32,
     /// The number of re-seeded runs from each branch time.
-    #[arg(long, value_name = "N", default_value_t = 30, value_parser = value_parser!(u32).range(2..=9999))]
+    #[arg(long, value_name = "N", requires = "onset")]
+    #[arg(default_value_t = 30, value_parser = value_parser!(u32).range(2..=9999))]
     tries: u32,
     /// Write the failure rate by branch time to this folder, as a chart and as JSON.
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, value_name = "DIR", requires = "onset")]
     out: Option<PathBuf>,
-    /// The output format.
-    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
-    format: SummaryFormat,
 }
 
-pub(super) fn main(plugins: &Plugins, arguments: &WhenArguments) -> Result<Exit, Exit> {
-    let failed = arguments.chosen.find(plugins)?;
+pub(super) fn main(
+    failed: &FailedRun,
+    arguments: &OnsetArguments,
+    format: SummaryFormat,
+) -> Result<Exit, Exit> {
     let folder = open_output(arguments.out.as_deref(), &failed.plan)?;
     let threads = jobs(failed.plan.memory(), None, arguments.tries.into())?;
     let bar = progress_bar(1, "{wide_bar} {pos} of at most {len} branch times, {eta} remaining");
@@ -44,7 +43,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &WhenArguments) -> Result<Exit,
     });
     bar.finish_and_clear();
     let curve = curve?;
-    match arguments.format {
+    match format {
         SummaryFormat::Text => print_styled(&when_text(&failed.result, &curve, style()))?,
         SummaryFormat::Json => print_json(&when_json(&failed.result, &curve))?,
     }

@@ -1,0 +1,51 @@
+//! The options that choose the form of a command's output.
+
+use clap::{Args, ValueEnum};
+use winstorm_report::{FileSet, SummaryExtras};
+
+/// The output options of the commands that report on runs.
+#[derive(Args, Copy, Clone, Debug)]
+pub(super) struct ReportOptions {
+    /// Also write the remaining charts, every chart as PNG, the Parquet tables and, for a single run, the
+    /// registries and checkpoints.
+    #[arg(long)]
+    pub all_files: bool,
+    /// Print the full summary instead of the short one. JSON output is always complete.
+    #[arg(long, short)]
+    pub verbose: bool,
+    /// The output format.
+    #[arg(long, value_enum, default_value_t = ReportFormat::Text)]
+    pub format: ReportFormat,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
+pub(super) enum ReportFormat {
+    /// A human-readable summary.
+    Text,
+    /// The same as Markdown, for the summary of a CI job.
+    Markdown,
+    /// A single JSON object.
+    Json,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
+pub(super) enum SummaryFormat {
+    /// A human-readable summary.
+    Text,
+    /// A single JSON object.
+    Json,
+}
+
+impl ReportOptions {
+    pub(super) fn file_set(self) -> FileSet {
+        if self.all_files { FileSet::All } else { FileSet::Main }
+    }
+
+    pub(super) fn extras(self) -> SummaryExtras {
+        SummaryExtras {
+            verbose: self.verbose,
+            is_markdown: self.format == ReportFormat::Markdown,
+            ..SummaryExtras::default()
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! The inputs that an output folder keeps, with which it can repeat its runs on another computer.
+
+use super::exit::Exit;
+use super::files::path_below;
+use serde::{Deserialize, Serialize};
+use std::fs;
+use std::path::{Component, Path, PathBuf};
+use winstorm_base::{NAMED_BYTES_MAX, hash_bytes, read_bytes};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::metrics::sweep::VERSION;
+
+/// The subfolder with the copies of the scenario and of the files that it refers to.
+const INPUTS: &str = "inputs";
+/// The file that holds [`StoredInputs`]. Every version must be able to read it.
+const RECORD: &str = "inputs.json";
+
+/// The files of an output folder, as (relative name, contents).
+pub(super) type Files = Vec<(String, Vec<u8>)>;
+
+/// What an output folder records of its inputs.
+#[derive(Serialize, Deserialize, Debug)]
+pub(super) struct StoredInputs {
+    /// The version of winstorm that wrote the folder.
+    version: String,
+    /// The name of the scenario file in [`INPUTS`].
+    scenario: String,
+    /// The `--set` options of the command.
+    pub overrides: Vec<String>,
+    /// `None` for a sweep, whose runs are in its rows.
+    pub run: Option<StoredRun>,
+    files: Vec<StoredFile>,
+}
+
+/// A file in [`INPUTS`].
+#[derive(Serialize, Deserialize, Debug)]
+struct StoredFile {
+    name: String,
+    /// Shows whether the file has been edited.
+    checksum: String,
+}
+
+/// A run whose digest is known.
+#[derive(Serialize, Deserialize, Clone, Debug)]
+pub(super) struct StoredRun {
+    pub seed: u64,
+    /// The time at which the run was stopped, if that was before the end of the scenario.
+    pub until_ns: Option<u64>,
+    /// Whether `--deny-warnings` was given.
+    pub denies_warnings: bool,
+    /// Sixteen hex digits.
+    pub digest: String,
+}
+
+impl StoredRun {
+    pub(super) fn of(result: &RunResult) -> StoredRun {
+        let until_ns = result.ends_early.then_some(result.sim_time.nanos());
+        StoredRun {
+            seed: result.seed,
+            until_ns,
+            denies_warnings: result.denies_warnings,
+            digest: format!("{:016x}", result.digest),
+        }
+    }
+}
+
+/// Returns the files that store the inputs of `plan` in an output folder.
+pub(super) fn input_files(plan: &Plan, overrides: &[String], run: Option<StoredRun>) -> Files {
+    let inputs = plan.input_files();
+    let (scenario, _) = inputs.first().expect("the scenario comes first");
+    let record = StoredInputs {
+        version: VERSION.into(),
+        scenario: scenario.clone(),
+        overrides: overrides.to_vec(),
+        run,
+        files: inputs
+            .iter()
+            .map(|(name, bytes)| StoredFile { name: name.clone(), checksum: checksum(bytes) })
+            .collect(),
+    };
+    record.with_files(inputs)
+}
+
+impl StoredInputs {
+    /// Returns whether `path` is an output folder that has its inputs.
+    pub(super) fn is_in(path: &Path) -> bool {
+        path.join(RECORD).is_file()
+    }
+
+    pub(super) fn read(folder: &Path) -> Result<StoredInputs, Exit> {
+        let path = folder.join(RECORD);
+        let invalid =
+            |why: &dyn std::fmt::Display| usage_error!("cannot read {}: {why}", path.display());
+        let bytes = read_bytes(&path, NAMED_BYTES_MAX).map_err(|why| invalid(&why))?;
+        let record: StoredInputs = serde_json::from_slice(&bytes).map_err(|why| invalid(&why))?;
+        // The folder may come from a stranger, and must not make us read or copy other files.
+        for name in record.files.iter().map(|file| &file.name).chain([&record.scenario]) {
+            let file = folder.join(INPUTS).join(name);
+            let is_plain =
+                Path::new(name).components().all(|part| matches!(part, Component::Normal(_)));
+            if !is_plain
+                || file.exists() && (!file.is_file() || path_below(folder, &file).is_none())
+            {
+                return Err(invalid(&format!("`{name}` is not a file in this folder")));
+            }
+        }
+        Ok(record)
+    }
+
+    pub(super) fn scenario_in(&self, folder: &Path) -> PathBuf {
+        folder.join(INPUTS).join(&self.scenario)
+    }
+
+    /// Warns of everything that may keep the runs in `folder` from repeating, and returns `true` if there
+    /// is nothing.
+    pub(super) fn check(&self, folder: &Path) -> bool {
+        let mut is_intact = self.version == VERSION;
+        if !is_intact {
+            noteln!(
+                "warning: {} was written by winstorm {}, and this is {VERSION}; the same seed may give another run",
+                folder.display(),
+                self.version
+            );
+        }
+        for file in self.changed_files(folder) {
+            let change = if file.exists() { "edited" } else { "removed" };
+            noteln!("warning: {} has been {change} since the results were written", file.display());
+            is_intact = false;
+        }
+        is_intact
+    }
+
+    /// Returns the stored files in `folder` that have been edited or removed.
+    fn changed_files(&self, folder: &Path) -> Vec<PathBuf> {
+        let mut changed = Vec::new();
+        for StoredFile { name, checksum: expected } in &self.files {
+            let file = folder.join(INPUTS).join(name);
+            if !fs::read(&file).is_ok_and(|bytes| checksum(&bytes) == *expected) {
+                changed.push(file);
+            }
+        }
+        changed
+    }
+
+    /// Fails if new results in `folder` would overwrite a user's edit of a stored file.
+    pub(super) fn ensure_unedited(folder: &Path) -> Result<(), Exit> {
+        if StoredInputs::is_in(folder)
+            && let Some(file) =
+                StoredInputs::read(folder)?.changed_files(folder).iter().find(|file| file.exists())
+        {
+            return Err(usage_error!(
+                "{} has been edited and would be replaced; move it, or choose another folder",
+                file.display()
+            ));
+        }
+        Ok(())
+    }
+
+    /// Returns the stored inputs of `folder`, if it has any, as the files of another output folder.
+    pub(super) fn copy(folder: &Path) -> Result<Files, Exit> {
+        if !StoredInputs::is_in(folder) {
+            return Ok(Vec::new());
+        }
+        let record = StoredInputs::read(folder)?;
+        // A file that is gone keeps its checksum, so that its loss is reported when it is needed.
+        let read =
+            |name: &String| Some((name.clone(), fs::read(folder.join(INPUTS).join(name)).ok()?));
+        Ok(record.with_files(record.files.iter().map(|file| &file.name).filter_map(read).collect()))
+    }
+
+    fn with_files(&self, inputs: Files) -> Files {
+        let record = serde_json::to_string_pretty(self).expect("plain data") + "\n";
+        let copies = inputs.into_iter().map(|(name, bytes)| (format!("{INPUTS}/{name}"), bytes));
+        copies.chain([(RECORD.into(), record.into_bytes())]).collect()
+    }
+}
+
+fn checksum(bytes: &[u8]) -> String {
+    format!("{:016x}", hash_bytes(bytes))
+}

@@ -1,0 +1,68 @@
+//! The summary of several scenarios that were run by one command.
+
+use crate::command::replay_command;
+use crate::document::{Document, Text, row};
+use crate::format::pluralize;
+use crate::headline;
+use crate::style::{Paint, Style};
+use crate::summary::{SummaryExtras, count_verdicts, mark};
+use winstorm_scenario::metrics::{RunResult, Verdict};
+
+/// One of the scenarios that a command has run.
+#[derive(Debug)]
+pub struct SuiteCase {
+    /// The path of the scenario.
+    pub name: String,
+    /// The result, unless the scenario could not be run.
+    pub result: Option<RunResult>,
+    /// What went wrong other than an expectation, such as an error in the file.
+    pub error: Option<String>,
+    /// The wall time in seconds.
+    pub wall_s: f64,
+}
+
+/// Returns the summary of `cases`, the worst first, with a trailing newline.
+pub fn suite_text(cases: &[SuiteCase], extras: &SummaryExtras, style: Style) -> String {
+    let verdict_of = |case: &SuiteCase| match (&case.error, &case.result) {
+        (None, Some(result)) => result.verdict(),
+        _ => Verdict::Fail,
+    };
+    let verdicts = Vec::from_iter(cases.iter().map(verdict_of));
+    let title = format!(
+        "{}{}: {}",
+        pluralize(cases.len() as u64, "scenario"),
+        extras.in_wall_time(),
+        count_verdicts(&verdicts)
+    );
+    let mut out = Document::new(verdicts.iter().copied().max(), &title, Vec::new());
+    out.gap();
+    for case in winstorm_base::sorted_by_key(cases, |case| std::cmp::Reverse(verdict_of(case))) {
+        let figures = case.result.iter().flat_map(headline::lines).collect();
+        let label =
+            if case.error.is_some() { Paint::Bad.text("ERROR") } else { mark(verdict_of(case)) };
+        out.item(row![label, Text::code(&case.name)].with_notes(figures));
+        if let Some(error) = &case.error {
+            out.item(row!["", error]);
+        }
+        let Some(result) = &case.result else { continue };
+        for expectation in
+            result.expectations.iter().filter(|one| extras.verbose || one.verdict != Verdict::Pass)
+        {
+            out.item(row![
+                "",
+                mark(expectation.verdict),
+                format!("{}: {}", expectation.title(), expectation.describe())
+            ]);
+        }
+        for cause in result.why.iter().flat_map(|why| &why.findings.causes) {
+            out.item(row!["", Paint::Dim.text("cause"), &cause.summary]);
+        }
+        for warning in result.warnings.iter().filter(|_| !result.denies_warnings) {
+            out.item(row!["", Paint::Open.text("warning"), warning]);
+        }
+        if result.verdict() != Verdict::Pass {
+            out.item(row!["", Paint::Dim.text("rerun"), Text::code(replay_command(result))]);
+        }
+    }
+    extras.render(&out, style)
+}

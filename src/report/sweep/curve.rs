@@ -1,0 +1,150 @@
+//! Draws how a metric depends on a varied number: its median over the seeds, and the band of most runs.
+
+use super::charts::subtitle;
+use super::contrasts::values_on;
+use super::stats::{ComparedMetric, Spread};
+use crate::canvas::{Anchor, Colour, Shape};
+use crate::chart::{Chart, ChartLine, Placement, SIZE};
+use crate::draw::{self, MARGIN, Plot, SOFT, TEXT, text};
+use crate::format::{capitalize, unique_in_order};
+use crate::network::segment;
+use crate::ticks::{self, Tick};
+use winstorm_scenario::metrics::axis_label;
+use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::values::quantity;
+
+/// An axis is logarithmic if its middle value is less than this share of its highest.
+const CROWDED_SHARE: f64 = 0.15;
+
+/// The metric under one value of the horizontal axis.
+#[derive(Copy, Clone)]
+struct Point {
+    x: f64,
+    spread: Option<Spread>,
+}
+
+/// Returns the chart of `metric` over the numeric axis that has the most values, with a curve for each
+/// combination of the other axes. Returns `None` if no axis is numeric.
+pub(super) fn curve(sweep: &Sweep, metric: &ComparedMetric) -> Option<Chart> {
+    let numeric =
+        (0..sweep.axes.len()).rev().filter_map(|axis| Some((axis, numbers_on(sweep, axis)?)));
+    let (axis, x_ticks) = numeric.max_by_key(|(_, ticks)| ticks.len())?;
+    let labels = Vec::from_iter(sweep.combinations.iter().map(|combination| {
+        let mut others = combination.clone();
+        others.values[axis].clear();
+        others.label(&sweep.axes)
+    }));
+    let names = unique_in_order(labels.iter());
+    let point = |name: &String, (x, value): &Tick| {
+        let setting = (0..labels.len())
+            .find(|&c| labels[c] == *name && sweep.combinations[c].values[axis] == *value);
+        Point { x: *x, spread: setting.and_then(|c| metric.spread(c)) }
+    };
+    let curves = Vec::from_iter(
+        names.iter().map(|name| Vec::from_iter(x_ticks.iter().map(|tick| point(name, tick)))),
+    );
+
+    let name = metric.name.strip_suffix(&metric.mark).unwrap_or(&metric.name);
+    let title = format!(
+        "{}, depending on \"{}\"",
+        capitalize(&metric.name),
+        axis_label(&sweep.axes[axis], &sweep.axes)
+    );
+    let titles = [title, subtitle(sweep) + " · line: median; band: 10th to 90th percentile"];
+    let mut chart = Chart::drawing(name, titles, Placement::Charts, Vec::new(), SIZE);
+    chart.lines =
+        names.iter().map(|&name| ChartLine::new(name.clone(), true, Vec::new())).collect();
+
+    let mut out = Vec::new();
+    let top = draw::legend(&mut out, &chart, 84.0) + 24.0;
+    let spreads = || curves.iter().flatten().filter_map(|point| point.spread);
+    let highest = spreads().map(|spread| spread.p90.low).fold(0.0, f64::max);
+    let (y_top, y_ticks) = ticks::value(highest, &metric.unit, highest.fract() == 0.0);
+    let plot = plot_area(&x_ticks, &y_ticks, top, y_top);
+    draw::grid(&mut out, &plot, &x_ticks, &y_ticks, true);
+    for (index, points) in curves.iter().enumerate() {
+        one_curve(&mut out, &plot, points, draw::colour(index));
+    }
+    let scale = if plot.log { " (logarithmic scale)" } else { "" };
+    let (x_name, y) =
+        (draw::shorten(&format!("{}{scale}", sweep.axes[axis]), TEXT, 520.0), plot.bottom + 42.0);
+    text(&mut out, (plot.right, y), &x_name, TEXT, Anchor::End, SOFT);
+    let mut notes = Vec::new();
+    if let Some(spread) = spreads().find(|spread| !spread.median.is_exact()) {
+        notes.push(format!(
+            "triangle: a lower bound, such as \"{}\"",
+            metric.describe(spread.median)
+        ));
+    } else if spreads().any(|spread| spread.unfinished > 0) {
+        notes.push("triangle: some runs gave only a lower bound".into());
+    }
+    if curves.iter().flatten().any(|point| point.spread.is_none()) {
+        notes.push("no mark: not measured".into());
+    }
+    text(&mut out, (MARGIN, y + 20.0), &notes.join(" · "), TEXT, Anchor::Start, SOFT);
+    chart.shapes = out;
+    Some(chart)
+}
+
+/// Returns the values of `axis` in ascending order, if they are at least two different numbers of one unit.
+/// A range counts as its middle.
+fn numbers_on(sweep: &Sweep, axis: usize) -> Option<Vec<Tick>> {
+    let (mut ticks, mut common_unit) = (Vec::new(), None);
+    for value in values_on(sweep, axis) {
+        let (low, high, unit) = quantity(value)?;
+        // Zero needs no unit.
+        if high != 0.0 && *common_unit.get_or_insert(unit) != unit {
+            return None;
+        }
+        ticks.push((f64::midpoint(low, high), value.to_string()));
+    }
+    ticks.sort_by(|(a, _), (b, _)| a.total_cmp(b));
+    (ticks.len() > 1 && ticks.is_sorted_by(|(a, _), (b, _)| a < b)).then_some(ticks)
+}
+
+fn plot_area(x_ticks: &[Tick], y_ticks: &[Tick], top: f64, y_top: f64) -> Plot {
+    let [low, middle, high] =
+        [0, x_ticks.len() / 2, x_ticks.len() - 1].map(|index| x_ticks[index].0);
+    let log = low > 0.0 && middle < high * CROWDED_SHARE;
+    let (low, high) = if log { (low.ln(), high.ln()) } else { (low, high) };
+    let margin = (high - low) / 40.0;
+    Plot {
+        left: draw::left_edge(y_ticks),
+        right: f64::from(SIZE.0) - MARGIN,
+        top,
+        bottom: f64::from(SIZE.1) - 74.0,
+        x: (low - margin, high + margin),
+        log,
+        y_top,
+    }
+}
+
+fn one_curve(out: &mut Vec<Shape>, plot: &Plot, points: &[Point], colour: Colour) {
+    for stretch in
+        points.split(|point| point.spread.is_none()).filter(|stretch| !stretch.is_empty())
+    {
+        let edge = |figure: fn(Spread) -> f64| {
+            Vec::from_iter(
+                stretch
+                    .iter()
+                    .filter_map(|point| Some((plot.x(point.x), plot.y(figure(point.spread?))))),
+            )
+        };
+        let mut band = edge(|spread| spread.p10.low);
+        band.extend(edge(|spread| spread.p90.low).into_iter().rev());
+        out.push(Shape::Polygon { points: band, colour, alpha: 0.16 });
+        let medians = edge(|spread| spread.median.low);
+        out.extend(medians.windows(2).map(|pair| segment(pair[0], pair[1], 3.0, colour)));
+        for (point, &(x, y)) in stretch.iter().zip(&medians) {
+            out.push(if point.spread.is_some_and(|spread| spread.unfinished > 0) {
+                Shape::Polygon {
+                    points: vec![(x - 8.0, y + 5.0), (x + 8.0, y + 5.0), (x, y - 10.0)],
+                    colour,
+                    alpha: 1.0,
+                }
+            } else {
+                Shape::Dot { at: (x, y), radius: 5.0, colour, alpha: 1.0 }
+            });
+        }
+    }
+}

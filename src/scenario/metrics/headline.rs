@@ -1,0 +1,132 @@
+//! The headline figures: the few metrics that answer the question which a scenario asks.
+
+use super::cost::FaultCost;
+use super::distribution::Period;
+use super::faults::{CONVERGENCE_TIME, FAILED_LOOKUPS, FAILOVER, RECOVERY_TIME};
+use super::{Metric, RunResult};
+use winstorm_base::{SimDuration, SimTime};
+
+/// The number of starting hosts that count as a storm even without a `boot_storm` workload.
+pub const STORM_HOSTS_MIN: usize = 50;
+
+/// The question that a headline figure answers.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Subject {
+    /// How long was a service down, and what did it lose?
+    Availability,
+    /// How long did clients wait for another server?
+    Failover,
+    /// How long did replicas take to agree?
+    Convergence,
+    /// How long did many hosts that started together take to become known?
+    Storm,
+}
+
+/// A metric with which a report can open.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Headline {
+    /// The question that the metric answers.
+    pub subject: Subject,
+    /// The name of the metric.
+    pub metric: String,
+    /// The period that gave the metric its largest value, if a chart should mark it.
+    pub period: Option<Period>,
+}
+
+impl Headline {
+    /// Creates a headline without a period.
+    pub fn new(subject: Subject, metric: String) -> Headline {
+        Headline { subject, metric, period: None }
+    }
+}
+
+/// A workload that powers on many hosts within a short time.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Storm {
+    /// The name of the workload.
+    pub name: String,
+    /// The earliest time at which a host is powered on.
+    pub from: SimTime,
+    /// The time within which all hosts are powered on.
+    pub within: SimDuration,
+    /// The number of hosts.
+    pub hosts: usize,
+}
+
+impl RunResult {
+    /// Returns the metric called `name`, if the run has recorded it.
+    pub fn metric(&self, name: &str) -> Option<&Metric> {
+        self.metrics.iter().find(|metric| metric.name == name)
+    }
+
+    /// Returns what the run is mainly about, or `None` if it has no headline figure.
+    pub fn subject(&self) -> Option<Subject> {
+        Some(self.headlines.first()?.subject)
+    }
+
+    /// Adds the headlines of the faults to those that the histories have proposed, and puts the most
+    /// relevant first.
+    pub fn rank_headlines(&mut self) {
+        let mut headlines = std::mem::take(&mut self.headlines);
+        if self.impact.is_some() {
+            // Such a scenario asks what breaks, which no single figure says.
+            return;
+        }
+        let main_fault = self.main_fault();
+        let failover = self
+            .metric(FAILOVER.name)
+            .filter(|metric| metric.n > 0)
+            .or_else(|| self.recovery_after_outage(main_fault));
+        headlines
+            .extend(failover.map(|metric| Headline::new(Subject::Failover, metric.name.clone())));
+        let convergence_times =
+            self.metrics.iter().filter(|metric| CONVERGENCE_TIME.parts(&metric.name).is_some());
+        let slowest = convergence_times.max_by(|a, b| a.max.total_cmp(&b.max));
+        headlines
+            .extend(slowest.map(|metric| Headline::new(Subject::Convergence, metric.name.clone())));
+        headlines
+            .retain(|headline| self.metric(&headline.metric).is_some_and(|metric| metric.n > 0));
+
+        let is_about_storm =
+            headlines.iter().any(|headline| self.is_storm_the_main_event(headline));
+        headlines.retain(|headline| headline.subject != Subject::Storm || is_about_storm);
+        // After an outage of a server, the convergence time is little more than its boot time.
+        let is_about_network =
+            self.faults.get(main_fault).is_some_and(|fault| fault.acts_on_network);
+        winstorm_base::sort_by_key(&mut headlines, |headline| {
+            let is_zero = self.metric(&headline.metric).is_some_and(|metric| metric.max == 0.0);
+            let leads = match headline.subject {
+                Subject::Availability | Subject::Storm => true,
+                Subject::Convergence => is_about_network,
+                Subject::Failover => false,
+            };
+            (is_zero, !leads, headline.subject)
+        });
+        self.headlines = headlines;
+    }
+
+    /// Returns the time until lookups were normal, if the fault `index` hit hosts and made lookups fail.
+    /// It stands in for the failover time where no server could take over.
+    fn recovery_after_outage(&self, index: usize) -> Option<&Metric> {
+        self.faults.get(index).filter(|fault| !fault.acts_on_network)?;
+        let metrics = self.fault_metrics().swap_remove(index);
+        metrics
+            .iter()
+            .find(|metric| FAILED_LOOKUPS.parts(&metric.name).is_some() && metric.max > 0.0)?;
+        metrics.into_iter().find(|metric| RECOVERY_TIME.parts(&metric.name).is_some())
+    }
+
+    /// Returns whether `headline` is that of a storm, and no fault did harm at another time.
+    fn is_storm_the_main_event(&self, headline: &Headline) -> bool {
+        let (Subject::Storm, Some((since, until))) = (headline.subject, headline.period) else {
+            return false;
+        };
+        let Some(&(index, cost)) = self.faults_by_cost().first() else { return true };
+        let fault = &self.faults[index];
+        let overlaps = since.as_secs_f64() <= fault.until
+            && until.is_none_or(|until| fault.from <= until.as_secs_f64());
+        let restarts_many = !fault.acts_on_network && fault.hosts.len() >= STORM_HOSTS_MIN;
+        let is_planned = !self.storms.is_empty() && !fault.acts_on_network;
+        cost == FaultCost::default() || restarts_many || overlaps && is_planned
+    }
+}

@@ -1,0 +1,222 @@
+//! The four main jobs: each has its figure after the verdict, and its chart at the top of the report.
+
+use crate::support::assert_contains;
+use crate::support::workspace::Workspace;
+
+const INTERVALS: &str = "--vary host.wins-*.wins.pull_interval=5min..60min~step~5min";
+
+/// Returns the chart that comes before all sections of the report in the folder `out`.
+fn lead_chart(folder: &Workspace) -> String {
+    let page = folder.read("out/report.html");
+    let (opening, _) = page.split_once("<nav>").unwrap();
+    opening.split_once("<figure").expect("a chart opens the report").1.into()
+}
+
+#[test]
+fn each_job_opens_with_its_figure_and_its_chart() {
+    let storm = ["Hosts that can be found", "Queue length", "Dropped requests", "monday"];
+    let checkpoint =
+        ["node-1: registry", "node-2: registry", "quorum disk: checkpoint", "1 change lost"];
+    let healthy = " --set host.wins.cpu.registration=1ms --set expect.1.after=monday";
+    for (name, options, code, figure, chart) in [
+        ("failover", "", 0, "Failover time: 4.5 s", &["Client lookups"][..]),
+        (
+            "convergence",
+            "",
+            0,
+            "Convergence time (partition): ",
+            &["servers disagree", "convergence time"],
+        ),
+        ("storm", "", 0, "Time until every host can be found: 7 min", &storm),
+        ("checkpoint", "", 0, "Downtime of group ", &checkpoint),
+        ("own-three-sites", "", 1, "Failover time: 4.5", &["Client lookups"]),
+        ("own-storm", healthy, 0, "Time until every host can be found: 2", &storm),
+        ("own-offline-edit", "", 1, "Downtime of group ", &checkpoint),
+    ] {
+        let folder = Workspace::with(&[name]);
+        let text = folder.run(code, &format!("run {name}.toml --out out{options}")).stdout;
+        assert!(text.lines().nth(1).unwrap().trim().starts_with(figure), "{text}");
+        assert_contains(&lead_chart(&folder), &[chart, &[figure]].concat());
+        let charts = folder.files("out/charts");
+        assert!(
+            charts.len() <= 5 && charts.iter().all(|file| file.ends_with(".svg")),
+            "{charts:?}"
+        );
+        assert!(folder.files("out").len() <= 12);
+    }
+}
+
+#[test]
+fn the_convergence_curve_follows_the_pull_interval() {
+    let folder = Workspace::with(&["convergence"]);
+    let text = folder.run(0, &format!("sweep convergence.toml {INTERVALS} --out out")).stdout;
+    assert_contains(
+        &text,
+        &["seeds 1 to 20", "pull_interval = 25min", "The same with every setting"],
+    );
+    let chart = lead_chart(&folder);
+    assert_contains(&chart, &["Convergence time (partition), depending on"]);
+    assert_eq!(chart.matches("<circle").count(), 12);
+    assert!(
+        folder.files("out").len() <= 12 && folder.path("out/charts/differing-records.svg").exists()
+    );
+    // Both servers pull within one interval of the repair. The later of two uniform times has the mean 2/3.
+    let table = folder.read("out/runs.csv");
+    let rows = Vec::from_iter(table.lines().map(|line| Vec::from_iter(line.split(','))));
+    let column =
+        rows[0].iter().position(|&name| name == "fault.partition.convergence_time").unwrap();
+    let number = |cell: &str| cell.parse::<f64>().unwrap();
+    let shares =
+        Vec::from_iter(rows[1..].iter().map(|row| number(row[column]) / (300.0 * number(row[0]))));
+    let mean = shares.iter().sum::<f64>() / shares.len() as f64;
+    assert!(shares.iter().all(|&share| share < 1.01) && (0.6..0.73).contains(&mean), "{mean}");
+}
+
+#[test]
+fn a_second_axis_gives_several_curves_and_a_metric_selects() {
+    let folder = Workspace::with(&["convergence"]);
+    let axes =
+        "--vary link.wan.delay=5ms,50ms --vary host.wins-*.wins.pull_interval=5min,10min,30min";
+    for metric in ["fault.partition.convergence_time", "Convergence~time"] {
+        let text = folder
+            .run(
+                0,
+                &format!("sweep convergence.toml {axes} --seeds 1..3 --metric {metric} --out out"),
+            )
+            .stdout;
+        assert!(!text.contains("Replication lag"), "{text}");
+        assert_eq!(folder.files("out/charts"), ["convergence-time-partition.svg"]);
+    }
+    assert_contains(&lead_chart(&folder), &["delay = 5ms", "delay = 50ms"]);
+    assert_eq!(lead_chart(&folder).matches("<circle").count(), 6);
+    let text = folder
+        .run(
+            0,
+            &format!(
+                "sweep convergence.toml {axes} --seeds 1 --metric client.time_until_found --out out"
+            ),
+        )
+        .stdout;
+    assert!(
+        text.contains("2 s with every setting") && !folder.path("out/charts").exists(),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_host_pattern_in_a_path_stands_for_each_host_that_it_matches() {
+    let folder = Workspace::with(&["convergence"]);
+    let digest = |sets: &str| {
+        folder.run(0, &format!("run convergence.toml --format json --set {sets}")).json()["digest"]
+            .clone()
+    };
+    for (pattern, each) in [
+        ("host.wins-*.boot=1s", "host.wins-north.boot=1s --set host.wins-south.boot=1s"),
+        ("host.wins-*.boot=", "host.wins-north.boot= --set host.wins-south.boot="),
+        ("host.north-1*.boot=70min", "host.north-1.boot=70min --set host.north-10.boot=70min"),
+        ("host.north-*.boot=70min", "host.north-1.boot=70min --set host.north-{1..10}.boot=70min"),
+    ] {
+        assert_eq!(digest(pattern), digest(each), "{pattern}");
+        assert_ne!(digest(pattern), digest("seed=1"), "{pattern}");
+    }
+    for command in ["run convergence.toml --set", "sweep convergence.toml --vary"] {
+        assert_contains(
+            &folder.run(2, &format!("{command} host.dns-*.boot=1s")).stderr,
+            &["`dns-*` matches no host"],
+        );
+    }
+}
+
+#[test]
+fn why_explains_a_figure_of_a_run_that_passes() {
+    for (name, metric, cause) in [
+        ("failover", "failover.time", "server_timeout"),
+        ("failover", "lookup.success", "shows no harm"),
+        ("failover", "lookup.within_1s", "wins-a"),
+        ("convergence", "convergence", "pull_interval"),
+        ("storm", "client.time_until_found", "burst_handling"),
+        ("checkpoint", "downtime", "quorum arbitration"),
+        ("checkpoint", "cluster.lost_changes", "Q174070"),
+    ] {
+        assert_contains(
+            &Workspace::with(&[name]).run(0, &format!("why {name}.toml --metric {metric}")).stdout,
+            &[cause],
+        );
+    }
+    Workspace::with(&["checkpoint"]).run(2, "why checkpoint.toml --metric replication.lag");
+}
+
+#[test]
+fn every_shipped_example_can_be_copied_with_its_files() {
+    for path in winstorm_test_support::sample(winstorm_test_support::lab::shipped_scenarios()) {
+        let name = path.display().to_string();
+        let folder = Workspace::with(&[]);
+        folder.run(0, &format!("new {name} --out my/copy.toml"));
+        // These need permission or much memory, or show an error on purpose.
+        if ![crate::lab::PROGRAMS, crate::lab::MILLION, crate::lab::REFUSED]
+            .iter()
+            .any(|part| name.contains(part))
+        {
+            folder.run(0, "check my/copy.toml");
+        }
+    }
+}
+
+#[test]
+fn why_measures_its_improvement_and_names_the_name_that_was_missing() {
+    let folder = Workspace::with(&["failover", "storm"]);
+    // Three tries of 500 ms instead of 1.5 s.
+    assert_contains(
+        &folder.run(0, "why failover.toml --metric failover.time").stdout,
+        &["from 4.5 s to 1.5 s"],
+    );
+    for metric in ["client.time_until_found", "loss.lost_registrations"] {
+        assert_contains(
+            &folder.run(0, &format!("why storm.toml --metric {metric}")).stdout,
+            &["<20> without storing"],
+        );
+    }
+}
+
+#[test]
+fn an_outage_without_a_failover_opens_with_the_recovery_time() {
+    let folder = Workspace::with(&["failover"]);
+    for set in ["host.client-*.nbt.servers=['wins-a']", "fault.outage.power_cut=wins-*"] {
+        let text = folder.run(1, &format!("run failover.toml --set {set}")).stdout;
+        assert_contains(text.lines().nth(1).unwrap(), &["Time until lookups were normal"]);
+    }
+}
+
+#[test]
+fn a_pattern_cannot_silently_undo_an_earlier_option() {
+    let folder = Workspace::with(&["convergence"]);
+    let (one, all) = (
+        "--set host.wins-south.wins.pull_interval=1h",
+        "--set host.wins-*.wins.pull_interval=5min",
+    );
+    folder.run(2, &format!("sweep convergence.toml {one} {INTERVALS}"));
+    folder.run(2, &format!("run convergence.toml {one} {all}"));
+    folder.run(0, &format!("run convergence.toml {all} {one} --out out"));
+    let digest =
+        |input| folder.run(0, &format!("run {input} {all} --format json")).json()["digest"].clone();
+    assert_eq!(digest("out"), digest("convergence.toml"));
+}
+
+#[test]
+fn nodes_that_halt_together_leave_no_failure_to_detect() {
+    let folder = Workspace::with(&["checkpoint"]);
+    folder.edit("checkpoint.toml", "{1..2}", "{1..3}");
+    folder.edit("checkpoint.toml", r#""node-2"]"#, r#""node-2", "node-3"]"#);
+    let text = folder.read("checkpoint.toml");
+    // In one of these, the owner of the quorum disk is alone and the other two halt.
+    for (alone, others) in
+        [(1, "'node-2', 'node-3'"), (2, "'node-1', 'node-3'"), (3, "'node-1', 'node-2'")]
+    {
+        let split = format!(
+            "[[fault]]\nat = '3min'\nlasts = '1min'\npartition = ['node-{alone}', [{others}]]"
+        );
+        folder.write("split.toml", &(text.clone() + &split));
+        let run = folder.run(0, "run split.toml --set expect=[] --format json").json();
+        assert!(run["metrics"]["cluster.detection_time"]["max"].as_f64().unwrap() < 10.0);
+    }
+}
