@@ -75,7 +75,7 @@ def follow_a_lookup(page):
     page.keyboard.type("---")
     assert page.locator(".row").count() > 10 * near, "zooming out shows more"
     assert not page.evaluate(OVERLAPS), page.evaluate(OVERLAPS)
-    page.add_style_tag(content="h1 + p { margin-top: -2rem }")
+    page.add_style_tag(content="h1 + p { margin-top: -2rem !important }")
     assert page.evaluate(OVERLAPS), "an injected overlap is detected"
 
 
