@@ -148,10 +148,10 @@ def the_junit_file_has_the_verdicts():
     Path("broken.toml").write_text("title =")
     for template in ["storm", "failover"]:
         subprocess.run([WINSTORM, "new", template], check=True, capture_output=True)
-    odd = r'expect.1={ always = "<a> & ]]> \u001b", lookup_success.at_least = "1%", lookups_min = 99999 }'
-    run = [WINSTORM, "run", "--junit", "junit.xml", "--deny-warnings"]
+    odd = r'expect.1={ always = "<a> & ]]> \u001b", lookup_success.at_least = "1%", until = "1s" }'
+    run = [WINSTORM, "run", "--junit", "junit.xml"]
     for files, code, results in [
-        (["broken.toml", "storm.toml", "failover.toml"], 2, [["Error"], ["Failure"], []]),
+        (["broken.toml", "storm.toml", "failover.toml", "--deny-warnings"], 2, [["Error"], ["Failure"], []]),
         (["failover.toml", "--set", odd], 5, [["Skipped"]]),
     ]:
         assert subprocess.run(run + files, capture_output=True).returncode == code
