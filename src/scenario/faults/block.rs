@@ -7,7 +7,11 @@ use crate::parameters::Setting;
 use winstorm_sim::net::PacketFilter;
 
 pub(super) const BLOCK: Keyword<Fault> = table_keyword(
-    key("block", Table(&FILTER), "Drops broadcasts, or packets sent to certain ports."),
+    key(
+        "block",
+        Table(&FILTER),
+        "Drops broadcasts, or packets sent to certain ports. As in `partition`, a side can be a role.",
+    ),
     "A firewall blocks a port, or a computer with the wrong subnet mask ignores its neighbors' \
      broadcasts. Because `ping` still works, the network is rarely suspected.",
     block,
@@ -47,17 +51,33 @@ fn block(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Fault> {
     }
     let describer = builder.describer();
     let mut description = String::from(if only_broadcasts { "broadcasts" } else { "packets" });
-    description.extend(from.as_ref().map(|from| format!(" from {}", from.describe(&describer))));
+    let senders = from
+        .as_ref()
+        .map(|from| format!(" from {}", from.describe(&describer)))
+        .unwrap_or_default();
+    let names_senders_last = from.as_ref().is_some_and(Side::has_role);
+    if !names_senders_last {
+        description += &senders;
+    }
     if !ports.is_empty() {
         description +=
             &format!(" to port {}", Vec::from_iter(ports.iter().map(u16::to_string)).join(" or "));
     }
     description += &format!(" do not reach {}", to.describe(&describer));
-    let (parts, from, to) = (to.parts(), from.as_ref().map(Side::members), to.members());
-    let filter = PacketFilter { from, to, ports, only_broadcasts };
+    if names_senders_last {
+        description += &senders;
+    }
+    let (parts, hosts) = (to.parts(), Side::first_role(from.iter().chain([&to])));
     let fault = Fault::new(description, move |hit, context| {
-        hit.add_rule("", RuleEffect::Block(filter.clone()), context);
+        let from = from.as_ref().map(|side| side.members(context.world));
+        let filter = PacketFilter {
+            from,
+            to: to.members(context.world),
+            ports: ports.clone(),
+            only_broadcasts,
+        };
+        hit.add_rule("", RuleEffect::Block(filter), context);
         Undo::NOTHING
     });
-    Some(fault.with_facts(parts))
+    Some(Fault { hosts, ..fault }.with_facts(parts))
 }

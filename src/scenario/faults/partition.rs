@@ -1,14 +1,20 @@
 //! The `partition` fault: nothing passes between two sides, in both directions or in one.
 
 use super::*;
-use crate::AffectedPart;
 use crate::document::Toml;
 use crate::facts::PartitionedHosts;
+use crate::{AffectedPart, Selection};
 use winstorm_base::ActorId;
+use winstorm_sim::World;
 use winstorm_sim::net::{SideMembers, SubnetId};
 
 pub(super) const PARTITION: Keyword<Fault> = keyword(
-    key("partition", Either(SYNTAXES), "Drops all packets between two groups of hosts."),
+    key(
+        "partition",
+        Either(SYNTAXES),
+        "Drops all packets between two groups of hosts. A side can also be a role, such as \
+         `owner-of GROUP` or `all but owner-of GROUP`, for the hosts that have it when the fault begins.",
+    ),
     "A firewall rule or a wrong route separates two groups of computers, although all of them are \
      running and every cable is connected.",
     |builder, entry| partition(builder, &entry.node),
@@ -32,11 +38,12 @@ static SIDES: Spec = spec(
 
 /// One side of a network partition or packet filter. The side consists of the hosts that are
 /// currently on one of `subnets`, and of the hosts in the sorted list `hosts` regardless of their
-/// subnet.
+/// subnet. A side with a `role` has nothing else.
 #[derive(Default)]
 pub(super) struct Side {
     subnets: Vec<SubnetId>,
     hosts: Vec<HostId>,
+    role: Option<HostTarget>,
 }
 
 fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
@@ -60,21 +67,32 @@ fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
         let name = builder.plan.name_of(host);
         builder.report_error(to_node.span, format!("host `{name}` is on both sides"));
     }
-    let arrow = match from.hosts.len() + from.subnets.len() {
-        _ if one_way => "cannot reach",
-        1 => "is cut off from",
-        _ => "are cut off from",
-    };
     let describer = builder.describer();
-    let description = format!("{} {arrow} {}", from.describe(&describer), to.describe(&describer));
+    let (senders, receivers) = (from.describe(&describer), to.describe(&describer));
+    if from.role.is_some() && senders == receivers {
+        builder.report_error(to_node.span, "both sides have the same role");
+    }
+    let description = match from.hosts.len() + from.subnets.len() {
+        _ if from.role.is_some() && one_way => {
+            format!("no packets reach {receivers} from {senders}")
+        }
+        _ if from.role.is_some() => format!("the network separates {receivers} from {senders}"),
+        _ if one_way => format!("{senders} cannot reach {receivers}"),
+        1 => format!("{senders} is cut off from {receivers}"),
+        _ => format!("{senders} are cut off from {receivers}"),
+    };
     let parts = [from.parts(), to.parts()].concat();
     let named = PartitionedHosts([&from.hosts[..], &to.hosts].concat());
+    let hosts = Side::first_role([&from, &to]);
     let fault = Fault::new(description, move |hit, context| {
-        let (from, to) = (from.members(), to.members());
+        let (from, to) = (from.members(context.world), to.members(context.world));
+        if from == to {
+            hit.no_effect_reason = Some("on both sides");
+        }
         hit.add_rule("", RuleEffect::Partition { from, to, both_ways: !one_way }, context);
         Undo::NOTHING
     });
-    Some(fault.with_facts(parts).with_facts(vec![named]))
+    Some(Fault { hosts, ..fault }.with_facts(parts).with_facts(vec![named]))
 }
 
 impl Side {
@@ -82,14 +100,11 @@ impl Side {
         let mut side = Side::default();
         for item in node.items() {
             let Some(text) = item.text() else { continue };
-            if text.contains("owner-of ") {
-                let hint =
-                    format!("name the nodes, or cut this one off with `cable_pulled = \"{text}\"`");
-                builder.out.refuse(
-                    item.span,
-                    "the sides are fixed before the run, so they cannot name a role",
-                    hint,
-                );
+            if let Some(target) = builder.plugin_target(item, node) {
+                match target {
+                    Ok(HostTarget { hosts, selection: Selection::All }) => side.hosts.extend(hosts),
+                    role => side.role = role.ok(),
+                }
                 continue;
             }
             match builder.subnet_named(text.trim_start_matches("subnet ")) {
@@ -102,12 +117,25 @@ impl Side {
         side
     }
 
+    /// Returns the first role that `sides` name. As the target of the fault, it makes reports say which
+    /// hosts had the role. They name those after the description, which should therefore end with the role.
+    pub(super) fn first_role<'a>(sides: impl IntoIterator<Item = &'a Side>) -> Option<HostTarget> {
+        sides.into_iter().find_map(|side| side.role.clone())
+    }
+
+    pub(super) fn has_role(&self) -> bool {
+        self.role.is_some()
+    }
+
     fn has(&self, host: HostId, builder: &PlanBuilder<'_>) -> bool {
         let subnet = builder.plan.hosts[host.index()].subnet;
         self.hosts.binary_search(&host).is_ok() || self.subnets.contains(&subnet)
     }
 
     pub(super) fn describe(&self, describer: &Describer<'_>) -> String {
+        if let Some(role) = &self.role {
+            return describer.target(role);
+        }
         let hosts = (!self.hosts.is_empty()).then(|| describer.hosts(&self.hosts));
         let subnets = self.subnets.iter().map(|&subnet| describer.subnet(subnet));
         subnets.chain(hosts).collect::<Vec<_>>().join(" and ")
@@ -118,8 +146,10 @@ impl Side {
         subnets.chain([AffectedPart::Hosts(self.hosts.clone())]).collect()
     }
 
-    pub(super) fn members(&self) -> SideMembers {
-        let hosts = self.hosts.iter().map(|host| ActorId(host.0)).collect();
+    /// Returns the present members of the side.
+    pub(super) fn members(&self, world: &World) -> SideMembers {
+        let in_role = self.role.as_ref().map_or(Vec::new(), |role| role.resolve(&[], world));
+        let hosts = self.hosts.iter().chain(&in_role).map(|host| ActorId(host.0)).collect();
         SideMembers { subnets: self.subnets.iter().copied().collect(), hosts }
     }
 }

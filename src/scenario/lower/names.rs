@@ -4,8 +4,8 @@ use super::failure_domains::split_selector;
 use super::{AddressOwner, PlanBuilder};
 use crate::diagnose::{Basis, Diagnostic, listed, nearest};
 use crate::document::{Item, Span, Table, text_node};
-use crate::expand;
 use crate::target::{HostTarget, Selection};
+use crate::{KeywordMatch, expand};
 use std::net::Ipv4Addr;
 use winstorm_base::{sort_by_key, sorted_by_key};
 use winstorm_registry::services::netbt;
@@ -32,15 +32,8 @@ impl PlanBuilder<'_> {
         let items = node.items();
         for item in items {
             let Some(text) = item.text() else { continue };
-            if let Some(owner) =
-                self.plugins.setups().find_map(|setup| setup.target(self, text, item.span))
-            {
-                if items.len() > 1 {
-                    let message =
-                        "a role such as `owner-of` cannot be combined with other items in an array";
-                    self.report_error(item.span, message);
-                }
-                return owner.ok();
+            if let Some(target) = self.plugin_target(item, node) {
+                return target.ok();
             }
             let (drawn, rest) = quantity(text);
             if drawn != Selection::All && items.len() > 1 {
@@ -61,6 +54,19 @@ impl PlanBuilder<'_> {
         hosts.sort();
         hosts.dedup();
         (!hosts.is_empty()).then_some(HostTarget { hosts, selection })
+    }
+
+    /// Reads `item` as hosts that a plugin selects, such as `owner-of files`. `list` is the value of which
+    /// `item` must be the only item.
+    pub(crate) fn plugin_target(&mut self, item: &Item, list: &Item) -> KeywordMatch<HostTarget> {
+        let text = item.text()?;
+        let target = self.plugins.setups().find_map(|setup| setup.target(self, text, item.span))?;
+        if list.items().len() > 1 {
+            let message =
+                "a role such as `owner-of` cannot be combined with other items in an array";
+            self.report_error(item.span, message);
+        }
+        Some(target)
     }
 
     /// Reads a fixed set of hosts. A random or dynamic selection is an error.
