@@ -283,12 +283,11 @@ fn execute(
         *world.shared_mut() = CoverageRecorder::enabled();
     }
     let evaluator = Evaluator::new(plan.clone(), &Moments::new(plan, &occurrences, &step_times));
-    let detail = if !options.tracers.is_empty() {
-        Detail::Trace
-    } else if options.investigation.is_some() {
-        Detail::Answers
-    } else {
-        Detail::Metrics
+    let detail = match (options.tracers.is_empty(), &options.investigation) {
+        (true, None) => Detail::Metrics,
+        (false, None) => Detail::Trace,
+        (true, Some(_)) => Detail::Answers,
+        (false, Some(_)) => Detail::TracedAnswers,
     };
     let mut observers = RunObservers::new(plan.clone(), &occurrences, evaluator, detail);
     observers.draws_charts = options.charts || options.lanes;

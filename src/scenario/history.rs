@@ -93,10 +93,19 @@ impl Clone for Box<dyn History> {
 pub enum Detail {
     /// The facts that metrics, conditions and invariants need.
     Metrics,
-    /// Also what [`History::answer`] needs, because a failure or an impact is being explained.
-    Answers,
     /// Also what [`History::describe`] needs, because the run is traced.
     Trace,
+    /// Also what [`History::answer`] needs, because a failure or an impact is being explained.
+    Answers,
+    /// The facts for both [`History::describe`] and [`History::answer`].
+    TracedAnswers,
+}
+
+impl Detail {
+    /// Returns `true` if [`History::describe`] may be called.
+    pub fn is_traced(self) -> bool {
+        matches!(self, Detail::Trace | Detail::TracedAnswers)
+    }
 }
 
 /// The deadlines that the histories of a run have set, each with the index of its history.

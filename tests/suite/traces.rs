@@ -8,7 +8,7 @@ use crate::support::runs::{plan_of, run_plan, stop_at};
 use serde_json::Value;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
-use winstorm_explore::{ExcerptRecorder, RunOptions, TraceLine, describe_packet};
+use winstorm_explore::{ExcerptRecorder, Investigation, RunOptions, TraceLine, describe_packet};
 use winstorm_scenario::Plan;
 use winstorm_sim::net::PacketEvent;
 
@@ -196,4 +196,31 @@ fn excerpts_are_bounded_and_have_the_faults_and_all_that_is_asked_for() {
         whole.len()
     );
     assert!(usual.contains(&minutes(15)) && usual.contains(&minutes(18)));
+}
+
+/// A run that is only traced retains less than one that is also investigated.
+#[test]
+fn a_trace_is_the_same_with_and_without_an_investigation() {
+    for path in winstorm_test_support::sample(winstorm_test_support::lab::running_scenarios()) {
+        let plan = plan_of(&path, &[]);
+        if plan.host_count() > 50 {
+            continue;
+        }
+        let trace = |mut investigation: Option<Investigation>| {
+            let mut descriptions = Vec::new();
+            let mut tracer = |line: &TraceLine<'_>| {
+                descriptions
+                    .extend(line.incidents.iter().map(|incident| incident.description.clone()));
+            };
+            let options = RunOptions {
+                until: Some(minutes(20)),
+                tracers: vec![&mut tracer],
+                investigation: investigation.as_mut(),
+                ..RunOptions::default()
+            };
+            run_plan(&plan, options);
+            descriptions
+        };
+        assert!(trace(None) == trace(Some(Investigation::default())), "{}", path.display());
+    }
 }

@@ -2,6 +2,7 @@
 
 use crate::format::{clock, sorted_by_key};
 use serde::Serialize;
+use std::borrow::Cow;
 use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime, SortedMap};
 use winstorm_scenario::Plan;
@@ -70,7 +71,7 @@ impl<T: Ord> Interner<T> {
 
 struct DiagramData<'a> {
     plan: &'a Plan,
-    texts: Interner<String>,
+    texts: Interner<Cow<'a, str>>,
     transactions: Interner<Option<u64>>,
     /// The hosts that appear in the diagram, keyed by host index. Each value holds the host's name
     /// and the name of the scenario entry that defines the host. The entry's name is stored as an
@@ -92,7 +93,7 @@ pub fn messages(excerpts: Vec<&Excerpt>, plan: &Plan) -> (PackedMessages, Option
     let (texts, transactions, hosts, rows) = Default::default();
     let mut data = DiagramData { plan, texts, transactions, hosts, rows, micros: 0 };
     // Number 0 stands for no text and for no transaction.
-    data.texts.intern(String::new());
+    data.texts.intern("".into());
     data.transactions.intern(None);
     let (mut covered, mut first_gap) = (None::<SimTime>, None);
     for excerpt in excerpts {
@@ -102,7 +103,7 @@ pub fn messages(excerpts: Vec<&Excerpt>, plan: &Plan) -> (PackedMessages, Option
                 "Messages from here to {} were not recorded.",
                 clock(excerpt.from.as_secs_f64())
             );
-            let text = data.texts.intern(description);
+            let text = data.texts.intern(description.into());
             let row = PackedRow::Event(data.step_to(from), -1, RowKind::Gap, text, 0);
             data.rows.push(row);
         }
@@ -110,11 +111,11 @@ pub fn messages(excerpts: Vec<&Excerpt>, plan: &Plan) -> (PackedMessages, Option
         new.for_each(|(incident, delivery)| data.add(incident, delivery.as_ref()));
         covered = covered.max(Some(excerpt.until));
     }
-    let all = PackedMessages { hosts: data.hosts, texts: data.texts.into_list(), rows: data.rows };
-    (all, first_gap)
+    let texts = data.texts.into_list().into_iter().map(Cow::into_owned).collect();
+    (PackedMessages { hosts: data.hosts, texts, rows: data.rows }, first_gap)
 }
 
-impl DiagramData<'_> {
+impl<'a> DiagramData<'a> {
     /// Sets the diagram's current time to `at`, and returns the number of microseconds since the
     /// previous row.
     fn step_to(&mut self, at: SimTime) -> u64 {
@@ -128,17 +129,17 @@ impl DiagramData<'_> {
         let Some(host) = host.filter(|it| it.index() < self.plan.hosts.len()) else { return -1 };
         let (plan, texts) = (self.plan, &mut self.texts);
         self.hosts.entry(host.0).or_insert_with(|| {
-            (plan.name_of(host).into(), texts.intern(plan.group_of(host).template.clone()))
+            (plan.name_of(host).into(), texts.intern(plan.group_of(host).template.as_str().into()))
         });
         host.0.into()
     }
 
     /// Adds a diagram row for `incident`.
-    fn add(&mut self, incident: &Incident, delivery: Option<&MessageDelivery>) {
+    fn add(&mut self, incident: &'a Incident, delivery: Option<&'a MessageDelivery>) {
         let (step, host) = (self.step_to(incident.at), self.host(Some(incident.actor)));
-        let about = incident.about.first().filter(|_| incident.kind < IncidentKind::Step).cloned();
-        let [text, about] = [incident.description.clone(), about.unwrap_or_default()]
-            .map(|text| self.texts.intern(text));
+        let text = self.texts.intern(incident.description.as_str().into());
+        let about = incident.about.first().filter(|_| incident.kind < IncidentKind::Step);
+        let about = about.map_or(0, |about| self.texts.intern(about.into()));
         // The view offers to explain a lookup that failed or was slow, which is never routine.
         let is_harmed_lookup =
             incident.is_lookup_result() && incident.kind == IncidentKind::Decision;
@@ -149,10 +150,11 @@ impl DiagramData<'_> {
                 |&(by, at): &(_, SimTime)| (self.host(Some(by)), at.since(incident.at).0 / 1000);
             let taken = Vec::from_iter(delivery.taken.iter().map(receiver));
             let lost = delivery.lost.iter();
-            let lost =
-                lost.map(|&(cause, by)| (self.texts.intern(cause.to_string()), self.host(by)));
+            let lost = lost
+                .map(|&(cause, by)| (self.texts.intern(cause.to_string().into()), self.host(by)));
             let lost = Vec::from_iter(lost);
-            let (label, to) = (self.texts.intern(delivery.label.clone()), self.host(delivery.to));
+            let (label, to) =
+                (self.texts.intern(delivery.label.as_str().into()), self.host(delivery.to));
             let transaction = self.transactions.intern(delivery.transaction);
             let protocol = self.texts.intern(delivery.protocol.into());
             PackedRow::Message(

@@ -11,6 +11,7 @@ use super::chart::{Placement, RenderedChart};
 use super::command::{command_line, replay_command};
 use super::document::{Document, Text, row};
 use super::format::{date, escape, pluralize};
+use super::json::compact;
 use super::limits::PAGE;
 use super::style::Paint;
 use super::summary::{self, SummaryExtras};
@@ -108,7 +109,8 @@ fn messages_section(page: &mut Document, result: &RunResult, plan: &Plan) {
             escape(&replay_command(result))
         ));
     }
-    let all = serde_json::json!([data::picture(result, plan, SPANS_MAX), messages]).to_string();
+    let picture = data::picture(result, plan, SPANS_MAX);
+    let all = compact(&(picture, messages));
     // Escape `<`, so that no text can close the script element.
     let all = all.replace('<', "\\u003c");
     page.markup(&format!("<script id=\"data\" type=\"application/json\">{all}</script>"));

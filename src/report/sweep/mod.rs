@@ -41,9 +41,7 @@ use super::chart::{Chart, RenderedChart, chart_files};
 use super::coverage::coverage_files;
 use super::{FileSet, SummaryExtras};
 use winstorm_base::SimDuration;
-use winstorm_scenario::metrics::sweep::{
-    Combination, CommonFaults, FinishedRun, Sweep, VERSION, distinct,
-};
+use winstorm_scenario::metrics::sweep::{Combination, CommonFaults, Sweep, VERSION, distinct};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// Renders the files of a sweep as (relative name, contents).
@@ -111,7 +109,7 @@ fn sweep_of(runs: Vec<RunResult>, duration: SimDuration) -> Sweep {
     let mut sweep = Sweep::new(Default::default(), String::new(), 1..=2, vec![], only, vec![]);
     for (seed, run) in (1..).zip(runs) {
         let lines = run.sampled_series(duration);
-        sweep.add(0, seed, FinishedRun::Result(Box::new(run), lines));
+        sweep.add_result(0, seed, &run, lines);
     }
     sweep.finish();
     sweep
@@ -133,7 +131,7 @@ fn whole_run(result: &RunResult) -> Sweep {
     let mut sweep = Sweep::new(catalogue, title, seeds, vec![], vec![combination], expectations);
     sweep.expected_metrics.clone_from(&result.expected_metrics);
     let lines = result.sampled_series(result.sim_time);
-    sweep.add(0, result.seed, FinishedRun::Result(Box::new(result.clone()), lines));
+    sweep.add_result(0, result.seed, result, lines);
     sweep.finish();
     sweep
 }

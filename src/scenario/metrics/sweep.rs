@@ -15,7 +15,6 @@ use super::result::RunResult;
 use super::sampled::SampledSeries;
 use super::values::{Dispersion, Metric};
 use super::violation::Violation;
-use std::mem::take;
 use std::ops::RangeInclusive;
 use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key};
 
@@ -141,6 +140,28 @@ pub struct Row {
 }
 
 impl Row {
+    /// Returns the row of a run that has recorded nothing, and so counts as failed.
+    fn empty(combination: usize, seed: u64) -> Row {
+        Row {
+            combination: combination as u32,
+            seed,
+            verdict: Verdict::Fail,
+            digest: 0,
+            events: 0,
+            verdicts: Vec::new(),
+            failures: Vec::new(),
+            causes: Vec::new(),
+            inconclusive: Vec::new(),
+            caveats: Vec::new(),
+            figures: Vec::new(),
+            headlines: Vec::new(),
+            lines: Vec::new(),
+            impact: None,
+            for_some_run: Vec::new(),
+            coverage: Coverage::default(),
+        }
+    }
+
     /// Returns `true` if winstorm panicked during the run, in which case the row has no other
     /// results.
     pub fn panicked(&self) -> bool {
@@ -246,57 +267,51 @@ impl Sweep {
 
     /// Adds a finished run as a new row.
     pub fn add(&mut self, combination: usize, seed: u64, finished: FinishedRun) {
-        let mut row = Row {
-            combination: combination as u32,
-            seed,
-            verdict: Verdict::Fail,
-            digest: 0,
-            events: 0,
-            verdicts: Vec::new(),
-            failures: Vec::new(),
-            causes: Vec::new(),
-            inconclusive: Vec::new(),
-            caveats: Vec::new(),
-            figures: Vec::new(),
-            headlines: Vec::new(),
-            lines: Vec::new(),
-            impact: None,
-            for_some_run: Vec::new(),
-            coverage: Coverage::default(),
-        };
         match finished {
-            FinishedRun::Aborted(message) => row.failures.push(RowFailure::aborted(message)),
-            FinishedRun::Result(mut result, lines) => {
-                (row.impact, row.coverage) = (result.impact.take(), take(&mut result.coverage));
-                (row.digest, row.events, row.lines) = (result.digest, result.events, lines);
-                self.combinations[combination].faults.add(&result.faults);
-                self.record_verdicts(&result, &mut row);
-                row.headlines =
-                    result.headlines.iter().map(|headline| headline.metric.clone()).collect();
-                row.figures.reserve_exact(result.metrics.len());
-                let mut id = u32::MAX;
-                for m in result.metrics.into_iter().filter(|m| m.n > 0 && m.max.is_finite()) {
-                    let Metric { n, min, p50, p90, p99, max, dispersion, is_lower_bound, .. } = m;
-                    let caveat = result.metric_caveats.get(&m.name).map(|it| it.as_str().into());
-                    let figures = MetricValues {
-                        n,
-                        min,
-                        p50,
-                        p90,
-                        p99,
-                        max,
-                        dispersion,
-                        is_lower_bound,
-                        caveat,
-                    };
-                    // Runs list their metrics in nearly the same order.
-                    id = id.wrapping_add(1);
-                    if self.metrics.get(id as usize).is_none_or(|(name, _)| *name != m.name) {
-                        id = self.metric_id(&m.name, &m.unit);
-                    }
-                    row.figures.push((id, figures));
-                }
+            FinishedRun::Result(result, lines) => {
+                self.add_result(combination, seed, &result, lines)
             }
+            FinishedRun::Aborted(message) => {
+                let failures = vec![RowFailure::aborted(message)];
+                self.rows.push(Row { failures, ..Row::empty(combination, seed) });
+            }
+        }
+    }
+
+    /// Adds a run that has a `result` as a new row. `lines` are its time series.
+    pub fn add_result(
+        &mut self,
+        combination: usize,
+        seed: u64,
+        result: &RunResult,
+        lines: Vec<SampledSeries>,
+    ) {
+        let mut row = Row {
+            digest: result.digest,
+            events: result.events,
+            figures: Vec::with_capacity(result.metrics.len()),
+            headlines: result.headlines.iter().map(|headline| headline.metric.clone()).collect(),
+            lines,
+            impact: result.impact.clone(),
+            coverage: result.coverage.clone(),
+            ..Row::empty(combination, seed)
+        };
+        self.combinations[combination].faults.add(&result.faults);
+        self.record_verdicts(result, &mut row);
+        let mut id = u32::MAX;
+        for metric in result.metrics.iter().filter(|metric| metric.n > 0 && metric.max.is_finite())
+        {
+            let Metric { ref name, n, min, p50, p90, p99, max, is_lower_bound, .. } = *metric;
+            let caveat = result.metric_caveats.get(name).map(|caveat| caveat.as_str().into());
+            let dispersion = metric.dispersion.clone();
+            let figures =
+                MetricValues { n, min, p50, p90, p99, max, dispersion, is_lower_bound, caveat };
+            // Runs list their metrics in nearly the same order.
+            id = id.wrapping_add(1);
+            if self.metrics.get(id as usize).is_none_or(|(known, _)| known != name) {
+                id = self.metric_id(name, &metric.unit);
+            }
+            row.figures.push((id, figures));
         }
         self.rows.push(row);
     }

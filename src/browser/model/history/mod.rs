@@ -64,8 +64,8 @@ pub(super) struct Traffic {
 pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn History>> {
     plan.browsers().next()?;
     let details = match detail {
-        Detail::Metrics => SortedMap::new(),
-        Detail::Answers | Detail::Trace => {
+        Detail::Metrics | Detail::Trace => SortedMap::new(),
+        Detail::Answers | Detail::TracedAnswers => {
             plan.browsers().map(|host| (host, HostDetails::default())).collect()
         }
     };

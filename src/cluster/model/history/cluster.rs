@@ -27,7 +27,7 @@ pub(in crate::model) struct ObservedCluster {
     pub keys: KeyTracker,
     /// The number of events of each kind that a metric counts.
     pub counts: Counts,
-    /// The events of the nodes. Empty unless the run has [`Detail::Answers`].
+    /// The events of the nodes. Empty at [`Detail::Metrics`].
     pub events: NodeEvents,
     pub(super) invariants: Invariants,
     /// The number of changes to groups that had occurred when a service last exited.
@@ -60,7 +60,7 @@ impl ObservedCluster {
         now: &ClusterStateView,
         run: &mut Recording<'_>,
     ) {
-        if run.detail >= Detail::Answers {
+        if run.detail > Detail::Metrics {
             self.events.record(event, node, now.site, now.world);
         }
         metrics::count(event.kind, &mut self.counts);

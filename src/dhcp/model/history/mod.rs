@@ -35,7 +35,7 @@ pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
     if !DhcpSetup.is_used_by(plan) {
         return None;
     }
-    let needs_leases = detail == Detail::Trace || OF_SERVERS.is_requested_by(plan);
+    let needs_leases = detail.is_traced() || OF_SERVERS.is_requested_by(plan);
     let leases = needs_leases.then(GrantedLeases::default);
     Some(Box::new(DhcpHistory { leases, ..DhcpHistory::default() }))
 }

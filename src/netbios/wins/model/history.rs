@@ -55,7 +55,7 @@ pub(crate) struct WinsHistory {
     timeline: ReplicationTimeline,
     /// The host whose queue has been sampled during the current kernel event, if any.
     sampled: Option<HostId>,
-    /// The state of the server on each host, for traces. Empty below [`Detail::Trace`].
+    /// The state of the server on each host, for traces. Empty unless the run is traced.
     traced: SortedMap<HostId, TracedServer>,
     /// `None` below [`Detail::Answers`].
     pub(crate) details: Option<Box<WinsDetails>>,
@@ -133,7 +133,7 @@ impl History for WinsHistory {
         }
         // Most events are irrelevant, so their kind is tested before their host.
         if let Some(event) = event.kind.protocol_event() {
-            if run.detail == Detail::Trace {
+            if run.detail.is_traced() {
                 self.traced.entry(host).or_default().record(event, run.world.host(host).wins());
             }
             self.on_server_event(host, event, run);
