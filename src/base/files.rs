@@ -18,6 +18,9 @@ pub const NAMED_BYTES_MAX: u64 = 128 << 20;
 /// Returns a message if the input cannot be read or has more than `bytes_max` bytes.
 pub fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, String> {
     let meta = std::fs::metadata(path).map_err(|e| e.to_string())?;
+    if meta.is_dir() {
+        return Err("this is a folder; name one of its files".into());
+    }
     if meta.len() > bytes_max {
         return Err(format!(
             "the file has {} bytes, which exceeds the limit of {bytes_max}",

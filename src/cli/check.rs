@@ -4,6 +4,8 @@
 use super::exit::{Exit, print, print_json, print_warnings, report_fatal, report_invalid_input};
 use super::memory::{jobs, warn_unless_fits};
 use super::output::SummaryFormat;
+use super::stored::ScenarioInput;
+use super::suite::scenarios_at;
 use clap::Args;
 use std::fmt::Write;
 use std::path::PathBuf;
@@ -14,7 +16,7 @@ use winstorm_scenario::{Plan, Plugins, SMALL, closing_line, explain, load_file};
 
 #[derive(Args, Debug)]
 pub(super) struct CheckArguments {
-    /// The scenario files to check.
+    /// The scenario files to check, folders of them, or output folders.
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
     /// List the hosts, faults and expectations of each scenario, with templates and defaults expanded.
@@ -35,19 +37,43 @@ pub(super) struct CheckArguments {
 }
 
 pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit, Exit> {
-    if arguments.format == SummaryFormat::Json {
-        return check_as_json(plugins, arguments);
+    // An argument that cannot be read must not hide the errors of the others.
+    let (mut inputs, mut unreadable) = (Vec::new(), None);
+    for given in &arguments.files {
+        for path in scenarios_at(plugins, given)
+            .inspect_err(|&exit| unreadable = Some(exit))
+            .unwrap_or_default()
+        {
+            match ScenarioInput::at(&path, &arguments.set) {
+                Ok(input) => inputs.push(input),
+                Err(exit) => unreadable = Some(exit),
+            }
+        }
     }
+    let exit = match arguments.format {
+        SummaryFormat::Text => check_as_text(plugins, arguments, &inputs)?,
+        SummaryFormat::Json => check_as_json(plugins, arguments, &inputs)?,
+    };
+    Ok(unreadable.unwrap_or(exit))
+}
+
+fn check_as_text(
+    plugins: &Plugins,
+    arguments: &CheckArguments,
+    inputs: &[ScenarioInput],
+) -> Result<Exit, Exit> {
     let (mut errors, mut bad_files) = (0, 0);
     let mut plans = Vec::new();
-    for file in &arguments.files {
-        match load_file(plugins, file, &arguments.set) {
+    for ScenarioInput { file, overrides, .. } in inputs {
+        match load_file(plugins, file, overrides) {
             Ok(plan) if arguments.expand => {
                 print_warnings(&plan.notes);
                 print(&explain(&plan))?;
             }
             Ok(plan) if arguments.each_entry => {
-                let small = plan.has_small.then(|| load_file(plugins, file, &[SMALL.into()]));
+                let small = plan
+                    .has_small
+                    .then(|| load_file(plugins, file, &[&[SMALL.into()], &overrides[..]].concat()));
                 // Loading the file has checked its small size, unless the file has changed since.
                 let plan = small.and_then(Result::ok).unwrap_or(plan);
                 plans.push((file.display().to_string(), Arc::new(plan)));
@@ -84,13 +110,17 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
     check_each_entry(&plans)
 }
 
-fn check_as_json(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit, Exit> {
+fn check_as_json(
+    plugins: &Plugins,
+    arguments: &CheckArguments,
+    inputs: &[ScenarioInput],
+) -> Result<Exit, Exit> {
     if arguments.each_entry {
         return Err(usage_error!("--each-entry has no JSON output"));
     }
     let (mut files, mut exit) = (Vec::new(), Exit::Success);
-    for file in &arguments.files {
-        let loaded = load_file(plugins, file, &arguments.set);
+    for ScenarioInput { file, overrides, .. } in inputs {
+        let loaded = load_file(plugins, file, overrides);
         match &loaded {
             Ok(plan) => warn_unless_fits(plan.memory())?,
             Err(_) => exit = Exit::InvalidInput,

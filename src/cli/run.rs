@@ -147,7 +147,7 @@ pub(super) fn execute(
             let mut pending = pending.lock().expect("the results are written once");
             let pending = pending.drain(..).collect::<Result<_, _>>()?;
             let mut files = render_all(result, Some(&plan), wall_s, arguments.report.file_set());
-            files.extend(input_files(&plan, &result.overrides, Some(StoredRun::of(result))));
+            files.extend(input_files(&plan, &result.overrides, &[], Some(StoredRun::of(result))));
             files.extend_from_slice(&exported);
             folder.replace(&files, pending)
         });

@@ -2,15 +2,15 @@
 
 use super::exit::{Exit, not_deterministic, print_warnings, report_fatal, report_invalid_input};
 use super::memory::ensure_fits;
-use super::stored::{StoredInputs, StoredRun};
+use super::stored::{ScenarioInput, StoredRun};
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_explore::{RunOptions, run};
-use winstorm_report::{is_results_folder, shell_line};
+use winstorm_report::shell_line;
 use winstorm_scenario::metrics::{RunResult, Verdict};
-use winstorm_scenario::{Diagnostics, Plan, Plugins, SMALL, is_replaced, load_file, parse_moment};
+use winstorm_scenario::{Diagnostics, Plan, Plugins, SMALL, load_file, parse_moment};
 
 #[derive(Args, Clone, Default, Debug)]
 pub(super) struct RunSelection {
@@ -41,36 +41,20 @@ impl RunSelection {
     /// The options on the command line take precedence.
     pub(super) fn resolve(&self, plugins: &Plugins) -> Result<RunSelection, Exit> {
         let folder = &self.file;
-        if !StoredInputs::is_in(folder) {
-            if is_results_folder(folder) {
-                return Err(usage_error!(
-                    "{} holds no inputs, because it is from a search, a comparison or an earlier version; give \
-                     a scenario file instead",
-                    folder.display()
-                ));
-            }
-            return Ok(self.clone());
-        }
-        let (inputs, mut given) = (StoredInputs::read(folder)?, self.overrides());
-        // Repeating a stored option changes nothing, unless it overrides another that is not repeated.
-        let others = Vec::from_iter(inputs.overrides.iter().filter(|old| !given.contains(old)));
-        given.retain(|new| {
-            !inputs.overrides.contains(new)
-                || others.iter().any(|old| is_replaced(old, std::slice::from_ref(new)))
-        });
+        let ScenarioInput { file, overrides, origin } =
+            ScenarioInput::at(folder, &self.overrides())?;
+        let Some(origin) = origin else { return Ok(self.clone()) };
         let mut resolved = RunSelection {
-            file: inputs.scenario_in(folder),
+            file,
             seed: self.seed,
-            set: inputs.overrides.clone(),
-            must_repeat: inputs.check(folder),
+            set: overrides,
+            must_repeat: origin.is_intact,
             ..RunSelection::default()
         };
-        resolved.set.retain(|old| !is_replaced(old, &given));
-        resolved.set.extend_from_slice(&given);
-        let seed = match inputs.run {
+        let seed = match origin.run {
             Some(run) => {
                 let seed = self.seed.unwrap_or(run.seed);
-                resolved.stored = Some(run).filter(|run| run.seed == seed && given.is_empty());
+                resolved.stored = Some(run).filter(|run| run.seed == seed && !origin.is_overridden);
                 Some(seed)
             }
             None => resolved.select_from_sweep(plugins, folder),

@@ -140,7 +140,8 @@ impl SharedSweepWorker<'_> {
             metrics: self.metrics.to_vec(),
             ..self.report.extras()
         };
-        let inputs = input_files(&self.plan.plan, self.options.overrides, None);
+        let inputs =
+            input_files(&self.plan.plan, self.options.overrides, self.options.varied, None);
         let folder = guard.folder().map_err(output_failure)?;
         self.signals.finishing(|| write_and_show(&sweep, inputs, &folder, self.report, extras))?;
         drop(folder);

@@ -6,9 +6,10 @@ use serde::{Deserialize, Serialize};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 use winstorm_base::{NAMED_BYTES_MAX, hash_bytes, read_bytes};
-use winstorm_scenario::Plan;
+use winstorm_report::is_results_folder;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::metrics::sweep::VERSION;
+use winstorm_scenario::{Plan, is_replaced};
 
 /// The subfolder with the copies of the scenario and of the files that it refers to.
 const INPUTS: &str = "inputs";
@@ -18,6 +19,27 @@ const RECORD: &str = "inputs.json";
 /// The files of an output folder, as (relative name, contents).
 pub(super) type Files = Vec<(String, Vec<u8>)>;
 
+/// The scenario that a path on the command line stands for: a file, or the one that an output folder holds.
+pub(super) struct ScenarioInput {
+    pub file: PathBuf,
+    /// The stored overrides that still apply, followed by those of the command line.
+    pub overrides: Vec<String>,
+    /// `None` unless the path is an output folder.
+    pub origin: Option<Origin>,
+}
+
+/// How a [`ScenarioInput`] relates to the output folder that it comes from.
+pub(super) struct Origin {
+    /// The stored run, or `None` for a sweep.
+    pub run: Option<StoredRun>,
+    /// The `--vary` options of a sweep.
+    pub varied: Vec<String>,
+    /// Whether the version and the files are the same as when the folder was written.
+    pub is_intact: bool,
+    /// Whether the command line changes a value.
+    pub is_overridden: bool,
+}
+
 /// What an output folder records of its inputs.
 #[derive(Serialize, Deserialize, Debug)]
 pub(super) struct StoredInputs {
@@ -26,9 +48,12 @@ pub(super) struct StoredInputs {
     /// The name of the scenario file in [`INPUTS`].
     scenario: String,
     /// The `--set` options of the command.
-    pub overrides: Vec<String>,
+    overrides: Vec<String>,
+    /// The `--vary` options of a sweep.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    varied: Vec<String>,
     /// `None` for a sweep, whose runs are in its rows.
-    pub run: Option<StoredRun>,
+    run: Option<StoredRun>,
     files: Vec<StoredFile>,
 }
 
@@ -52,6 +77,42 @@ pub(super) struct StoredRun {
     pub digest: String,
 }
 
+impl ScenarioInput {
+    /// Finds the scenario at `path`, and adds the overrides `given` on the command line. Warns if a stored
+    /// scenario may not repeat its runs.
+    pub(super) fn at(path: &Path, given: &[String]) -> Result<ScenarioInput, Exit> {
+        let mut given = given.to_vec();
+        if !StoredInputs::is_in(path) {
+            if is_results_folder(path) {
+                return Err(usage_error!(
+                    "{} holds no inputs, because it is from a search, a comparison or an earlier version; give \
+                     a scenario file instead",
+                    path.display()
+                ));
+            }
+            return Ok(ScenarioInput { file: path.into(), overrides: given, origin: None });
+        }
+        let inputs = StoredInputs::read(path)?;
+        // Repeating a stored option changes nothing, unless it overrides another that is not repeated.
+        let others = Vec::from_iter(inputs.overrides.iter().filter(|old| !given.contains(old)));
+        given.retain(|new| {
+            !inputs.overrides.contains(new)
+                || others.iter().any(|old| is_replaced(old, std::slice::from_ref(new)))
+        });
+        let (file, is_intact) = (path.join(INPUTS).join(&inputs.scenario), inputs.check(path));
+        let origin = Origin {
+            run: inputs.run,
+            varied: inputs.varied,
+            is_intact,
+            is_overridden: !given.is_empty(),
+        };
+        let mut overrides = inputs.overrides;
+        overrides.retain(|old| !is_replaced(old, &given));
+        overrides.extend(given);
+        Ok(ScenarioInput { file, overrides, origin: Some(origin) })
+    }
+}
+
 impl StoredRun {
     pub(super) fn of(result: &RunResult) -> StoredRun {
         let until_ns = result.ends_early.then_some(result.sim_time.nanos());
@@ -65,13 +126,19 @@ impl StoredRun {
 }
 
 /// Returns the files that store the inputs of `plan` in an output folder.
-pub(super) fn input_files(plan: &Plan, overrides: &[String], run: Option<StoredRun>) -> Files {
+pub(super) fn input_files(
+    plan: &Plan,
+    overrides: &[String],
+    varied: &[String],
+    run: Option<StoredRun>,
+) -> Files {
     let inputs = plan.input_files();
     let (scenario, _) = inputs.first().expect("the scenario comes first");
     let record = StoredInputs {
         version: VERSION.into(),
         scenario: scenario.clone(),
         overrides: overrides.to_vec(),
+        varied: varied.to_vec(),
         run,
         files: inputs
             .iter()
@@ -85,6 +152,12 @@ impl StoredInputs {
     /// Returns whether `path` is an output folder that has its inputs.
     pub(super) fn is_in(path: &Path) -> bool {
         path.join(RECORD).is_file()
+    }
+
+    /// Returns whether `path` is the output folder of a single run.
+    pub(super) fn has_run(path: &Path) -> bool {
+        StoredInputs::is_in(path)
+            && StoredInputs::read(path).is_ok_and(|inputs| inputs.run.is_some())
     }
 
     pub(super) fn read(folder: &Path) -> Result<StoredInputs, Exit> {
@@ -107,13 +180,9 @@ impl StoredInputs {
         Ok(record)
     }
 
-    pub(super) fn scenario_in(&self, folder: &Path) -> PathBuf {
-        folder.join(INPUTS).join(&self.scenario)
-    }
-
     /// Warns of everything that may keep the runs in `folder` from repeating, and returns `true` if there
     /// is nothing.
-    pub(super) fn check(&self, folder: &Path) -> bool {
+    fn check(&self, folder: &Path) -> bool {
         let mut is_intact = self.version == VERSION;
         if !is_intact {
             noteln!(

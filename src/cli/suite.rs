@@ -146,15 +146,16 @@ fn is_scenario_folder(path: &Path) -> bool {
     path.is_dir() && !is_results_folder(path) && !StoredInputs::is_in(path)
 }
 
+/// Returns the scenarios in `given` if that is a folder of scenarios, and otherwise `given` itself.
+pub(super) fn scenarios_at(plugins: &Plugins, given: &Path) -> Result<Vec<PathBuf>, Exit> {
+    if is_scenario_folder(given) { scenarios_in(plugins, given) } else { Ok(vec![given.into()]) }
+}
+
 fn find_entries(plugins: &Plugins, arguments: &RunArguments) -> Result<Vec<Entry>, Exit> {
     let mut entries: Vec<Entry> = Vec::new();
     for given in [&arguments.chosen.file].into_iter().chain(&arguments.more) {
-        let (paths, root) = if is_scenario_folder(given) {
-            (scenarios_in(plugins, given)?, &**given)
-        } else {
-            (vec![given.clone()], given.parent().unwrap_or(given))
-        };
-        for path in paths {
+        let root = if is_scenario_folder(given) { given } else { given.parent().unwrap_or(given) };
+        for path in scenarios_at(plugins, given)? {
             if entries.iter().any(|entry| entry.path == path) {
                 continue;
             }

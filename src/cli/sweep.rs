@@ -12,13 +12,13 @@ use super::run::SEED_HELP;
 use super::run_selection::seed_override;
 use super::share::SharedSweepWorker;
 use super::signals::Signals;
-use super::stored::{Files, input_files};
+use super::stored::{Files, ScenarioInput, StoredInputs, input_files};
 use clap::Args;
 use clap::builder::RangedU64ValueParser;
 use std::fs::File;
 use std::io::Write;
 use std::ops::RangeInclusive;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SortedMap, sort_by_key};
@@ -26,7 +26,7 @@ use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep};
 use winstorm_report::{Folder, OutputError, RowWriter, SummaryExtras, resume_rows};
 use winstorm_scenario::metrics::FaultSpan;
 use winstorm_scenario::metrics::sweep::Sweep;
-use winstorm_scenario::{Plugins, SweepPlan, load_sweep, parse_interval};
+use winstorm_scenario::{Plugins, SweepPlan, is_replaced, load_sweep, parse_interval};
 
 /// Maximum number of runs in a sweep. More rows would not fit in memory and would take too long to
 /// produce.
@@ -39,7 +39,7 @@ const SHARDS_MAX: u32 = 100_000;
 #[derive(Args, Debug)]
 #[command(after_help = SEED_HELP)]
 pub(super) struct SweepArguments {
-    /// The scenario file.
+    /// The scenario file, or an output folder, whose stored scenario, --set and --vary are then used.
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// The seeds to run: an inclusive range such as `1..1000`, or a single seed [default: 1..20, or from 1
@@ -85,7 +85,8 @@ pub(super) struct SweepArguments {
     #[arg(long)]
     exit_zero: bool,
     /// The folder for the tables, report and charts. If the sweep is interrupted, the same command
-    /// resumes it. Default: `out/NAME`, where NAME is the name of the scenario file.
+    /// resumes it. Default: `out/NAME`, where NAME is the name of the scenario file, or
+    /// `out/NAME-sweep` if that folder holds a single run or is FILE.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -115,11 +116,25 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     if let Some(set) = seed_override(&arguments.set) {
         return Err(usage_error!("--set {set}: use --seeds to choose the seeds of a sweep"));
     }
-    let plan = load_sweep(plugins, &arguments.file, &arguments.set, &arguments.vary)
-        .map_err(report_invalid_input)?;
+    let ScenarioInput { file, mut overrides, origin } =
+        ScenarioInput::at(&arguments.file, &arguments.set)?;
+    let varied = match origin {
+        Some(mut origin) if arguments.vary.is_empty() => {
+            origin.varied.retain(|axis| !is_replaced(axis, &arguments.set));
+            origin.varied
+        }
+        _ => arguments.vary.clone(),
+    };
+    // The options of the sweep replace the seed and the values with which a stored run was made.
+    let stored_seed = seed_override(&overrides).cloned();
+    overrides.retain(|set| {
+        arguments.set.contains(set)
+            || Some(set) != stored_seed.as_ref() && !is_replaced(set, &varied)
+    });
+    let plan = load_sweep(plugins, &file, &overrides, &varied).map_err(report_invalid_input)?;
     print_warnings(&plan.plan.notes);
     let seeds = arguments.seed_range(plan.combinations.len())?;
-    let name = arguments.file.display().to_string();
+    let name = file.display().to_string();
     let (signals, unwritable) = (Signals::listen(), AtomicBool::new(false));
     let stopped = || signals.received().is_some() || unwritable.load(Ordering::Relaxed);
     #[expect(clippy::disallowed_types, reason = "the budget limits only the number of runs")]
@@ -131,8 +146,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     let mut options = SweepOptions {
         enough: may_end_early.then_some(&enough),
         scenario: &name,
-        overrides: &arguments.set,
-        varied: &arguments.vary,
+        overrides: &overrides,
+        varied: &varied,
         seeds,
         shard,
         threads: 1,
@@ -153,8 +168,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
             SharedSweepWorker { dir, plan, options, empty_sweep, signals, metrics, report };
         return worker.main();
     }
-    let named = || PathBuf::from("out").join(arguments.file.file_stem().unwrap_or_default());
-    let out = arguments.out.clone().unwrap_or_else(named);
+    let out = arguments.out.clone().unwrap_or_else(|| default_folder(&file));
     ensure_output_apart_from("--out", &out, &plan.plan.files)?;
     let folder = Folder::open(&out).map_err(output_failure)?;
     let mut rows = RowLog::resume(&folder, &mut begun)?;
@@ -175,10 +189,10 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         metrics: metrics.clone(),
         ..report.extras()
     };
-    let inputs = input_files(&plan.plan, &arguments.set, None);
+    let inputs = input_files(&plan.plan, &overrides, &varied, None);
     signals.finishing(|| write_and_show(&swept, inputs, &folder, report, extras))?;
     if report.format == ReportFormat::Text {
-        super::retire::print_hint(&arguments.file, &plan.plan)?;
+        super::retire::print_hint(&file, &plan.plan)?;
     }
     let interrupted = signals.received().filter(|_| may_end_early || swept.missing() > 0);
     if interrupted.is_none() || may_end_early {
@@ -189,6 +203,15 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         Exit::Failed | Exit::Inconclusive if arguments.exit_zero => Exit::Success,
         exit => exit,
     })
+}
+
+/// Returns `out/NAME` for the scenario `file`, unless that folder holds a run or the scenario itself.
+fn default_folder(file: &Path) -> PathBuf {
+    let mut folder = Path::new("out").join(file.file_stem().unwrap_or_default());
+    if StoredInputs::has_run(&folder) || file.starts_with(&folder) {
+        folder.as_mut_os_string().push("-sweep");
+    }
+    folder
 }
 
 /// Executes the runs that the sweep `begun` still lacks, while showing a progress bar. Each result

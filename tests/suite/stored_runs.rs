@@ -68,3 +68,43 @@ fn a_folder_neither_starts_a_program_nor_reads_outside_itself() {
     folder.edit("bug/inputs.json", "parts/base.toml", "../../other.toml");
     assert_contains(&folder.run(2, "run bug").stderr, &["is not a file in this folder"]);
 }
+
+#[test]
+fn check_and_sweep_take_folders() {
+    let folder = Workspace::with(&["convergence", "failover"]);
+    let (interval, delays) = ("host.wins-*.wins.pull_interval", "--vary link.wan.delay=5ms,50ms");
+    folder
+        .run(0, &format!("run convergence.toml --set {interval}=5min --set seed=7 --out out/run"));
+    assert_eq!(folder.run(0, "check . out/run").stdout.matches("ok  ").count(), 3);
+
+    let sweep = |input: &str, name: &str| {
+        folder.run(0, &format!("sweep {input} --seeds 1..2 --out out/{name}"));
+        folder.read(&format!("out/{name}/runs.csv"))
+    };
+    let expected = sweep(&format!("convergence.toml --set {interval}=5min {delays}"), "file");
+    assert_eq!(sweep(&format!("out/run {delays}"), "of-run"), expected);
+    assert_eq!(sweep("out/file", "of-sweep"), expected);
+    let varied = format!("--vary {interval}=10min,20min");
+    assert_eq!(
+        sweep(&format!("out/run {varied}"), "a"),
+        sweep(&format!("convergence.toml {varied}"), "b")
+    );
+    folder.run(0, "sweep out/file --seeds 1 --set link.wan.delay=9ms");
+    folder.run(0, "sweep out/convergence --seeds 1");
+    folder.write("out/broken/inputs.json", "{");
+    assert_contains(
+        &folder.run(2, "check out/broken failover.toml").stdout,
+        &["ok  failover.toml"],
+    );
+    assert_contains(&folder.run(2, "sweep .").stderr, &["this is a folder; name one of its files"]);
+}
+
+#[test]
+fn the_default_folder_of_a_sweep_does_not_replace_a_run() {
+    let folder = Workspace::with(&["convergence"]);
+    folder.run(0, "run convergence.toml --out out/convergence");
+    let summary = folder.read("out/convergence/summary.json");
+    folder.run(0, "sweep convergence.toml --seeds 1..2");
+    assert_eq!(folder.read("out/convergence/summary.json"), summary);
+    folder.run(0, "compare out/convergence-sweep out/convergence-sweep --fail-if convergence>+10%");
+}
