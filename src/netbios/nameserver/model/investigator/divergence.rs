@@ -43,7 +43,7 @@ impl Case<'_, '_> {
     /// ended.
     pub(super) fn longest_wait(&mut self, (from, until): Period) -> bool {
         let (now, end) = (self.at, until.unwrap_or(self.at));
-        let length = |wait: &Wait| wait.until.unwrap_or(now).since(wait.since.max(from));
+        let length = |wait: &Wait| wait.length_between(from, now);
         let all = self.wins_details().into_iter().flat_map(|details| &details.deliveries);
         let within = all.filter(|wait| wait.until.is_some_and(|at| (from..=end).contains(&at)));
         let longest = within.copied().max_by_key(length);
@@ -76,7 +76,35 @@ impl Case<'_, '_> {
                 return true;
             }
         }
-        self.longest_wait((from, until))
+        // Another record may have waited longer for one pull, and still have reached every server sooner.
+        let route = until.map_or(Vec::new(), |until| self.last_route(from, until));
+        match route.into_iter().max_by_key(|wait| wait.length_between(from, end)) {
+            Some(wait) => self.not_pulled(wait, "the last missing record"),
+            None => self.longest_wait((from, until)),
+        }
+    }
+
+    /// Returns the waits of the record that arrived last between `from` and `until`, from its last hop
+    /// backward.
+    fn last_route(&self, from: SimTime, until: SimTime) -> Vec<Wait> {
+        let mut route: Vec<Wait> = Vec::new();
+        let deliveries = self.wins_details().map_or(&[][..], |details| &details.deliveries);
+        for &wait in deliveries.iter().rev() {
+            let is_within = wait.until.is_some_and(|at| (from..=until).contains(&at));
+            let leads_to = |next: &Wait| wait.to == next.from && wait.until == Some(next.since);
+            match route.last_mut() {
+                _ if !is_within => {}
+                // One pull delivers the records of several owners. The oldest has waited longest.
+                Some(hop)
+                    if (hop.to, hop.until) == (wait.to, wait.until) && wait.since < hop.since =>
+                {
+                    *hop = wait
+                }
+                Some(next) if !leads_to(next) => {}
+                _ => route.push(wait),
+            }
+        }
+        route
     }
 
     /// Reports that `server` was stopped for at least half of a period before it started, if it was.

@@ -5,7 +5,7 @@ use crate::wins::model::WinsProtocolEvent;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{Observation, Owner, RecordState, RequestKind, VersionId, WinsEvent};
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Recording;
 use winstorm_sim::{HostEvent, HostEventKind, HostId};
 use winstorm_wire::NetbiosName;
@@ -127,6 +127,13 @@ pub(super) struct Wait {
     pub until: Option<SimTime>,
     /// The latest pull from `from`, if it failed.
     pub failure: Option<PullFailure>,
+}
+
+impl Wait {
+    /// Returns the part of the wait after `from`. A wait that continues counts until `now`.
+    pub(super) fn length_between(&self, from: SimTime, now: SimTime) -> SimDuration {
+        self.until.unwrap_or(now).since(self.since.max(from))
+    }
 }
 
 impl ServerDetails {
