@@ -16,8 +16,25 @@ pub fn columns(text: &str) -> usize {
 /// Wraps `text` at spaces for output that starts at column `indent`, and indents the continuation
 /// lines.
 pub fn hanging(text: &str, indent: usize, width: usize) -> String {
-    wrap(one_line(text).split(' '), " ", width.saturating_sub(indent))
+    wrap(words(&one_line(text)), " ", width.saturating_sub(indent))
         .join(&format!("\n{:indent$}", ""))
+}
+
+/// Splits `text` at the spaces where a line may break, which are all but those between a number and its unit.
+pub fn words(text: &str) -> impl Iterator<Item = &str> {
+    let mut words = Vec::new();
+    let mut start = 0;
+    for (space, _) in text.match_indices(' ') {
+        let next =
+            text[space + 1..].split([' ', ',', '.', ';', ':', ')']).next().unwrap_or_default();
+        let is_unit = next == "%" || crate::figures::seconds_per(next).is_some();
+        if !(is_unit && text[..space].ends_with(|last: char| last.is_ascii_digit())) {
+            words.push(&text[start..space]);
+            start = space + 1;
+        }
+    }
+    words.push(&text[start..]);
+    words.into_iter()
 }
 
 /// Joins `items` with the separator `by` into lines of at most `width` columns.

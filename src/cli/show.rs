@@ -4,7 +4,6 @@ use super::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, st
 use super::output::SummaryFormat;
 use super::run_selection::{RunSelection, parse_time_option};
 use clap::Args;
-use winstorm_base::text::one_line;
 use winstorm_base::{SimTime, SortedSet};
 use winstorm_explore::{NameHistory, RunOptions, TraceLine, Tracer, run, state};
 use winstorm_report::{history_json, history_text, state_json, state_text};
@@ -102,11 +101,14 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
             ));
         }
         match arguments.format {
-            SummaryFormat::Text => {
-                let mut text = history_text(&result, name, &changes, arguments.verbose, style());
-                text.extend(disagreements.iter().map(|it| format!("\n{}\n", one_line(it))));
-                print_styled(&text)?
-            }
+            SummaryFormat::Text => print_styled(&history_text(
+                &result,
+                name,
+                &changes,
+                &disagreements,
+                arguments.verbose,
+                style(),
+            ))?,
             SummaryFormat::Json => print_json(&history_json(&result, name, &changes))?,
         }
         return Ok(Exit::Success);

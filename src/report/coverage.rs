@@ -1,26 +1,22 @@
-//! Reports on state coverage: summary lines, text matrices, output files and JSON.
+//! Reports on state coverage: summary lines, matrices, output files and JSON.
 //!
 //! A matrix has a row for each input and a column for each state. State machines that received no
 //! input are left out. Every function takes the catalogue that declares the state machines.
 
-use crate::document::Document;
-use crate::format::{escape, grouped, pluralize, unique_in_order};
+use crate::document::{Document, Text, TextKind, row};
+use crate::format::{pluralize, unique_in_order};
 use crate::limits::Limits;
-use crate::style::{Paint, Style, heading, table_line};
+use crate::style::Paint;
 use serde_json::{Value, json};
 use winstorm_base::csv_row;
-use winstorm_base::text::{column_widths, hanging, wrap};
 use winstorm_scenario::metrics::{Catalogue, Coverage, CoverageCell, CoverageMatrix};
 
 /// The name of the page that shows the matrices.
-pub(crate) const PAGE: &str = "coverage.html";
+const PAGE: &str = "coverage.html";
 
-const STYLE: &str = "<style>.matrix { width: auto; font-size: .85rem; } \
-    .matrix :is(th, td) { padding: .2rem .45rem; border: 1px solid var(--line); } \
-    .matrix td, .matrix th[scope=col] { min-width: 4rem; text-align: center; vertical-align: middle; } \
-    .matrix th[scope=row] { white-space: nowrap; } .covered { background: var(--serving); } \
-    .missed { background: #f0b95a66; } .violated { background: var(--failing); font-weight: 700; } \
-    .impossible { background: var(--card); color: var(--soft); }</style>";
+const LEGEND: &str = "A number counts how often a message or timer (row) occurred in a state (column). \
+                      `.` never occurred, `x` is impossible, and `!` marks an impossible cell that \
+                      occurred, which is a bug.";
 
 /// Returns one line for each state machine, such as `WINS server: 31 of 44 possible cells`. The line
 /// also says if an impossible cell occurred.
@@ -36,13 +32,23 @@ pub(crate) fn append(
     catalogue: &Catalogue,
     limits: Limits,
 ) {
-    if !limits.verbose || limits.is_page {
-        for line in coverage_summary(coverage, catalogue) {
-            out.paragraph(line);
-        }
+    let matrices = coverage.matrices(catalogue);
+    if matrices.is_empty() {
+        return;
     }
-    if limits.verbose && !coverage.is_empty() {
-        out.coverage(coverage, catalogue);
+    if limits.verbose && !limits.is_page {
+        out.paragraph(Paint::Dim.text(LEGEND));
+        for matrix in &matrices {
+            matrix_section(out, matrix, &[]);
+        }
+        out.gap();
+        return;
+    }
+    for matrix in &matrices {
+        out.paragraph(summary_line(matrix));
+    }
+    if limits.is_page {
+        out.labelled("matrices", Text::of_kind(TextKind::File, PAGE));
     }
 }
 
@@ -51,22 +57,6 @@ pub fn coverage_violations(coverage: &Coverage, catalogue: &Catalogue) -> Vec<St
     let matrices = coverage.matrices(catalogue);
     let all = matrices.iter().flat_map(|matrix| matrix.violations().map(move |it| (matrix, it)));
     all.map(|(matrix, cell)| describe_violation(matrix, cell)).collect()
-}
-
-/// Renders the matrices for a terminal, each after an empty line and its summary line, and then a
-/// legend. The text ends with a newline, or is empty if nothing was recorded.
-pub fn coverage_text(coverage: &Coverage, catalogue: &Catalogue, style: Style) -> String {
-    let mut out = String::new();
-    for matrix in coverage.matrices(catalogue) {
-        heading(&mut out, &hanging(&summary_line(&matrix), 0, style.width), style);
-        text_matrix(&mut out, &matrix, style);
-    }
-    if !out.is_empty() {
-        let legend = "A number counts an input (row) in a state (column). `.` never occurred, `x` is \
-                      impossible, and `!` marks an impossible cell that occurred.";
-        heading(&mut out, &hanging(legend, 0, style.width), style);
-    }
-    out
 }
 
 /// Renders `coverage.csv` and `coverage.html` as (relative name, contents). Returns no files if
@@ -82,22 +72,19 @@ pub fn coverage_files(
     }
     let mut csv = String::new();
     csv_row(&mut csv, ["machine", "state", "input", "count", "status", "reason"]);
-    let mut page = Document::new(None, "State coverage", vec![facts.into()]);
-    page.markup(STYLE);
-    page.paragraph("Each cell counts how often a message or timer (row) occurred in a state (column). Green cells \
-         occurred, and yellow cells never did. Gray cells are impossible, for the numbered reason. A red \
-         cell occurred although it is declared impossible, which is a bug.",
-    );
-    coverage_violations(coverage, catalogue)
-        .iter()
-        .for_each(|text| page.paragraph(Paint::Bad.text(text)));
+    let mut page = Document::without_verdict("State coverage", vec![facts.into()]);
+    page.paragraph(LEGEND);
+    for violation in coverage_violations(coverage, catalogue) {
+        page.paragraph(Paint::Bad.text(violation));
+    }
     for matrix in &matrices {
         for cell in matrix.cells() {
             let (count, reason) = (cell.count.to_string(), cell.impossible.unwrap_or_default());
             let name = matrix.machine.name;
             csv_row(&mut csv, [name, cell.state, cell.input, &count, status(cell), reason]);
         }
-        html_matrix(&mut page, matrix);
+        let reasons = unique_in_order(matrix.cells().filter_map(|cell| cell.impossible));
+        matrix_section(&mut page, matrix, &reasons);
     }
     vec![("coverage.csv".into(), csv.into_bytes()), (PAGE.into(), page.html().into_bytes())]
 }
@@ -132,11 +119,14 @@ pub(crate) fn describe_violation(matrix: &CoverageMatrix<'_>, cell: CoverageCell
 }
 
 fn summary_line(matrix: &CoverageMatrix<'_>) -> String {
-    let (name, covered, possible) = (matrix.machine.name, matrix.covered(), matrix.possible());
-    let line = format!("{name}: {covered} of {possible} possible cells");
+    format!("{}: {}", matrix.machine.name, covered_share(matrix))
+}
+
+fn covered_share(matrix: &CoverageMatrix<'_>) -> String {
+    let share = format!("{} of {} possible cells", matrix.covered(), matrix.possible());
     match matrix.violations().count() as u64 {
-        0 => line,
-        count => format!("{line}; BUG: {} occurred", pluralize(count, "impossible cell")),
+        0 => share,
+        count => format!("{share}; BUG: {} occurred", pluralize(count, "impossible cell")),
     }
 }
 
@@ -159,63 +149,25 @@ fn abbreviated(count: u64) -> String {
     }
 }
 
-/// Appends a matrix. If the names of the states do not fit, a legend lists them by letter.
-fn text_matrix(out: &mut String, matrix: &CoverageMatrix<'_>, style: Style) {
-    let (states, inputs) = (matrix.machine.states, matrix.machine.inputs);
+/// Appends a section with `matrix`. An impossible cell refers to its reason, if that is among `reasons`.
+fn matrix_section(out: &mut Document, matrix: &CoverageMatrix<'_>, reasons: &[&str]) {
     let text = |cell: CoverageCell| match (cell.impossible, cell.count) {
-        (None, 0) => ".".to_string(),
-        (None, count) => abbreviated(count),
-        (Some(_), 0) => "x".to_string(),
-        (Some(_), count) => format!("!{}", abbreviated(count)),
+        (None, 0) => Paint::Open.text("."),
+        (None, count) => Paint::Good.text(abbreviated(count)),
+        (Some(reason), 0) => match reasons.iter().position(|&listed| listed == reason) {
+            Some(index) => Paint::Dim.text(format!("x [{}]", index + 1)),
+            None => Paint::Dim.text("x"),
+        },
+        (Some(_), count) => Paint::Bad.text(format!("!{}", abbreviated(count))),
     };
-    let mut rows = vec![Vec::from_iter([""].iter().chain(states).map(ToString::to_string))];
-    for (input, name) in inputs.iter().enumerate() {
-        let cells = (0..states.len()).map(|state| text(matrix.cell(state, input)));
-        rows.push([name.to_string()].into_iter().chain(cells).collect());
+    let states = matrix.machine.states;
+    let mut rows = Vec::new();
+    for (input, name) in matrix.machine.inputs.iter().enumerate() {
+        rows.push(row![name].and((0..states.len()).map(|state| text(matrix.cell(state, input)))));
     }
-    let (mut legend, mut gap) = (Vec::new(), 2);
-    if column_widths(&rows).iter().map(|width| width + gap).sum::<usize>() > style.width {
-        gap = 1;
-        for (letter, name) in ('A'..='Z').zip(&mut rows[0][1..]) {
-            legend.push(format!("{letter} {}", std::mem::replace(name, letter.to_string())));
-        }
-    }
-    let widths = column_widths(&rows);
-    for (number, row) in rows.iter().enumerate() {
-        let mut line = format!("  {:1$}", row[0], widths[0]);
-        for (cell, width) in row.iter().zip(&widths).skip(1) {
-            let padded = format!("{cell:>0$}", width + gap);
-            line += &if cell.starts_with('!') { style.paint(Paint::Bad, &padded) } else { padded };
-        }
-        table_line(out, &line, number == 0, style);
-    }
-    for line in wrap(legend.iter().map(String::as_str), " · ", style.width.saturating_sub(2)) {
-        table_line(out, &format!("  {line}"), true, style);
-    }
-}
-
-fn html_matrix(page: &mut Document, matrix: &CoverageMatrix<'_>) {
-    let (states, inputs) = (matrix.machine.states, matrix.machine.inputs);
-    let reasons = unique_in_order(matrix.cells().filter_map(|cell| cell.impossible));
-    let td = |cell: CoverageCell| {
-        let text = match reasons.iter().position(|&it| Some(it) == cell.impossible) {
-            Some(place) if cell.count == 0 => format!("[{}]", place + 1),
-            _ => grouped(cell.count),
-        };
-        format!("<td class=\"{}\">{text}</td>", status(cell))
-    };
-    page.section(matrix.machine.name);
-    page.paragraph(Paint::Dim.text(summary_line(matrix)));
-    let head =
-        String::from_iter(states.iter().map(|it| format!("<th scope=col>{}</th>", escape(it))));
-    page.markup("<div class=\"wide\" tabindex=\"0\"><table class=\"matrix\">");
-    page.markup(&format!("<tr><th></th>{head}</tr>"));
-    for (input, name) in inputs.iter().enumerate() {
-        let cells = String::from_iter((0..states.len()).map(|state| td(matrix.cell(state, input))));
-        page.markup(&format!("<tr><th scope=row>{}</th>{cells}</tr>", escape(name)));
-    }
-    page.markup("</table></div>");
-    for (number, reason) in (1..).zip(&reasons) {
-        page.paragraph(Paint::Dim.text(format!("[{number}] {reason}")));
+    out.section_with(matrix.machine.name, &covered_share(matrix));
+    out.matrix(states, rows);
+    for (number, reason) in (1..).zip(reasons) {
+        out.paragraph(Paint::Dim.text(format!("[{number}] {reason}")));
     }
 }

@@ -3,15 +3,15 @@
 use super::causes;
 use super::chart::{Chart, ChartLine, chart_files};
 use super::command::failure_command;
-use super::document::{Document, Text};
+use super::document::{Column, Document, Text, row};
 use super::format::{metric_label_in, title_of};
 use super::json::reason_json;
 use super::output::FileSet;
-use super::style::{Paint, Style, WIDTH_MIN, heading, more, verdict_paint, verdict_word};
+use super::style::{Paint, Style};
 use super::summary::brief;
 use serde_json::{Value, json};
 use winstorm_base::SimTime;
-use winstorm_base::text::{columns, hanging, one_line, wrap};
+use winstorm_base::text::columns;
 use winstorm_scenario::metrics::{
     ComparisonRun, ExpectationResult, Explanation, Likelihood, Metric, Reason, RunDivergence,
     RunResult,
@@ -58,8 +58,11 @@ pub fn why_metric_text(
     out.headline(format!("{}: {}", metric_label_in(result, &metric.name), brief(metric)));
     if let Some(why) = why {
         // The events are ranked for the moment of a failure, and say less about a figure than its mechanism.
-        if full || !why.findings.has_mechanism() {
+        let shows_events = full || !why.findings.has_mechanism();
+        if shows_events || why.findings.causes.iter().any(|cause| cause.is_found_by_trial()) {
             out.paragraph(format!("Below, a run counts as a failure unless {}.", why.failure.name));
+        }
+        if shows_events {
             causes_and_events(&mut out, why, full);
         } else {
             out.section("cause");
@@ -137,8 +140,6 @@ pub fn diff_text(
     full: bool,
     style: Style,
 ) -> String {
-    let width = style.width.max(WIDTH_MIN);
-    let half = (width - 3) / 2;
     let (other, short) = match &divergence.other {
         ComparisonRun::WithoutStep(_, step) => {
             (format!("the same seed without this step: {step}"), "without that step".into())
@@ -155,40 +156,41 @@ pub fn diff_text(
             (other, "without that fault".into())
         }
     };
-    let mut out = opening(result, &divergence.failure).terminal(style);
-    let verdict = style.paint(verdict_paint(divergence.verdict), verdict_word(divergence.verdict));
-    out.push_str(&format!("{verdict}  {}\n", hanging(&other, 6, width)));
+    let mut out = opening(result, &divergence.failure);
+    out.gap();
+    out.item(row![divergence.verdict, other]);
+    out.gap();
     if divergence.rows.is_empty() {
-        return out + "\nThe two runs do not differ in any relevant event before the failure.\n";
+        out.paragraph("The two runs do not differ in any relevant event before the failure.");
+        return out.terminal(style);
     }
-    heading(&mut out, &format!("{:half$}   {short}", format!("seed {}", result.seed)), style);
-    let cell = |reason: &Option<Reason>| {
-        let text = reason.iter().map(|it| format!("{} {}: {}", it.at, it.who, it.description));
-        let lines = wrap(one_line(&text.collect::<String>()).split(' '), " ", half - 2);
-        let indented = |(n, line)| if n == 0 { line } else { format!("  {line}") };
-        Vec::from_iter(lines.into_iter().enumerate().map(indented))
+    let cell = |event: &Option<Reason>| match event {
+        Some(event) => format!("{} {}: {}", event.at, event.who, event.description),
+        None => String::new(),
     };
-    // Omit identical rows, which would hide the next difference.
-    let rows = divergence.rows.iter().enumerate();
-    let rows = Vec::from_iter(rows.filter(|(n, row)| full || *n == 0 || row[0] != row[1]));
-    let shown = if full { divergence.rows.len() } else { ROWS_MAX };
-    for (_, row) in rows.iter().take(shown) {
-        let [left, right] = row.each_ref().map(cell);
-        let mark = match row {
-            [_, None] => '<',
-            [None, _] => '>',
-            [ours, theirs] if ours == theirs => '=',
-            _ => '~',
-        };
-        for n in 0..left.len().max(right.len()) {
-            let [left, right] =
-                [&left, &right].map(|lines| lines.get(n).map_or("", String::as_str));
-            out.extend([format!("{left:half$} {mark} {right}").trim_end(), "\n"]);
+    let mut rows = Vec::new();
+    for [ours, theirs] in &divergence.rows {
+        // Identical rows would hide the next difference.
+        if ours == theirs && !full && !rows.is_empty() {
+            continue;
         }
+        let mark = match (ours, theirs) {
+            (_, None) => "<",
+            (None, _) => ">",
+            _ if ours == theirs => "=",
+            _ => "~",
+        };
+        rows.push(row![cell(ours), mark, cell(theirs)]);
     }
-    more(&mut out, rows.len(), shown, &format!(" until {} (use --verbose)", divergence.at));
-    let legend = "\n< > only in one run · ~ different time or values · = in both runs\n";
-    out + &style.paint(Paint::Dim, legend)
+    let (all, shown) = (rows.len(), if full { rows.len() } else { ROWS_MAX });
+    rows.truncate(shown);
+    out.table(Column::all(&[&format!("seed {}", result.seed), "", &short], &[]), rows);
+    out.more(all, shown, &format!(" until {} (use --verbose)", divergence.at));
+    out.gap();
+    out.paragraph(
+        Paint::Dim.text("< > only in one run · ~ different time or values · = in both runs"),
+    );
+    out.terminal(style)
 }
 
 /// Returns the comparison of two runs as a JSON object. Each item of its `rows` key is a pair: an

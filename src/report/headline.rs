@@ -4,6 +4,9 @@ use crate::format::{caveat_mark, duration, metric_label_in, pluralize};
 use crate::summary::{brief, maximum};
 use winstorm_scenario::metrics::{Headline, Metric, RunResult, Subject};
 
+/// The title of the figure with which the report on a storm opens.
+pub const STORM_TITLE: &str = "Time until every host can be found";
+
 /// The maximum number of figures with which a report opens.
 const SHOWN_MAX: usize = 4;
 
@@ -28,7 +31,8 @@ pub(super) fn lines(result: &RunResult) -> Vec<String> {
 pub(super) fn explanation(result: &RunResult) -> Option<String> {
     let storm = result.headlines.first().filter(|first| first.subject == Subject::Storm)?;
     Some(format!(
-        "Counted for each host from its boot until its own server has its name; median {}.",
+        "Counted for each host from the end of its boot until its own server has stored its computer \
+         name; median {}.",
         median(result.metric(&storm.metric)?)
     ))
 }
@@ -43,10 +47,7 @@ fn line(result: &RunResult, headline: &Headline) -> String {
     let spread =
         |noun| format!("longest of {}; median {}", pluralize(metric.n, noun), median(metric));
     match headline.subject {
-        Subject::Storm => format!(
-            "Time until every host can be found{}: {longest}",
-            caveat_mark(result, &metric.name)
-        ),
+        Subject::Storm => format!("{STORM_TITLE}{}: {longest}", caveat_mark(result, &metric.name)),
         Subject::Convergence if metric.is_lower_bound => {
             format!("{title}: not reached by the end of the run ({longest})")
         }

@@ -50,13 +50,12 @@ pub use command::{
     command_line, failure_command, path_argument, search_command, seed_sweep_command,
     set_program_name, set_repeated_option, share_command, shell_line, sweep_command,
 };
-pub use coverage::{
-    coverage_files, coverage_json, coverage_summary, coverage_text, coverage_violations,
-};
+pub use coverage::{coverage_files, coverage_json, coverage_summary, coverage_violations};
 pub use diagnosis::{
     diff_json, diff_text, when_files, when_json, when_text, why_json, why_metric_text, why_text,
 };
 pub use folder::{Folder, is_desktop_file, is_results_folder};
+pub use headline::STORM_TITLE;
 pub use json::json;
 pub use output::{FileSet, OutputError, PendingFile, remove, render_all, write_all};
 pub use overview::charts;

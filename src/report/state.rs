@@ -1,10 +1,10 @@
 //! The output of the `show` command.
 
+use super::document::{Column, Document, Row, Text};
 use super::format::{clock, pluralize, title_of};
 use super::json::{OrderedObject, compact};
-use super::style::{Paint, Style, heading, more, table_line};
+use super::style::Style;
 use serde::Serialize;
-use winstorm_base::text::{Column, column_widths, one_line, table_row};
 use winstorm_scenario::metrics::{FaultSpan, NameChange, NameChangeKind, RunResult, StateTable};
 
 /// The maximum number of rows per table, unless all are requested.
@@ -12,17 +12,12 @@ const ROWS_MAX: usize = 40;
 /// The maximum number of changes in the history of a name, unless all are requested.
 const CHANGES_MAX: usize = 100;
 
-fn title_line(result: &RunResult, style: Style) -> String {
-    let title = style.paint(Paint::Strong, &one_line(title_of(result)));
-    format!("{title} · seed {} · at {}\n", result.seed, clock(result.sim_time.as_secs_f64()))
-}
-
-/// Appends a table whose first row is its heading.
-fn aligned_table(out: &mut String, rows: &[Vec<String>], style: Style) {
-    let layout = Vec::from_iter(column_widths(rows).into_iter().map(Column::Left));
-    for (n, row) in rows.iter().enumerate() {
-        table_line(out, &format!("  {}", table_row(&layout, row)), n == 0, style);
-    }
+fn opening(result: &RunResult) -> Document {
+    let time = clock(result.sim_time.as_secs_f64());
+    Document::without_verdict(
+        title_of(result),
+        vec![format!("seed {}", result.seed), format!("at {time}")],
+    )
 }
 
 fn column_names(table: &StateTable) -> impl Iterator<Item = String> {
@@ -37,23 +32,21 @@ pub fn state_text(
     full: bool,
     style: Style,
 ) -> String {
-    let mut out = title_line(result, style);
-    if !faults.is_empty() {
-        heading(&mut out, "active faults", style);
-    }
+    let mut out = opening(result);
+    out.section("active faults");
     for fault in faults {
-        out += &format!("  {} since {}\n", one_line(&fault.title()), clock(fault.from));
+        out.paragraph(format!("{} since {}", fault.title(), clock(fault.from)));
     }
     for table in tables {
-        out.push_str(&format!("\n{}\n", style.paint(Paint::Strong, table.head.0)));
+        out.section(table.head.0);
         let shown = if full { table.rows.len() } else { ROWS_MAX };
-        let mut rows = vec![Vec::from_iter(column_names(table))];
-        let cells = |row: &Vec<String>| row.iter().map(|cell| one_line(cell)).collect();
-        rows.extend(table.rows.iter().take(shown).map(cells));
-        aligned_table(&mut out, &rows, style);
-        more(&mut out, table.rows.len(), shown, "; add --verbose to list all rows");
+        let columns = column_names(table).map(|name| Column::text(&name)).collect();
+        let rows =
+            table.rows.iter().take(shown).map(|cells| Row::new(cells.iter().map(Text::code)));
+        out.table(columns, rows.collect());
+        out.more(table.rows.len(), shown, "; add --verbose to list all rows");
     }
-    out
+    out.terminal(style)
 }
 
 #[derive(Serialize)]
@@ -84,33 +77,36 @@ pub fn state_json<'a>(
     })
 }
 
-/// Formats the history of `name` as text. Unless `full` is set, only the latest changes are listed.
+/// Formats the history of `name` as text, followed by the `disagreements` between the hosts at its end.
+/// Unless `full` is set, only the latest changes are listed.
 pub fn history_text(
     result: &RunResult,
     name: &str,
     changes: &[NameChange],
+    disagreements: &[String],
     full: bool,
     style: Style,
 ) -> String {
-    let mut out = title_line(result, style);
-    let title = format!("history of {}", one_line(name));
-    out += &format!("\n{}\n", style.paint(Paint::Strong, &title));
+    let mut out = opening(result);
+    out.section(&format!("history of {name}"));
     let changes = Vec::from_iter(changes.iter().filter(|change| !change.is_end_of_note()));
     let omitted = if full { 0 } else { changes.len().saturating_sub(CHANGES_MAX) };
     if omitted > 0 {
-        out += &format!(
-            "  {} omitted; add --verbose to list all\n",
-            pluralize(omitted as u64, "earlier change")
-        );
+        let count = pluralize(omitted as u64, "earlier change");
+        out.paragraph(format!("{count} omitted; add --verbose to list all"));
     }
-    let row = |change: &NameChange| {
-        let (NameChange { at, host, entry, .. }, state) = (change, state_after(change));
-        [&at.to_string(), host, entry.place, &entry.name, &state].map(one_line).to_vec()
-    };
-    let mut rows = vec![["time", "host", "place", "name", "state"].map(String::from).to_vec()];
-    rows.extend(changes[omitted..].iter().copied().map(row));
-    aligned_table(&mut out, &rows, style);
-    out
+    let mut rows = Vec::new();
+    for change in &changes[omitted..] {
+        let NameChange { at, host, entry, .. } = change;
+        let cells = [&at.to_string(), host, entry.place, &entry.name, &state_after(change)];
+        rows.push(Row::new(cells.map(Text::code)));
+    }
+    out.table(Column::all(&["time", "host", "place", "name", "state"], &[]), rows);
+    for disagreement in disagreements {
+        out.gap();
+        out.paragraph(disagreement);
+    }
+    out.terminal(style)
 }
 
 /// Describes the state of an entry after a change.

@@ -68,21 +68,3 @@ pub(super) fn verdict_paint(verdict: Verdict) -> Paint {
         Verdict::Inconclusive => Paint::Open,
     }
 }
-
-pub(super) fn heading(out: &mut String, title: &str, style: Style) {
-    out.push_str(&format!("\n{}\n", style.paint(Paint::Dim, title)));
-}
-
-/// Appends a line of a table without its trailing spaces. The heading is dimmed.
-pub(super) fn table_line(out: &mut String, line: &str, is_heading: bool, style: Style) {
-    let style = Style { colour: style.colour && is_heading, ..style };
-    out.extend([&style.paint(Paint::Dim, line.trim_end()), "\n"]);
-}
-
-/// Appends a line such as `and 3 more` if a list shows only `shown` of its `all` items. The text
-/// `rest` is added to the end of that line.
-pub(super) fn more(out: &mut String, all: usize, shown: usize, rest: &str) {
-    if all > shown {
-        out.push_str(&format!("  and {} more{rest}\n", all - shown));
-    }
-}

@@ -110,7 +110,7 @@ fn an_impossible_cell_is_reported_with_the_first_run_that_had_it() {
         winstorm_report::sweep_files(&swept, &Default::default(), winstorm_report::FileSet::All);
     let file = |name| str::from_utf8(&files.iter().find(|it| it.0 == name).unwrap().1).unwrap();
     assert_contains(file("coverage.csv"), &["door,shut,push,0,missed,", "shut,timer,2,violated,"]);
-    assert_contains(file("coverage.html"), &["<td class=\"violated\">2</td>"]);
+    assert_contains(file("coverage.html"), &["<td class=\"n fail\">!2</td>"]);
     assert_contains(file("report.html"), &["declared impossible", "href=\"coverage.html\""]);
 }
 

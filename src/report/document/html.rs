@@ -2,7 +2,6 @@
 
 use super::model::{Block, Column, Document, Row, Text, TextKind};
 use crate::chart::RenderedChart;
-use crate::coverage::PAGE;
 use crate::format::{capitalize, escape};
 use crate::style::Paint;
 use winstorm_scenario::metrics::definition::slug;
@@ -15,13 +14,16 @@ const UNBROKEN_LABEL_MAX: usize = 48;
 
 impl Document {
     pub(crate) fn html(&self) -> String {
-        let (verdict, title) = (&self.verdict.text, escape(&self.title));
+        let (mut title, mut heading) = (escape(&self.title), escape(&self.title));
+        if let Some(verdict) = &self.verdict {
+            let class = format!("verdict {}", class_of(verdict));
+            heading = format!("{} {title}", element("span", &class, &verdict.text));
+            title = format!("{} {title}", verdict.text);
+        }
         let mut out = format!(
             "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<meta \
-             name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>{verdict} \
-             {title}</title>\n<style>{CSS}</style>\n</head>\n<body>\n<h1><span class=\"verdict \
-             {}\">{verdict}</span> {title}</h1>\n",
-            class_of(&self.verdict)
+             name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>{title}\
+             </title>\n<style>{CSS}</style>\n</head>\n<body>\n<h1>{heading}</h1>\n"
         );
         out.extend(self.headlines.iter().map(|text| element("p", "headline", &escape(text))));
         out += &element("p", "soft", &escape(&self.facts.join(" · ")));
@@ -60,13 +62,12 @@ fn render(block: &Block, open_rows: usize) -> String {
             element("pre", "", &escape(&text.text))
         }
         Block::Paragraph(text) => element("p", class_of(text), &inline(text)),
-
         Block::List(rows) => folded(rows, open_rows, list),
         Block::Table { columns, rows } => folded(rows, open_rows, |rows| table(columns, rows)),
         Block::Lines(text) => {
             element("pre", "", &Vec::from_iter(text.lines().map(escape)).join("\n"))
         }
-        Block::Coverage(..) => format!("<p><a href=\"{PAGE}\">{PAGE}</a> shows the matrices.</p>"),
+        Block::Matrix { columns, rows } => element("div", "matrix", &table(columns, rows)),
         Block::Markup(html) => html.clone(),
     };
     html + "\n"

@@ -1,15 +1,17 @@
 //! Renders a document as GitHub Flavored Markdown, for the summary of a CI job or a bug report.
 
 use super::model::{Block, Column, Document, Row, Text, TextKind};
-use crate::coverage::coverage_text;
 use crate::format::capitalize;
-use crate::style::{Paint, Style};
+use crate::style::Paint;
 use winstorm_base::escape_controls;
 use winstorm_base::text::one_line;
 
 impl Document {
     pub(crate) fn markdown(&self) -> String {
-        let mut parts = vec![format!("## {}: {}", self.verdict.text, escape(&self.title))];
+        let mut parts = vec![match &self.verdict {
+            Some(verdict) => format!("## {}: {}", verdict.text, escape(&self.title)),
+            None => format!("## {}", escape(&self.title)),
+        }];
         parts.extend(self.headlines.iter().map(|text| inline(&Paint::Strong.text(text))));
         parts.push(escape(&self.facts.join(" · ")));
         parts.extend(self.opening.iter().map(render));
@@ -27,13 +29,9 @@ impl Document {
 fn render(block: &Block) -> String {
     match block {
         Block::Paragraph(text) => inline(text),
-
         Block::List(rows) => Vec::from_iter(rows.iter().map(item)).join("\n"),
-        Block::Table { columns, rows } => table(columns, rows),
+        Block::Table { columns, rows } | Block::Matrix { columns, rows } => table(columns, rows),
         Block::Lines(text) => code_block(text),
-        Block::Coverage(coverage, catalogue) => {
-            code_block(&coverage_text(coverage, catalogue, Style::PLAIN))
-        }
         Block::Markup(_) => String::new(),
     }
 }

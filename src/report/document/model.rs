@@ -3,12 +3,12 @@
 use crate::chart::{Placement, RenderedChart};
 use crate::format::grouped;
 use crate::style::{Paint, verdict_paint, verdict_word};
-use winstorm_scenario::metrics::{Catalogue, Coverage, Verdict};
+use winstorm_scenario::metrics::Verdict;
 
 /// A report: a title line, an opening without a heading, and sections.
 pub(crate) struct Document {
-    /// The verdict, or `DONE` if there is nothing to judge.
-    pub(super) verdict: Text,
+    /// The verdict, `DONE` if there is nothing to judge, or `None` if the document only describes a state.
+    pub(super) verdict: Option<Text>,
     pub(super) title: String,
     /// The answers with which the report opens.
     pub(super) headlines: Vec<String>,
@@ -32,7 +32,6 @@ pub(super) struct Section {
 
 pub(super) enum Block {
     Paragraph(Text),
-
     /// Rows without column headings. The last cell of a row is its text, and the others label it.
     List(Vec<Row>),
     Table {
@@ -41,8 +40,11 @@ pub(super) enum Block {
     },
     /// Lines that are shown as they are.
     Lines(String),
-    /// The matrices of the state coverage.
-    Coverage(Coverage, Catalogue),
+    /// A table of short cells, which a page shades in their paint. The first column names the rows.
+    Matrix {
+        columns: Vec<Column>,
+        rows: Vec<Row>,
+    },
     /// Escaped HTML for what only a page can show, such as a chart.
     Markup(String),
 }
@@ -59,7 +61,7 @@ pub(crate) struct Text {
 pub(crate) enum TextKind {
     #[default]
     Prose,
-    /// A command or a path. It is never wrapped, so that it can be pasted.
+    /// A command, a path or a stored value. It is never wrapped, so that it can be pasted or searched for.
     Code,
     /// The path of a file beside the page.
     File,
@@ -101,8 +103,12 @@ pub(crate) use row;
 impl Document {
     pub(crate) fn new(verdict: Option<Verdict>, title: &str, facts: Vec<String>) -> Document {
         let verdict = verdict.map_or(Paint::Strong.text("DONE"), Text::from);
+        Document { verdict: Some(verdict), ..Document::without_verdict(title, facts) }
+    }
+
+    pub(crate) fn without_verdict(title: &str, facts: Vec<String>) -> Document {
         Document {
-            verdict,
+            verdict: None,
             title: title.into(),
             facts,
             headlines: Vec::new(),
@@ -188,8 +194,11 @@ impl Document {
         }
     }
 
-    pub(crate) fn coverage(&mut self, coverage: &Coverage, catalogue: &Catalogue) {
-        self.push(Block::Coverage(coverage.clone(), catalogue.clone()));
+    /// Appends a matrix. Each row has its name, and then a cell for each of `headings`.
+    pub(crate) fn matrix(&mut self, headings: &[&str], rows: Vec<Row>) {
+        let columns = Column::all(&[""], headings);
+        assert!(rows.iter().all(|row| row.cells.len() == columns.len()), "a matrix has no gaps");
+        self.push(Block::Matrix { columns, rows });
     }
 
     /// Appends HTML in which the caller has escaped all text. Only a page shows it.

@@ -2,15 +2,16 @@
 //! same in a pipe, a file and a test.
 
 use super::model::{Block, Column, Document, Row, Text, TextKind, remove_column};
-use crate::coverage::coverage_text;
 use crate::style::{Paint, Style, WIDTH_MIN};
 use winstorm_base::escape_controls;
-use winstorm_base::text::{columns, hanging, one_line, wrap};
+use winstorm_base::text::{columns, hanging, one_line, words, wrap, wrap_indented};
 
 /// The indent of the opening, which aligns it with the title.
 const OPENING_INDENT: usize = 6;
 /// The indent of a section's blocks, and the space between columns.
 const GAP: usize = 2;
+/// The indent of the further lines of a cell.
+const CONTINUATION: &str = "  ";
 /// The maximum width of a label. A longer one moves its text to the next line, and does not widen its column.
 const LABEL_MAX: usize = 44;
 /// The least width into which the text of a list item is wrapped.
@@ -57,12 +58,12 @@ impl Terminal {
 
     fn title(&mut self, document: &Document) {
         let title = one_line(&document.title);
-        self.out += &format!(
-            "{}  {}",
-            self.wrapped(&document.verdict, 0),
-            self.style.paint(Paint::Strong, &title)
-        );
-        let mut used = columns(&document.verdict.text) + GAP + columns(&title);
+        let mut used = columns(&title);
+        if let Some(verdict) = &document.verdict {
+            self.out += &format!("{}  ", self.wrapped(verdict, 0));
+            used += columns(&verdict.text) + GAP;
+        }
+        self.out += &self.style.paint(Paint::Strong, &title);
         let mut facts = &document.facts[..];
         while let [fact, rest @ ..] = facts
             && used + columns(" · ") + columns(fact) <= self.style.width
@@ -81,15 +82,12 @@ impl Terminal {
         for block in blocks {
             match block {
                 Block::Paragraph(text) => self.paragraph(text),
-
                 Block::List(rows) => self.list(rows),
                 Block::Table { columns, rows } => self.table(columns.clone(), rows.clone()),
                 Block::Lines(text) => {
                     text.lines().for_each(|line| self.line(self.indent, &escape_controls(line)))
                 }
-                Block::Coverage(coverage, catalogue) => {
-                    self.out += &coverage_text(coverage, catalogue, self.style)
-                }
+                Block::Matrix { columns, rows } => self.matrix(columns.clone(), rows),
                 Block::Markup(_) => {}
             }
         }
@@ -133,12 +131,11 @@ impl Terminal {
     }
 
     /// Appends a table. If it is too wide, long headings move to a legend, then optional columns are
-    /// dropped, and then cells are wrapped.
+    /// dropped, and then headings and at last cells are wrapped.
     fn table(&mut self, mut head: Vec<Column>, mut rows: Vec<Row>) {
-        let room = self.style.width - self.indent + GAP;
-        let total = |widths: &[usize]| widths.iter().map(|width| width + GAP).sum::<usize>();
+        let room = self.table_room();
         let mut legend = Vec::new();
-        let is_crowded = total(&natural_widths(&head, &rows)) > room;
+        let is_crowded = total_width(&natural_widths(&head, &rows)) > room;
         for column in &mut head {
             let mut entry = None;
             if is_crowded && column.is_numeric && columns(&column.title) > HEADING_MAX {
@@ -156,7 +153,7 @@ impl Terminal {
         }
         let mut widths = natural_widths(&head, &rows);
         // One long name is wrapped rather than allowed to push figures out.
-        while total(&widths) - widths[0].saturating_sub(LABEL_MAX) > room
+        while total_width(&widths) - widths[0].saturating_sub(LABEL_MAX) > room
             && let Some(lowest) = head.iter().filter_map(|column| column.priority).min()
         {
             while let Some(index) = head.iter().position(|column| column.priority == Some(lowest)) {
@@ -165,20 +162,18 @@ impl Terminal {
                 legend.remove(index);
             }
         }
-        rows.insert(0, Row::new(head.iter().map(|column| Paint::Dim.text(&column.title))));
-        let longest_word = |index: usize| {
-            let words = rows.iter().flat_map(|row| {
-                row.cells[index]
-                    .text
-                    .split(' ')
-                    .map(move |word| columns(word) + indent_of(row, index))
-            });
-            words.max().unwrap_or(0)
+        let cell_widths = Vec::from_iter((0..head.len()).map(|index| widest_cell(&rows, index)));
+        rows.insert(0, heading_row(&head));
+        let narrowest = |index: usize| {
+            let widths =
+                rows.iter().map(|row| least_width(&row.cells[index]) + indent_of(row, index));
+            widths.max().unwrap_or(0)
         };
-        let least = Vec::from_iter((0..head.len()).map(longest_word));
-        while total(&widths) > room
-            && let Some(widest) =
-                (0..head.len()).filter(|&n| widths[n] > least[n]).max_by_key(|&n| widths[n])
+        let least = Vec::from_iter((0..head.len()).map(narrowest));
+        while total_width(&widths) > room
+            && let Some(widest) = (0..head.len())
+                .filter(|&n| widths[n] > least[n])
+                .max_by_key(|&n| (widths[n] > cell_widths[n], widths[n]))
         {
             widths[widest] -= 1;
         }
@@ -188,17 +183,38 @@ impl Terminal {
         self.items(self.indent, &Vec::from_iter(legend.into_iter().flatten()), Some(Paint::Dim));
     }
 
+    /// Appends a matrix. If it is too wide, letters replace the headings, and a legend explains them.
+    fn matrix(&mut self, mut head: Vec<Column>, rows: &[Row]) {
+        let mut legend = Vec::new();
+        if total_width(&natural_widths(&head, rows)) > self.table_room() {
+            for (letter, column) in ('A'..='Z').zip(&mut head[1..]) {
+                legend.push(format!("{letter} {}", column.title));
+                column.title = letter.into();
+            }
+        }
+        let widths = natural_widths(&head, rows);
+        self.table_row(&heading_row(&head), &head, &widths);
+        for row in rows {
+            self.table_row(row, &head, &widths);
+        }
+        self.items(self.indent, &legend, Some(Paint::Dim));
+    }
+
+    /// Returns the largest [`total_width`] with which a table fits.
+    fn table_room(&self) -> usize {
+        self.style.width - self.indent + GAP
+    }
+
     fn table_row(&mut self, row: &Row, head: &[Column], widths: &[usize]) {
         if is_subheading(row) {
             self.paragraph(&row.cells[0]);
         } else {
             let mut cells = Vec::new();
             for (index, cell) in row.cells.iter().enumerate() {
-                cells.push(wrap(
-                    one_line(&cell.text).split(' '),
-                    " ",
-                    widths[index] - indent_of(row, index),
-                ));
+                // Without the indent, the rows of a table with long texts would run together.
+                let indent = if head[index].is_numeric { "" } else { CONTINUATION };
+                let width = widths[index] - indent_of(row, index);
+                cells.push(wrap_indented(words(&one_line(&cell.text)), " ", indent, width));
             }
             for number in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
                 let mut parts = Vec::new();
@@ -253,14 +269,35 @@ impl Terminal {
 
 /// Returns the widths with which no cell of a table would be wrapped.
 fn natural_widths(head: &[Column], rows: &[Row]) -> Vec<usize> {
-    let mut widths = Vec::from_iter(head.iter().map(|column| columns(&column.title)));
-    for row in rows.iter().filter(|row| !is_subheading(row)) {
-        for (index, cell) in row.cells.iter().enumerate() {
-            widths[index] =
-                widths[index].max(columns(&one_line(&cell.text)) + indent_of(row, index));
-        }
+    let width =
+        |(index, column): (usize, &Column)| columns(&column.title).max(widest_cell(rows, index));
+    head.iter().enumerate().map(width).collect()
+}
+
+fn widest_cell(rows: &[Row], column: usize) -> usize {
+    let width = |row: &Row| columns(&one_line(&row.cells[column].text)) + indent_of(row, column);
+    rows.iter().filter(|row| !is_subheading(row)).map(width).max().unwrap_or(0)
+}
+
+/// Returns the width of a table whose columns have `widths`, with a gap after each.
+fn total_width(widths: &[usize]) -> usize {
+    widths.iter().map(|width| width + GAP).sum()
+}
+
+/// Returns the width of the longest part of `cell` that cannot be wrapped.
+fn least_width(cell: &Text) -> usize {
+    match cell.kind {
+        TextKind::Code | TextKind::File => columns(&one_line(&cell.text)),
+        _ => wrap_indented(words(&cell.text), " ", CONTINUATION, 0)
+            .iter()
+            .map(|line| columns(line))
+            .max()
+            .unwrap_or(0),
     }
-    widths
+}
+
+fn heading_row(head: &[Column]) -> Row {
+    Row::new(head.iter().map(|column| Paint::Dim.text(&column.title)))
 }
 
 /// Returns whether a row of a table has only its first cell, which may then use the whole line.
