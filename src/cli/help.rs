@@ -16,15 +16,20 @@ const GROUPS: [(&str, &[&str]); 4] = [
     ("Reference", &["help"]),
 ];
 
-/// The words that stand for a whole table of a scenario, each with that table.
-const LISTS: [(&str, &str); 6] = [
-    ("faults", "fault"),
-    ("steps", "step"),
-    ("conditions", "expect"),
-    ("expectations", "expect"),
-    ("workloads", "workload"),
-    ("probes", "probe"),
-];
+/// The words for the entries of a top-level table that are not just its name with an `s`.
+const ENTRY_WORDS: [(&str, &str); 2] = [("conditions", "expect"), ("expectations", "expect")];
+
+/// The words that ask for the outline of a scenario file.
+const OUTLINE_WORDS: [&str; 3] = ["scenario", "scenarios", "keys"];
+
+const OUTLINE: &str = "\
+A scenario is a TOML file with the keys below. It describes a network (subnet, link, host, cluster),
+what happens in it (workload, step, fault), and what must hold (expect).
+
+  winstorm new failover    Write a commented example
+  winstorm help hosts      List the keys of a table; also faults, steps, clusters and so on
+
+";
 
 /// The number of keys, and of metrics, that a search shows without `--verbose`.
 const MATCHES_MAX: usize = 12;
@@ -32,8 +37,9 @@ const MATCHES_MAX: usize = 12;
 const TOPICS: &str = "\
 Look things up:
   winstorm help COMMAND         The options of a command
+  winstorm help scenario        The outline of a scenario file
   winstorm help WORD            The keys, faults, steps and metrics that mention WORD
-  winstorm help faults          All faults; also steps, conditions, workloads and metrics
+  winstorm help faults          All faults; also hosts, steps, conditions, workloads and metrics
 
 Set up tools:
   winstorm schema               The JSON schema of scenario files, for editors
@@ -112,10 +118,18 @@ pub(super) fn has_words(text: &str, query: &str) -> bool {
 
 fn search(plugins: &Plugins, query: &str, arguments: &HelpArguments) -> Result<Exit, Exit> {
     let index = key_index(plugins);
-    let list = LISTS.iter().find(|(word, _)| *word == query).map(|&(_, table)| table);
-    let mut keys = keys_named(&index, list.unwrap_or(query));
+    let top_level = index.iter().filter(|key| !key.path.contains('.'));
+    let wants_outline = OUTLINE_WORDS.contains(&query);
+    let singular = ENTRY_WORDS.iter().find(|(word, _)| *word == query).map(|&(_, table)| table);
+    let singular = singular.or(query.strip_suffix('s'));
+    let table = top_level.clone().find(|key| Some(key.path.as_str()) == singular);
+    let mut keys = match table {
+        _ if wants_outline => top_level.collect(),
+        Some(table) => keys_named(&index, &table.path),
+        None => keys_named(&index, query),
+    };
     let (exact, mut metrics) = (keys.len(), Vec::new());
-    if list.is_none() {
+    if table.is_none() && !wants_outline {
         let others = index.iter().filter(|key| keys.iter().all(|known| known.path != key.path));
         let mentioning =
             others.filter(|key| has_words(&format!("{} {}", key.path, key.description), query));
@@ -143,6 +157,9 @@ fn search(plugins: &Plugins, query: &str, arguments: &HelpArguments) -> Result<E
             &serde_json::json!({ "keys": keys, "metrics": metrics::json(&metrics) }),
         )
         .map(|()| Exit::Success);
+    }
+    if wants_outline {
+        print(OUTLINE)?;
     }
     let most = if arguments.verbose { usize::MAX } else { MATCHES_MAX };
     let sections = [

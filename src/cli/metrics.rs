@@ -34,15 +34,17 @@ impl MetricSelection {
     }
 }
 
-/// Returns the current name of the metric that `option` names. Fails if there is no such metric.
+/// Returns the current name of the metric that `option` names. A word is enough if it fits only one.
 pub(super) fn known_name(plugins: &Plugins, option: &str, name: &str) -> Result<String, Exit> {
     let name = update_name(plugins, name);
     if is_known_metric(plugins, &name) {
         return Ok(name);
     }
-    let similar = abbreviate_list(
-        matching_metrics(plugins, &name).iter().map(|metric| metric.display_pattern()),
-    );
+    let matching = matching_metrics(plugins, &name);
+    if let [only] = matching[..] {
+        return Ok(only.display_pattern());
+    }
+    let similar = abbreviate_list(matching.iter().map(|metric| metric.display_pattern()));
     let hint =
         if similar.is_empty() { LIST_HINT.into() } else { format!("similar ones are {similar}") };
     Err(usage_error!("{option} {name}: unknown metric; {hint}"))
@@ -124,6 +126,10 @@ pub(super) fn list(
 
 /// Returns the current name of the metric `name`, with a warning if `name` is from version 0.2.
 fn update_name(plugins: &Plugins, name: &str) -> String {
+    // The other main jobs and their headlines share words with the names of their metrics.
+    if ["storm", winstorm_report::STORM_TITLE].iter().any(|word| word.eq_ignore_ascii_case(name)) {
+        return "client.time_until_found".into();
+    }
     let is_current = plugins.catalogue().find(name).is_some();
     let Some(new) = current_name(name).filter(|_| !is_current) else { return name.into() };
     noteln!("warning: the metric `{name}` has been renamed to `{new}`");

@@ -156,8 +156,9 @@ fn next_steps(file: &Path, vary: Option<&str>) -> String {
         None => format!("Run it with 20 random seeds:\n  {}", command("sweep", &[])),
     };
     format!(
-        "Run the scenario and write a report with charts:\n  {}\n{sweep}\nLook up keys while you edit it:\n  {}\n",
+        "Run the scenario and write a report with charts:\n  {}\n{sweep}\nLook up keys while you edit it:\n  {}\n  {}\n",
         command("run", &["--out", &format!("out/{stem}-run")]),
+        command_line("help", &["scenario".into()]),
         command_line("help", &["faults".into()]),
     )
 }

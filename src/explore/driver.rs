@@ -12,7 +12,7 @@ use std::sync::Arc;
 use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime, prefetch};
 use winstorm_scenario::adapters::update_adapters;
 use winstorm_scenario::metrics::IncidentKind;
-use winstorm_scenario::serving::{BootAborted, Reachability, update_isolation};
+use winstorm_scenario::serving::{BootAborted, Reachability, endpoint, update_isolation};
 use winstorm_scenario::{
     ActionContext, ActionState, Boot, DrawnFault, EntryRef, Occurrence, Plan, PlanActors,
     ProbeSource, ServiceRole, StepRef, WorkloadPlan, WorkloadRef,
@@ -38,6 +38,8 @@ pub(super) struct Driver {
     reachability: Reachability,
     /// The hosts whose isolation on their subnet is tracked.
     peers: Vec<HostId>,
+    /// The name servers, if the run has any faults.
+    pub(super) name_servers: Vec<HostId>,
 }
 
 impl Driver {
@@ -52,12 +54,16 @@ impl Driver {
             streams.pool(workload.hosts.iter().map(path))
         });
         let is_peer = |&host: &HostId| plan.has_role(host, ServiceRole::SubnetPeer);
-        let hosts = plan.host_refs().take_while(|_| !occurrences.is_empty());
+        let serves_names = |&host: &HostId| {
+            plan.hosts[host.index()].has_server && plan.has_role(host, ServiceRole::NameServer)
+        };
+        let hosts = || plan.host_refs().take_while(|_| !occurrences.is_empty());
         let described = plan.clone();
         let kind =
             move |header: &_, payload: &[u8]| describe_packet(&described, header, payload).label;
         Driver {
-            peers: hosts.filter(is_peer).collect(),
+            peers: hosts().filter(is_peer).collect(),
+            name_servers: hosts().filter(serves_names).collect(),
             action_state: ActionState::new(actors, streams.clone(), Arc::new(kind)),
             occurrences,
             stopping: Vec::new(),
@@ -181,6 +187,11 @@ impl Driver {
                     return;
                 }
                 fault.begin(occurrence, &mut context);
+                if occurrence.acts_on_network() {
+                    let servers =
+                        self.name_servers.iter().map(|&server| endpoint(server, context.world));
+                    occurrence.note_servers(&Vec::from_iter(servers), now, context.world);
+                }
                 if occurrence.stops_hosts {
                     self.stopping.insert(self.stopping.partition_point(|&it| it < index), index);
                 }

@@ -9,7 +9,7 @@ use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{Failover, FaultSpan, Heading, Metric, Readings, faults};
 use winstorm_scenario::serving::{endpoint, is_server, is_serving};
-use winstorm_scenario::{Occurrence, PerformsLookups, Plan, ServiceRole, Step, StepRef, View};
+use winstorm_scenario::{Occurrence, PerformsLookups, Plan, Step, StepRef, View};
 use winstorm_sim::HostId;
 
 /// The maximum number of fault occurrences that get their own metrics. A fault that recurs every
@@ -22,6 +22,7 @@ pub(super) struct EndedRun<'a> {
     pub(super) view: View<'a>,
     pub(super) faults: FaultView<'a>,
     pub(super) lookups: &'a LookupHistory,
+    pub(super) name_servers: &'a [HostId],
     /// The steps that were executed, each with its time.
     pub(super) steps: Vec<(StepRef, SimTime)>,
 }
@@ -46,10 +47,19 @@ impl EndedRun<'_> {
             span.harmed_lookups = damage.harmed;
             span.is_shared = damage.is_shared;
             span.is_inferred = damage.is_inferred;
+            span.separates_servers = self.faults.occurrences[index]
+                .separates_servers(self.faults.actions, self.view.world);
         }
         self.charge(&mut out.interruptions, spans, &|_| true);
-        let failovers = std::mem::take(&mut out.failovers).into_iter();
-        let periods = failovers.map(|Failover { period, hosts }| (period, hosts)).collect();
+        let failovers = std::mem::take(&mut out.failovers);
+        // Otherwise a reader would look for the server that failed.
+        if !failovers.is_empty() && failovers.iter().all(|failover| failover.was_server_up) {
+            let title =
+                format!("{} (server up, but not answering in time)", faults::FAILOVER.title);
+            out.labels.insert(faults::FAILOVER.name.into(), title);
+        }
+        let periods =
+            failovers.into_iter().map(|Failover { period, hosts, .. }| (period, hosts)).collect();
         let mut failovers = [Interruptions::new(String::new(), periods)];
         // A step on a client may reveal that a server has failed, but cannot make it fail.
         let hosts = &self.view.plan.hosts;
@@ -178,9 +188,7 @@ impl EndedRun<'_> {
 
     fn effects_on_servers(&self, faults: &[Occurrence]) -> Vec<ServerEffect> {
         let (View { plan, world, .. }, end) = (self.view, self.end);
-        let serves_names = |&host: &HostId| plan.has_role(host, ServiceRole::NameServer);
-        let hosts = plan.host_refs().filter(|host| plan.hosts[host.index()].has_server);
-        let servers = Vec::from_iter(hosts.filter(serves_names));
+        let servers = self.name_servers;
         let endpoints = Vec::from_iter(servers.iter().map(|&server| endpoint(server, world)));
         let effect_of = |fault: &Occurrence| {
             if !fault.took_effect() {

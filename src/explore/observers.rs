@@ -104,7 +104,8 @@ impl RunObservers {
             self.timeline.spans(end, occurrences, |fault| fault.packets_hit(actions, world));
         let steps = self.timeline.executed_steps();
         let faults = FaultView { occurrences, actions, world };
-        EndedRun { end, view, faults, lookups, steps }.charge_faults(&mut spans, &mut readings);
+        EndedRun { end, view, faults, lookups, steps, name_servers: &driver.name_servers }
+            .charge_faults(&mut spans, &mut readings);
         (readings, spans)
     }
 

@@ -81,7 +81,7 @@ pub(super) fn details(why: &Explanation, hops_max: usize) -> Vec<(&'static str, 
     let notes = why.notes.iter().take(hops_max);
     lines.extend(notes.map(|it| ("warning", format!("{} ({}:{})", it.message, it.file, it.line))));
     let (label, hops): (_, Vec<&Hop>) = match causes.iter().any(|it| !it.path.is_empty()) {
-        true => ("path", causes.iter().flat_map(|cause| &cause.path).collect()),
+        true => ("detail", causes.iter().flat_map(|cause| &cause.path).collect()),
         false => ("ruled out", why.findings.ruled_out.iter().collect()),
     };
     let shown = &hops[hops.len().saturating_sub(hops_max)..];

@@ -46,7 +46,9 @@ fn one_panel(out: &mut Vec<Shape>, panel: &Panel, (left, right): (f64, f64), slo
     let whole = values().all(|v| v.fract() == 0.0);
     let (end, marks) = ticks::value(values().fold(0.0, f64::max), &panel.unit, whole);
     let (room, bottom) = (right - left + GAP / 2.0, f64::from(SIZE.1) - BOTTOM);
-    text(out, (left, 98.0), &shorten(&panel.title, 18.0, room), 18.0, Anchor::Start, INK);
+    let fitting = [18.0, 15.0].into_iter().find(|&size| text_width(&panel.title, size) <= room);
+    let size = fitting.unwrap_or(13.0);
+    text(out, (left, 98.0), &shorten(&panel.title, size, room), size, Anchor::Start, INK);
     text(out, (left, 121.0), &shorten(&panel.subtitle, 13.0, room), 13.0, Anchor::Start, SOFT);
     let x = |v: f64| left + (v / end).clamp(0.0, 1.0) * (right - left);
     stroke(out, (left, TOP), (left, bottom), 1.0, AXIS);

@@ -17,7 +17,7 @@ use std::path::PathBuf;
 use winstorm_scenario::metrics::cost::FaultCost;
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
 use winstorm_scenario::metrics::faults::{
-    FAILED_LOOKUPS, FAILOVER_TIME, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS,
+    FAILED_LOOKUPS, FAILOVER, FAILOVER_TIME, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS,
 };
 use winstorm_scenario::metrics::lookups;
 use winstorm_scenario::metrics::{
@@ -85,7 +85,7 @@ pub(super) fn document(
     let facts = vec![
         format!("seed {}", result.seed),
         format!("{} simulated{}", duration(result.sim_time.as_secs_f64()), extras.in_wall_time()),
-        format!("digest {:016x}", result.digest),
+        format!("digest {:016x} (the same whenever this run is repeated)", result.digest),
     ];
     let verdict = Some(result.verdict()).filter(|_| !result.is_impact_only());
     let (mut out, impacts) = (Document::new(verdict, title_of(result), facts), result.impacts());
@@ -229,8 +229,16 @@ pub(super) fn mark(verdict: Verdict) -> Text {
 
 /// Returns whether the short summary shows `metric`.
 fn is_key_metric(result: &RunResult, metric: &Metric) -> bool {
+    let is_failover_time =
+        metric.name == FAILOVER.name || FAILOVER_TIME.parts(&metric.name).is_some();
     match result.catalogue.prominence(&metric.name) {
-        Prominence::Headline => true,
+        // The downtimes of a cluster are its failover times, and also name the groups.
+        Prominence::Headline
+            if !is_failover_time || result.subject() != Some(Subject::Availability) =>
+        {
+            true
+        }
+        Prominence::Unfinished if metric.is_lower_bound => true,
         Prominence::Cost if metric.max > 0.0 || metric.is_lower_bound => true,
         _ => result.expected_metrics.contains(&metric.name),
     }
@@ -271,11 +279,9 @@ fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
         let has_failures =
             [&FAILED_LOOKUPS, &STALE_ANSWERS, &NOT_RECOVERED].into_iter().any(is_nonzero);
         let is_shown = |metric: &Metric| {
-            is_key_metric(result, metric)
-                // The interruptions already give the failover times, and name the services.
-&& (result.subject() != Some(Subject::Availability) || FAILOVER_TIME.parts(&metric.name).is_none())
-&& (has_failures || RECOVERY_TIME.parts(&metric.name).is_none())
-                || result.expected_metrics.contains(&metric.name)
+            let is_recovery_time = RECOVERY_TIME.parts(&metric.name).is_some();
+            let is_key = is_key_metric(result, metric) && (has_failures || !is_recovery_time);
+            is_key || result.expected_metrics.contains(&metric.name)
         };
         let figures = match limits.verbose {
             true => fault_figures(result, fault, metrics),

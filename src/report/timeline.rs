@@ -57,7 +57,7 @@ pub(super) fn describe_cost(
             _ if metric.max == 0.0 || metric.n == 0 => brief(metric),
             Some(it) if *it == RECOVERY_TIME => brief(metric) + " from the fault's start",
             Some(it) if *it == CONVERGENCE_TIME && !fault.acts_on_network => {
-                brief(metric) + " from the fault's end, including any boot time"
+                brief(metric) + " from the fault's end, including any time in which a server boots"
             }
             Some(it) if *it == CONVERGENCE_TIME => brief(metric) + " from the fault's end",
             _ => brief(metric),

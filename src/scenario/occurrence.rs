@@ -9,7 +9,7 @@ use super::types::FaultRef;
 use super::world_plan::WorldPlan;
 use crate::metrics::PacketsHit;
 use std::ops::Range;
-use winstorm_base::{ActorId, SimDuration, SimTime};
+use winstorm_base::{ActorId, SimDuration, SimTime, SortedSet};
 use winstorm_sim::disk::Disk;
 use winstorm_sim::net::{Carrier, Endpoint, Impairment, Rule, RuleEffect, RuleId, RuleScope};
 use winstorm_sim::net::{MessageEffect, MessageRule};
@@ -51,6 +51,8 @@ pub struct Occurrence {
     pub hosts: Vec<HostId>,
     /// The hosts that became unreachable or isolated when the occurrence began.
     pub cut_off: Vec<HostId>,
+    /// Whether the occurrence lay between two name servers when it began.
+    lay_between_servers: bool,
     /// The reason why the occurrence had no effect on its hosts, if it had none. The text is a
     /// phrase to print after the host names, such as "already off".
     pub no_effect_reason: Option<&'static str>,
@@ -113,6 +115,7 @@ impl Occurrence {
             until,
             hosts,
             cut_off: Vec::new(),
+            lay_between_servers: false,
             no_effect_reason: None,
             prevents_boot: false,
             stops_hosts: false,
@@ -153,14 +156,14 @@ impl Occurrence {
 
     /// Returns `true` if the occurrence adds a rule for the packets on a link.
     pub fn impairs_link(&self, world: &World) -> bool {
-        self.rules.iter().any(|&rule| world.net.rule(rule).0.effect.link().is_some())
+        self.effects(world).any(|effect| effect.link().is_some())
     }
 
     /// Returns `true` if the occurrence acts on the packets between `a` and `b` at time `now`, or
     /// may have done so before it ended.
     pub fn lies_between(&self, a: Endpoint, b: Endpoint, now: SimTime, world: &World) -> bool {
         let has_ended = self.until.is_some_and(|until| until <= now);
-        self.rules.iter().any(|&rule| world.net.rule(rule).0.effect.applies_between(a, b))
+        self.effects(world).any(|effect| effect.applies_between(a, b))
             || !self.broken.is_empty()
                 && a.0 != b.0
                 && (has_ended || world.net.is_severed(a, b, now))
@@ -168,12 +171,31 @@ impl Occurrence {
 
     /// Returns `true` if the occurrence [lies between](Self::lies_between) any two of `ends`.
     pub fn lies_between_any(&self, ends: &[Endpoint], now: SimTime, world: &World) -> bool {
-        let is_involved = |&&end: &&Endpoint| {
-            !self.broken.is_empty()
-                || self.rules.iter().any(|&rule| world.net.rule(rule).0.effect.involves(end))
-        };
-        let mut involved = ends.iter().filter(is_involved);
-        involved.any(|&a| ends.iter().any(|&b| a != b && self.lies_between(a, b, now, world)))
+        let lies_between = |a, b| a != b && self.lies_between(a, b, now, world);
+        let has_rule_for = |end| self.effects(world).any(|effect| effect.involves(end));
+        // A broken link or router that separates any two ends also separates two neighbors in the list.
+        ends.windows(2).any(|pair| lies_between(pair[0], pair[1]))
+            || ends.iter().any(|&a| has_rule_for(a) && ends.iter().any(|&b| lies_between(a, b)))
+    }
+
+    /// Records whether the occurrence, which has just begun, lies between two of the name `servers`. After
+    /// a repair, the routes no longer show that.
+    pub fn note_servers(&mut self, servers: &[Endpoint], now: SimTime, world: &World) {
+        let links = SortedSet::from_iter(self.effects(world).filter_map(RuleEffect::link));
+        self.lay_between_servers = self.lies_between_any(servers, now, world)
+            || servers.windows(2).any(|pair| world.net.needs_links(&links, pair[0].0, pair[1].0));
+    }
+
+    /// Returns `true` if the occurrence has obstructed the path between two name servers.
+    pub fn separates_servers(&self, state: &ActionState, world: &World) -> bool {
+        // A filter that has dropped nothing is probably for the ports of another protocol.
+        let is_filter = self.effects(world).any(|effect| matches!(effect, RuleEffect::Block(_)));
+        let has_hit = || self.packets_hit(state, world).is_some_and(|hit| hit.count > 0);
+        self.lay_between_servers && (!is_filter || has_hit())
+    }
+
+    fn effects<'a>(&'a self, world: &'a World) -> impl Iterator<Item = &'a RuleEffect> {
+        self.rules.iter().map(|&rule| &world.net.rule(rule).0.effect)
     }
 
     /// Returns `true` if the occurrence may have interrupted a service that depends on `hosts`,
@@ -196,7 +218,7 @@ impl Occurrence {
             let hits_shared_storage = self.took_effect() && self.hosts.is_empty();
             return includes(&self.hosts) || hits_shared_storage && hosts.iter().any(is_node);
         }
-        let effects = || self.rules.iter().map(|&rule| &world.net.rule(rule).0.effect);
+        let effects = || self.effects(world);
         if self.broken.is_empty() && effects().all(is_mild)
             || self.packets_hit(state, world).is_some_and(|it| it.count == 0)
         {

@@ -178,7 +178,11 @@ fn two_independent_causes_are_both_named() {
                   { at = '3min', block = { to = 'wins', ports = [137] } }]";
     let two_faults = findings(SITES, &[faults]);
     assert_eq!(codes(&two_faults), ["host.crashed", "network.filter"]);
-    assert!(two_faults.causes[1].summary.starts_with("Without `down`, another cause remains"));
+    assert!(
+        two_faults.causes[1]
+            .summary
+            .starts_with("A second run without `down` reveals another cause")
+    );
 }
 
 /// Like [`findings`], with the investigators of the protocols only.
@@ -190,7 +194,10 @@ fn diagnosed(text: &str, overrides: &[&str]) -> Findings {
 fn a_finding_of_a_trial_run_is_not_stated_as_a_fact() {
     let both = diagnosed(SITES, &["host.pc.nbt.node_type=B", "host.files.nbt.servers=[]"]);
     let later = &both.causes[1];
-    assert!(later.summary.starts_with("With host.pc.nbt.node_type=H, another"), "{both:#?}");
+    assert!(
+        later.summary.starts_with("A second run with host.pc.nbt.node_type=H reveals"),
+        "{both:#?}"
+    );
     assert_eq!(later.path, []);
 
     // Without the crash, the databases differ only much later, when `files` boots.
@@ -238,7 +245,10 @@ fn a_setting_is_traced_to_a_template_member_a_profile_a_registry_line_or_an_opti
 
     let text = include_str!("../../scenarios/kb/Q123771.toml");
     let (profile, fix) = setting(text, &["host.pdc-new.profile=nt35"]);
-    assert!(profile.ends_with("of the profile nt35, from the command line)"), "{profile}");
+    assert!(
+        profile.ends_with("of the profile nt35, which is chosen in the command line)"),
+        "{profile}"
+    );
     assert!(fix.starts_with("host.pdc-new.profile="), "{fix}");
 }
 

@@ -113,8 +113,11 @@ fn the_cluster_loses_fewer_records_the_pair_has_less_downtime_and_both_together_
         assert!(chart.contains(&format!("\n{design}\n")), "{design} is not in the chart");
         assert!(costs.contains(&format!(">{design}</td>")), "{design} is not in {costs}");
     }
-    for loss in ["Total slow or failed lookup time", "Stale or wrong answers", "Lost registrations"]
-    {
+    for loss in [
+        "Total slow or failed lookup time",
+        "Stale or wrong answers",
+        "Computer names not in WINS for over 1 min",
+    ] {
         assert!(chart.contains(&format!("\n{loss}\n")), "{loss} is not in the chart");
         assert!(costs.contains(&format!(">{loss}</th>")), "{loss} is not in {costs}");
     }

@@ -220,3 +220,160 @@ fn nodes_that_halt_together_leave_no_failure_to_detect() {
         assert!(run["metrics"]["cluster.detection_time"]["max"].as_f64().unwrap() < 10.0);
     }
 }
+
+#[test]
+fn a_fault_that_only_cuts_off_clients_opens_with_their_recovery() {
+    let folder = Workspace::with(&["failover"]);
+    let branch = "branch = '10.3.0.0/24'\n[link.spur]\njoins = ['north', 'branch']\n[link.wan]";
+    folder.edit("failover.toml", "[link.wan]", branch);
+    folder.edit("failover.toml", "on = \"south\"\nboot", "on = \"branch\"\nboot");
+    // A new name just before the repair makes the servers disagree, as it would without any fault.
+    let late = "--set host.late={on='north',boot='02:28',nbt.servers=['wins-a']} --set expect=[]";
+    let headlines = |fault: &str| {
+        let options = format!("{late} --set fault.outage.power_cut= --set fault.outage.{fault}");
+        let text = folder.run(0, &format!("run failover.toml {options}")).stdout;
+        text.split_once("\n\n").unwrap().0.to_string()
+    };
+    for fault in
+        ["link_down=spur", "loss={on='spur',odds='100%'}", "partition=['client-*','wins-*']"]
+    {
+        let text = headlines(fault);
+        assert!(
+            text.contains("Time until lookups were normal") && !text.contains("Convergence"),
+            "{text}"
+        );
+    }
+    for fault in ["link_down=wan", "loss={on='wan',odds='90%'}"] {
+        assert_contains(&headlines(fault), &["Convergence time"]);
+    }
+    assert!(!headlines("block={to='wins-b',ports=[80]}").contains("Convergence"));
+}
+
+#[test]
+fn a_failover_from_a_server_that_is_only_overloaded_says_so() {
+    const REMARK: &str = "server up, but not answering in time";
+    let folder = Workspace::with(&["storm", "failover"]);
+    let second =
+        "--set host.spare={on='servers',wins=true} --set host.pc-*.nbt.servers=['wins','spare']";
+    let options = format!("{second} --set host.wins.wins.burst_handling=false");
+    assert_contains(&folder.run(0, &format!("run storm.toml {options}")).stdout, &[REMARK]);
+    assert!(!folder.run(0, "run failover.toml --verbose").stdout.contains(REMARK));
+}
+
+#[test]
+fn a_side_of_a_partition_can_be_a_role() {
+    let folder = Workspace::with(&["checkpoint"]);
+    let run = |fault: &str| {
+        let options =
+            format!("--set expect=[] --set fault.outage.power_cut= --set fault.outage.{fault}");
+        folder.run(0, &format!("run checkpoint.toml --format json {options}")).json()
+    };
+    let owner =
+        folder.run(0, "run checkpoint.toml --format json").json()["faults"][0]["hit"].clone();
+    let (owner, other) =
+        if owner == "node-1" { ("node-1", "node-2") } else { ("node-2", "node-1") };
+    for fault in [
+        "partition={from='FIRST',to='SECOND',one_way=true}",
+        "block={from='FIRST',to='SECOND',ports=[3343]}",
+    ] {
+        let by_role = run(&fault
+            .replace("FIRST", "owner-of~sales")
+            .replace("SECOND", "all~but~owner-of~sales"));
+        let by_name = |first, second| run(&fault.replace("FIRST", first).replace("SECOND", second));
+        assert_eq!(by_role["faults"][0]["hit"], owner);
+        assert_eq!(by_role["digest"], by_name(owner, other)["digest"]);
+        assert_ne!(by_role["digest"], by_name(other, owner)["digest"]);
+    }
+    let overlap = run(&format!("partition=['owner-of~sales','{owner}']"));
+    assert_eq!(overlap["faults"][0]["hit"], format!("{owner}, on both sides"));
+    let same = "fault.x={at='1min',partition=['quorum-owner','quorum-owner']}";
+    assert_contains(
+        &folder.run(2, &format!("check checkpoint.toml --set {same}")).stderr,
+        &["the same role"],
+    );
+}
+
+#[test]
+fn help_outlines_a_scenario_and_lists_the_keys_of_its_tables() {
+    let folder = Workspace::with(&[]);
+    let outline = folder.run(0, "help scenario").stdout;
+    assert_contains(&outline, &["is a TOML file", "\nsubnet (", "\nfault (", "\nexpect ("]);
+    assert!(!outline.contains("host.NAME"), "{outline}");
+    assert_contains(
+        &folder.run(0, "help hosts").stdout,
+        &["\nhost.NAME.on (", "\nhost.NAME.wins ("],
+    );
+}
+
+#[test]
+fn a_curve_that_moves_against_its_trend_comes_with_a_command_that_explains_it() {
+    let folder = Workspace::with(&["convergence"]);
+    let sweep =
+        "sweep convergence.toml --vary host.wins-*.wins.pull_interval=5min,10min,20min,60min";
+    assert!(!folder.run(0, &format!("{sweep} --out steady")).stdout.contains("Against the trend"));
+    // Within 50 minutes, a server that pulls every 10 fails four times, and then skips three pulls.
+    let text =
+        folder.run(0, &format!("{sweep} --set fault.partition.lasts=50min --out out")).stdout;
+    assert_contains(&text, &["Against the trend"]);
+    let command = text.lines().find_map(|line| line.trim().strip_prefix("winstorm ")).unwrap();
+    assert_contains(command, &["pull_interval=10min"]);
+    assert_contains(&folder.run(0, &command.replace('\'', "")).stdout, &["suspended"]);
+}
+
+#[test]
+fn the_job_and_the_headline_of_a_storm_select_its_metric() {
+    let folder = Workspace::with(&["storm"]);
+    for name in ["storm", "Time~until~every~host~can~be~found"] {
+        assert_contains(
+            &folder.run(0, &format!("why storm.toml --metric {name}")).stdout,
+            &["burst_handling"],
+        );
+    }
+}
+
+#[test]
+fn why_describes_the_request_that_waited_for_another_server() {
+    let folder = Workspace::with(&["failover"]);
+    let why = |options: &str| {
+        let json = folder
+            .run(0, &format!("why failover.toml --metric failover --format json{options}"))
+            .json();
+        json["causes"][0]["summary"].as_str().unwrap().to_string()
+    };
+    assert_contains(&why(""), &["a lookup", "3 times", "after 4.5 s"]);
+    // nmbd sends a refresh once, and waits 5 s and 2 s more.
+    assert_contains(
+        &why(" --set host.files.profile=samba"),
+        &["a name refresh", "once", "after 7 s"],
+    );
+}
+
+/// `spoke` has the longest wait for a single pull. But the records that `hub` gets from it just before
+/// then still have to reach `far`.
+#[test]
+fn why_blames_the_route_of_the_record_that_arrived_last() {
+    let folder = Workspace::with(&[]);
+    folder.write(
+        "hub.toml",
+        "title = 'a hub'
+duration = '5h'
+subnet = { centre = '10.1.0.0/24', branch = '10.2.0.0/24' }
+link.wan.joins = ['centre', 'branch']
+host.hub = { on = 'centre', boot = '00:00', wins = { partners = ['spoke', 'far'], pull_interval = '1h' } }
+host.spoke = { on = 'branch', boot = '00:02', wins = { partners = ['hub'], pull_interval = '1h' } }
+host.far = { on = 'centre', boot = '00:10', wins = { partners = ['hub'], pull_interval = '1h' } }
+host.here = { on = 'centre', boot = '02:06', nbt.servers = ['hub'] }
+host.there = { on = 'branch', boot = '02:06', nbt.servers = ['spoke'] }
+fault = [{ label = 'cut', at = '02:05', lasts = '10min', link_down = 'wan' }]",
+    );
+    let why = folder.run(0, "why hub.toml --metric convergence --format json").json();
+    assert_eq!(why["causes"][0]["host"], "hub", "{why:#}");
+}
+
+#[test]
+fn a_count_of_failures_that_is_not_all_of_them_says_so() {
+    let folder = Workspace::with(&["convergence"]);
+    let text =
+        folder.run(1, "sweep convergence.toml --seeds 1..10 --set fault.partition.lasts=2h").stdout;
+    assert_contains(&text, &["10 failed", "for the reason below"]);
+}

@@ -20,7 +20,8 @@ fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
     };
     let text = winstorm_report::text(&sample::failover(), &extras, Style::PLAIN);
     insta::assert_snapshot!(text, @r"
-    FAIL  WINS primary failover · seed 1 · 24 h simulated in 1.2 s · digest 001a2b3c4d5e6f70
+    FAIL  WINS primary failover · seed 1 · 24 h simulated in 1.2 s
+          digest 001a2b3c4d5e6f70 (the same whenever this run is repeated)
 
     expectations: 1 failed, 1 inconclusive, 1 passed
       FAIL          databases agree after the return  not by 10:00:00: wins-b lacks 3 of 812 records,

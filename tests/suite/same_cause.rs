@@ -187,8 +187,8 @@ fn shrink_says_whether_it_kept_a_second_cause() {
     let no_holder = FILTER.replace("host.sql", "host.other");
     let lookup = LOOKUP.replace("sql", "SQL#20");
     for (hosts, expected) in [
-        (b_node, &["scope LAB", "# Dropped from the original: With ", "B-node"][..]),
-        (no_holder, &["filter", "# Cause: Without "]),
+        (b_node, &["scope LAB", "# Dropped from the original: A second run with ", "B-node"][..]),
+        (no_holder, &["filter", "# Cause: A second run without "]),
     ] {
         let (_folder, file) = temp_file("s.toml", &format!("{SITES}{lookup}{hosts}"));
         let output = expect_code(0, &["shrink", arg(&file), "--budget", "1h"]);

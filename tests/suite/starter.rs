@@ -120,7 +120,7 @@ fn new_writes_the_schema_beside_the_scenario_and_suggests_working_commands() {
         read_file(folder.path().join("lab").join(schema)),
         expect_code(0, &["schema"]).stdout
     );
-    assert_eq!(run_suggestions(folder.path(), &printed), 3);
+    assert_eq!(run_suggestions(folder.path(), &printed), 4);
 }
 
 #[test]

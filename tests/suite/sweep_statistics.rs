@@ -240,5 +240,8 @@ fn a_convergence_time_that_differs_comes_before_the_metrics_of_the_whole_run() {
         result.metrics.push(Metric { name: lookups::TIME.name.into(), ..time });
         result
     };
-    assert_contains(&text(&sweep(2, 8, result), false), &["CI Convergence time (cut) Lookup time"]);
+    assert_contains(
+        &text(&sweep(2, 8, result), false),
+        &["failure rate Convergence time (cut) Lookup time"],
+    );
 }

@@ -168,12 +168,18 @@ impl Measurement<'_> {
     fn downtime(&self, group: &GroupHistory, out: &mut Readings) {
         let (name, key) = (self.group_name(group), group_key(self.group_name(group)));
         let periods = Vec::from_iter(group.outages.iter().map(|outage| outage.period()));
-        let title = display_name(self.view.plan, self.plan, format!("Group \"{key}\""));
+        // A reader would look for the cluster's own group in the scenario, and not find it.
+        let noun = if name == CLUSTER_GROUP.1 { "Built-in group" } else { "Group" };
+        let title = display_name(self.view.plan, self.plan, format!("{noun} \"{key}\""));
         let with_hosts = periods.iter().map(|&period| (period, self.plan.hosts.clone()));
         out.interrupted(format!("{title} offline"), with_hosts.collect());
         let lengths = Distribution::of_periods(&periods, self.end);
         if let Some(metric) = GROUP_DOWNTIME.summarize(&[self.name, &slug(name)], &lengths) {
-            out.labels.insert(metric.name.clone(), GROUP_DOWNTIME.title_for(&[self.name, key]));
+            let mut label = GROUP_DOWNTIME.title_for(&[self.name, key]);
+            if name == CLUSTER_GROUP.1 {
+                label += " (built in)";
+            }
+            out.labels.insert(metric.name.clone(), label);
             out.under(Heading::FAILOVER).push(metric);
         }
     }
@@ -224,8 +230,8 @@ impl Measurement<'_> {
     fn failovers(&self, group: &GroupHistory, out: &mut Readings) {
         let world = self.view.world;
         for outage in group.failovers(&world.clusters()[self.cluster.index()], world) {
-            out.failovers
-                .push(Failover { period: outage.period(), hosts: self.plan.hosts.clone() });
+            let hosts = self.plan.hosts.clone();
+            out.failovers.push(Failover { period: outage.period(), hosts, was_server_up: false });
         }
     }
 

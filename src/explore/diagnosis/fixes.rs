@@ -177,8 +177,8 @@ impl<'a> Trials<'a> {
             };
             next.retain(|other| !other.settings.iter().any(is_changed) && !is_pointed_to(other));
             let (further, fix) = self.repair(&next, &overrides, depth + 1)?;
-            let condition = format!("With {}", overrides.join(" and "));
-            next.iter_mut().for_each(|other| mark_as_hypothetical(other, &condition));
+            let condition = format!("with {}", overrides.join(" and "));
+            next.iter_mut().for_each(|other| mark_as_hypothetical(other, &condition, causes));
             next.extend(further);
             next.retain(|other| !causes.iter().any(|known| is_same(known, other)));
             if let Some(fix) = fix {
@@ -216,7 +216,7 @@ impl<'a> Trials<'a> {
             (known, self.left) = (skipped.len(), self.left - 2);
             let labels = SortedSet::from_iter(skipped.iter().map(|&it| &faults[it].name));
             let condition =
-                format!("Without {}", abbreviate_list(labels.iter().map(|it| format!("`{it}`"))));
+                format!("without {}", abbreviate_list(labels.iter().map(|it| format!("`{it}`"))));
             let options = RunOptions { skipped: skipped.clone(), ..RunOptions::default() };
             let result = diagnosis.rerun(options)?;
             let other = diagnosis.of_other_run(diagnosis.plan, &result);
@@ -230,7 +230,7 @@ impl<'a> Trials<'a> {
                         == (cause.code, &cause.host, &cause.fault)
                 };
                 if !causes.iter().any(is_known) {
-                    mark_as_hypothetical(&mut cause, &condition);
+                    mark_as_hypothetical(&mut cause, &condition, causes);
                     causes.push(cause);
                 }
             }
@@ -370,9 +370,11 @@ fn lists(value: &str, host: &str) -> bool {
     !host.is_empty() && value.split(['[', ']', ',', '"', '\'', ' ']).any(|item| item == host)
 }
 
-/// Marks `cause` as a finding of a run that differs from the user's run by `condition`.
-fn mark_as_hypothetical(cause: &mut Cause, condition: &str) {
-    cause.summary = format!("{condition}, another cause remains: {}", cause.summary);
+/// Marks `cause` as a finding of a run that differs by `condition` from the one with the `known` causes.
+fn mark_as_hypothetical(cause: &mut Cause, condition: &str, known: &[Cause]) {
+    let is_new = known.iter().all(|other| other.code != cause.code);
+    let finding = if is_new { "another cause" } else { "the same kind of cause elsewhere" };
+    cause.summary = format!("A second run {condition} reveals {finding}: {}", cause.summary);
     cause.path.clear();
 }
 

@@ -397,7 +397,7 @@ impl NbtClient {
         if server == self.choice.current && self.server_count() > 1 {
             out.push(NbtOutput::ServerSilent {
                 server: self.server_address(server),
-                waited: policy.total_wait(&self.config.profile),
+                request: policy,
                 is_repeated: std::mem::replace(&mut self.choice.has_reported_silence, true),
             });
         }

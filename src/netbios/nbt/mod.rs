@@ -60,7 +60,7 @@ pub use identity::{Identity, NamedService, Role};
 pub use injected_bugs::NbtInjectedBug;
 pub use lmhosts::{Lmhosts, LmhostsFile, LmhostsLineError};
 pub use profile::{NbtProfile, ReturnRule};
-pub use retry::NameDaemon;
+pub use retry::{NameDaemon, RetryPolicy};
 pub use types::{
     AnswerSource, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar,
     Resolution,

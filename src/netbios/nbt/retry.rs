@@ -27,7 +27,8 @@ pub struct NameDaemon {
 
 /// The kind of a request, which determines its retry count and timeout.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum RetryPolicy {
+pub enum RetryPolicy {
+    /// A broadcast other than that of a user program.
     Broadcast,
     /// A claim or release at the server in use.
     Change,
@@ -45,7 +46,7 @@ pub(super) enum RetryPolicy {
 
 impl RetryPolicy {
     /// Returns how many times the request is sent.
-    pub(super) fn tries(self, profile: &NbtProfile) -> u8 {
+    pub(crate) fn tries(self, profile: &NbtProfile) -> u8 {
         match (self, profile.daemon) {
             (RetryPolicy::ProgramBroadcast, Some(_)) => 1,
             (RetryPolicy::Broadcast | RetryPolicy::ProgramBroadcast, _) => profile.broadcast_tries,
@@ -57,7 +58,7 @@ impl RetryPolicy {
     }
 
     /// Returns how long the client waits for a response to all tries together.
-    pub(super) fn total_wait(self, profile: &NbtProfile) -> SimDuration {
+    pub(crate) fn total_wait(self, profile: &NbtProfile) -> SimDuration {
         let waits = (1..=self.tries(profile).max(1)).map(|sent| self.wait_after(sent, profile));
         waits.fold(SimDuration::ZERO, |total, wait| total + wait)
     }

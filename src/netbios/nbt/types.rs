@@ -5,7 +5,7 @@ use super::lmhosts::Lmhosts;
 use super::profile::NbtProfile;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::{ByteRange, Outbox, SimDuration, SimTime};
+use winstorm_base::{ByteRange, Outbox, SimTime};
 use winstorm_wire::name_calls::{LookupOutcome, NameCall, NameReply};
 use winstorm_wire::name_service::{NamePacket, NodeType};
 use winstorm_wire::{NetbiosName, ScopeId};
@@ -288,8 +288,8 @@ pub enum NbtOutput {
     /// a client with several servers reports this.
     ServerSilent {
         server: Ipv4Addr,
-        /// The time since the first try.
-        waited: SimDuration,
+        /// The kind of the request, which determines the time since its first try.
+        request: super::RetryPolicy,
         /// Whether no server has responded since the previous such report.
         is_repeated: bool,
     },

@@ -181,6 +181,7 @@ fn metric(result: &RunResult, metric: &metrics::Metric) -> Metric {
     let is_key = match result.catalogue.prominence(name) {
         Prominence::Headline => true,
         Prominence::Cost => *max > 0.0,
+        Prominence::Unfinished => metric.is_lower_bound,
         Prominence::Verbose => false,
     };
     Metric {

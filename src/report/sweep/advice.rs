@@ -1,9 +1,10 @@
 //! The hints in sweep reports: which runs are missing, and the commands that repeat or explain a run.
 
-use crate::command::{command, run_command};
+use super::stats::ComparedMetric;
+use crate::command::{command, run_command, shell_line};
 use crate::format::{grouped, pluralize};
 use winstorm_scenario::metrics::failures::FailureGroup;
-use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::metrics::sweep::{Combination, Sweep};
 
 /// Describes how many runs are missing, or returns `None` if the sweep is complete.
 pub(super) fn missing(sweep: &Sweep) -> Option<String> {
@@ -16,6 +17,18 @@ pub(super) fn missing(sweep: &Sweep) -> Option<String> {
 pub(super) fn replay_command(sweep: &Sweep, combination: usize, seed: u64) -> String {
     let combination = &sweep.combinations[combination];
     run_command(&combination.scenario, seed, &combination.overrides, None)
+}
+
+/// Returns the `winstorm why` command that explains `metric` in the run of `combination` that has its median.
+pub(super) fn why_metric_command(
+    sweep: &Sweep,
+    metric: &ComparedMetric,
+    combination: usize,
+) -> String {
+    let seed = metric.median_seed(combination).expect("the combination has a median").to_string();
+    let Combination { scenario, overrides, .. } = &sweep.combinations[combination];
+    let option = shell_line(&["--metric".into(), metric.key.clone()]);
+    format!("{} {option}", command("why", scenario, ["--seed", &seed], overrides, None))
 }
 
 /// Returns the `winstorm why` command for the first run of a failure group.

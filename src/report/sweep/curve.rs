@@ -2,6 +2,7 @@
 
 use super::charts::subtitle;
 use super::contrasts::values_on;
+use super::intervals::{Bounds, NoInterval};
 use super::stats::{ComparedMetric, Spread};
 use crate::canvas::{Anchor, Colour, Shape};
 use crate::chart::{Chart, ChartLine, Placement, SIZE};
@@ -15,35 +16,102 @@ use winstorm_scenario::values::quantity;
 
 /// An axis is logarithmic if its middle value is less than this share of its highest.
 const CROWDED_SHARE: f64 = 0.15;
+/// The share by which two medians must differ to be worth a remark.
+const REVERSAL_MIN: f64 = 0.05;
+
+/// A metric over the numeric axis that has the most values, with a curve for each combination of the other
+/// axes.
+struct Curves {
+    axis: usize,
+    x_ticks: Vec<Tick>,
+    /// The values of the other axes, for each curve.
+    names: Vec<String>,
+    curves: Vec<Vec<Point>>,
+}
 
 /// The metric under one value of the horizontal axis.
 #[derive(Copy, Clone)]
 struct Point {
     x: f64,
+    /// The index of the combination, if the sweep has it.
+    setting: Option<usize>,
     spread: Option<Spread>,
 }
 
-/// Returns the chart of `metric` over the numeric axis that has the most values, with a curve for each
-/// combination of the other axes. Returns `None` if no axis is numeric.
-pub(super) fn curve(sweep: &Sweep, metric: &ComparedMetric) -> Option<Chart> {
-    let numeric =
-        (0..sweep.axes.len()).rev().filter_map(|axis| Some((axis, numbers_on(sweep, axis)?)));
-    let (axis, x_ticks) = numeric.max_by_key(|(_, ticks)| ticks.len())?;
-    let labels = Vec::from_iter(sweep.combinations.iter().map(|combination| {
-        let mut others = combination.clone();
-        others.values[axis].clear();
-        others.label(&sweep.axes)
-    }));
-    let names = unique_in_order(labels.iter());
-    let point = |name: &String, (x, value): &Tick| {
-        let setting = (0..labels.len())
-            .find(|&c| labels[c] == *name && sweep.combinations[c].values[axis] == *value);
-        Point { x: *x, spread: setting.and_then(|c| metric.spread(c)) }
-    };
-    let curves = Vec::from_iter(
-        names.iter().map(|name| Vec::from_iter(x_ticks.iter().map(|tick| point(name, tick)))),
-    );
+/// Two neighboring settings between which a metric moves against the trend of its curve.
+pub(super) struct Reversal {
+    /// The index of the combination with the higher median.
+    pub higher: usize,
+    pub lower: usize,
+}
 
+impl Curves {
+    /// Returns `None` if no axis is numeric.
+    fn of(sweep: &Sweep, metric: &ComparedMetric) -> Option<Curves> {
+        let numeric =
+            (0..sweep.axes.len()).rev().filter_map(|axis| Some((axis, numbers_on(sweep, axis)?)));
+        let (axis, x_ticks) = numeric.max_by_key(|(_, ticks)| ticks.len())?;
+        let labels = Vec::from_iter(sweep.combinations.iter().map(|combination| {
+            let mut others = combination.clone();
+            others.values[axis].clear();
+            others.label(&sweep.axes)
+        }));
+        let names = unique_in_order(labels.iter().cloned());
+        let point = |name: &String, (x, value): &Tick| {
+            let setting = (0..labels.len())
+                .find(|&c| labels[c] == *name && sweep.combinations[c].values[axis] == *value);
+            Point { x: *x, setting, spread: setting.and_then(|c| metric.spread(c)) }
+        };
+        let curves = names
+            .iter()
+            .map(|name| x_ticks.iter().map(|tick| point(name, tick)).collect())
+            .collect();
+        Some(Curves { axis, x_ticks, names, curves })
+    }
+}
+
+impl Point {
+    /// Returns the range in which the true median lies, if the seeds suffice to tell.
+    fn median_range(&self) -> Option<Bounds> {
+        let spread = self.spread?;
+        match spread.interval {
+            Ok(interval) => Some(interval),
+            Err(NoInterval::NoSpread | NoInterval::IdenticalRuns) => Some(spread.median),
+            Err(NoInterval::TooFewRuns) => None,
+        }
+    }
+}
+
+/// Returns the first place where a curve of `metric` moves against the trend between its ends, by more than
+/// the seeds can explain and by more than [`REVERSAL_MIN`].
+pub(super) fn first_reversal(sweep: &Sweep, metric: &ComparedMetric) -> Option<Reversal> {
+    for mut points in Curves::of(sweep, metric)?.curves {
+        points.retain(|point| point.median_range().is_some());
+        let is_above = |one: &Point, other: &Point| {
+            let (ranges, spreads) =
+                (one.median_range().zip(other.median_range()), one.spread.zip(other.spread));
+            ranges.is_some_and(|(one, other)| one.low > other.high)
+                && spreads.is_some_and(|(one, other)| {
+                    one.median.low > other.median.high * (1.0 + REVERSAL_MIN)
+                })
+        };
+        let [first, .., last] = points[..] else { continue };
+        if is_above(&first, &last) {
+            points.reverse();
+        } else if !is_above(&last, &first) {
+            continue;
+        }
+        // The trend now rises.
+        if let Some(pair) = points.windows(2).find(|pair| is_above(&pair[0], &pair[1])) {
+            return Some(Reversal { higher: pair[0].setting?, lower: pair[1].setting? });
+        }
+    }
+    None
+}
+
+/// Returns the chart of the [`Curves`] of `metric`, or `None` if no axis is numeric.
+pub(super) fn curve(sweep: &Sweep, metric: &ComparedMetric) -> Option<Chart> {
+    let Curves { axis, x_ticks, names, curves } = Curves::of(sweep, metric)?;
     let name = metric.name.strip_suffix(&metric.mark).unwrap_or(&metric.name);
     let title = format!(
         "{}, depending on \"{}\"",
@@ -52,8 +120,7 @@ pub(super) fn curve(sweep: &Sweep, metric: &ComparedMetric) -> Option<Chart> {
     );
     let titles = [title, subtitle(sweep) + " · line: median; band: 10th to 90th percentile"];
     let mut chart = Chart::drawing(name, titles, Placement::Charts, Vec::new(), SIZE);
-    chart.lines =
-        names.iter().map(|&name| ChartLine::new(name.clone(), true, Vec::new())).collect();
+    chart.lines = names.into_iter().map(|name| ChartLine::new(name, true, Vec::new())).collect();
 
     let mut out = Vec::new();
     let top = draw::legend(&mut out, &chart, 84.0) + 24.0;

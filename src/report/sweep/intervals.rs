@@ -70,6 +70,7 @@ impl Bounds {
     pub(super) fn describe(self, number: impl Fn(f64) -> String) -> String {
         match (self.low.is_finite(), self.high.is_finite()) {
             _ if self.is_exact() => number(self.low),
+            (true, true) if number(self.low) == number(self.high) => number(self.low),
             (true, true) => format!("{} to {}", number(self.low), number(self.high)),
             (true, false) => format!("at least {}", number(self.low)),
             (false, true) => format!("at most {}", number(self.high)),

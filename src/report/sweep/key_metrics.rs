@@ -41,12 +41,16 @@ pub(super) fn key_metrics(
     let is_nonzero = |metric: &ComparedMetric| {
         settings().flat_map(|c| metric.values(c)).any(|&v| v != Bounds::exact(0.0))
     };
+    let has_lower_bound = |metric: &ComparedMetric| {
+        settings().flat_map(|c| metric.values(c)).any(|value| !value.is_exact())
+    };
     let mut all = metrics.to_vec();
     all.retain(|metric| {
         metric.statistic != Statistic::Median
             && match sweep.catalogue.prominence(&metric.key) {
                 Prominence::Headline => true,
                 Prominence::Cost if is_nonzero(metric) => true,
+                Prominence::Unfinished if has_lower_bound(metric) => true,
                 _ => is_expected(metric) || headlines.contains(&metric.key),
             }
     });
@@ -103,18 +107,14 @@ pub(super) fn headline(sweep: &Sweep, key: &[ComparedMetric], chosen: &[String])
     let range = if settings == 1 {
         low
     } else if low != high {
-        format!(
-            "{low} at the lowest ({}), {high} at the highest ({})",
-            label(sweep, lowest),
-            label(sweep, highest)
-        )
+        format!("between {low} ({}) and {high} ({})", label(sweep, lowest), label(sweep, highest))
     } else if medians.len() == settings {
         format!("{low} with every setting")
     } else {
         format!("{low} with {}", label(sweep, lowest))
     };
-    let statistic = if sweep.rows.len() > settings { "median " } else { "" };
-    Some(format!("{}: {statistic}{range}", metric.name))
+    let statistic = if sweep.rows.len() > settings { ", median over the seeds" } else { "" };
+    Some(format!("{}{statistic}: {range}", metric.name))
 }
 
 /// Returns the keys of the runs' headline figures, the most relevant first.

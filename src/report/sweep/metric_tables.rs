@@ -69,8 +69,8 @@ pub(super) fn same_everywhere(
     if !metrics.is_empty() {
         let figures = metrics
             .iter()
-            .map(|metric| format!("{}: {}", metric.name, describe_median(sweep, metric, 0)));
-        out.paragraph(format!("{title} · {}", Vec::from_iter(figures).join(" · ")));
+            .map(|metric| format!("{} = {}", metric.name, describe_median(sweep, metric, 0)));
+        out.paragraph(format!("{title}: {}.", Vec::from_iter(figures).join("; ")));
     }
 }
 
@@ -166,7 +166,14 @@ pub(super) fn intervals(
     }
     out.section_with("95 % confidence intervals (CI)", &remark);
     out.table(
-        Column::all(&["setting", "median", "paired difference from the first"], &[]),
+        Column::all(
+            &[
+                "setting",
+                "the median lies within",
+                "difference from the first setting, seed by seed",
+            ],
+            &[],
+        ),
         settings.iter().map(row).collect(),
     );
 }

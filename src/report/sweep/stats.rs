@@ -335,6 +335,13 @@ impl ComparedMetric {
         [difference.median.describe(number), describe_interval(difference.interval, number)]
     }
 
+    /// Returns the seed of the run of `combination` whose value is the median.
+    pub(super) fn median_seed(&self, combination: usize) -> Option<u64> {
+        let median = self.spread(combination)?.median;
+        let runs = &self.settings[combination];
+        Some(runs.seeds[runs.values.iter().position(|value| value.low == median.low)?])
+    }
+
     /// Returns text such as `3 of 12 runs` if only some of a combination's runs have a value. A run
     /// has no value if the measured event never occurred.
     pub(crate) fn partial_coverage(&self, sweep: &Sweep, combination: usize) -> Option<String> {

@@ -1,8 +1,9 @@
 //! The report on a sweep: the verdict, the headline figure, the result of each setting, the failures and
 //! how to reproduce them, and the metrics that differ.
 
-use super::advice::{missing, replay_command, why_command};
+use super::advice::{missing, replay_command, why_command, why_metric_command};
 use super::charts::run_length;
+use super::curve::{Reversal, first_reversal};
 use super::intervals::Rate;
 use super::key_metrics::{headline, key_metrics};
 use super::metric_tables::{all_metrics, intervals, metric_table, same_everywhere, setting_label};
@@ -140,6 +141,20 @@ impl<'a> SweepReport<'a> {
         for note in &self.notes {
             out.paragraph(Paint::Open.text(note));
         }
+        // The headline gives only the lowest and the highest value, which suggests a steady trend.
+        if let Some(metric) = self.key.first()
+            && let Some(Reversal { higher, lower }) = first_reversal(sweep, metric)
+        {
+            out.paragraph(Paint::Open.text(format!(
+                "Against the trend, \"{}\" is higher with `{}` than with `{}`, by more than \
+                 chance. To see why:",
+                metric.name,
+                label(sweep, higher),
+                label(sweep, lower)
+            )));
+            let worse = if metric.better == Better::More { lower } else { higher };
+            out.paragraph(Text::code(why_metric_command(sweep, metric, worse)));
+        }
         out
     }
 
@@ -248,9 +263,9 @@ fn comparison(
     let has_rates = has_rate_intervals(sweep)
         && (has_interval_table || all.iter().any(|&c| tally(sweep, c)[1] > 0));
     let mut columns =
-        Column::all(&["setting"], &["passed", "failed", "failure rate CI", "inconclusive"]);
+        Column::all(&["setting"], &["passed", "failed", "failure rate", "inconclusive"]);
     if let [first, others @ ..] = &metrics[..] {
-        columns.extend([Column::number(&first.name), Column::optional("its 95 % CI", u8::MAX)]);
+        columns.extend([Column::number(&first.name), Column::optional("95 % interval", u8::MAX)]);
         columns.extend(
             (1..)
                 .zip(others)
@@ -273,11 +288,12 @@ fn comparison(
         }
         row![setting_label(sweep, c, limits), passed, failed, rate, inconclusive].and(medians)
     };
-    out.section(if metrics.is_empty() {
-        "runs by setting"
-    } else {
-        "runs and median metrics by setting"
-    });
+    let title =
+        if metrics.is_empty() { "runs by setting" } else { "runs and median metrics by setting" };
+    out.section_with(
+        title,
+        if has_rates { "the failure rate is given as its 95 % confidence interval" } else { "" },
+    );
     out.table(columns, shown.iter().map(row).collect());
     let failing = all.iter().filter(|&c| tally(sweep, *c)[1] > 0 && !shown.contains(c)).count();
     out.more(all.len(), shown.len(), &format!(", of which {failing} had failures"));
@@ -363,7 +379,7 @@ fn failures(out: &mut Document, sweep: &Sweep, ranks: &[usize], limits: Limits) 
         let example = kind[0];
         let seen = example.cause.as_ref().unwrap_or(&example.detail);
         out.item(
-            row![Verdict::Fail, failure_heading(sweep, kind, limits)]
+            row![Verdict::Fail, failure_heading(sweep, kind, &groups, limits)]
                 .with_notes(vec![seen.clone()]),
         );
         out.labelled(
@@ -389,18 +405,29 @@ fn most_failures(limits: Limits) -> usize {
 
 /// Says how often a kind of failure occurs under the setting of its first group, and under how many
 /// other settings it occurs too.
-fn failure_heading(sweep: &Sweep, kind: &[&FailureGroup], limits: Limits) -> String {
+fn failure_heading(
+    sweep: &Sweep,
+    kind: &[&FailureGroup],
+    all: &[FailureGroup],
+    limits: Limits,
+) -> String {
     let example = kind[0];
+    // Without a remark, the count would seem to contradict the table of settings.
+    let has_other_causes = all.iter().any(|other| {
+        (other.combination, &other.expectation) == (example.combination, &example.expectation)
+            && other.signature != example.signature
+    });
     let mut text = String::new();
     if !sweep.axes.is_empty() {
         text += &format!("{}: ", setting_label(sweep, example.combination as usize, limits));
     }
     text += &format!(
-        "{} · {} of {} ({}), first with seed {}",
+        "{} · {} of {} ({}){}, first with seed {}",
         one_line(&example.expectation),
         grouped(example.count),
         pluralize(example.runs, "run"),
         value(example.share(), "%"),
+        if has_other_causes { " for the reason below" } else { "" },
         example.first_seed
     );
     if kind.len() > 1 {

@@ -142,7 +142,9 @@ impl Cause {
 impl std::fmt::Display for BlamedSetting {
     /// Formats the setting as `path = value (from ORIGIN)`.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let origin = Vec::from_iter(self.origin.iter().map(Origin::to_string)).join(", from ");
+        let is_profile = matches!(self.origin[..], [Origin::Profile { .. }, ..]);
+        let link = if is_profile { ", which is chosen in " } else { ", from " };
+        let origin = Vec::from_iter(self.origin.iter().map(Origin::to_string)).join(link);
         match &self.value {
             Some(value) => write!(f, "{} = {value} (from {origin})", self.path),
             None if self.origin == [Origin::Default] => write!(f, "{} is not set", self.path),

@@ -35,6 +35,8 @@ pub enum Prominence {
     Cost,
     /// The metric is shown whenever it was recorded.
     Headline,
+    /// The metric is shown if it is a lower bound, because the period that it measures has not ended.
+    Unfinished,
     /// The metric appears only in the full summary and in the output files.
     Verbose,
 }
@@ -90,8 +92,8 @@ impl std::fmt::Debug for MetricDefinition {
 ///
 /// An entry has the form `ID = "name", "Title", "unit", Better, requirement, "Description.";`.
 /// Write `each` before the name if the metric is a distribution, or `latest` if its value may
-/// decrease. Write `Headline,` or `Cost,` before the description to show the metric in the short
-/// summary (see [`Prominence`]).
+/// decrease. Write `Headline,`, `Cost,` or `Unfinished,` before the description to show the metric in
+/// the short summary (see [`Prominence`]).
 ///
 /// `requirement` names a [`MetricRequirement`] function: `always`, `has_lookups`, or any such
 /// function that is in scope.

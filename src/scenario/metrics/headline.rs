@@ -79,9 +79,7 @@ impl RunResult {
             .or_else(|| self.recovery_after_outage(main_fault));
         headlines
             .extend(failover.map(|metric| Headline::new(Subject::Failover, metric.name.clone())));
-        let convergence_times =
-            self.metrics.iter().filter(|metric| CONVERGENCE_TIME.parts(&metric.name).is_some());
-        let slowest = convergence_times.max_by(|a, b| a.max.total_cmp(&b.max));
+        let slowest = self.convergence_times().into_iter().max_by(|a, b| a.max.total_cmp(&b.max));
         headlines
             .extend(slowest.map(|metric| Headline::new(Subject::Convergence, metric.name.clone())));
         headlines
@@ -91,13 +89,13 @@ impl RunResult {
             headlines.iter().any(|headline| self.is_storm_the_main_event(headline));
         headlines.retain(|headline| headline.subject != Subject::Storm || is_about_storm);
         // After an outage of a server, the convergence time is little more than its boot time.
-        let is_about_network =
-            self.faults.get(main_fault).is_some_and(|fault| fault.acts_on_network);
+        let is_about_replication =
+            self.faults.get(main_fault).is_some_and(|fault| fault.separates_servers);
         winstorm_base::sort_by_key(&mut headlines, |headline| {
             let is_zero = self.metric(&headline.metric).is_some_and(|metric| metric.max == 0.0);
             let leads = match headline.subject {
                 Subject::Availability | Subject::Storm => true,
-                Subject::Convergence => is_about_network,
+                Subject::Convergence => is_about_replication,
                 Subject::Failover => false,
             };
             (is_zero, !leads, headline.subject)
@@ -105,10 +103,26 @@ impl RunResult {
         self.headlines = headlines;
     }
 
-    /// Returns the time until lookups were normal, if the fault `index` hit hosts and made lookups fail.
-    /// It stands in for the failover time where no server could take over.
+    /// Returns the convergence times of the faults that hit a server or the path between two. After a fault
+    /// that only cuts off clients, that time is merely the usual replication lag.
+    fn convergence_times(&self) -> Vec<&Metric> {
+        let mut times = Vec::new();
+        for (fault, metrics) in self.faults.iter().zip(self.fault_metrics()) {
+            if fault.separates_servers || !fault.acts_on_network {
+                times.extend(
+                    metrics
+                        .into_iter()
+                        .filter(|metric| CONVERGENCE_TIME.parts(&metric.name).is_some()),
+                );
+            }
+        }
+        times
+    }
+
+    /// Returns the time until lookups were normal, if the fault `index` made lookups fail other than by
+    /// separating the servers. It stands in for the failover time where no server could take over.
     fn recovery_after_outage(&self, index: usize) -> Option<&Metric> {
-        self.faults.get(index).filter(|fault| !fault.acts_on_network)?;
+        self.faults.get(index).filter(|fault| !fault.separates_servers)?;
         let metrics = self.fault_metrics().swap_remove(index);
         metrics
             .iter()

@@ -24,7 +24,7 @@ metrics! {
     STALE_ANSWERS = "loss.stale_answers", "Stale or wrong answers", "answers", Less, has_lookups,
         "The number of answers whose address did not lead to a running owner of the name. This is \
          the sum of stale and wrong answers.";
-    LOST_REGISTRATIONS = "loss.lost_registrations", "Lost registrations",
+    LOST_REGISTRATIONS = "loss.lost_registrations", "Computer names not in WINS for over 1 min",
         "names", Less, has_server, Cost,
         "The number of server names of running hosts that were missing from every running WINS \
          server for more than a minute. While no server is running and none has lost its disk, \

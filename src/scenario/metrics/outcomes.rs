@@ -213,6 +213,9 @@ pub struct FaultSpan {
     /// Whether the fault acts on links or packets rather than on hosts.
     #[serde(skip)]
     pub acts_on_network: bool,
+    /// Whether the fault acts on the links or packets between two name servers.
+    #[serde(skip)]
+    pub separates_servers: bool,
     /// The time at which the fault first kept a host from booting, if it had no effect until then.
     #[serde(skip)]
     pub effective_from: Option<winstorm_base::SimTime>,

@@ -67,6 +67,9 @@ pub struct Failover {
     /// The hosts on which the service depended. A fault that hit one of them, or the network
     /// between them, is charged with the failover.
     pub hosts: Vec<HostId>,
+    /// Whether the server was running and could be reached, so that only overload, delay or packet loss
+    /// made the client leave it.
+    pub was_server_up: bool,
 }
 
 /// The metrics and chart data collected in a run.

@@ -458,7 +458,9 @@ impl Case<'_, '_> {
         match phase {
             Phase::NoCluster => format!("The cluster has no member for {time}"),
             Phase::Detection => format!("The failure of {name} goes undetected for {time}"),
-            Phase::Regroup => format!("The regroup and the handover of the group take {time}"),
+            Phase::Regroup => format!(
+                "The nodes agree on who is left (the regroup) and hand the group over in {time}"
+            ),
             Phase::Arbitration => format!("The quorum arbitration takes {time}"),
             Phase::Declined(_) => format!("{name} keeps the group offline for {time}"),
             Phase::Crashed(_) => format!("{name} does not notice the exit for {time}"),

@@ -379,8 +379,8 @@ impl Case<'_, '_> {
         let profile = &self.plan.config.profile;
         let (wait, least) = (profile.challenge_wait, profile.arbitration_min);
         let summary = format!(
-            "{effect}: a challenger waits {wait} for the quorum disk (`challenge_wait`), and an \
-             arbitration takes at least {least} (`arbitration_min`)."
+            "{effect}. That includes {wait} in which the node waits for the owner to defend the quorum \
+             disk (`challenge_wait`). No arbitration is shorter than {least} (`arbitration_min`)."
         );
         let suspects =
             [self.timer("challenge_wait", wait, "4s"), self.timer("arbitration_min", least, "4s")];

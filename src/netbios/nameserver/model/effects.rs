@@ -113,8 +113,8 @@ impl Effects for SimulatedEffects<'_, '_> {
             // The client of a cluster's address is not the host's own, and is not measured.
             NbtOutput::ServerSilent { .. } | NbtOutput::ServerResponded(_)
                 if self.extra_address.is_some() => {}
-            NbtOutput::ServerSilent { server, waited, is_repeated } => {
-                self.cx.emit_event(NbtProtocolEvent::ServerSilent { server, waited, is_repeated });
+            NbtOutput::ServerSilent { server, request, is_repeated } => {
+                self.cx.emit_event(NbtProtocolEvent::ServerSilent { server, request, is_repeated });
             }
             NbtOutput::ServerResponded(server) => {
                 self.cx.emit_event(NbtProtocolEvent::ServerResponded(server));

@@ -3,7 +3,7 @@
 use super::possible_holders::LookupTarget;
 use crate::nbt::NameState;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::SimTime;
 use winstorm_sim::{LogEntry, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome};
@@ -46,7 +46,7 @@ pub enum NbtProtocolEvent {
         to: Ipv4Addr,
     },
     /// See [`NbtOutput::ServerSilent`](crate::nbt::NbtOutput::ServerSilent).
-    ServerSilent { server: Ipv4Addr, waited: SimDuration, is_repeated: bool },
+    ServerSilent { server: Ipv4Addr, request: crate::nbt::RetryPolicy, is_repeated: bool },
     /// This server is the first to respond since a [`NbtProtocolEvent::ServerSilent`].
     ServerResponded(Ipv4Addr),
 }

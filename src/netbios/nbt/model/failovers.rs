@@ -9,6 +9,7 @@
 
 use super::ground_truth::connects;
 use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nbt::RetryPolicy;
 use crate::wins::model::plan::WinsPlanExt;
 use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
@@ -39,10 +40,14 @@ pub(crate) struct ClientFailover {
     pub client: HostId,
     /// The server that fell silent.
     pub server: Ipv4Addr,
+    /// The first request that the server did not answer.
+    pub request: RetryPolicy,
     pub from: SimTime,
     /// The end of the failover. If it `is_open`, the time of its first timeout or the end of the run.
     pub until: SimTime,
     pub is_open: bool,
+    /// Whether the server could have answered each time that the client gave up a request.
+    was_server_up: bool,
 }
 
 #[derive(Clone)]
@@ -57,25 +62,38 @@ struct WaitingClient {
 }
 
 impl ClientFailovers {
-    /// Records that `server` has not answered a request that `client` first sent `waited` ago, by
-    /// its own clock. `is_repeated` is `true` if the client was already waiting for a response.
+    /// Records that `server` has answered no try of a `request` of `client`. `is_repeated` is `true` if the
+    /// client was already waiting for a response.
     pub(super) fn on_silence(
         &mut self,
         client: HostId,
         server: Ipv4Addr,
-        waited: SimDuration,
+        request: RetryPolicy,
         is_repeated: bool,
         run: &Recording<'_>,
     ) {
+        // The client may have gone down within the same event.
+        let Some(nbt) = run.world.host(client).nbt() else { return };
+        let waited = request.total_wait(&nbt.config().profile);
         let clock = run.world.host(client).clock();
         let sent = clock.sim_time(SimTime(clock.monotonic(run.now).0.saturating_sub(waited.0)));
         let from = sent.min(run.now);
         let unavailable = unavailable_servers(client, run);
         if is_repeated && let Some(waiting) = self.waiting.get_mut(&client) {
+            waiting.failover.was_server_up &= !unavailable.contains(&waiting.failover.server);
             // A server that had come back may have failed again.
             waiting.unavailable = unavailable;
         } else {
-            let failover = ClientFailover { client, server, from, until: run.now, is_open: true };
+            let was_server_up = !unavailable.contains(&server);
+            let failover = ClientFailover {
+                client,
+                server,
+                request,
+                from,
+                until: run.now,
+                is_open: true,
+                was_server_up,
+            };
             let back_since = SortedMap::new();
             self.waiting.insert(client, WaitingClient { failover, unavailable, back_since });
         }
@@ -159,7 +177,11 @@ impl ClientFailovers {
             let mut hosts = server.map_or(Vec::new(), |id| plan.server_hosts(id).to_vec());
             hosts.push(failover.client);
             let until = (!failover.is_open).then_some(failover.until);
-            out.failovers.push(Failover { period: (failover.from, until), hosts });
+            out.failovers.push(Failover {
+                period: (failover.from, until),
+                hosts,
+                was_server_up: failover.was_server_up && !failover.is_open,
+            });
         }
         if self.halvings > 0 {
             out.warnings.push(format!(
@@ -232,7 +254,15 @@ mod tests {
             let (from, length) = (SimTime(index), if index == 7 { 9 } else { 1 });
             let (client, server) = (HostId(0), Ipv4Addr::LOCALHOST);
             let until = SimTime(index + length);
-            failovers.keep(ClientFailover { client, server, from, until, is_open: false });
+            failovers.keep(ClientFailover {
+                client,
+                server,
+                request: RetryPolicy::Change,
+                from,
+                until,
+                is_open: false,
+                was_server_up: false,
+            });
         }
         assert_eq!(failovers.kept.len(), 5 * KEPT_MAX / 8);
         assert!(failovers.kept.iter().all(|failover| failover.from.0 % 8 == 0));

@@ -62,6 +62,11 @@ impl TimeUntilFound {
             });
             out.steps(HOSTS_FOUND.id, "", "hosts", self.found_counts.starting_at_zero());
         }
+        if plan.wins_servers().nth(1).is_some() {
+            // Replication to the other servers comes on top.
+            out.labels
+                .insert(metric.name.clone(), format!("{} at its server", TIME_UNTIL_FOUND.title));
+        }
         out.under(Heading::CLIENTS).push(metric);
     }
 

@@ -150,8 +150,8 @@ impl NbtHistory {
                 self.on_name_state(host, name, state, run);
                 self.found.on_name(host, &name, run);
             }
-            NbtProtocolEvent::ServerSilent { server, waited, is_repeated } => {
-                self.failovers.on_silence(host, server, waited, is_repeated, run);
+            NbtProtocolEvent::ServerSilent { server, request, is_repeated } => {
+                self.failovers.on_silence(host, server, request, is_repeated, run);
             }
             NbtProtocolEvent::ServerResponded(server) => {
                 self.failovers.on_response(host, server, run.now);

@@ -10,7 +10,8 @@ metrics! {
         "The time from the start of a host's services until one of its WINS servers would answer a \
          query for its name with its address. If that never happened, the time until the host went \
          down or the run ended, as a lower bound. A host that is configured without WINS has no \
-         value; for a DHCP client that is given no server, the time until it answers broadcasts.";
+         value; for a DHCP client that is given no server, the time until it answers broadcasts. \
+         This is the main figure of a registration storm.";
     REGISTER_TIME = each "client.register_time", "Time until names are acknowledged",
         "s", Less, has_nbt,
         "The time from the start of a host's services until it believed that all of its names were \

@@ -9,8 +9,8 @@ use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
 
 metrics! {
-    DIVERGENCE_TIME = "databases.total_divergence_time", "Total database divergence time",
-        "s", Less, has_two_servers, Cost,
+    DIVERGENCE_TIME = "databases.total_divergence_time", "Total time that servers disagreed",
+        "s", Less, has_two_servers, Unfinished,
         "The total time in which the WINS servers did not lastingly give equal answers (see \
          `fault.LABEL.convergence_time`). A server that is stopped, paused or cut off from all \
          clients gives no answers. The time before every server has started once does not count.";

@@ -4,8 +4,8 @@ use super::Network;
 use crate::net::counters::DropCause;
 use crate::net::routes::{Hop, Part, Routes, Topology};
 use crate::net::rules::Endpoint;
-use crate::net::topology::SubnetId;
-use winstorm_base::SimTime;
+use crate::net::topology::{LinkId, SubnetId};
+use winstorm_base::{SimTime, SortedSet};
 
 impl Network {
     /// Returns `true` if there is a route from subnet `from` to subnet `to` that uses only links
@@ -36,12 +36,14 @@ impl Network {
             return true;
         }
         // A link that loses every packet separates the same subnets as a link that is down.
-        a.0 != b.0 && {
-            let lossy = self.rules.severed_links(now);
-            !lossy.is_empty()
-                && self.routes.connects(a.0, b.0)
-                && !self.routes.connects_without(&lossy, [a.0, b.0], self.topology())
-        }
+        a.0 != b.0 && self.needs_links(&self.rules.severed_links(now), a.0, b.0)
+    }
+
+    /// Returns `true` if the subnets `a` and `b` are connected, but would not be without `links`.
+    pub fn needs_links(&self, links: &SortedSet<LinkId>, a: SubnetId, b: SubnetId) -> bool {
+        !links.is_empty()
+            && self.routes.connects(a, b)
+            && !self.routes.connects_without(links, [a, b], self.topology())
     }
 
     /// Returns `false` if no two hosts on the same subnet are [severed](Network::is_severed).

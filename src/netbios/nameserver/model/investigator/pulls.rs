@@ -94,7 +94,7 @@ impl Case<'_, '_> {
                 let retry = every.zip(next).map_or("is not retried".into(), |(every, next)| {
                     let when = match backs_off {
                         true => "after a growing delay".into(),
-                        false => format!("only after the pull interval of {every}"),
+                        false => format!("only with the next regular pull (every {every})"),
                     };
                     format!("is retried {when}, at {}", clock(next))
                 });

@@ -6,7 +6,7 @@ use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::model::failovers::ClientFailover;
 use crate::nbt::model::findable::{computer_name, unfindable_name};
 use crate::nbt::model::waits::HostWait;
-use crate::nbt::{NameState, Registrar};
+use crate::nbt::{NameState, Registrar, RetryPolicy};
 use crate::wins::model::plan::WinsPlanExt;
 use winstorm_base::SimDuration;
 use winstorm_scenario::Unreachable;
@@ -109,19 +109,23 @@ impl Case<'_, '_> {
 
     /// Reports why the client of `failover` had to wait so long for another server.
     fn late_failover(&mut self, failover: ClientFailover) -> bool {
-        let ClientFailover { client, server, from, until, .. } = failover;
+        let ClientFailover { client, server, request, from, until, .. } = failover;
         let Some(nbt) = self.world.host(client).nbt() else { return false };
-        let (timeout, tries) =
-            (nbt.config().profile.server_timeout, nbt.config().profile.server_tries);
+        let profile = &nbt.config().profile;
+        let (timeout, patience) = (profile.server_timeout, request.total_wait(profile));
+        let what = match request {
+            RetryPolicy::Refresh => "a name refresh, for which no user waits,",
+            RetryPolicy::Change | RetryPolicy::Fallback => "a registration or release",
+            _ => "a lookup",
+        };
         let waited = format!(
-            "{} got no answer from {} at {}, and waited {} for another server.",
+            "{} got no answer to {what} from {} at {}, and waited {} for another server.",
             self.inquiry.name(client),
             self.server_label(server),
             clock(from),
             failover.length()
         );
         // The answer of the next server takes less than one further timeout.
-        let patience = timeout * u64::from(tries);
         if failover.length() > patience + timeout {
             for &other in nbt.server_list().iter().filter(|&&other| other != server) {
                 if self
@@ -132,9 +136,23 @@ impl Case<'_, '_> {
             }
             return false;
         }
-        let summary = format!("{waited} It tries a server {tries} times, for {timeout} each.");
+        let tries = match request.tries(profile) {
+            1 => "once".into(),
+            tries => format!("{tries} times"),
+        };
+        let summary = format!(
+            "{waited} It sends such a request {tries}, and gives up after {patience} in all."
+        );
+        let cause = reason(client, Timer, "nbt.server-timeout", summary);
+        // Samba's programs have timeouts of their own, which no key changes.
+        if request == RetryPolicy::ProgramQuery && profile.daemon.is_some() {
+            return self.report(cause);
+        }
         let setting = self.nbt_setting(client, "server_timeout", Some(&timeout));
-        let shorter = [timeout / 3, timeout / 10].map(SimDuration::to_exact_string);
-        self.report(reason(client, Timer, "nbt.server-timeout", summary).fix(setting, shorter))
+        let shorter = [3, 10].map(|divisor| {
+            SimDuration::from_millis((timeout.nanos() / 1_000_000 / divisor).max(1))
+                .to_exact_string()
+        });
+        self.report(cause.fix(setting, shorter))
     }
 }
