@@ -57,7 +57,9 @@ pub(super) fn recorded_metric<'a>(
     result: &'a RunResult,
     name: &str,
 ) -> Result<&'a Metric, Exit> {
-    let name = update_name(plugins, name);
+    // A run can print a metric under a title of its own.
+    let titled = result.labels.iter().find(|(_, title)| title.eq_ignore_ascii_case(name));
+    let name = update_name(plugins, titled.map_or(name, |(metric, _)| metric));
     let is_headline =
         |metric: &&Metric| result.headlines.iter().any(|headline| headline.metric == metric.name);
     let mut fitting = Vec::from_iter(result.metrics.iter().filter(|metric| metric.n > 0));

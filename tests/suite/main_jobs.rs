@@ -132,6 +132,7 @@ fn why_explains_a_figure_of_a_run_that_passes() {
     for (name, metric, cause) in [
         ("failover", "failover.time", "server_timeout"),
         ("failover", "lookup.success", "shows no harm"),
+        ("failover", "Time~until~a~host~can~be~found~at~its~server", "client.time_until_found"),
         ("failover", "lookup.within_1s", "wins-a"),
         ("convergence", "convergence", "pull_interval"),
         ("storm", "client.time_until_found", "burst_handling"),
