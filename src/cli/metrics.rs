@@ -64,7 +64,10 @@ pub(super) fn recorded_metric<'a>(
         |metric: &&Metric| result.headlines.iter().any(|headline| headline.metric == metric.name);
     let mut fitting = Vec::from_iter(result.metrics.iter().filter(|metric| metric.n > 0));
     if plugins.catalogue().find(&name).is_some() {
-        fitting.retain(|metric| metric.name == name);
+        // A sweep names the metric of a repeating fault without the number of an occurrence.
+        fitting.retain(|metric| {
+            metric.name == name || winstorm_report::without_occurrence(&metric.name) == name
+        });
     } else {
         let definitions = matching_metrics(plugins, &name);
         fitting.retain(|metric| {

@@ -75,6 +75,6 @@ pub use suite::{SuiteCase, suite_text};
 pub use summary::{SummaryExtras, impact_text, text};
 pub use sweep::{
     Comparison, ReadError, RowWriter, Threshold, are_parts, compare_sweeps, is_measured,
-    printed_name, read_sweep, resume_rows, sweep_files, sweep_json, sweep_text,
+    printed_name, read_sweep, resume_rows, sweep_files, sweep_json, sweep_text, without_occurrence,
 };
 pub use timeline::timeline;

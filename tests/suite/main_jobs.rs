@@ -378,3 +378,12 @@ fn a_count_of_failures_that_is_not_all_of_them_says_so() {
         folder.run(1, "sweep convergence.toml --seeds 1..10 --set fault.partition.lasts=2h").stdout;
     assert_contains(&text, &["10 failed", "for the reason below"]);
 }
+
+#[test]
+fn why_takes_the_name_that_a_sweep_gives_the_metric_of_a_repeating_fault() {
+    let folder = Workspace::with(&["convergence"]);
+    let options =
+        "--set expect=[] --set fault.partition.every=2h --metric fault.partition.convergence_time";
+    let text = folder.run(0, &format!("why convergence.toml {options}")).stdout;
+    assert_contains(&text, &["Convergence time (partition #1)"]);
+}

@@ -34,6 +34,7 @@ pub(super) use json::SweepHeader;
 pub use json::sweep_json;
 pub(super) use rows::unfinished_sweep_message;
 pub use rows::{ReadError, RowWriter, read_sweep, resume_rows};
+pub use stats::without_occurrence;
 pub use text::sweep_text;
 pub use threshold::Threshold;
 

@@ -210,7 +210,7 @@ pub(crate) fn informative_metrics(
 /// `fault.outage.recovery_time`.
 ///
 /// A comparison of settings is about a fault's overall effect, not that of one occurrence.
-pub(super) fn without_occurrence(name: &str) -> String {
+pub fn without_occurrence(name: &str) -> String {
     let parts = name.strip_prefix("fault.").and_then(|rest| rest.split_once('.'));
     let numbered = parts.and_then(|(label, rest)| Some((label, rest.split_once('.')?)));
     match numbered {
