@@ -187,7 +187,7 @@ impl Driver {
                     return;
                 }
                 fault.begin(occurrence, &mut context);
-                if occurrence.acts_on_network() {
+                if occurrence.acts_on_network() && self.name_servers.len() > 1 {
                     let servers =
                         self.name_servers.iter().map(|&server| endpoint(server, context.world));
                     occurrence.note_servers(&Vec::from_iter(servers), now, context.world);

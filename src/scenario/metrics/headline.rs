@@ -107,6 +107,10 @@ impl RunResult {
     /// that only cuts off clients, that time is merely the usual replication lag.
     fn convergence_times(&self) -> Vec<&Metric> {
         let mut times = Vec::new();
+        // Grouping the metrics by fault is costly if there are many faults.
+        if self.metrics.iter().all(|metric| CONVERGENCE_TIME.parts(&metric.name).is_none()) {
+            return times;
+        }
         for (fault, metrics) in self.faults.iter().zip(self.fault_metrics()) {
             if fault.separates_servers || !fault.acts_on_network {
                 times.extend(
