@@ -8,9 +8,11 @@
 use super::suspects::{FaultView, Involvement, Suspects};
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap};
+use winstorm_scenario::metrics::LostName;
 use winstorm_scenario::metrics::lookups::{Harm, Lookup, LookupResult};
 use winstorm_scenario::{CompletedLookup, HostHistory, Occurrence, Plan};
 use winstorm_sim::HostId;
+use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupOutcome;
 
 /// The harm to lookups that is charged to one fault occurrence.
@@ -37,8 +39,8 @@ pub(super) struct Damage {
 /// The current episodes of a run, and the damage of all episodes so far.
 #[derive(Clone)]
 pub(super) struct Episodes {
-    /// The current episodes, by target, of each client up to the last that has had one.
-    current: Vec<SortedMap<u32, Episode>>,
+    /// The current episodes, by name, of each client up to the last that has had one.
+    current: Vec<SortedMap<NetbiosName, Episode>>,
     /// The damage of each fault occurrence.
     damage: Vec<Damage>,
     suspects: Suspects,
@@ -50,6 +52,8 @@ struct Episode {
     harm: Harm,
     /// The indices of the fault occurrences that are charged with the episode.
     causes: Vec<usize>,
+    /// The start of the first lookup.
+    first: SimTime,
     /// The end of the latest lookup.
     last: SimTime,
     /// The time at which the client first resolved another name after that lookup, if it has.
@@ -57,6 +61,30 @@ struct Episode {
     /// Whether the name has kept failing even after the client resolved another name. If so, the
     /// episode is specific to this name, and lookups of other names say nothing about its end.
     fails_independently: bool,
+    repair: Repair,
+}
+
+/// What is known about whether the end of its causes has repaired an episode.
+#[derive(Copy, Clone)]
+enum Repair {
+    Unknown,
+    /// The causes had ended, and the client got a correct answer for another name at this time.
+    Presumed(SimTime),
+    /// The name failed again after a repair had been presumed.
+    Disproved,
+}
+
+impl Episode {
+    /// Returns the period in which `client` lacked `name`, unless the episode has no failures. `ended`
+    /// is the end of the lookup that ended the episode, if one has.
+    fn loss(&self, client: u32, name: NetbiosName, ended: Option<SimTime>) -> Option<LostName> {
+        let until = match self.repair {
+            Repair::Presumed(at) => Some(at),
+            Repair::Unknown | Repair::Disproved => ended,
+        };
+        let lost = LostName { client: HostId(client), name, from: self.first, until };
+        self.harm.is_failure().then_some(lost)
+    }
 }
 
 impl Episodes {
@@ -79,32 +107,50 @@ impl Episodes {
         all.filter(|episode| episode.harm.is_failure()).count()
     }
 
-    /// Records a completed lookup.
+    /// Returns the periods of the episodes of failures that no lookup has ended.
+    pub(super) fn remaining_losses(&self) -> Vec<LostName> {
+        let mut losses = Vec::new();
+        for (client, episodes) in (0..).zip(&self.current) {
+            for (&name, episode) in episodes {
+                losses.extend(episode.loss(client, name, None));
+            }
+        }
+        losses
+    }
+
+    /// Records a completed lookup. If the lookup ends an episode of failures, returns the period in
+    /// which the client lacked the name.
     #[inline]
-    pub(super) fn record(&mut self, completed: &CompletedLookup<'_>, faults: FaultView<'_>) {
+    pub(super) fn record(
+        &mut self,
+        completed: &CompletedLookup<'_>,
+        faults: FaultView<'_>,
+    ) -> Option<LostName> {
         let lookup = &completed.lookup;
         // An answer that the client already had says nothing about the network.
         let is_local = matches!(completed.method, LookupOutcome::Cache | LookupOutcome::Own);
         let has_episodes =
             self.current.get(lookup.client as usize).is_some_and(|own| !own.is_empty());
         if lookup.answer == LookupResult::Right && has_episodes {
-            self.note_success(lookup);
+            self.note_success(lookup, is_local, faults.occurrences);
         }
-        match lookup.harm() {
-            Some(Harm::ClientDown) => self.charge_missed(lookup, faults),
+        let ended = match lookup.harm() {
+            Some(Harm::ClientDown) => {
+                self.charge_missed(lookup, faults);
+                None
+            }
             // A name that is not found while its owner is down is not charged to any fault.
             Some(harm) if lookup.answer != LookupResult::RightlyAbsent => {
-                self.record_harm(lookup, harm, faults);
+                self.record_harm(completed, harm, faults)
             }
             _ => {
-                if has_episodes {
-                    self.end_episode(lookup, is_local);
-                }
                 if lookup.answer == LookupResult::Right && !is_local {
                     self.suspects.answered(lookup);
                 }
+                if has_episodes { self.end_episode(completed, is_local) } else { None }
             }
-        }
+        };
+        ended?.loss(lookup.client, completed.name, Some(lookup.ended))
     }
 
     /// Charges the episodes of failed lookups that are still open when the run ends at `end`.
@@ -125,7 +171,7 @@ impl Episodes {
     }
 
     /// Returns the current episodes of the client of `lookup`.
-    fn of_client(&mut self, lookup: &Lookup) -> &mut SortedMap<u32, Episode> {
+    fn of_client(&mut self, lookup: &Lookup) -> &mut SortedMap<NetbiosName, Episode> {
         let client = lookup.client as usize;
         if self.current.len() <= client {
             self.current.resize_with(client + 1, SortedMap::new);
@@ -134,20 +180,32 @@ impl Episodes {
     }
 
     /// Notes a correct answer in the client's episodes.
-    fn note_success(&mut self, lookup: &Lookup) {
+    fn note_success(&mut self, lookup: &Lookup, is_local: bool, occurrences: &[Occurrence]) {
+        let has_ended = |&index: &usize| {
+            let fault = &occurrences[index];
+            fault.repaired_at.or(fault.until).is_some_and(|until| until <= lookup.started)
+        };
         for episode in self.of_client(lookup).values_mut() {
             episode.other_name_resolved.get_or_insert(lookup.ended);
+            let may_be_repaired = matches!(episode.repair, Repair::Unknown)
+                && !is_local
+                && !episode.causes.is_empty()
+                && episode.causes.iter().all(has_ended);
+            if may_be_repaired {
+                episode.repair = Repair::Presumed(lookup.ended);
+            }
         }
     }
 
-    /// Ends the episode, if any, that the harmless `lookup` interrupts.
-    fn end_episode(&mut self, lookup: &Lookup, is_local: bool) {
-        let Some(episode) = self.of_client(lookup).get(&lookup.target) else { return };
-        if episode.harm.is_failure() || !is_local {
-            let episode =
-                self.of_client(lookup).remove(&lookup.target).expect("the episode was just found");
-            self.charge_recovery(&episode, lookup);
+    /// Ends and returns the episode, if any, that the harmless lookup `completed` interrupts.
+    fn end_episode(&mut self, completed: &CompletedLookup<'_>, is_local: bool) -> Option<Episode> {
+        let CompletedLookup { lookup, name, .. } = completed;
+        if is_local && !self.of_client(lookup).get(name)?.harm.is_failure() {
+            return None;
         }
+        let episode = self.of_client(lookup).remove(name)?;
+        self.charge_recovery(&episode, lookup);
+        Some(episode)
     }
 
     /// Charges the end of `episode`, if it consists of failures. `lookup` is the first that differs.
@@ -162,16 +220,29 @@ impl Episodes {
         }
     }
 
-    fn record_harm(&mut self, lookup: &Lookup, harm: Harm, faults: FaultView<'_>) {
-        let (mut continued, mut ends_failures) = (None, false);
-        if let Some(episode) = self.of_client(lookup).remove(&lookup.target) {
+    /// Begins or continues an episode. Returns the previous episode if that had another kind of harm.
+    fn record_harm(
+        &mut self,
+        completed: &CompletedLookup<'_>,
+        harm: Harm,
+        faults: FaultView<'_>,
+    ) -> Option<Episode> {
+        let CompletedLookup { lookup, name, .. } = completed;
+        let (mut continued, mut ended) = (None, None);
+        if let Some(episode) = self.of_client(lookup).remove(name) {
             if episode.harm == harm || episode.harm.is_failure() && harm.is_failure() {
                 continued = Some(episode);
             } else {
                 self.charge_recovery(&episode, lookup);
-                ends_failures = episode.harm.is_failure();
+                ended = Some(episode);
             }
         }
+        let ends_failures = ended.as_ref().is_some_and(|episode| episode.harm.is_failure());
+        let first = continued.as_ref().map_or(lookup.started, |episode| episode.first);
+        let repair = match continued.as_ref().map(|episode| episode.repair) {
+            None | Some(Repair::Unknown) => Repair::Unknown,
+            Some(Repair::Presumed(_) | Repair::Disproved) => Repair::Disproved,
+        };
         let fails_independently = continued.as_ref().is_some_and(|episode| {
             episode.fails_independently || episode.other_name_resolved.is_some()
         });
@@ -192,11 +263,18 @@ impl Episodes {
         // A slow lookup is a complete episode. It is kept only to recognize a name that is always
         // slow, without any fault.
         if harm != Harm::Slow || causes.is_empty() {
-            let last = lookup.ended;
-            let episode =
-                Episode { harm, causes, last, other_name_resolved: None, fails_independently };
-            self.of_client(lookup).insert(lookup.target, episode);
+            let episode = Episode {
+                harm,
+                causes,
+                first,
+                last: lookup.ended,
+                other_name_resolved: None,
+                fails_independently,
+                repair,
+            };
+            self.of_client(lookup).insert(*name, episode);
         }
+        ended
     }
 
     /// Returns the fault occurrences that are charged with `lookup`. `previous` has the causes of the

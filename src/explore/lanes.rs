@@ -2,9 +2,9 @@
 //! The same events provide the data for the overview chart.
 
 use super::activity::{count, count_lookup, subnet_lanes};
-use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
-use winstorm_scenario::metrics::lookups::{Harm, LookupCounts};
-use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, Tally, TimeLane};
+use super::lookup_history::LookupHistory;
+use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, sort_by_key};
+use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, LostName, Tally, TimeLane};
 use winstorm_scenario::serving::{is_server, is_silent_change, is_unreachable};
 use winstorm_scenario::{CompletedLookup, HostView, Occurrence, Plan};
 use winstorm_sim::HostEventKind::{Down, Moved, Up};
@@ -24,6 +24,8 @@ const SUBNETS_MAX: usize = 16;
 /// The maximum number of hosts with lanes, and of logged lookups, in a run that records details.
 const DETAILED_HOSTS_MAX: usize = 20_000;
 const LOGGED_LOOKUPS_MAX: usize = 1_000_000;
+/// The description of a host that has a [`LostName`].
+const LACKS_NAME: &str = "cannot resolve a name";
 
 #[derive(Default)]
 pub(super) struct LaneRecorder {
@@ -40,6 +42,7 @@ struct HostLane {
     is_in_timeline: bool,
     aspects: SortedMap<&'static str, (LaneTone, String)>,
     answers: SortedMap<&'static str, Tally>,
+    lost_names: Vec<LostName>,
 }
 
 impl LaneRecorder {
@@ -58,9 +61,10 @@ impl LaneRecorder {
             if hosts.len() < hosts_max && !plan.hosts[host.index()].computer.is_empty() {
                 let mut lane = TimeLane::new(plan.name_of(host).into(), Some(ActorId(host.0)));
                 lane.set(SimTime::ZERO, LaneTone::Off, "off");
-                let (aspects, answers) = Default::default();
+                let (aspects, answers, lost_names) = Default::default();
                 let is_in_timeline = is_chosen && hosts.len() < HOSTS_MAX;
-                hosts.entry(host).or_insert(HostLane { lane, is_in_timeline, aspects, answers });
+                let own = HostLane { lane, is_in_timeline, aspects, answers, lost_names };
+                hosts.entry(host).or_insert(own);
             }
         }
         let grain = Activity::grain(plan.duration);
@@ -95,10 +99,9 @@ impl LaneRecorder {
         }
     }
 
-    /// Records the outcome of a lookup. A client's lane shows a failure until its next correct
-    /// answer.
+    /// Records the outcome of a lookup, and the loss of a name that the lookup has ended.
     #[inline]
-    pub(crate) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
+    pub(crate) fn looked_up(&mut self, ended: &CompletedLookup<'_>, loss: Option<LostName>) {
         if !self.is_enabled() {
             return;
         }
@@ -106,14 +109,15 @@ impl LaneRecorder {
         self.activity.lookup_log.take_if(|log| log.len() == LOGGED_LOOKUPS_MAX);
         self.activity.lookup_log.iter_mut().for_each(|log| log.push((lookup.ended, ended.into())));
         count_lookup(&mut self.activity, lookup, self.grain);
-        let failure = match lookup.harm() {
-            None | Some(Harm::Slow) => None,
-            Some(Harm::Failed) => Some("lookup failed"),
-            Some(Harm::WrongAddress) => Some("wrong address returned"),
-            Some(Harm::OwnerDown | Harm::ClientDown) => return,
-        };
-        let state = failure.map(|text| (LaneTone::Troubled, text.into()));
-        self.set_state(HostId(lookup.client), "lookups", state);
+        if let Some(loss) = loss {
+            self.add_loss(loss);
+        }
+    }
+
+    fn add_loss(&mut self, loss: LostName) {
+        if let Some(own) = self.hosts.get_mut(&loss.client) {
+            own.lost_names.push(loss);
+        }
     }
 
     /// Sets or clears one aspect of the state of `host`, if the host has a lane.
@@ -162,9 +166,9 @@ impl LaneRecorder {
 
     /// Returns the lanes (`resources`, `roles`, subnets with failed lookups, hosts) and the activity.
     pub(crate) fn finish(
-        self,
+        mut self,
         plan: &Plan,
-        lookups: &LookupCounts,
+        lookups: &LookupHistory,
         resources: Vec<TimeLane>,
         roles: Vec<TimeLane>,
         mut activity: Activity,
@@ -172,7 +176,10 @@ impl LaneRecorder {
         if !self.is_enabled() {
             return Default::default();
         }
-        let subnets = subnet_lanes(plan, lookups);
+        for loss in lookups.episodes.remaining_losses() {
+            self.add_loss(loss);
+        }
+        let subnets = subnet_lanes(plan, &lookups.counts);
         let mut lanes = resources;
         for (all, what) in [(roles, "subnet roles"), (subnets, "subnets with failed lookups")] {
             if all.len() > SUBNETS_MAX {
@@ -181,12 +188,46 @@ impl LaneRecorder {
             }
             lanes.extend(all.into_iter().take(SUBNETS_MAX));
         }
-        for HostLane { lane, is_in_timeline, answers, .. } in self.hosts.into_values() {
+        for own in self.hosts.into_values() {
+            let HostLane { mut lane, is_in_timeline, answers, mut lost_names, .. } = own;
+            sort_by_key(&mut lost_names, |loss| loss.from);
+            mark_losses(&mut lane, &lost_names);
+            activity.lost_names.append(&mut lost_names);
             let named = |(service, tally)| (service, lane.name.clone(), tally);
             activity.answers.extend(answers.into_iter().map(named));
             if is_in_timeline { lanes.push(lane) } else { activity.other_lanes.push(lane) }
         }
         (lanes, activity)
+    }
+}
+
+/// Marks the host of `lane` as troubled whenever it runs and has one of the `losses`.
+///
+/// This is done after the run, because only later lookups tell when a loss has ended.
+fn mark_losses(lane: &mut TimeLane, losses: &[LostName]) {
+    if losses.is_empty() {
+        return;
+    }
+    // For each time at which the state may change, the change in the number of lost names.
+    let mut changes: SortedMap<SimTime, i64> = SortedMap::new();
+    changes.extend(lane.spans.iter().map(|&(at, ..)| (at, 0)));
+    for loss in losses {
+        *changes.entry(loss.from).or_default() += 1;
+        if let Some(until) = loss.until {
+            *changes.entry(until).or_default() -= 1;
+        }
+    }
+    let spans = std::mem::take(&mut lane.spans);
+    let mut lost_count = 0;
+    for (at, change) in changes {
+        lost_count += change;
+        let (_, tone, description) = &spans[spans.partition_point(|span| span.0 <= at) - 1];
+        match tone {
+            _ if lost_count == 0 => lane.set(at, *tone, description),
+            LaneTone::Off | LaneTone::Booting => lane.set(at, *tone, description),
+            LaneTone::On => lane.set(at, LaneTone::Troubled, LACKS_NAME),
+            _ => lane.set(at, LaneTone::Troubled, &format!("{LACKS_NAME}, {description}")),
+        }
     }
 }
 

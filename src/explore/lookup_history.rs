@@ -5,6 +5,7 @@ use super::impact::ImpactHistory;
 use super::suspects::FaultView;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_scenario::metrics::LostName;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::lookups::{Lookup, LookupCounts, LookupResult};
 use winstorm_scenario::metrics::losses::Losses;
@@ -41,17 +42,17 @@ impl LookupHistory {
         }
     }
 
-    /// Records a completed lookup.
+    /// Records a completed lookup, and returns the loss of a name that the lookup ends, if any.
     pub(super) fn record(
         &mut self,
         completed: &CompletedLookup<'_>,
         plan: &Plan,
         hosts: &HostHistory,
         faults: FaultView<'_>,
-    ) {
+    ) -> Option<LostName> {
         let lookup = &completed.lookup;
         self.counts.record(lookup);
-        self.episodes.record(completed, faults);
+        let ended_loss = self.episodes.record(completed, faults);
         self.losses.record_lookup(lookup);
         if let Some(impact) = &mut self.impact
             && lookup.answer != LookupResult::ClientDown
@@ -64,6 +65,7 @@ impl LookupHistory {
                 is_up && (address().is_unspecified() || address().is_link_local())
             });
         }
+        ended_loss
     }
 
     /// Records a lookup that is in progress at the end of the run, and returns whether it is

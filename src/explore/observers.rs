@@ -301,7 +301,7 @@ impl HistorySink for ObserverSink<'_> {
             // The client was shut down on purpose, so it no longer needs the answer.
             return;
         }
-        self.lookups.record(
+        let ended_loss = self.lookups.record(
             ended,
             self.plan,
             self.hosts,
@@ -309,7 +309,7 @@ impl HistorySink for ObserverSink<'_> {
         );
         self.timeline.trace(self.at, ActorId(ended.lookup.client), || describe_lookup(ended));
         self.probes.looked_up(ended);
-        self.lanes.looked_up(ended);
+        self.lanes.looked_up(ended, ended_loss);
         self.evaluator.looked_up(ended);
         self.investigation.iter_mut().for_each(|it| it.looked_up(ended));
     }

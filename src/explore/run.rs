@@ -460,13 +460,8 @@ fn evaluate(
         violation.host_names =
             violation.hosts.iter().map(|&host| plan.name_of(host).into()).collect();
     }
-    let (lanes, activity) = observers.lanes.finish(
-        plan,
-        &observers.histories.lookups.counts,
-        resource_lanes,
-        lanes,
-        activity,
-    );
+    let (lanes, activity) =
+        observers.lanes.finish(plan, &observers.histories.lookups, resource_lanes, lanes, activity);
     RunResult {
         catalogue: plan.plugins.catalogue().clone(),
         title: plan.title.clone(),

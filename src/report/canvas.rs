@@ -22,6 +22,9 @@ const LINE_HEIGHT: f64 = 1.24;
 /// A stretch of white pixels.
 static BLANK: [u8; 4096] = [0xFF; 4096];
 
+/// A position or a size, in pixels.
+pub(super) type Point = (f64, f64);
+
 /// An RGB colour.
 pub(super) type Colour = RGBColor;
 
@@ -46,6 +49,22 @@ pub(super) enum Shape {
     Dot { at: (f64, f64), radius: f64, colour: Colour, alpha: f64 },
     /// A line of text, centred vertically on `at.1`.
     Text { at: (f64, f64), text: String, size: f64, anchor: Anchor, colour: Colour },
+}
+
+/// Returns a function that gives the point `back` pixels before `to` and `aside` pixels beside the
+/// line from `from` to `to`.
+pub(super) fn along(from: Point, to: Point) -> impl Fn(f64, f64) -> Point {
+    let (dx, dy) = (to.0 - from.0, to.1 - from.1);
+    let whole = (dx * dx + dy * dy).sqrt().max(1e-9);
+    let (x, y) = (dx / whole, dy / whole);
+    move |back, aside| (to.0 - x * back - y * aside, to.1 - y * back + x * aside)
+}
+
+/// Returns a straight line in any direction.
+pub(super) fn segment(from: Point, to: Point, width: f64, colour: Colour) -> Shape {
+    let (end, start, half) = (along(from, to), along(to, from), width / 2.0);
+    let points = vec![end(0.0, half), end(0.0, -half), start(0.0, half), start(0.0, -half)];
+    Shape::Polygon { points, colour, alpha: 1.0 }
 }
 
 /// Returns the width of `text` at the font size `size`, in pixels.

@@ -2,6 +2,8 @@
 
 use crate::format::{caveat_mark, duration, metric_label_in, pluralize};
 use crate::summary::{brief, maximum};
+use serde::Serialize;
+use ts_rs::TS;
 use winstorm_scenario::metrics::{Headline, Metric, RunResult, Subject};
 
 /// The title of the figure with which the report on a storm opens.
@@ -9,6 +11,15 @@ pub const STORM_TITLE: &str = "Time until every host can be found";
 
 /// The maximum number of figures with which a report opens.
 const SHOWN_MAX: usize = 4;
+
+/// A headline figure, as text.
+#[derive(Serialize, TS)]
+pub(super) struct Figure {
+    title: String,
+    value: String,
+    /// Words that follow the value, such as `after the fault ended`.
+    remark: Option<String>,
+}
 
 /// Returns the headlines with which the report on a run opens: those of its main subject.
 pub(super) fn shown(result: &RunResult) -> Vec<&Headline> {
@@ -22,9 +33,18 @@ pub(super) fn shown(result: &RunResult) -> Vec<&Headline> {
     result.headlines.iter().filter(is_shown).take(SHOWN_MAX).collect()
 }
 
-/// Returns a line such as `Failover time: 4.5 s` for each of the [`shown`] headlines.
+/// Returns the figures of the [`shown`] headlines.
+pub(super) fn figures(result: &RunResult) -> Vec<Figure> {
+    shown(result).into_iter().map(|headline| figure(result, headline)).collect()
+}
+
+/// Returns a line such as `Failover time: 4.5 s` for each of the [`figures`].
 pub(super) fn lines(result: &RunResult) -> Vec<String> {
-    shown(result).into_iter().map(|headline| line(result, headline)).collect()
+    let line = |Figure { title, value, remark }| match remark {
+        Some(remark) => format!("{title}: {value} {remark}"),
+        None => format!("{title}: {value}"),
+    };
+    figures(result).into_iter().map(line).collect()
 }
 
 /// Returns what the figure of a storm counts, which its title leaves open.
@@ -41,21 +61,24 @@ fn median(metric: &Metric) -> String {
     format!("{}{}", if metric.is_lower_bound { "at least " } else { "" }, duration(metric.p50))
 }
 
-fn line(result: &RunResult, headline: &Headline) -> String {
+fn figure(result: &RunResult, headline: &Headline) -> Figure {
     let metric = result.metric(&headline.metric).expect("a headline names a recorded metric");
-    let (title, longest) = (metric_label_in(result, &metric.name), maximum(metric));
+    let title = match headline.subject {
+        Subject::Storm => format!("{STORM_TITLE}{}", caveat_mark(result, &metric.name)),
+        _ => metric_label_in(result, &metric.name),
+    };
+    let longest = maximum(metric);
     let spread =
-        |noun| format!("longest of {}; median {}", pluralize(metric.n, noun), median(metric));
-    match headline.subject {
-        Subject::Storm => format!("{STORM_TITLE}{}: {longest}", caveat_mark(result, &metric.name)),
+        |noun| format!("(longest of {}; median {})", pluralize(metric.n, noun), median(metric));
+    let (value, remark) = match headline.subject {
+        Subject::Storm => (longest, None),
         Subject::Convergence if metric.is_lower_bound => {
-            format!("{title}: not reached by the end of the run ({longest})")
+            ("not reached".into(), Some(format!("by the end of the run ({longest})")))
         }
-        Subject::Convergence => format!("{title}: {longest} after the fault ended"),
-        Subject::Failover if metric.n > 2 => format!("{title}: {longest} ({})", spread("failover")),
-        Subject::Availability if metric.n > 2 => {
-            format!("{title}: {longest} ({})", spread("outage"))
-        }
-        Subject::Failover | Subject::Availability => format!("{title}: {}", brief(metric)),
-    }
+        Subject::Convergence => (longest, Some("after the fault ended".into())),
+        Subject::Failover if metric.n > 2 => (longest, Some(spread("failover"))),
+        Subject::Availability if metric.n > 2 => (longest, Some(spread("outage"))),
+        Subject::Failover | Subject::Availability => (brief(metric), None),
+    };
+    Figure { title, value, remark }
 }

@@ -13,18 +13,16 @@ use super::chart::{
 use super::draw::{
     self, AXIS, FAULT, GRID, INK, MARGIN, PALETTE, Plot, SOFT, TEXT, shorten, stroke, text,
 };
+use super::focus::{Focus, longest_wait};
 use super::format::{capitalize, clock, duration, pluralize, title_of};
-use super::timeline::{TimelineEntry, entries, interruptions, overlapping_faults};
-use super::{FileSet, headline, network, ticks};
+use super::timeline::{entries, interruptions, overlapping_faults};
+use super::{FileSet, headline, map, ticks};
 use plotters::style::RGBColor;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::catalogue::{
     DIFFERING_RECORDS, FIRST_CHARTS, HOSTS_FOUND, STORM_CHARTS,
 };
-use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
-use winstorm_scenario::metrics::{
-    FaultSpan, LaneTone, RunResult, Subject, Tally, TimeLane, ValueLoss,
-};
+use winstorm_scenario::metrics::{FaultSpan, LaneTone, RunResult, Subject, Tally, TimeLane};
 
 /// The maximum number of charts in [`FileSet::Main`].
 const MAIN_CHARTS_MAX: usize = 5;
@@ -72,8 +70,7 @@ pub(super) fn charts_and_diagrams(
     set: FileSet,
 ) -> Vec<Chart> {
     let mut charts = charts(result);
-    let mut diagrams =
-        plan.map(|plan| network::diagrams(plan, title_of(result))).unwrap_or_default();
+    let mut diagrams = plan.map(|plan| map::diagrams(plan, title_of(result))).unwrap_or_default();
     if set == FileSet::Main {
         let has_probe = |chart: &Chart| {
             plan.is_some_and(|plan| plan.probes.iter().any(|probe| probe.name == chart.key))
@@ -108,107 +105,8 @@ struct Overview<'a> {
 
 fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     result.lanes.first()?;
-    if result.subject() == Some(Subject::Storm) {
-        return storm_overview(result, others);
-    }
-    // The title states the headline figure, so the chart must show the fault that it belongs to.
-    let mut fault_metrics = result.fault_metrics();
-    let index = result.headlines.first().and_then(|headline| {
-        let began = headline.period.map(|(from, _)| from.as_secs_f64());
-        let has_metric = fault_metrics
-            .iter()
-            .position(|all| all.iter().any(|metric| metric.name == headline.metric));
-        has_metric.or_else(|| result.faults.iter().position(|fault| Some(fault.from) == began))
-    });
-    let (index, end) =
-        (index.unwrap_or_else(|| result.main_fault()), result.sim_time.as_secs_f64());
-    let Some(fault) = result.faults.get(index) else {
-        let TimelineEntry { at, what, .. } = entries(result).into_iter().find(|it| it.step)?;
-        let step = FaultSpan { name: what, from: at, until: at, ..FaultSpan::default() };
-        let (from, until) = around_loss(result).unwrap_or(((at - (end - at) / 6.0).max(0.0), end));
-        return Overview::new(result, &step, from, until).chart(others);
-    };
-    let metrics = fault_metrics.swap_remove(index);
-    let converged = metrics.iter().find(|it| CONVERGENCE_TIME.parts(&it.name).is_some());
-    let stays_diverged = converged.is_some_and(|it| it.is_lower_bound);
-    let convergence_time = converged.map(|it| it.max).filter(|&time| time > 0.0 && !stays_diverged);
-    // The end of the longest interruption of each service.
-    let back = result.interruptions.iter().filter_map(|all| {
-        let periods = all.caused_by(fault, &result.faults);
-        let longest = periods.iter().max_by_key(|period| result.length_of(period))?;
-        Some(longest.1.map_or(end, |until| until.as_secs_f64()))
-    });
-    let settled = if stays_diverged { end } else { fault.until + convergence_time.unwrap_or(0.0) };
-    // Without clients to show, the failover itself is of more interest than the end of the fault.
-    let has_clients =
-        !result.activity.lookups.is_empty() && result.subject() != Some(Subject::Availability);
-    let recovered =
-        back.reduce(f64::max).map_or(settled, |up| if has_clients { up.max(settled) } else { up });
-    // A fault that is over at once has no length to go by.
-    let long = match recovered - fault.from {
-        long if fault.until > fault.from => long.max(15.0),
-        long => long.max(end / 20.0),
-    };
-    let after = if result.subject() == Some(Subject::Convergence) { 1.3 } else { 2.0 };
-    let (mut from, mut until) =
-        ((fault.from - long / 3.0).max(0.0), (fault.from + long * after).min(end));
-    if let Some((before_loss, after_loss)) = around_loss(result) {
-        (from, until) = (from.min(before_loss), until.max(after_loss));
-    }
-    let overview = Overview::new(result, fault, from, until);
-    Overview { convergence_time, ..overview }.chart(others)
-}
-
-/// Returns the overview of the storm in which a host waited longest to be found.
-fn storm_overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
-    let (since, found) = longest_wait(result)?;
-    let span = match result.storms.iter().rfind(|storm| storm.from.as_secs_f64() <= since) {
-        Some(storm) => FaultSpan {
-            name: format!("{}: {} powered on", storm.name, pluralize(storm.hosts as u64, "host")),
-            from: storm.from.as_secs_f64(),
-            until: (storm.from + storm.within).as_secs_f64(),
-            ..FaultSpan::default()
-        },
-        None => result.faults.get(result.main_fault()).cloned().unwrap_or(FaultSpan {
-            from: since,
-            until: since,
-            ..FaultSpan::default()
-        }),
-    };
-    // The slowest host need be neither the first nor the last.
-    let counts = &others.iter().find(|chart| chart.key == HOSTS_FOUND.id)?.lines[0].points;
-    let most = counts.iter().map(|&(_, count)| count).fold(0.0, f64::max);
-    let reaches =
-        |level: f64| counts.iter().find(|&&(_, count)| count >= level).map_or(since, |&(at, _)| at);
-    let first = if span.name.is_empty() { reaches(most / 10.0) } else { span.from };
-    let (from, until) = (first.min(since), found.max(span.until).max(reaches(most * 0.99)));
-    let margin = ((until - from) / 8.0).max(5.0);
-    Overview::new(
-        result,
-        &span,
-        (from - margin).max(0.0),
-        (until + margin).min(result.sim_time.as_secs_f64()),
-    )
-    .chart(others)
-}
-
-/// Returns the start and the end, in seconds, of the longest wait in a run that is about a storm.
-fn longest_wait(result: &RunResult) -> Option<(f64, f64)> {
-    let period = result.headlines.first().filter(|first| first.subject == Subject::Storm)?.period?;
-    let (since, _) = period;
-    Some((since.as_secs_f64(), (since + result.length_of(&period)).as_secs_f64()))
-}
-
-fn loss_of(result: &RunResult) -> Option<&ValueLoss> {
-    result.activity.tracked_value.as_ref()?.loss.as_ref()
-}
-
-/// Returns a period, in seconds, that shows both the lost changes and their loss.
-fn around_loss(result: &RunResult) -> Option<(f64, f64)> {
-    let loss = loss_of(result)?;
-    let (first, lost) = (loss.first.as_secs_f64(), loss.at.as_secs_f64());
-    let margin = ((lost - first) / 3.0).max(5.0);
-    Some(((first - margin).max(0.0), (lost + margin).min(result.sim_time.as_secs_f64())))
+    let Focus { cause, from, until, convergence_time, .. } = Focus::of(result)?;
+    Overview { convergence_time, ..Overview::new(result, &cause, from, until) }.chart(others)
 }
 
 impl<'r> Overview<'r> {

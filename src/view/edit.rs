@@ -2,9 +2,10 @@
 
 use crate::client::Answer;
 use serde::{Deserialize, Serialize};
+use std::ops::Range;
 use ts_rs::TS;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::document::{self, Table, Toml, quoted};
+use winstorm_scenario::document::{self, Item, Table, Toml, quoted};
 use winstorm_scenario::metrics::EntryKind;
 use winstorm_scenario::{Diagnostics, amounts};
 
@@ -25,10 +26,7 @@ pub(crate) struct NewEntry {
 /// Returns `text` with `entry` after its last fault or step, in the syntax of the existing ones.
 pub(crate) fn append(text: &str, entry: &NewEntry) -> Answer<String> {
     let list = if matches!(entry.kind, EntryKind::Step) { "step" } else { "fault" };
-    let at = match entry.at.saturating_mul(1000) {
-        nanos if nanos % 1_000_000_000 == 0 => amounts::clock(SimTime(nanos)),
-        nanos => SimDuration(nanos).to_exact_string(),
-    };
+    let at = time_text(entry.at);
     let lasts = entry.lasts.map(|it| SimDuration::from_secs(it.into()).to_exact_string());
     let mut keys = vec![format!("at = {}", quoted(&at))];
     keys.extend(lasts.map(|it| format!("lasts = {}", quoted(&it))));
@@ -70,6 +68,76 @@ pub(crate) fn append(text: &str, entry: &NewEntry) -> Answer<String> {
     Ok(text)
 }
 
+/// Formats a time in microseconds as a scenario writes it.
+pub(crate) fn time_text(micros: u64) -> String {
+    match micros.saturating_mul(1000) {
+        nanos if nanos % 1_000_000_000 == 0 => amounts::clock(SimTime(nanos)),
+        nanos => SimDuration(nanos).to_exact_string(),
+    }
+}
+
+/// Returns `text` with `key` set to the TOML `value` in the entry of `list` that begins at the byte
+/// `start`. A new key follows the entry's `at`.
+pub(crate) fn with_entry_key(
+    text: &str,
+    list: &str,
+    start: u32,
+    key: &str,
+    value: &str,
+) -> Answer<String> {
+    let (root, mut text) = (parse(text)?, text.to_string());
+    let entry = entry_at(&root, list, start)?;
+    if let Some(old) = entry.keys().get(key) {
+        text.replace_range(range_of(old), value);
+        return Ok(text);
+    }
+    let at = range_of(entry.keys().get("at").ok_or("the entry has no `at`")?);
+    if is_inline(&text, entry) {
+        text.insert_str(at.end, &format!(", {key} = {value}"));
+    } else {
+        let line = lines_of(&text, at);
+        let indent = text[line.clone()].chars().take_while(|c| [' ', '\t'].contains(c));
+        let new = format!("\n{}{key} = {value}", String::from_iter(indent));
+        text.insert_str(line.end - usize::from(text[line].ends_with('\n')), &new);
+    }
+    Ok(text)
+}
+
+/// Returns `text` without the entry of `list` that begins at the byte `start`. Comments on lines of
+/// their own stay.
+pub(crate) fn without_entry(text: &str, list: &str, start: u32) -> Answer<String> {
+    let (root, mut text) = (parse(text)?, text.to_string());
+    let entry = entry_at(&root, list, start)?;
+    let mut removed = Vec::new();
+    if !is_inline(&text, entry) {
+        // The tables below an entry need not follow it directly, so each key is removed by itself.
+        collect_lines(&text, entry, &mut removed);
+        removed.sort_by_key(|lines| lines.start);
+        // The empty line before the entry would otherwise double the one after it.
+        let first = &mut removed[0];
+        first.start -= usize::from(text[..first.start].ends_with("\n\n"));
+    } else if root.get(list).is_some_and(|whole| whole.span == entry.span) {
+        removed.push(lines_of(&text, range_of(entry)));
+    } else {
+        let mut own = range_of(entry);
+        removed.extend(following_comma(&text, own.end).map(|comma| comma..comma + 1));
+        let lines = lines_of(&text, own.clone());
+        let rest = [&text[lines.start..own.start], &text[own.end..lines.end]].concat();
+        if ["", ","].contains(&rest.trim()) {
+            own = lines;
+        }
+        removed.insert(0, own);
+    }
+    let mut kept_from = text.len();
+    removed.sort_by_key(|range| range.end);
+    for range in removed.into_iter().rev() {
+        // Ranges may overlap.
+        text.replace_range(range.start.min(kept_from)..range.end.min(kept_from), "");
+        kept_from = kept_from.min(range.start);
+    }
+    Ok(text)
+}
+
 /// Returns `text` with its `seed` key set.
 pub(crate) fn with_seed(text: &str, seed: &str) -> Answer<String> {
     let number = seed.trim().parse::<i64>().ok().filter(|it| *it >= 0);
@@ -82,7 +150,7 @@ pub(crate) fn with_key(text: &str, key: &str, value: &str) -> String {
     // A text with syntax errors gets the key too, so that it has it once they are corrected.
     let (root, mut text) = (document::parse(text, &mut Diagnostics::default()), text.to_string());
     if let Some(old) = root.get(key) {
-        text.replace_range(old.span.start as usize..old.span.end as usize, value);
+        text.replace_range(range_of(old), value);
     } else {
         let is_comment = |line: &&str| line.trim_start().starts_with('#') || line.trim().is_empty();
         let head =
@@ -90,6 +158,46 @@ pub(crate) fn with_key(text: &str, key: &str, value: &str) -> String {
         text.insert_str(head.map(str::len).sum(), &format!("{key} = {value}\n"));
     }
     text
+}
+
+fn entry_at<'a>(root: &'a Table, list: &str, start: u32) -> Answer<&'a Item> {
+    let entries = root.get(list).map_or(&[][..], Item::items);
+    let entry = entries.iter().find(|entry| entry.span.start == start);
+    Ok(entry.ok_or(format!("the text has no such {list}"))?)
+}
+
+fn range_of(item: &Item) -> Range<usize> {
+    item.span.start as usize..item.span.end as usize
+}
+
+/// Returns whether `table` is written in braces, rather than under a header.
+fn is_inline(text: &str, table: &Item) -> bool {
+    text[range_of(table)].starts_with('{')
+}
+
+/// Extends `range` to whole lines, including the last line break.
+fn lines_of(text: &str, range: Range<usize>) -> Range<usize> {
+    let start = text[..range.start].rfind('\n').map_or(0, |previous| previous + 1);
+    start..text[range.end..].find('\n').map_or(text.len(), |next| range.end + next + 1)
+}
+
+/// Appends the lines on which `item` and all its keys are written.
+fn collect_lines(text: &str, item: &Item, lines: &mut Vec<Range<usize>>) {
+    lines.push(lines_of(text, range_of(item)));
+    let children = item.keys().entries.iter().map(|entry| &entry.node);
+    let elements = if matches!(item.value, Toml::List(_)) { item.items() } else { &[] };
+    for child in children.chain(elements) {
+        collect_lines(text, child, lines);
+    }
+}
+
+/// Returns the offset of the comma that follows the array element that ends at `end`, if it has one.
+fn following_comma(text: &str, end: usize) -> Option<usize> {
+    let mut rest = text[end..].trim_start();
+    while rest.starts_with('#') {
+        rest = rest.split_once('\n')?.1.trim_start();
+    }
+    rest.starts_with(',').then(|| text.len() - rest.len())
 }
 
 fn parse(text: &str) -> Answer<Table> {
@@ -121,6 +229,44 @@ mod tests {
             assert_eq!(append(before, &entry).unwrap(), after);
         }
         assert!(append("[fault]\na = 1", &entry).is_err() && append("a = ", &entry).is_err());
+    }
+
+    /// Returns the offset of the fault that has the key `x`.
+    fn marked(text: &str) -> u32 {
+        let root = parse(text).unwrap();
+        let faults = root.get("fault").unwrap().items();
+        faults.iter().find(|fault| fault.keys().get("x").is_some()).unwrap().span.start
+    }
+
+    #[test]
+    fn a_key_of_an_entry_is_replaced_or_follows_the_start() {
+        for (before, after) in [
+            ("[[fault]]\nk = 1 # ü\nx = 1", "[[fault]]\nk = 2 # ü\nx = 1"),
+            ("[[fault]]\n  at = 1 # c\nx = 1", "[[fault]]\n  at = 1 # c\n  k = 2\nx = 1"),
+            ("[[fault]]\nx = 1\nat = 1", "[[fault]]\nx = 1\nat = 1\nk = 2"),
+            (
+                "fault = [{ k = 1 }, { at = 1, x = 1 }]",
+                "fault = [{ k = 1 }, { at = 1, k = 2, x = 1 }]",
+            ),
+        ] {
+            assert_eq!(with_entry_key(before, "fault", marked(before), "k", "2").unwrap(), after);
+        }
+    }
+
+    #[test]
+    fn an_entry_is_removed_and_all_other_text_stays() {
+        for (before, after) in [
+            ("a = 1\n\n[[fault]]\nx = 1 # c\n\n# d\n[b]\n", "a = 1\n\n# d\n[b]\n"),
+            ("[[fault]]\nx = [\n 1,\n 2,\n]\n[[fault]]\ny = 1", "[[fault]]\ny = 1"),
+            ("[[fault]]\nx = 1\n[b]\nc = 1\n[fault.loss]\non.a = 1\n", "[b]\nc = 1\n"),
+            ("fault = [{ x = 1 }, { y = 1 }]", "fault = [ { y = 1 }]"),
+            ("fault = [{ y = 1 }, { x = 1 }] # c", "fault = [{ y = 1 }, ] # c"),
+            ("fault = [\n  { x = 1 },\n  { y = 1 },\n]", "fault = [\n  { y = 1 },\n]"),
+            ("fault = [{ x = 1 } # a, b\n, { y = 1 }]", "fault = [ # a, b\n { y = 1 }]"),
+            ("a = 1\nfault = { x = 1 }\nb = 1", "a = 1\nb = 1"),
+        ] {
+            assert_eq!(without_entry(before, "fault", marked(before)).unwrap(), after);
+        }
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Sweeps, searches and shrinking, started from the page.
 //!
 //! A job sends each result as an `item` as soon as it is known, so that canceling keeps the finished
-//! ones. An item holds what is needed to open it as a run. The answer is a list of summary sentences.
+//! ones. An item holds what is needed to open it as a run. The answer is a summary.
 
 use crate::client::{Answer, Client, Message, report_progress};
 use serde::Serialize;
@@ -15,6 +15,7 @@ use winstorm_explore::{
     Search, SearchError, SearchOptions, ShrinkError, ShrinkOptions, SweepOptions, TriedChange,
     begin_sweep, in_order,
 };
+use winstorm_report::data::{SweepChart, sweep_charts};
 use winstorm_report::{OutcomeKind, SearchReport};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, SweepPlan};
@@ -41,14 +42,25 @@ enum Variation {
     Picks { seed: String, picks: Vec<String> },
 }
 
-/// Runs the seeds from 1 to `seeds` with every combination in the scenario's `vary` table.
-/// `threads` returns the number of runs of a plan that can execute at once.
+/// The answer to a sweep.
+#[derive(Serialize, TS)]
+pub(crate) struct SweepSummary {
+    charts: Vec<SweepChart>,
+    /// For each combination of settings, the overrides that select it.
+    picks: Vec<Vec<String>>,
+    /// The report that `winstorm sweep` prints.
+    text: String,
+}
+
+/// Runs the seeds from 1 to `seeds` with every combination of `loaded`, which was loaded with the
+/// options `varied`. `threads` returns the number of runs of a plan that can execute at once.
 pub(crate) fn sweep(
     loaded: &SweepPlan,
+    varied: &[String],
     seeds: u64,
     threads: &dyn Fn(&Plan) -> Answer<usize>,
     client: &dyn Client,
-) -> Answer<Vec<String>> {
+) -> Answer<SweepSummary> {
     let runs = seeds.saturating_mul(loaded.combinations.len() as u64);
     if !(1..=RUNS_MAX).contains(&runs) {
         return Err(format!("a sweep on this page can have 1 to {} runs", grouped(RUNS_MAX)).into());
@@ -56,7 +68,7 @@ pub(crate) fn sweep(
     let mut options = SweepOptions {
         scenario: &loaded.plan.files[0].display().to_string(),
         overrides: &[],
-        varied: &[],
+        varied,
         seeds: 1..=seeds,
         shard: None,
         enough: None,
@@ -87,7 +99,11 @@ pub(crate) fn sweep(
         report_progress(client, sweep.rows.len() as u64, runs);
     })?;
     let style = winstorm_report::Style { colour: false, width: 72 };
-    Ok(vec![winstorm_report::sweep_text(&sweep, &Default::default(), style)])
+    Ok(SweepSummary {
+        charts: sweep_charts(&sweep),
+        picks: (0..loaded.combinations.len()).map(|index| loaded.picks(index)).collect(),
+        text: winstorm_report::sweep_text(&sweep, &Default::default(), style),
+    })
 }
 
 /// Tries single faults, or only the permanent failure of each part.

@@ -11,6 +11,7 @@ mod actions;
 mod client;
 mod edit;
 mod examples;
+mod faults;
 mod folder;
 mod inspect;
 mod jobs;
@@ -20,8 +21,10 @@ mod reply;
 #[cfg(not(target_family = "wasm"))]
 mod server;
 mod session;
+mod settings;
 #[cfg(test)]
 mod typescript;
+mod victims;
 
 pub use client::Client;
 pub use examples::FILES as SHIPPED_FILES;

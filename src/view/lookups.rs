@@ -12,6 +12,7 @@ use winstorm_scenario::metrics::lookups::Harm;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};
 use winstorm_scenario::{Describer, FailedLookup, Plan, describe_hosts};
 use winstorm_sim::HostId;
+use winstorm_wire::NetbiosName;
 
 /// The number of rows with one effect above which the hosts of each scenario entry share a row.
 const EXACT_ROWS_MAX: usize = 16;
@@ -24,6 +25,8 @@ pub(crate) struct Lookups<'a> {
     log: &'a [(SimTime, FailedLookup)],
     /// The indices in `log` for each host name, sorted by the name looked up and then by start time.
     by_host: SortedMap<&'a str, Vec<usize>>,
+    /// The names that hosts still lacked when the run ended, for which the map marks those hosts.
+    still_lost: SortedSet<(HostId, NetbiosName)>,
 }
 
 /// The lookups of some names by some hosts that went wrong in the same way.
@@ -36,7 +39,7 @@ pub(crate) struct LookupRow {
     name_count: usize,
     /// The number of affected pairs of a host and a name.
     pairs: usize,
-    /// The number of those pairs whose last lookup in the run is still affected.
+    /// The number of those pairs that are still affected when the run ends.
     unrecovered: usize,
     lookups: usize,
     /// The start of the first lookup in microseconds.
@@ -58,7 +61,7 @@ struct Row {
     hosts: SortedSet<HostId>,
     names: SortedSet<String>,
     lookups: Vec<usize>,
-    /// The number of affected pairs of a host and a name, and of those whose last lookup is affected.
+    /// The number of affected pairs of a host and a name, and of those that are still affected at the end.
     pairs: usize,
     unrecovered: usize,
 }
@@ -73,7 +76,9 @@ impl<'a> Lookups<'a> {
             sort_by_key(own, |&it| (log[it].1.name, log[it].1.started));
         }
         let by_host = plan.hosts.iter().map(|it| &*it.name).zip(all).filter(|it| !it.1.is_empty());
-        Some(Lookups { plan, log, by_host: by_host.collect() })
+        let open = result.activity.lost_names.iter().filter(|loss| loss.until.is_none());
+        let still_lost = open.map(|loss| (loss.client, loss.name)).collect();
+        Some(Lookups { plan, log, by_host: by_host.collect(), still_lost })
     }
 
     /// Returns the rows of all the lookups that failed or were slow.
@@ -142,9 +147,13 @@ impl<'a> Lookups<'a> {
                 let row = by_effect.entry(effect).or_default().entry(lookup.client).or_default();
                 row.lookups.push(index);
                 if seen.insert(effect) {
-                    row.names.insert(name_of(lookup, self.plan));
+                    row.names.insert(name_text(lookup.name, self.plan));
                     row.pairs += 1;
-                    row.unrecovered += usize::from(self.severity(last) >= self.severity(index));
+                    let is_unrecovered = match effect.is_failure() {
+                        true => self.still_lost.contains(&(lookup.client, lookup.name)),
+                        false => self.severity(last) >= self.severity(index),
+                    };
+                    row.unrecovered += usize::from(is_unrecovered);
                 }
             }
         }
@@ -188,7 +197,7 @@ impl<'a> Lookups<'a> {
             last: Lookup {
                 host: last.client.0,
                 at: micros(*until),
-                name: name_of(last, self.plan),
+                name: name_text(last.name, self.plan),
             },
         }
     }
@@ -205,9 +214,9 @@ pub(crate) fn as_failure(
 ) -> Answer<ExpectationResult> {
     let log =
         result.activity.lookup_log.as_ref().ok_or("the run has too many lookups to record them")?;
-    let mut same = log
-        .iter()
-        .filter(|it| it.1.client == host && micros(it.0) == at && name_of(&it.1, plan) == name);
+    let mut same = log.iter().filter(|it| {
+        it.1.client == host && micros(it.0) == at && name_text(it.1.name, plan) == name
+    });
     let ((ended, lookup), effect) = same
         .find_map(|it| Some((it, effect_of(it)?)))
         .ok_or("the run has no such failed lookup")?;
@@ -241,10 +250,7 @@ pub(crate) fn caveats(plan: &Plan, result: &RunResult) -> Vec<String> {
             log.is_some_and(Vec::is_empty),
             "Not measured: no workload or step looks up a name in this run.",
         ),
-        (
-            plan.workloads.iter().any(|it| it.is_estimated),
-            "The scenario estimates which hosts look up which names.",
-        ),
+        (are_estimated(plan), "The scenario estimates which hosts look up which names."),
         (
             !plan.impact_guesses.is_empty(),
             "Some settings are guesses, and other values for them were not tried.",
@@ -255,12 +261,18 @@ pub(crate) fn caveats(plan: &Plan, result: &RunResult) -> Vec<String> {
     all.into_iter().filter(|it| it.0).map(|it| it.1.into()).chain(stated).collect()
 }
 
+/// Returns whether a workload of `plan` is a guess at which hosts look up which names.
+pub(crate) fn are_estimated(plan: &Plan) -> bool {
+    plan.workloads.iter().any(|workload| workload.is_estimated)
+}
+
 fn effect_of((ended, lookup): &(SimTime, FailedLookup)) -> Option<Harm> {
     Harm::of(lookup.result, ended.since(lookup.started))
 }
 
-fn name_of(lookup: &FailedLookup, plan: &Plan) -> String {
-    let mut name = lookup.name.to_string();
+/// Returns `name` as text, decoded with the scenario's code page.
+pub(crate) fn name_text(name: NetbiosName, plan: &Plan) -> String {
+    let mut name = name.to_string();
     plan.code_page.decode_escapes(&mut name);
     name
 }

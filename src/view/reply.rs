@@ -1,7 +1,10 @@
 //! The answers to the page's requests.
 
+use crate::faults::FaultEntry;
 use crate::lookups::LookupRow;
-use crate::{examples, inspect, messages};
+use crate::settings::{Suggestion, VariedSetting};
+use crate::victims::Victims;
+use crate::{examples, inspect, jobs, messages};
 use serde::Serialize;
 use serde_json::Value;
 use ts_rs::TS;
@@ -19,10 +22,13 @@ pub(crate) enum Reply {
     // The new revision of the file.
     Save(String),
     Check(data::Check),
-    // The three edits answer with the new text of the scenario.
+    // The edits answer with the new text of the scenario.
     Append(String),
+    ChangeFault(String),
     Variant(String),
     Extend(String),
+    Variants(Vec<VariedSetting>),
+    Settings(Vec<Suggestion>),
     Run(Box<RunSummary>),
     Actions(Vec<OfferedAction>),
     Tables(inspect::Tables),
@@ -31,8 +37,8 @@ pub(crate) enum Reply {
     Packet(messages::Packet),
     Why(data::Explanation),
     WhyLookup(data::Explanation),
-    // The three jobs answer with the sentences of a summary.
-    Sweep(Vec<String>),
+    Sweep(jobs::SweepSummary),
+    // These jobs answer with the sentences of a summary.
     Search(Vec<String>),
     Shrink(Vec<String>),
 }
@@ -60,16 +66,19 @@ pub(crate) struct RunSummary {
     pub picture: data::Picture,
     /// The lines of the scenario's opening comment.
     pub about: Vec<String>,
-    /// The time, in microseconds, of the change that the scenario's impact analysis is about.
-    pub change_at: Option<u64>,
+    /// Those who were hurt in the period at which the page opens.
+    pub victims: Vec<Victims>,
+    pub faults: Vec<FaultEntry>,
     pub protocols: Vec<&'static str>,
     pub registry_keys: Vec<String>,
-    /// For each setting in the scenario's `vary` table, the overrides that select its values.
-    pub settings: Vec<Vec<String>>,
+    /// The scenario's `vary` table.
+    pub varied: Vec<VariedSetting>,
     /// The symptom, if the scenario reproduces a documented failure.
     pub symptom: Option<String>,
     /// Whether any lookups were recorded.
     pub has_lookups: bool,
+    /// Whether the scenario only estimates which hosts look up which names.
+    pub are_lookups_estimated: bool,
     pub lookup_problems: Vec<LookupRow>,
     pub lookup_changes: Option<LookupChanges>,
     pub lookup_caveats: Vec<String>,

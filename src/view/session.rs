@@ -4,7 +4,7 @@ use crate::client::{Answer, Client, Message, ensure_wanted, report_progress};
 use crate::folder::Folder;
 use crate::lookups::Lookups;
 use crate::reply::{Launch, LookupChanges, Reply, RunSummary};
-use crate::{actions, edit, examples, inspect, jobs, lookups, messages};
+use crate::{actions, edit, examples, faults, inspect, jobs, lookups, messages, settings, victims};
 use serde::Deserialize;
 use serde_json::Value;
 use std::path::PathBuf;
@@ -75,8 +75,11 @@ pub(crate) enum Request {
     Save { name: String, text: String, revision: Option<String> },
     Check { source: Source },
     Append { source: Source, entry: edit::NewEntry },
+    ChangeFault { source: Source, label: String, change: faults::FaultChange },
     Variant { source: Source, seed: Option<String>, picks: Vec<String> },
     Extend { source: Source },
+    Variants { source: Source },
+    Settings { source: Source },
     Run { source: Source, previous: Option<Source> },
     Actions { source: Source, target: actions::Target },
     Tables { source: Source, host: String, at: u64, filter: String },
@@ -85,7 +88,7 @@ pub(crate) enum Request {
     Packet { source: Source, host: u32, at: u64, position: usize },
     Why { source: Source, expectation: usize },
     WhyLookup { source: Source, host: u32, at: u64, name: String },
-    Sweep { source: Source, seeds: u64 },
+    Sweep { source: Source, seeds: u64, vary: Option<String> },
     Search { source: Source, only_single_points: bool },
     Shrink { source: Source },
 }
@@ -152,6 +155,20 @@ impl Session {
                 let source = Source { text: edit::append(&source.text, &entry)?, ..source };
                 self.load(&source, &[]).map(|_| Reply::Append(source.text))
             }
+            Request::ChangeFault { source, label, change } => {
+                let text = faults::change(&self.load(&source, &[])?.plan, &label, &change)?;
+                let source = Source { text, ..source };
+                match self.load(&source, &[]) {
+                    Ok(_) => Ok(Reply::ChangeFault(source.text)),
+                    Err(error) => Err(format!("this change would cause an error: {error}").into()),
+                }
+            }
+            Request::Variants { source } => {
+                Ok(Reply::Variants(settings::varied(&self.load(&source, &[])?.plan)))
+            }
+            Request::Settings { source } => {
+                Ok(Reply::Settings(settings::suggestions(&run(source)?.plan)))
+            }
             Request::Variant { source, seed, picks } => {
                 let text = if picks.is_empty() {
                     source.text
@@ -210,9 +227,12 @@ impl Session {
                 )
                 .map(Reply::WhyLookup)
             }
-            Request::Sweep { source, seeds } => {
-                let loaded = self.load(&source, &[])?;
-                jobs::sweep(&loaded, seeds, &|plan| self.threads(plan), client).map(Reply::Sweep)
+            Request::Sweep { source, seeds, vary } => {
+                let varied = Vec::from_iter(vary);
+                let loaded = self.loader(&source)?.load(&source.text, &[], &varied);
+                let threads = |plan: &Plan| self.threads(plan);
+                jobs::sweep(&loaded.map_err(first_error)?, &varied, seeds, &threads, client)
+                    .map(Reply::Sweep)
             }
             Request::Search { source, only_single_points } => {
                 let loaded = self.load(&source, &[])?;
@@ -256,9 +276,7 @@ impl Session {
 
     /// Like [`Session::try_load`], but fails with the first error in the scenario.
     fn load(&self, source: &Source, overrides: &[String]) -> Answer<SweepPlan> {
-        Ok(self
-            .try_load(source, overrides)?
-            .map_err(|errors| errors.sorted()[0].message.clone())?)
+        Ok(self.try_load(source, overrides)?.map_err(first_error)?)
     }
 
     /// Returns the number of runs of `plan` that can execute at once, or an error if not even one fits
@@ -309,6 +327,15 @@ impl Session {
     }
 }
 
+/// Returns the message of the first of `errors`, with its hint.
+fn first_error(errors: Diagnostics) -> String {
+    let first = errors.errors().swap_remove(0);
+    match first.hint {
+        Some(hint) => format!("{}; {hint}", first.message),
+        None => first.message,
+    }
+}
+
 impl Run {
     /// Converts a time of the page to a time within the run.
     fn time(&self, micros: u64) -> SimTime {
@@ -325,22 +352,21 @@ impl Run {
             lost: own.lost_since(&before),
             regained: before.regained_in(own),
         });
-        let mut settings = Vec::new();
-        for setting in &plan.vary {
-            settings.push(setting.values.iter().map(|value| value.pick.clone()).collect());
-        }
+        let picture = data::picture(result, plan, SPANS_MAX);
         let protocols = plan.plugins.iter().filter(|it| !it.reporting.packets.kinds.is_empty());
         let registry_keys = actions::clusters(plan).flat_map(|cluster| cluster.registry_keys);
         RunSummary {
             outcome: data::outcome(result),
-            picture: data::picture(result, plan, SPANS_MAX),
+            victims: victims::victims(plan, result, &picture.opening),
+            picture,
+            faults: faults::entries(plan),
             about: plan.opening_comment.clone(),
-            change_at: plan.impact_since.map(data::micros),
             protocols: protocols.map(|plugin| plugin.name).collect(),
             registry_keys: unique_in_order(registry_keys),
-            settings,
+            varied: settings::varied(plan),
             symptom: plan.kb.as_ref().map(|article| article.symptom.clone()),
             has_lookups: result.activity.lookup_log.as_ref().is_some_and(|log| !log.is_empty()),
+            are_lookups_estimated: lookups::are_estimated(plan),
             lookup_problems: own.as_ref().map(Lookups::problems).unwrap_or_default(),
             lookup_changes: changes,
             lookup_caveats: lookups::caveats(plan, result),

@@ -25,9 +25,10 @@ def browser():
     return playwright.chromium.launch(executable_path=shutil.which("chromium"))
 
 
-def digest_of(file):
+def digest_of(file, *options):
     """Returns the digest that `winstorm run` prints."""
-    return json.loads(subprocess.run([WINSTORM, "run", file, "--format", "json"], capture_output=True).stdout)["digest"]
+    command = [WINSTORM, "run", file, *options, "--format", "json"]
+    return json.loads(subprocess.run(command, capture_output=True).stdout)["digest"]
 
 
 def factory(folder):
@@ -41,7 +42,7 @@ class View:
     """The page at `url`. `requests` lists the kinds of request that it has sent, other than polls."""
 
     def __init__(self, url):
-        self.page = browser().new_page(viewport={"width": 1280, "height": 800})
+        self.page = browser().new_page(viewport={"width": 1440, "height": 900})
         self.page.set_default_timeout(PATIENCE)
         self.url, self.requests, self.problems = url, [], []
         self.page.on("pageerror", lambda error: self.problems.append(error.stack))
@@ -69,6 +70,22 @@ class View:
         field = self.page.get_by_role("textbox", name=label, exact=True)
         field.fill(text)
         field.press("Enter")
+
+    def time(self):
+        return self.page.get_by_label("Time", exact=True)
+
+    def text(self):
+        """Returns the scenario's text, which must be short enough for the editor to draw all of it."""
+        self.settle()
+        self.tab("Edit")
+        self.page.get_by_label("Scenario text").press("Control+End")
+        return "\n".join(self.page.locator(".cm-line").all_text_contents())
+
+    def drag(self, x, y, dx, dy=0):
+        self.page.mouse.move(x, y)
+        self.page.mouse.down()
+        self.page.mouse.move(x + dx, y + dy, steps=5)
+        self.page.mouse.up()
 
     def settle(self):
         self.verdict.wait_for()

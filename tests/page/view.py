@@ -1,20 +1,47 @@
 """End-to-end tests of `winstorm view`. Screenshots go to out/pages/shots."""
 
+import math
 import pathlib
 import re
 import tempfile
 import time
 import unittest
 
+import networks
 from driver import PATIENCE, digest_of, expect, factory, served
 
 TWO_HOSTS = pathlib.Path("scenarios/basics/two-hosts.toml").read_text()
+TWO_SITES = """title = "two sites"
+duration = "1h"
+subnet = { north = "10.1.0.0/24", south = "10.2.0.0/24", island = "10.3.0.0/24" }
+link.wan = { joins = ["north", "south"], delay = "20ms" }
+host.wins = { on = "north", wins = true }
+host.files = { on = "north", boot = "1min", nbt.servers = ["wins"] }
+host."pc-{1..6}" = { on = "south", boot = "1min", nbt.servers = ["wins"] }
+workload.day.lookups = { hosts = "pc-*", names = "files", every = "1min", from = "5min" }
+"""
+
+# Returns the labels that are cut off, or less than 11 pixels high on screen.
+ILLEGIBLE = """(labels) => labels
+  .filter((label) => label.scrollWidth > label.clientWidth || label.getBoundingClientRect().height < 11)
+  .map((label) => label.textContent)"""
+
+
+def middle(box):
+    return box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
+
+
+def common_area(a, b):
+    """Returns the area that two bounding boxes share, in whole square pixels."""
+    width = min(a["x"] + a["width"], b["x"] + b["width"]) - max(a["x"], b["x"])
+    height = min(a["y"] + a["height"], b["y"] + b["height"]) - max(a["y"], b["y"])
+    return round(max(width, 0) * max(height, 0))
 
 
 def photograph(view, name):
     view.settle()
-    for width in [800, 1280]:
-        view.page.set_viewport_size({"width": width, "height": 800})
+    for width in [800, 1440]:
+        view.page.set_viewport_size({"width": width, "height": 900})
         for scheme in ["dark", "light"]:
             view.page.emulate_media(color_scheme=scheme)
             view.page.screenshot(path=f"out/pages/shots/view-{name}-{width}-{scheme}.png", animations="disabled")
@@ -65,6 +92,8 @@ class Tests(unittest.TestCase):
     def test_an_offline_registry_edit_is_lost_without_typing(self):
         view = self.view()
         view.button("a registry edit made while the resource is offline is lost").click()
+        view.settle()
+        view.enter("Time", "00:06")
         expect(view.node("node-1")).to_contain_text(re.compile("◆.*stock"))
         view.act("group stock", "Take offline")
         view.act("node-1", "Set Limit to")
@@ -77,6 +106,9 @@ class Tests(unittest.TestCase):
         photograph(view, "cluster")
         view.act("group stock", "Move to node-2")
         expect(view.node("group stock")).to_contain_text("⇄ on node-2")
+        view.act("cable node-1", "Pull the cable")
+        expect(view.node("cable node-1")).to_contain_text("↯")
+        expect(view.node("cable node-2")).not_to_contain_text("↯")
         view.act("disk quorum", "Fail")
         expect(view.node("disk quorum")).to_contain_text("↯")
 
@@ -122,6 +154,7 @@ class Tests(unittest.TestCase):
         view = self.view("scenarios/wins/primary-failover.toml")
         view.node("wins-b").click()
         expect(view.panel).to_contain_text("Tables at")
+        view.button("Whole run").click()
         slider, sent = view.page.get_by_role("slider").bounding_box(), len(view.requests)
         move = lambda hour: view.page.mouse.move(slider["x"] + 8 + (slider["width"] - 16) * hour / 24, slider["y"] + 9, steps=10)
         move(3)
@@ -155,7 +188,7 @@ class Tests(unittest.TestCase):
             self.fail(f"Tab does not reach {locator}")
 
         activate(view.node("client"))
-        for key in ["t", "Home", "PageUp", "."]:
+        for key in ["t", "0", "Home", "PageUp", "."]:
             keyboard.press(key)
         expect(caption).to_contain_text(re.compile("skipped .* of idle time client looks up FILES"))
         keyboard.press(".")
@@ -177,6 +210,7 @@ class Tests(unittest.TestCase):
         for job, result in [("Sweep", "FAIL"), ("Shrink", "FAIL")]:
             before = view.digest()
             view.tab("Explore")
+            view.page.get_by_label("seeds 1 to").fill("20")
             view.button(job).click()
             expect(view.panel.locator(".job")).to_contain_text(re.compile(f"of {job.lower()} .*Finished"))
             photograph(view, job.lower())
@@ -217,11 +251,11 @@ class Tests(unittest.TestCase):
         view = self.view(self.file)
         view.tab("Explore")
         view.button("Sweep").click()
-        view.button("seed 2").click()
+        view.page.locator('.point[aria-label^="seed 2:"]').click()
         expect(view.page.locator("header")).to_contain_text("office.toml (unsaved)")
         view.act("files", "Crash")
         view.tab("Explore")
-        view.button("seed 3").click()
+        view.page.locator('.point[aria-label^="seed 3:"]').click()
         expect(view.page.locator("header")).to_contain_text("office-sweep-1.toml")
         view.button("Save").click()
         expect(view.status).to_contain_text("Saved")
@@ -238,16 +272,14 @@ class Tests(unittest.TestCase):
             view.button("Undo").click()
         expect(view.page.get_by_label("Time", exact=True)).to_have_value("02:00:00.000")
         view.digest()
-        view.panel.get_by_text("Open an alternative").click()
-        view.panel.get_by_text("=without-wins-b").click()
+        view.page.get_by_label("plan").select_option("without-wins-b")
         expect(view.panel).to_contain_text("press-1 cannot resolve")
 
     def test_replication_partners_have_their_own_graph(self):
         view = self.view("scenarios/wins/topologies/hub-and-spoke.toml")
-        view.button("Fit to window").click()
-        expect(view.node("wins-6")).to_be_in_viewport()
+        expect(view.node("subnet site-6")).to_be_in_viewport()
         photograph(view, "sites")
-        view.button("Replication").click()
+        view.button("WINS replication partners").click()
         expect(view.page.locator(".node")).to_have_count(6)
         expect(view.page.locator(".flow")).to_have_count(10)
         photograph(view, "replication")
@@ -257,7 +289,7 @@ class Tests(unittest.TestCase):
         self.file.write_text(text + '[[fault]]\nlabel = "<s>cut"\nat = "4min"\ncrash = "files"\n')
         view = self.view(self.file)
         view.node("wins").click()
-        for tab in ["Inspect", "Result", "Messages", "Edit"]:
+        for tab in ["Inspect", "Result", "Explore", "Edit"]:
             view.tab(tab)
             view.settle()
             expect(view.page.locator("s")).to_have_count(0)
@@ -270,10 +302,205 @@ class Tests(unittest.TestCase):
         view.button("east-2499").click()
         view.button("Cut power").click()
         expect(view.panel.locator("h2")).to_contain_text("east-2499: Cut power")
+        view.button("Whole run").click()
         view.page.get_by_role("slider").press("End")
         expect(view.node("east-{1..2500}")).to_contain_text("✕ 1 off")
         self.assertLess(view.page.locator("*").count(), 2000)
         photograph(view, "storm")
+
+    def test_a_host_stays_marked_while_it_lacks_a_name_and_the_plan_is_named(self):
+        view = self.view(factory(self.folder), "--set", "vary.plan=switch-off")
+        plan = view.page.get_by_label("plan")
+        expect(plan).to_have_value("vary.plan=switch-off")
+        expect(view.page.locator(".synopsis")).to_contain_text(re.compile("21 hosts .* to the end of the run"))
+        for moment in ["02:45", "03:30", "03:31", "04:10", "04:40"]:
+            view.enter("Time", moment)
+            expect(view.time()).to_have_value(f"{moment}:00.000")
+            counts = re.findall(r"! (\d*) ?cannot resolve", view.page.inner_text(".world"))
+            self.assertEqual(sum(int(count or 1) for count in counts), 21, moment)
+        photograph(view, "switch-off")
+        plan.select_option("without-wins-b")
+        expect(view.page.locator(".synopsis")).to_contain_text("WINS stopped on wins-b")
+        expect(view.page).to_have_url(re.compile("without-wins-b"))
+        view.page.on("dialog", lambda dialog: dialog.accept())
+        view.page.reload()
+        expect(plan).to_have_value("vary.plan=without-wins-b")
+        plan.select_option("")
+        expect(view.page.locator(".synopsis")).to_contain_text("No fault in this run")
+
+    def test_a_hub_of_40_is_a_whole_star_with_its_damage_in_sight(self):
+        self.file.write_text(networks.hub(40, failed=31))
+        view = self.view(self.file)
+        view.settle()
+        window, sites = view.page.locator(".viewport").bounding_box(), view.page.locator(".node.is-subnet")
+        boxes = [site.bounding_box() for site in sites.all()]
+        self.assertEqual(len(boxes), 41)
+        for index, box in enumerate(boxes):
+            self.assertEqual(common_area(box, window), common_area(box, box))
+            self.assertFalse(any(common_area(box, other) for other in boxes[:index]))
+        self.assertEqual(sites.locator("b").evaluate_all(ILLEGIBLE), [])
+        self.assertLess(math.dist(middle(boxes[0]), middle(window)), window["height"] / 8)
+        expect(view.page.locator(".node.faulty")).to_have_text(re.compile("branch-31"))
+        expect(view.page.locator(".flow")).to_have_count(0)
+        expect(view.page.locator(".legend span")).to_have_text(["↯ fault", "✓ serving", "✕ off", "● link"])
+        photograph(view, "hub")
+
+        view.act("link line-7", "Cut the link")
+        self.assertEqual([site.bounding_box() for site in sites.all()], boxes)
+        view.page.mouse.move(*middle(boxes[31]))
+        for _ in range(3):
+            view.page.mouse.wheel(0, -200)
+        expect(view.node("wins-31")).to_be_in_viewport()
+        before = view.node("wins-31").bounding_box()
+        view.drag(*middle(before), -100, 50)
+        self.assertAlmostEqual(view.node("wins-31").bounding_box()["x"], before["x"] - 100, delta=1)
+        expect(view.node("wins-31")).to_have_attribute("aria-pressed", "false")
+
+    def test_200_sites_open_on_the_damage_and_the_keyboard_reaches_the_others(self):
+        self.file.write_text(networks.hub(199, failed=131).replace('"4h"', '"3h"'))
+        view = self.view(self.file)
+        expect(view.node("wins-131")).to_be_in_viewport()
+        expect(view.node("wins-40")).not_to_be_in_viewport()
+        view.node("wins-40").focus()
+        expect(view.node("wins-40")).to_be_in_viewport()
+        view.page.keyboard.press("0")
+        expect(view.page.locator(".node.is-subnet")).to_have_count(200)
+        expect(view.page.locator(".node.faulty")).to_be_in_viewport()
+        photograph(view, "200-sites")
+        view.button("Damage").click()
+        expect(view.node("wins-131")).to_be_in_viewport()
+
+    def test_a_cut_link_is_repaired_or_deleted_on_the_map(self):
+        self.file.write_text(TWO_SITES)
+        view = self.view(self.file)
+        expect(view.page.locator(".synopsis")).to_contain_text("No fault in this run")
+        view.enter("Time", "00:20")
+        view.act("link wan", "Cut the link")
+        view.enter("Time", "00:35")
+        view.node("link wan").click()
+        view.button("Lose 20 % of packets").wait_for()
+        expect(view.button("Cut the link")).to_have_count(0)
+        photograph(view, "repair")
+        view.button("End now").click()
+        expect(view.node("link wan")).not_to_contain_text("↯")
+        self.assertIn('at = "00:20"\nlasts = "15min"\nlink_down = "wan"', view.text())
+        view.node("link wan").click()
+        view.button("Delete").click()
+        expect(view.page.locator(".mark.is-fault")).to_have_count(0)
+        self.assertEqual(view.text(), TWO_SITES)
+        view.button("Undo").click()
+        self.assertIn('lasts = "15min"', view.text())
+
+    def test_the_main_scenario_opens_on_its_outage_and_the_timeline_zooms(self):
+        view = self.view("scenarios/wins/primary-failover.toml")
+        expect(view.page.locator(".synopsis strong")).to_have_text("4.56 s")
+        expect(view.page.locator(".synopsis")).to_contain_text(re.compile("wins-a loses power.*200 hosts"))
+        expect(view.node("wins-a")).to_contain_text("✕ off")
+        expect(view.page.get_by_role("tab")).to_have_count(4)
+        outage = view.page.locator(".mark.is-fault")
+        self.assertGreater(outage.bounding_box()["width"], 250)
+        photograph(view, "main")
+        view.button("Whole run").click()
+        narrow = outage.bounding_box()
+        self.assertLess(narrow["width"], 20)
+        view.page.mouse.move(narrow["x"], narrow["y"] + 30)
+        view.page.mouse.wheel(0, -200)
+        expect(view.page).not_to_have_url(re.compile("from=00:00&"))
+        wider = outage.bounding_box()
+        self.assertGreater(wider["width"], narrow["width"] * 1.5)
+        self.assertAlmostEqual(wider["x"], narrow["x"], delta=2)
+        moment = view.time().input_value()
+        view.drag(wider["x"], wider["y"] + 30, 80)
+        self.assertAlmostEqual(outage.bounding_box()["x"], wider["x"] + 80, delta=2)
+        expect(view.time()).to_have_value(moment)
+        outage.click()
+        expect(view.time()).to_have_value("09:00:00.000")
+        self.assertGreater(outage.bounding_box()["width"], 400)
+
+        view.enter("Time", "09:12")
+        view.node("wins-b").click()
+        expect(view.page).to_have_url(re.compile("time=09:12&.*wins-b"))
+        framed = outage.bounding_box()
+        view.page.reload()
+        expect(view.time()).to_have_value("09:12:00.000")
+        expect(view.panel.locator("h2")).to_have_text("wins-b")
+        expect(outage).to_have_attribute("aria-pressed", "true")
+        self.assertEqual(outage.bounding_box(), framed)
+
+    def test_a_fault_is_dragged_and_each_drag_is_an_edit_of_the_text(self):
+        fault = '\n[[fault]]\nat = "{}" # kept\nlasts = "{}"\nlink_down = "wan"\n'.format
+        self.file.write_text(TWO_SITES + fault("00:20", "10min"))
+        view = self.view(self.file)
+        view.button("Whole run").click()
+        bar, minute = view.page.locator(".mark.is-fault"), view.page.locator(".cursor").bounding_box()["width"] / 60
+
+        def drag(share, minutes, at, lasts):
+            box = bar.bounding_box()
+            view.drag(box["x"] + 2 + (box["width"] - 4) * share, middle(box)[1], minutes * minute)
+            expect(view.page.locator(".synopsis")).to_contain_text(re.compile(f"from {at} .*{lasts[:-3]} min"))
+            self.assertEqual(view.text(), TWO_SITES + fault(at, lasts))
+
+        drag(0.5, 10, "00:30", "10min")
+        drag(1, 5, "00:30", "15min")
+        drag(0, -5, "00:25", "20min")
+        drag(0.5, 40, "00:40", "20min")
+        expect(view.status).to_contain_text("The run ends at 01:00")
+        view.page.keyboard.press("Control+z")
+        self.assertEqual(view.text(), TWO_SITES + fault("00:25", "20min"))
+        view.panel.focus()
+        for key in ["f", "Enter"]:
+            view.page.keyboard.press(key)
+        view.enter("End of the fault", "00:26")
+        expect(view.page.locator(".synopsis")).to_contain_text("(1 min)")
+        bar.press("Delete")
+        expect(bar).to_have_count(0)
+        self.assertEqual(view.text(), TWO_SITES)
+
+    def test_a_fault_that_cannot_be_dragged_says_why(self):
+        (self.folder / "more.toml").write_text('[[fault]]\nat = "00:20"\nlasts = "10min"\nlink_down = "wan"\n')
+        own = '[[fault]]\nbetween = "00:40..00:41"\nlasts = "10min"\ncrash = "files"\n'
+        self.file.write_text('include = ["more.toml"]\n' + TWO_SITES + own)
+        view = self.view(self.file)
+        view.button("Whole run").click()
+        for bar, reason in zip(view.page.locator(".mark.is-fault").all(), ["included file .*more.toml", "start is random"], strict=True):
+            view.drag(*middle(bar.bounding_box()), 50)
+            expect(view.status).to_contain_text(re.compile(f"cannot be dragged, because .*{reason}"))
+        expect(view.button("Undo")).to_be_disabled()
+
+    def test_a_sweep_is_a_curve_whose_points_open_their_runs(self):
+        self.file.write_text(TWO_SITES + '[[fault]]\nat = "00:20"\nlasts = "10min"\nlink_down = "wan"\n')
+        view = self.view(self.file)
+        view.tab("Explore")
+        expect(view.page.locator("#settings option[value='fault.1.lasts']")).to_have_count(1)
+        view.page.get_by_label("Setting").fill("fault.1.lasts")
+        expect(view.page.get_by_label("Values")).to_have_value("5min..20min step 5min")
+        view.page.get_by_label("seeds 1 to").fill("3")
+        view.button("Sweep").click()
+        expect(view.page.locator(".point")).to_have_count(12)
+        expect(view.page.locator(".median")).to_have_count(1)
+        point = lambda lasts: view.page.locator(f'.point[aria-label^="fault.1.lasts={lasts}, seed 2:"]')
+        self.assertLess(point("20min").bounding_box()["y"], point("5min").bounding_box()["y"])
+        point("15min").press("Enter")
+        expect(view.page.locator(".synopsis")).to_contain_text("from 00:20 to 00:35")
+        expect(view.page.locator("header")).to_contain_text("fault.1.lasts=15min")
+        photograph(view, "curve")
+        self.assertEqual(view.digest(), digest_of(self.file, "--seed", "2", "--set", "fault.1.lasts=15min"))
+
+    def test_an_error_never_hides_its_own_line(self):
+        long = TWO_HOSTS + "# a comment\n" * 200 + '[[fault]]\nat = "4min"\n'
+        self.file.write_text(long)
+        view = self.view(self.file)
+        self.file.write_text(long + 'crash = "files"')
+        view.settle()
+        view.tab("Edit")
+        view.page.get_by_label("Scenario text").press("Control+End")
+        view.page.keyboard.press("ArrowLeft")
+        view.page.keyboard.type("x")
+        expect(view.status).to_contain_text("1 error")
+        expect(view.page.locator(".cm-lintRange-error")).to_be_in_viewport(ratio=1)
+        photograph(view, "error")
+        self.file.write_text(long + 'crash = "nobody"\n' + "# a comment\n" * 200)
+        expect(self.view(self.file).page.locator(".cm-lintRange-error")).to_be_in_viewport(ratio=1)
 
 
 unittest.main(verbosity=2, warnings="ignore")

@@ -77,7 +77,7 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
                     pull_cables(cluster, hit, false, context);
                 })
             });
-            Some(Fault { hosts: Some(nodes), ..fault }.needs_power())
+            Some(Fault { hosts: Some(nodes), ..fault }.needs_power().with_facts(vec![PullsCables]))
         },
     ),
     keyword(
@@ -218,6 +218,9 @@ fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, context: &mut A
 /// Records in the plan that a fault acts on this shared disk.
 #[derive(PartialEq, Eq)]
 pub(super) struct AffectedDisk(pub ClusterRef, pub DiskId);
+
+/// Records in the plan that a fault disconnects the nodes that it hits from the shared disks.
+pub(super) struct PullsCables;
 
 const SLOW: &str = "slow";
 const FULL: &str = "full";

@@ -1,7 +1,7 @@
 //! The nodes, disks and groups of clusters for network diagrams, with the steps and faults that a
 //! user can apply to them.
 
-use super::faults::AffectedDisk;
+use super::faults::{AffectedDisk, PullsCables};
 use super::lowering::refs::group_key;
 use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use super::steps::AddedKey;
@@ -13,6 +13,7 @@ use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::{
     CompositePart, EntryKind, Equipment, HostComposite, OfferedAction, Topology,
 };
+use winstorm_sim::HostId;
 
 /// The factor by which the offered fault slows down a disk.
 const SLOW_FACTOR: u32 = 100;
@@ -27,12 +28,13 @@ pub(super) fn topology(plan: &Plan) -> Topology {
         let disks = (0..cluster.config.disks.len() as u16).map(|it| disk(plan, id, DiskId(it)));
         let groups =
             (0..cluster.config.groups.len() as u16).map(|it| group(plan, cluster, GroupId(it)));
+        let cables = cabled_nodes(cluster).iter().map(|&host| cable(plan, host));
         topology.equipment.extend(equipment(plan, cluster));
         topology.composites.push(HostComposite {
             kind: "cluster",
             name: cluster.name.clone(),
             nodes,
-            parts: disks.chain(groups).collect(),
+            parts: disks.chain(groups).chain(cables).collect(),
             registry_keys: checkpointed_keys(plan, id)
                 .iter()
                 .map(|it| it.as_str().into())
@@ -55,9 +57,8 @@ fn equipment(plan: &Plan, cluster: &ClusterPlan) -> Vec<Equipment> {
             format!("disk_failed = {}", reference(plan, cluster, &disk.name)),
         );
     }
-    for &host in cluster.hosts.iter().filter(|_| !cluster.config.disks.is_empty()) {
-        let node = plan.name_of(host);
-        add("disk cable", node, format!("cable_pulled = {}", quoted(node)));
+    for &host in cabled_nodes(cluster) {
+        add("disk cable", plan.name_of(host), pull_cable(plan, host));
     }
     for network in &cluster.config.networks {
         add(
@@ -95,15 +96,11 @@ fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> CompositePart {
     let name = reference(plan, cluster, &disk.name);
     let fault =
         |label: &str, keys| OfferedAction { label: label.into(), kind: EntryKind::Fault, keys };
-    let mut actions = vec![
+    let actions = vec![
         fault("Fail", format!("disk_failed = {name}")),
         fault("Fill up", format!("full_disk = {{ disk = {name} }}")),
         fault("Slow down", format!("slow_disk = {{ disk = {name}, factor = {SLOW_FACTOR} }}")),
     ];
-    for node in cluster.hosts.iter().map(|&host| plan.name_of(host)) {
-        let keys = format!("cable_pulled = {}", quoted(node));
-        actions.push(fault(&format!("Pull the cable of {node}"), keys));
-    }
     let resource = config
         .resources
         .iter()
@@ -118,6 +115,7 @@ fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> CompositePart {
         name: disk.name.clone(),
         detail: format!("{}:{quorum}", disk.letter),
         lane: group.map(|group| lane_name(plan, cluster, &group.name)),
+        host: None,
         faults: (0..plan.faults.len()).filter(affects).collect(),
         actions,
     }
@@ -142,9 +140,38 @@ fn group(plan: &Plan, cluster: &ClusterPlan, id: GroupId) -> CompositePart {
         name: group.into(),
         detail: Vec::from_iter(resources.map(|it| it.name.as_str())).join(", "),
         lane: Some(lane_name(plan, cluster, group)),
+        host: None,
         faults: Vec::new(),
         actions,
     }
+}
+
+/// Returns the nodes that have a cable to shared disks.
+fn cabled_nodes(cluster: &ClusterPlan) -> &[HostId] {
+    if cluster.config.disks.is_empty() { &[] } else { &cluster.hosts }
+}
+
+fn cable(plan: &Plan, host: HostId) -> CompositePart {
+    let pulls_cables =
+        |&index: &usize| plan.faults[index].what.facts.of::<PullsCables>().next().is_some();
+    CompositePart {
+        kind: "cable",
+        name: plan.name_of(host).into(),
+        detail: "to the shared disks".into(),
+        lane: None,
+        host: Some(host),
+        faults: (0..plan.faults.len()).filter(pulls_cables).collect(),
+        actions: vec![OfferedAction {
+            label: "Pull the cable".into(),
+            kind: EntryKind::Fault,
+            keys: pull_cable(plan, host),
+        }],
+    }
+}
+
+/// Returns the key and value of the fault that pulls the disk cable of `host`.
+fn pull_cable(plan: &Plan, host: HostId) -> String {
+    format!("cable_pulled = {}", quoted(plan.name_of(host)))
 }
 
 /// Returns the TOML string by which a scenario refers to the disk or group `name` of `cluster`.

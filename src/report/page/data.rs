@@ -5,10 +5,14 @@
 //! of the run.
 
 pub use super::messages::{PackedMessages, messages, micros};
+pub use super::opening::Opening;
+pub use crate::sweep::{SweepChart, sweep_charts};
 
 use super::lanes::{self, Lane, Lanes, LeadChart, MARKS_MAX, Mark, State, micros_of};
-use super::map::{Map, Node, SUBNETS_MAX, map};
+use super::opening::opening;
 use crate::format::{grouped, metric_label_in, title_of, value};
+use crate::headline::{self, Figure};
+use crate::map::{Map, MapLayout, Node, SUBNETS_MAX};
 use crate::summary::{is_single, maximum};
 use crate::{causes, state};
 use serde::Serialize;
@@ -24,8 +28,10 @@ pub struct Picture {
     /// The length of the run in microseconds.
     end: u64,
     nodes: Vec<Node>,
-    /// The indices of the hosts from and to which records replicate.
-    flows: Vec<[u32; 2]>,
+    /// The layout of the network, followed by those of the replication partners.
+    layouts: Vec<MapLayout>,
+    /// What a page shows first.
+    pub opening: Opening,
     lanes: Vec<Lane>,
     states: Vec<State>,
     marks: Vec<Mark>,
@@ -42,6 +48,8 @@ pub struct Outcome {
     digest: String,
     /// Null if the scenario only analyzes the impact of a change.
     verdict: Option<Verdict>,
+    /// The headline figures, the most important first.
+    figures: Vec<Figure>,
     expectations: Vec<Expectation>,
     metrics: Vec<Metric>,
     events: Vec<TimedEvent>,
@@ -128,12 +136,14 @@ pub fn picture(result: &RunResult, plan: &Plan, spans_max: usize) -> Picture {
         omissions
             .extend((count > limit).then(|| format!("Only {shown} of {all} {what} are shown.")));
     }
-    let Map { nodes, flows } = map(result, plan);
+    let marked = &result.faults[..result.faults.len().min(MARKS_MAX)];
+    let Map { nodes, layouts } = Map::new(plan, marked);
     let Lanes { lanes, states } = lanes::lanes(result, spans_max);
     Picture {
         end: micros(SimTime::ZERO + result.sim_time),
         nodes,
-        flows,
+        layouts,
+        opening: opening(result, plan.impact_since),
         lanes,
         states,
         marks: lanes::marks(result),
@@ -163,6 +173,7 @@ pub fn outcome(result: &RunResult) -> Outcome {
         seed: result.seed.to_string(),
         digest: format!("{:016x}", result.digest),
         verdict: (!result.is_impact_only()).then(|| result.verdict()),
+        figures: headline::figures(result),
         expectations,
         metrics: result.metrics.iter().map(|measured| metric(result, measured)).collect(),
         events,

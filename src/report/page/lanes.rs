@@ -5,7 +5,7 @@ use crate::format::pluralize;
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_scenario::metrics::catalogue::DIFFERING_RECORDS;
-use winstorm_scenario::metrics::{EventOrigin, LaneTone, RunResult, Tally, TimeLane};
+use winstorm_scenario::metrics::{EventOrigin, FaultSpan, LaneTone, RunResult, Tally, TimeLane};
 
 /// The maximum number of faults that are marked. The same limit applies separately to steps.
 pub(super) const MARKS_MAX: usize = 2_000;
@@ -39,16 +39,20 @@ pub(super) struct State(Option<LaneTone>, String);
 
 /// A marker on the time axis. Times are in microseconds.
 #[derive(Serialize, TS)]
-pub(super) struct Mark {
-    kind: MarkKind,
-    at: u64,
-    until: u64,
-    title: String,
+pub struct Mark {
+    pub(super) kind: MarkKind,
+    /// The start.
+    pub at: u64,
+    /// The end, which equals the start unless the marker is that of a lasting fault or a storm.
+    pub until: u64,
+    pub(super) title: String,
+    /// The label of the scenario's fault of which the marker is an occurrence.
+    pub(super) fault: Option<String>,
 }
 
 #[derive(Serialize, TS)]
 #[serde(rename_all = "lowercase")]
-enum MarkKind {
+pub(super) enum MarkKind {
     Fault,
     Step,
     Failure,
@@ -110,30 +114,37 @@ pub(super) fn lanes(result: &RunResult, spans_max: usize) -> Lanes {
 /// Returns the markers of the faults, steps and failures. The faults come first, in the order of
 /// [`RunResult::faults`].
 pub(super) fn marks(result: &RunResult) -> Vec<Mark> {
-    let mut marks = Vec::new();
-    for fault in result.faults.iter().take(MARKS_MAX) {
-        let label =
-            if fault.has_default_name { String::new() } else { format!("{}: ", fault.name) };
-        marks.push(Mark {
-            kind: MarkKind::Fault,
-            at: micros_of(fault.from),
-            until: micros_of(fault.until),
-            title: label + &fault.description,
-        });
-    }
+    let mut marks = Vec::from_iter(result.faults.iter().take(MARKS_MAX).map(fault_mark));
     let steps = result.notable.iter().filter(|event| event.by == EventOrigin::Step);
     for step in steps.take(MARKS_MAX) {
         let at = micros(step.at);
-        marks.push(Mark { kind: MarkKind::Step, at, until: at, title: step.what.clone() });
+        marks.push(Mark {
+            kind: MarkKind::Step,
+            at,
+            until: at,
+            title: step.what.clone(),
+            fault: None,
+        });
     }
     for expectation in &result.expectations {
         if let Some(violation) = &expectation.violation {
             let at = micros(violation.at);
             let title = format!("failed: {}", expectation.title());
-            marks.push(Mark { kind: MarkKind::Failure, at, until: at, title });
+            marks.push(Mark { kind: MarkKind::Failure, at, until: at, title, fault: None });
         }
     }
     marks
+}
+
+pub(super) fn fault_mark(fault: &FaultSpan) -> Mark {
+    let label = if fault.has_default_name { String::new() } else { format!("{}: ", fault.name) };
+    Mark {
+        kind: MarkKind::Fault,
+        at: micros_of(fault.from),
+        until: micros_of(fault.until),
+        title: label + &fault.description,
+        fault: Some(fault.name.clone()),
+    }
 }
 
 /// Returns the panels of the lead chart, as bars of equal width over the whole run.

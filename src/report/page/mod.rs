@@ -4,8 +4,8 @@
 
 pub mod data;
 mod lanes;
-mod map;
 mod messages;
+mod opening;
 
 use super::chart::{Placement, RenderedChart};
 use super::command::{command_line, replay_command};

@@ -4,11 +4,10 @@ use super::charts::subtitle;
 use super::contrasts::values_on;
 use super::intervals::{Bounds, NoInterval};
 use super::stats::{ComparedMetric, Spread};
-use crate::canvas::{Anchor, Colour, Shape};
+use crate::canvas::{Anchor, Colour, Shape, segment};
 use crate::chart::{Chart, ChartLine, Placement, SIZE};
 use crate::draw::{self, MARGIN, Plot, SOFT, TEXT, text};
 use crate::format::{capitalize, unique_in_order};
-use crate::network::segment;
 use crate::ticks::{self, Tick};
 use winstorm_scenario::metrics::axis_label;
 use winstorm_scenario::metrics::sweep::Sweep;
@@ -21,20 +20,20 @@ const REVERSAL_MIN: f64 = 0.05;
 
 /// A metric over the numeric axis that has the most values, with a curve for each combination of the other
 /// axes.
-struct Curves {
-    axis: usize,
-    x_ticks: Vec<Tick>,
+pub(super) struct Curves {
+    pub axis: usize,
+    pub x_ticks: Vec<Tick>,
     /// The values of the other axes, for each curve.
-    names: Vec<String>,
-    curves: Vec<Vec<Point>>,
+    pub names: Vec<String>,
+    pub curves: Vec<Vec<Point>>,
 }
 
 /// The metric under one value of the horizontal axis.
 #[derive(Copy, Clone)]
-struct Point {
-    x: f64,
+pub(super) struct Point {
+    pub x: f64,
     /// The index of the combination, if the sweep has it.
-    setting: Option<usize>,
+    pub setting: Option<usize>,
     spread: Option<Spread>,
 }
 
@@ -47,7 +46,7 @@ pub(super) struct Reversal {
 
 impl Curves {
     /// Returns `None` if no axis is numeric.
-    fn of(sweep: &Sweep, metric: &ComparedMetric) -> Option<Curves> {
+    pub(super) fn of(sweep: &Sweep, metric: &ComparedMetric) -> Option<Curves> {
         let numeric =
             (0..sweep.axes.len()).rev().filter_map(|axis| Some((axis, numbers_on(sweep, axis)?)));
         let (axis, x_ticks) = numeric.max_by_key(|(_, ticks)| ticks.len())?;
@@ -169,10 +168,14 @@ fn numbers_on(sweep: &Sweep, axis: usize) -> Option<Vec<Tick>> {
     (ticks.len() > 1 && ticks.is_sorted_by(|(a, _), (b, _)| a < b)).then_some(ticks)
 }
 
+/// Returns whether an axis with these ascending ticks needs a logarithmic scale.
+pub(super) fn is_logarithmic(ticks: &[Tick]) -> bool {
+    let [low, middle, high] = [0, ticks.len() / 2, ticks.len() - 1].map(|index| ticks[index].0);
+    low > 0.0 && middle < high * CROWDED_SHARE
+}
+
 fn plot_area(x_ticks: &[Tick], y_ticks: &[Tick], top: f64, y_top: f64) -> Plot {
-    let [low, middle, high] =
-        [0, x_ticks.len() / 2, x_ticks.len() - 1].map(|index| x_ticks[index].0);
-    let log = low > 0.0 && middle < high * CROWDED_SHARE;
+    let (low, high, log) = (x_ticks[0].0, x_ticks[x_ticks.len() - 1].0, is_logarithmic(x_ticks));
     let (low, high) = if log { (low.ln(), high.ln()) } else { (low, high) };
     let margin = (high - low) / 40.0;
     Plot {

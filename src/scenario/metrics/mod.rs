@@ -49,7 +49,7 @@ pub use outcomes::{
 pub use packet_fields::PacketFields;
 pub use picture::{
     Activity, CompositePart, EntryKind, Equipment, Excerpt, HostComposite, LaneMarker, LaneTone,
-    MessageDelivery, OfferedAction, Tally, TimeLane, Topology, TrackedValue, ValueLoss,
+    LostName, MessageDelivery, OfferedAction, Tally, TimeLane, Topology, TrackedValue, ValueLoss,
 };
 pub use readings::{Caption, Failover, Heading, Rank, Readings};
 pub use result::RunResult;

@@ -5,7 +5,9 @@ use super::incident::Incident;
 use super::lookups::FailedLookup;
 use serde::{Deserialize, Serialize};
 use winstorm_base::{ActorId, SimDuration, SimTime};
+use winstorm_sim::HostId;
 use winstorm_sim::net::DropCause;
+use winstorm_wire::NetbiosName;
 
 /// The state of a host or resource, which determines the colour of its lane in the timeline. If
 /// several states apply at once, the one declared last in this enum is shown.
@@ -87,8 +89,26 @@ pub struct Activity {
     /// Every lookup, whether it failed or not, with the time at which it ended. `None` unless
     /// details were requested, or if the run has too many lookups.
     pub lookup_log: Option<Vec<(SimTime, FailedLookup)>>,
+    /// The names that hosts with a lane could not resolve, in order of host and time.
+    pub lost_names: Vec<LostName>,
     /// Sentences that state what was not recorded because the run is too large.
     pub omissions: Vec<String>,
+}
+
+/// A period in which a host could not resolve a name, or got a wrong address for it.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct LostName {
+    /// The host that looked the name up.
+    pub client: HostId,
+    /// The name that was queried.
+    pub name: NetbiosName,
+    /// The start of the first lookup that failed.
+    pub from: SimTime,
+    /// The end of the next lookup of the name that did not fail, or `None` if the run ended first.
+    ///
+    /// A host may not ask again for hours. If faults caused the failures, the period therefore ends
+    /// with the host's first correct answer after those faults, unless the name fails again later.
+    pub until: Option<SimTime>,
 }
 
 /// A value of which several hosts or disks have a copy.
@@ -166,17 +186,17 @@ pub struct HostComposite {
     pub name: String,
     /// The hosts of the nodes, in order of node number.
     pub nodes: Vec<ActorId>,
-    /// The shared disks, followed by the groups.
+    /// The shared disks, the groups, and the cables from the nodes to the disks, in that order.
     pub parts: Vec<CompositePart>,
     /// The checkpointed keys, relative to HKLM, such as `Software\Inventory`. Includes the keys that
     /// resource types imply and those that `add_checkpoint` steps add.
     pub registry_keys: Vec<String>,
 }
 
-/// A shared disk or a group of a cluster.
+/// A shared disk, a group or a disk cable of a cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CompositePart {
-    /// Either `disk` or `group`.
+    /// One of `disk`, `group` and `cable`.
     pub kind: &'static str,
     /// The part's name in the scenario, without that of its cluster.
     pub name: String,
@@ -186,8 +206,10 @@ pub struct CompositePart {
     /// The name of the [`TimeLane`] of the group, or of the disk's group. `None` for a disk that is
     /// in no group.
     pub lane: Option<String>,
-    /// The indices in [`Plan::faults`](crate::Plan::faults) of the faults that name this disk. Empty
-    /// for a group.
+    /// The node that a cable connects. `None` for the other kinds.
+    pub host: Option<HostId>,
+    /// The indices in [`Plan::faults`](crate::Plan::faults) of the faults that name this disk, or that
+    /// pull this cable whenever they hit its `host`. Empty for a group.
     pub faults: Vec<usize>,
     /// The steps and faults that a user can apply to the part.
     pub actions: Vec<OfferedAction>,

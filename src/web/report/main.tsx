@@ -7,15 +7,20 @@ import { Diagram } from "../shared/Diagram";
 import { clock, SECOND, shortClock } from "../shared/format";
 import { Lanes } from "../shared/Lanes";
 import { parties, type Row, sentence, unpack } from "../shared/messages";
-import { Legend, NetworkMap } from "../shared/NetworkMap";
+import { NetworkMap } from "../shared/NetworkMap";
+import { including, type Period } from "../shared/period";
 
 const byId = (id: string) => document.getElementById(id) as HTMLElement;
 const [picture, packed]: [Picture, PackedMessages] = JSON.parse(byId("data").textContent);
 const all = unpack(packed);
 const marks = picture.marks.toSorted((a, b) => a.at - b.at);
-const opening = ["failure", "fault", "step"].flatMap((kind) => marks.find((it) => it.kind === kind) ?? [])[0];
+const { opening } = picture;
+const firstFailure = marks.find((mark) => mark.kind === "failure" && mark.at === opening.at);
 
-const time = signal(opening?.at ?? 0);
+// The messages of a large run are recorded only around faults, steps and the first failure.
+const time = signal((firstFailure ?? opening.cause)?.at ?? 0);
+const period = signal<Period>({ from: opening.from, until: opening.until });
+time.subscribe((at) => showPeriod(including(period.peek(), at, picture.end)));
 const clicked = signal<Row>();
 const following = signal<Row>();
 const filter = signal("");
@@ -39,6 +44,10 @@ const chosen = computed(() => {
 function seek(at: number) {
   time.value = at;
   clicked.value = following.value = undefined;
+}
+
+function showPeriod(next: Period) {
+  period.value = next;
 }
 
 function choose(row: Row) {
@@ -65,16 +74,29 @@ function showDiagram({ name } = { name: "" }) {
 const Network = () => (
   <>
     <p class="soft">
-      The state at {clock(time.value)}. The slider below changes the time. Click a host to see its messages.
+      The state at {clock(time.value)}. The slider below changes the time. Click a host to see its messages. Ctrl and
+      the wheel zoom the map and the timeline.
     </p>
-    <NetworkMap picture={picture} at={time.value} onSelect={(node) => node.kind === "hosts" && showDiagram(node)} />
-    <Legend />
+    <NetworkMap
+      picture={picture}
+      at={time.value}
+      isEmbedded
+      onSelect={(node) => node.kind === "hosts" && showDiagram(node)}
+    />
   </>
 );
 
 const Timeline = () => (
   <>
-    <Lanes picture={picture} at={time.value} onSeek={seek} onSelect={showDiagram} />
+    <Lanes
+      picture={picture}
+      at={time.value}
+      period={period.value}
+      isEmbedded
+      onPeriod={showPeriod}
+      onSeek={seek}
+      onSelect={showDiagram}
+    />
     <p class="soft">
       In a large network, this report records the states of servers, of hosts that a fault hit, and of the first few
       hosts of each group. <code>winstorm view</code> shows the others too.

@@ -1,124 +1,139 @@
-// The time slider, above the markers, the lead chart and the lanes of hosts and resources.
-import type { ComponentChildren } from "preact";
-import { useMemo, useRef, useState } from "preact/hooks";
-import { clamp, clock, DAY, duration, grouped, MINUTE, SECOND, shortClock } from "./format";
-import { type ChartPanel, describeState, type Lane, type Mark, type Picture, UNKNOWN } from "./picture";
+// The timeline: the time slider, above the markers, the lanes of hosts and resources, and the lead chart.
+// The wheel zooms it, a drag moves it, and a click chooses a moment.
+import { useMemo } from "preact/hooks";
+import { followDrag, wheelZoom } from "./drag";
+import { clamp, clock, DAY, duration, grouped, MINUTE, SECOND } from "./format";
+import { type FaultEditor, Marks } from "./Marks";
+import { framing, lengthOf, PERIOD_MIN, type Period, placed, roundUp, stepOf, within, zoomed } from "./period";
+import {
+  type ChartPanel,
+  changeAt,
+  describeState,
+  type Lane,
+  type Mark,
+  type Picture,
+  stateAt,
+  UNKNOWN,
+} from "./picture";
 import { useSize } from "./size";
+import { Track } from "./Track";
 
-/** The intervals of ticks and of the slider's steps, in seconds. */
-const ROUND = [0.001, 0.01, 0.1, 1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 10800, 21600, 43200];
-const FAULT_ROWS = 3;
 const CHART_BARS = 144;
-
-const roundUp = (length: number) =>
-  (ROUND.find((it) => it * SECOND >= length) ?? Math.ceil(length / DAY) * 86400) * SECOND;
+/** The number of lanes of damaged hosts and resources that are shown above the charts. */
+const LEADING_LANES = 4;
 
 interface Props {
   picture: Picture;
   at: number;
+  period: Period;
   /** A lane to show first. */
   selected?: Lane;
+  editor?: FaultEditor;
+  /** Whether the timeline is part of a longer page, which the wheel scrolls unless Ctrl is held. */
+  isEmbedded?: boolean;
   /** Called with `isFinal` false while the user is still dragging. */
   onSeek(at: number, isFinal: boolean): void;
+  onPeriod(period: Period): void;
   onSelect(lane: Lane): void;
+  onSelectMark?(mark: Mark): void;
 }
 
-/** The visible part of the run. */
-interface Period {
-  from: number;
-  length: number;
-}
-
-function placed({ from, length }: Period, start: number, end: number) {
-  const percent = (at: number) => clamp((at - from) / length, 0, 1) * 100;
-  return `left:${percent(start)}%;width:${percent(end) - percent(start)}%`;
-}
-
-export function Lanes({ picture, at, selected, onSeek, onSelect }: Props) {
+export function Lanes(props: Props) {
+  const { picture, at, period, selected, editor, isEmbedded, onSeek, onPeriod, onSelect, onSelectMark } = props;
   const { ref: axis, width } = useSize();
-  const [zoom, setZoom] = useState(1);
-  const [length, shown] = [picture.end / zoom, useRef<Period>({ from: 0, length: 0 })];
-  const step = roundUp(length / 500);
-  if (shown.current.length !== length || at < shown.current.from || at > shown.current.from + length) {
-    shown.current = { from: Math.ceil(clamp(at - length / 2, 0, picture.end - length) / step) * step, length };
-  }
-  const period = shown.current;
-  const rows = useMemo(
-    () => (
-      <>
-        <Marks marks={picture.marks} period={period} onSeek={onSeek} />
-        {picture.chart.panels.map((it) => (
-          <Chart key={it.title} panel={it} bar={picture.chart.bar} period={period} />
-        ))}
-        {[...(selected ? [selected] : []), ...picture.lanes.filter((it) => it.listed && it !== selected)].map(
-          (lane) => (
-            <Track
-              key={`${lane.host} ${lane.name}`}
-              title={lane.name}
-              label={
-                lane.host !== null && (
-                  <button type="button" class="link" tabIndex={-1} onClick={() => onSelect(lane)}>
-                    {lane.name}
-                  </button>
-                )
-              }
-            >
-              <Bars picture={picture} lane={lane} period={period} />
-            </Track>
-          ),
-        )}
-      </>
-    ),
-    [picture, period, selected, onSeek, onSelect],
-  );
-
-  const drag = (event: PointerEvent & { currentTarget: HTMLElement }) => {
-    const [target, area] = [event.target as Element, event.currentTarget];
-    if (event.type === "pointerdown" && target.closest(".lane > div") && !target.closest("button"))
-      area.setPointerCapture(event.pointerId);
-    if (!area.hasPointerCapture(event.pointerId) || !axis.current) return;
-    const offset = ((event.clientX - axis.current.getBoundingClientRect().left) / width) * length;
-    onSeek(period.from + Math.floor(clamp(Math.round(offset / step) * step, 0, length)), event.type === "pointerup");
-  };
-  const labelLength = ((picture.end > DAY ? 90 : 62) / (width || 1)) * length;
-  const tick = Math.max(roundUp(labelLength), SECOND);
-  const ticks = [];
-  for (
-    let time = Math.ceil(period.from / tick) * tick;
-    time <= period.from + length - labelLength * 0.8;
-    time += tick
-  ) {
-    ticks.push(
-      <time style={`left:${((time - period.from) / length) * 100}%`}>
-        {clock(time).slice(0, tick < MINUTE ? -4 : -7)}
-      </time>,
+  const [{ end }, length, step] = [picture, lengthOf(period), stepOf(period)];
+  const { leading, others } = useMemo(() => orderLanes(picture, selected), [picture, selected]);
+  const rows = useMemo(() => {
+    const chooseMark = (mark: Mark) => {
+      onSeek(mark.at, true);
+      onPeriod(framing(mark, end));
+      onSelectMark?.(mark);
+    };
+    const track = (lane: Lane) => (
+      <Track
+        key={`${lane.host} ${lane.name}`}
+        title={lane.name}
+        label={
+          lane.host !== null && (
+            <button type="button" class="link" tabIndex={-1} onClick={() => onSelect(lane)}>
+              {lane.name}
+            </button>
+          )
+        }
+      >
+        <Bars picture={picture} lane={lane} period={period} />
+      </Track>
     );
-  }
+    return (
+      <>
+        <Marks marks={picture.marks} period={period} end={end} editor={editor} onChoose={chooseMark} />
+        {leading.map(track)}
+        {picture.chart.panels.map((panel) => (
+          <Chart key={panel.title} panel={panel} bar={picture.chart.bar} period={period} />
+        ))}
+        {others.map(track)}
+      </>
+    );
+  }, [picture, period, leading, others, editor, onSeek, onPeriod, onSelect, onSelectMark]);
+
+  const timeAt = (event: MouseEvent) =>
+    period.from + ((event.clientX - (axis.current?.getBoundingClientRect().left ?? 0)) / width) * length;
+  const isOnAxis = (event: Event) => (event.target as Element).closest(".lane > div");
+  const pan = (pixels: number) => onPeriod(within(period.from - (pixels / width) * length, length, end));
+  const zoom = (factor: number, pivot = clamp(at, period.from, period.until)) =>
+    onPeriod(zoomed(period, factor, pivot, end));
+  const onPointerDown = (event: PointerEvent) => {
+    if (!isOnAxis(event)) return;
+    const isOnMark = (event.target as Element).closest("button");
+    const onTap = () => isOnMark || onSeek(clamp(Math.round(timeAt(event) / step) * step, 0, end), true);
+    followDrag(event, { onMove: pan, onTap });
+  };
+  // Over the labels, the wheel scrolls through the lanes as usual.
+  const onWheel = (event: WheelEvent) => {
+    if (!isOnAxis(event) || (isEmbedded && !event.ctrlKey)) return;
+    event.preventDefault();
+    if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) pan(-(event.deltaX || event.deltaY));
+    else zoom(wheelZoom(event), timeAt(event));
+  };
+  // The keys are those of Perfetto.
+  const keys: Record<string, () => void> = {
+    w: () => zoom(2),
+    s: () => zoom(1 / 2),
+    a: () => pan(width / 4),
+    d: () => pan(-width / 4),
+    "0": () => onPeriod({ from: 0, until: end }),
+  };
+  const onKeyDown = (event: KeyboardEvent) => {
+    if (!event.ctrlKey && !event.metaKey && !event.altKey) keys[event.key]?.();
+  };
   return (
-    <div class="lanes">
+    <div class="lanes" role="application" aria-label="Timeline" onWheel={onWheel} onKeyDown={onKeyDown}>
       <div class="lane axis">
         <b>
-          <button type="button" aria-label="Zoom out in time" disabled={zoom === 1} onClick={() => setZoom(zoom / 4)}>
+          <button type="button" aria-label="Zoom out in time" title="Key: s" disabled={length >= end} onClick={keys.s}>
             −
           </button>
-          {" zoom "}
           <button
             type="button"
             aria-label="Zoom in in time"
-            disabled={length < 8 * SECOND}
-            onClick={() => setZoom(zoom * 4)}
+            title="Key: w"
+            disabled={length <= PERIOD_MIN}
+            onClick={keys.w}
           >
             +
           </button>
+          <button type="button" title="Key: 0" disabled={length >= end} onClick={keys["0"]}>
+            Whole run
+          </button>
         </b>
         <div ref={axis}>
-          {ticks}
+          <Ticks period={period} width={width} hasDays={end > DAY} />
           <input
             type="range"
             aria-label="Simulated time"
             aria-valuetext={clock(at)}
-            min={period.from}
-            max={period.from + length}
+            min={Math.ceil(period.from / step) * step}
+            max={period.until}
             step={step}
             value={at}
             onInput={(event) => onSeek(event.currentTarget.valueAsNumber, false)}
@@ -127,89 +142,82 @@ export function Lanes({ picture, at, selected, onSeek, onSelect }: Props) {
           />
         </div>
       </div>
-      <div class="tracks" onPointerDown={drag} onPointerMove={drag} onPointerUp={drag}>
+      <div class="tracks" onPointerDown={onPointerDown}>
         {rows}
-        <div class="cursor">
-          <div style={placed(period, at, at)} />
-        </div>
+        <div class="cursor">{period.from <= at && at <= period.until && <div style={placed(period, at, at)} />}</div>
       </div>
-      {picture.omissions.map((it) => (
-        <p key={it} class="soft">
-          {it}
+      {picture.omissions.map((sentence) => (
+        <p key={sentence} class="soft">
+          {sentence}
         </p>
       ))}
     </div>
   );
 }
 
-function Track({ title, label, children }: { title: string; label?: ComponentChildren; children: ComponentChildren }) {
-  return (
-    <div class="lane">
-      <b title={title}>{label || title}</b>
-      <div>{children}</div>
-    </div>
+/** Divides the lanes into the selected one and a few that show the damage at the opening, and the other listed ones. */
+function orderLanes(picture: Picture, selected?: Lane) {
+  const { at, cause } = picture.opening;
+  const kindsOfDamage = ["off", "troubled", "failed-over"];
+  const onMap = picture.lanes.filter(
+    (lane) => lane.host !== null || picture.nodes.some((node) => node.lane === lane.name),
   );
+  const damaged = onMap.filter((lane) => {
+    const [tone] = stateAt(picture, lane, at);
+    const isNew = !cause || tone !== stateAt(picture, lane, cause.at - 1)[0];
+    return isNew && kindsOfDamage.includes(tone ?? "") && (cause || tone !== "off");
+  });
+  // Each kind of damage gets a lane before any kind gets a second one.
+  const byState = [...Map.groupBy(damaged, (lane) => stateAt(picture, lane, at)).values()];
+  const inTurn = byState.flatMap((lanes) => lanes.slice(0, 2).map((lane, turn) => ({ lane, turn })));
+  const chosen = inTurn.sort((a, b) => a.turn - b.turn).slice(0, LEADING_LANES);
+  const examples = damaged.filter((lane) => chosen.some((choice) => choice.lane === lane));
+  const leading = [...new Set([...(selected ? [selected] : []), ...examples])];
+  return { leading, others: picture.lanes.filter((lane) => lane.listed && !leading.includes(lane)) };
 }
 
-function Marks({ marks, period, onSeek }: { marks: Mark[]; period: Period; onSeek: Props["onSeek"] }) {
-  const visible = marks.filter((it) => it.until >= period.from && it.at <= period.from + period.length);
-  const faults = Array.from({ length: FAULT_ROWS }, () => ({ free: 0, marks: [] as Mark[] }));
-  for (const mark of visible.filter((it) => it.kind === "fault")) {
-    const row = faults.find((it) => it.free <= mark.at);
-    if (row) row.free = mark.until;
-    // If no row is free, only the start of the fault is marked.
-    (row ?? faults.at(-1))?.marks.push(row ? mark : { ...mark, until: mark.at });
+function Ticks({ period, width, hasDays }: { period: Period; width: number; hasDays: boolean }) {
+  const length = lengthOf(period);
+  const labelPixels = (hasDays ? 90 : 62) + (length < 20 * SECOND ? 30 : 0);
+  const labelLength = (labelPixels / (width || 1)) * length;
+  const tick = roundUp(labelLength);
+  const ticks = [];
+  for (let time = Math.ceil(period.from / tick) * tick; time <= period.until - labelLength * 0.8; time += tick) {
+    const text = tick < SECOND ? clock(time) : clock(time).slice(0, tick < MINUTE ? -4 : -7);
+    ticks.push(<time style={`left:${((time - period.from) / length) * 100}%`}>{text}</time>);
   }
-  const rows = [
-    ...faults.map((it) => it.marks),
-    ...["step", "failure"].map((kind) => visible.filter((it) => it.kind === kind)),
-  ];
-  return rows.map(
-    (row, n) =>
-      row[0] && (
-        <Track key={n} title={`${row[0].kind}s`}>
-          {row.map(({ kind, at, until, title }, n) => (
-            <button
-              key={n}
-              type="button"
-              class={`mark is-${kind}`}
-              style={placed(period, at, until)}
-              title={`${shortClock(at)} ${title}`}
-              onClick={() => onSeek(at, true)}
-            >
-              {until - at > period.length / 20 && `↯ ${title}`}
-            </button>
-          ))}
-        </Track>
-      ),
-  );
+  return <>{ticks}</>;
 }
 
 function Bars({ picture, lane, period }: { picture: Picture; lane: Lane; period: Period }) {
-  const grain = period.length / 400;
+  const grain = lengthOf(period) / 400;
+  const bars = [];
   let lastThin = -Infinity;
-  return lane.times.map((from, n) => {
-    const [until, state] = [lane.times[n + 1] ?? picture.end, picture.states[lane.states[n] ?? -1] ?? UNKNOWN];
-    const visible = Math.min(until, period.from + period.length) - Math.max(from, period.from);
+  const last = changeAt(lane, period.until);
+  for (let index = Math.max(changeAt(lane, period.from), 0); index <= last; index++) {
+    const [from, until] = [lane.times[index] ?? 0, lane.times[index + 1] ?? picture.end];
+    const state = picture.states[lane.states[index] ?? -1] ?? UNKNOWN;
+    const visible = Math.min(until, period.until) - Math.max(from, period.from);
     // Of several bars within a pixel or two, only the first is drawn.
-    if (visible < 0 || (visible < grain && from < lastThin + grain)) return null;
+    if (visible < grain && from < lastThin + grain) continue;
     if (visible < grain) lastThin = from;
-    return (
+    bars.push(
       <i
-        key={n}
+        key={index}
         class={`${state[0] ?? ""} ${visible < grain ? "thin" : ""}`}
         style={placed(period, from, until)}
         title={`${clock(from)} ${state[1]}`}
       >
         {visible > 10 * grain && describeState(state)}
-      </i>
+      </i>,
     );
-  });
+  }
+  return <>{bars}</>;
 }
 
 function Chart({ panel, bar, period }: { panel: ChartPanel; bar: number; period: Period }) {
-  const merged = Math.ceil(period.length / bar / CHART_BARS);
-  const [start, count] = [period.from / (bar * merged), period.length / (bar * merged)];
+  const merged = Math.ceil(lengthOf(period) / bar / CHART_BARS);
+  const [start, count] = [period.from / (bar * merged), lengthOf(period) / (bar * merged)];
   const columns = Array.from({ length: Math.ceil(count) + 1 }, (_, n) => ({ x: Math.floor(start) + n, sum: 0 }));
   const layers = panel.layers.map(([name, style, values]) => {
     const path = columns.map((column) => {

@@ -1,226 +1,346 @@
-// The network map, with the state of every part at one moment.
+// The network map, with the state of every part at one moment. It can be moved and zoomed.
 import type { ComponentChildren } from "preact";
-import { useMemo, useState } from "preact/hooks";
-import { clamp, grouped, plural } from "./format";
-import {
-  cable,
-  isCarrier,
-  isRow,
-  joined,
-  type Layout,
-  layOut,
-  layOutPartners,
-  type Place,
-  partners,
-  type Rect,
-} from "./layout";
-import {
-  clausesOf,
-  isActive,
-  type Lane,
-  lanesOf,
-  type MapNode,
-  type Picture,
-  type State,
-  sizeOf,
-  stateAt,
-  symbolOf,
-  TONES,
-  UNKNOWN,
-} from "./picture";
+import { useMemo, useRef, useState } from "preact/hooks";
+import type { MapLayout, Place } from "../generated/types";
+import { followDrag, wheelZoom } from "./drag";
+import { clamp } from "./format";
+import { arrow, bounds, center, outermost, overlaps, type Point, polyline, type Rect } from "./geometry";
+import { fitLines, isDamaged, type NodeState, nodeStates, siteState, titleOf } from "./nodeState";
+import { type MapNode, type Picture, sizeOf, TONES } from "./picture";
 import { useSize } from "./size";
 
-/** The number of lines below the name in a box. */
-const LINES = 3;
-/** The share of the window's height to which a large map can be reduced. */
-const WINDOW_SHARE = 0.52;
-const SCALE_MIN = 0.45;
+const SCALE = {
+  /** The scale below which the names of sites do not fit into their shapes. */
+  named: 0.17,
+  /** The scale below which a site is drawn as one shape. */
+  detailed: 0.45,
+  /** The largest scale at which a part of the map is fitted into the window. */
+  fittedMax: 1.15,
+  /** The same limit for the damage, which needs its surroundings to be recognized. */
+  damageMax: 0.75,
+  max: 2.5,
+};
+/** The size of text at full scale, and the size on screen below which it never shrinks, in pixels. */
+const FONT = { full: 12, min: 11 };
+const LINE_HEIGHT = 1.25;
+/** The free space around a fitted part of the map, in pixels on screen. */
+const MARGIN = 10;
+/** The largest number of replication arrows that are all drawn across the network. */
+const ARROWS_MAX = 4;
+/** The number of cables above which they are drawn faintly, so that the sites stand out. */
+const CABLES_MAX = 100;
+/** The distance in pixels that an arrow key moves the map. */
+const KEY_STEP = 80;
+
+const SYMBOLS = { "★": "master browser", "◆": "group owner" };
 
 interface Props {
   picture: Picture;
   at: number;
   selected?: MapNode;
+  /** Whether the map is part of a longer page, which the wheel scrolls unless Ctrl is held. */
+  isEmbedded?: boolean;
   onSelect(node: MapNode): void;
-  overlay?(layout: Layout): ComponentChildren;
+  overlay?(layout: MapLayout): ComponentChildren;
 }
 
-/** A line in a box, with the tone of its background. */
-type Line = [style: string | null, text: string];
+/** The point of the layout that is in the middle of the window, and the magnification. */
+interface Camera extends Point {
+  scale: number;
+}
 
-const position = ({ x, y, width, height }: Rect) => `left:${x}px;top:${y}px;width:${width}px;height:${height}px`;
+/** A node that is drawn at the current scale. */
+interface Shown {
+  node: MapNode;
+  index: number;
+  place: Place;
+  state: NodeState;
+}
 
-export function NetworkMap({ picture, at, selected, onSelect, overlay }: Props) {
-  const { ref, width } = useSize();
-  const [mode, setMode] = useState("Network");
-  const hasGraph = useMemo(() => new Set(partners(picture).flat()).size > 2, [picture]);
-  const [network, showsGraph] = [
-    useMemo(() => layOut(picture, width), [picture, width]),
-    hasGraph && mode === "Replication",
-  ];
-  const layout = useMemo(
-    () => (showsGraph ? layOutPartners(picture, width) : network),
-    [picture, width, network, showsGraph],
-  );
-  const fitting = clamp((innerHeight * WINDOW_SHARE) / network.height, SCALE_MIN, 1);
-  const modes = [...(fitting < 0.85 ? ["Fit to window"] : []), ...(hasGraph ? ["Replication"] : [])];
-  const lanes = useMemo(
-    () => new Map(picture.nodes.map((it) => [it, isRow(it) ? [] : lanesOf(picture, it)])),
-    [picture],
-  );
-  const edges = useMemo(() => <Edges layout={layout} selected={selected} />, [layout, selected]);
-  const groups = picture.nodes
-    .filter((it) => it.kind === "group")
-    .map((node) => {
-      const lane = lanes.get(node)?.[0];
-      return { name: node.name, owner: lane && stateAt(picture, lane, at)[1].match(/(?:^|, )on (.+)$/)?.[1] };
-    });
-  const button = (place: Place) => {
-    const { node } = place;
-    const faults = node.faults.flatMap((it) => picture.marks[it] ?? []).filter((it) => isActive(picture, it, at));
-    const owned = groups.filter((it) => node.kind === "hosts" && it.owner === node.name).map((it) => it.name);
-    const [tone, lines] = describe(picture, node, lanes.get(node) ?? [], at, owned);
-    const title = node.kind === "hosts" ? node.name : `${node.kind} ${node.name}`;
-    const label = [
-      ...new Set([
-        title,
-        node.detail,
-        ...lines.map((it) => it[1]).filter((it) => !node.detail.includes(it)),
-        ...faults.map((it) => it.title),
-      ]),
-    ].filter(Boolean);
-    return (
-      <button
-        key={`${node.parent} ${title}`}
-        type="button"
-        class={`node is-${node.kind} ${tone ?? ""} ${faults.length ? "faulty" : ""}`}
-        style={isRow(node) ? `left:${place.x}px;top:${place.y}px;max-width:${place.width}px` : position(place)}
-        title={label.join("\n")}
-        aria-label={label.join("; ")}
-        aria-pressed={node === selected}
-        onClick={() => onSelect(node)}
-      >
-        <b>
-          {faults.length > 0 && "↯ "}
-          {isCarrier(node) || node.kind === "subnet" ? node.name : title}
-        </b>
-        {fit(lines).map(([style, text]) => (
-          <span key={text} class={style ?? ""}>
-            {text}
-          </span>
-        ))}
-      </button>
-    );
-  };
+export function NetworkMap(props: Props) {
+  const [chosen, setChosen] = useState(0);
+  const { layouts } = props.picture;
+  const layout = layouts[chosen] ?? layouts[0];
+  if (!layout) return null;
+  // Two partners have no shape worth a picture of their own.
+  const offered = [...layouts.entries()].filter(([index, { arrows }]) => !index || new Set(arrows.flat()).size > 2);
   return (
-    <div ref={ref} class="map">
-      {modes.length > 0 && (
-        <p class="modes">
-          {["Network", ...modes].map((it) => (
-            <button
-              key={it}
-              type="button"
-              aria-pressed={it === (modes.includes(mode) ? mode : "Network")}
-              onClick={() => setMode(it)}
-            >
-              {it}
-            </button>
-          ))}
-        </p>
-      )}
-      <div style={`width:${layout.width}px;height:${layout.height}px;zoom:${mode === "Fit to window" ? fitting : 1}`}>
-        {layout.places
-          .filter((it) => it.width && isRow(it.node))
-          .map((it) => (
-            <div key={it.y} class={`band is-${it.node.kind}`} style={position(it)} />
-          ))}
-        {edges}
-        {layout.adapters.map((it) => (
-          <div key={position(it)} class="adapter" style={position(it)}>
-            also {it.node.name}
-          </div>
+    // Another network starts with a new camera. Another run of the same network keeps it.
+    <MapWindow key={`${chosen} ${layout.width} ${layout.height} ${layout.places.length}`} layout={layout} {...props}>
+      {offered.length > 1 &&
+        offered.map(([index, { title }]) => (
+          <button key={index} type="button" aria-pressed={layouts[index] === layout} onClick={() => setChosen(index)}>
+            {title}
+          </button>
         ))}
-        {layout.places
-          .filter((it) => it.width)
-          .sort((a, b) => a.y - b.y || a.x - b.x)
-          .map(button)}
-        {overlay?.(layout)}
+    </MapWindow>
+  );
+}
+
+function MapWindow(props: Props & { layout: MapLayout; children: ComponentChildren }) {
+  const { picture, layout, at, selected, isEmbedded, onSelect, overlay } = props;
+  const { ref, width, height } = useSize();
+  const states = useMemo(() => nodeStates(picture, at), [picture, at]);
+  const fitted = (rect: Rect, scaleMax = SCALE.fittedMax): Camera => {
+    const scale = Math.min((width - 2 * MARGIN) / rect.width, (height - 2 * MARGIN) / rect.height);
+    return { ...center(rect), scale: clamp(scale, 0.01, scaleMax) };
+  };
+  const whole = fitted({ x: 0, y: 0, width: layout.width, height: layout.height });
+  const damage = damagedArea(picture, layout, states);
+  // A map that is too large to show any names opens on its damage.
+  const firstDamage = useRef(damage).current;
+  const [moved, setCamera] = useState<Camera>();
+  const camera = moved ?? (whole.scale < SCALE.named && firstDamage ? fitted(firstDamage, SCALE.damageMax) : whole);
+  const { scale } = camera;
+  const visible: Rect = {
+    x: camera.x - width / 2 / scale,
+    y: camera.y - height / 2 / scale,
+    width: width / scale,
+    height: height / scale,
+  };
+
+  const move = (to: Camera) =>
+    setCamera({ x: clamp(to.x, 0, layout.width), y: clamp(to.y, 0, layout.height), scale: to.scale });
+  const pan = (dx: number, dy: number) => move({ x: camera.x - dx / scale, y: camera.y - dy / scale, scale });
+  const zoom = (factor: number, pivot: Point = camera) => {
+    const next = clamp(scale * factor, Math.min(whole.scale, SCALE.detailed) * 0.8, SCALE.max);
+    const kept = scale / next;
+    move({ x: pivot.x + (camera.x - pivot.x) * kept, y: pivot.y + (camera.y - pivot.y) * kept, scale: next });
+  };
+  const onWheel = (event: WheelEvent & { currentTarget: HTMLElement }) => {
+    if (isEmbedded && !event.ctrlKey) return;
+    event.preventDefault();
+    const { left, top } = event.currentTarget.getBoundingClientRect();
+    const pointer = { x: visible.x + (event.clientX - left) / scale, y: visible.y + (event.clientY - top) / scale };
+    zoom(wheelZoom(event), pointer);
+  };
+  const keys: Record<string, () => void> = {
+    "+": () => zoom(1.5),
+    "=": () => zoom(1.5),
+    "-": () => zoom(1 / 1.5),
+    "0": () => setCamera(whole),
+    ArrowLeft: () => pan(KEY_STEP, 0),
+    ArrowRight: () => pan(-KEY_STEP, 0),
+    ArrowUp: () => pan(0, KEY_STEP),
+    ArrowDown: () => pan(0, -KEY_STEP),
+  };
+  const onKeyDown = (event: KeyboardEvent) => {
+    if (!keys[event.key] || event.ctrlKey || event.metaKey || event.altKey) return;
+    event.preventDefault();
+    keys[event.key]?.();
+  };
+
+  const isDetailed = scale >= SCALE.detailed;
+  const shown = useMemo(() => shownNodes(picture, layout, states, isDetailed), [picture, layout, states, isDetailed]);
+  const arrows = useMemo(
+    () => shownArrows(picture, layout, isDetailed, selected),
+    [picture, layout, isDetailed, selected],
+  );
+  // The nodes are not drawn again while the map only moves, so their handlers must not capture the camera.
+  const handlers = useRef({ onClick(_: Shown) {}, onFocus(_: Shown) {} });
+  handlers.current = {
+    onClick({ node, place }) {
+      if (place.form === "site" && !isDetailed) setCamera(fitted(place));
+      onSelect(node);
+    },
+    onFocus({ place }) {
+      if (!overlaps(place, visible)) setCamera({ ...center(place), scale });
+    },
+  };
+  const fontSize = Math.max(FONT.full, FONT.min / scale);
+  const drawing = useMemo(
+    () => (
+      <>
+        <Cables layout={layout} shown={shown} selected={selected} />
+        {shown.map(({ index, node, place }) => {
+          const hasFrame = place.form === "site" && isDetailed;
+          return hasFrame && <div key={index} class={`frame is-${node.kind}`} style={position(place)} />;
+        })}
+        <svg width={layout.width} height={layout.height} aria-hidden="true">
+          <marker id="arrowhead" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="6" markerHeight="6" orient="auto">
+            <path d="M0 0L8 4L0 8Z" />
+          </marker>
+          {arrows.map((path) => (
+            <path key={path} class="flow" d={path} marker-end="url(#arrowhead)" />
+          ))}
+        </svg>
+        {shown.map((item) => (
+          <NodeButton
+            key={item.index}
+            item={item}
+            isTitle={item.place.form === "site" && isDetailed}
+            isSelected={item.node === selected}
+            lineCount={Math.floor(item.place.height / (fontSize * LINE_HEIGHT) - 1.1)}
+            onClick={() => handlers.current.onClick(item)}
+            onFocus={() => handlers.current.onFocus(item)}
+          />
+        ))}
+      </>
+    ),
+    [layout, shown, arrows, selected, isDetailed, fontSize],
+  );
+  const level = isDetailed ? "" : scale < SCALE.named ? "is-far is-nameless" : "is-far";
+  const transform = `scale(${scale}) translate(${-visible.x}px,${-visible.y}px)`;
+  return (
+    <div class="map" role="application" aria-label="Map" onKeyDown={onKeyDown}>
+      <div ref={ref} class="viewport" onWheel={onWheel} onPointerDown={(event) => followDrag(event, { onMove: pan })}>
+        {width > 0 && (
+          <div class={`world ${level}`} style={`transform:${transform};--pixel:${1 / scale}px;font-size:${fontSize}px`}>
+            {drawing}
+            {overlay?.(layout)}
+          </div>
+        )}
+      </div>
+      <div class="map-tools">
+        <Legend shown={shown.filter(({ place }) => overlaps(place, visible))} hasArrows={arrows.length > 0} />
+        {props.children}
+        {damage && fitted(damage, SCALE.damageMax).scale > whole.scale * 1.2 && (
+          <button type="button" onClick={() => setCamera(fitted(damage, SCALE.damageMax))}>
+            Damage
+          </button>
+        )}
+        <button type="button" title="Key: 0" onClick={keys["0"]}>
+          Whole map
+        </button>
+        <button type="button" aria-label="Zoom out of the map" title="Key: −" onClick={keys["-"]}>
+          −
+        </button>
+        <button type="button" aria-label="Zoom in on the map" title="Key: +" onClick={keys["+"]}>
+          +
+        </button>
       </div>
     </div>
   );
 }
 
-export function Legend() {
-  return (
-    <p class="legend">
-      {Object.entries(TONES).map(([tone, words]) => (
-        <span key={tone} class={tone}>
-          {words.join(" ")}
-        </span>
-      ))}
-      <span>★ master browser</span>
-      <span>◆ group owner</span>
-      <span>↯ fault</span>
-      <span class="inconclusive">→ replication</span>
-    </p>
-  );
+const position = ({ x, y, width, height }: Rect) => `left:${x}px;top:${y}px;width:${width}px;height:${height}px`;
+
+/** Returns the nodes to draw, with each site before its members. Without detail, a site stands for its members. */
+function shownNodes(picture: Picture, layout: MapLayout, states: NodeState[], isDetailed: boolean): Shown[] {
+  const all = picture.nodes.flatMap((node, index) => {
+    const [place, state] = [layout.places[index], states[index]];
+    return place && state ? { node, index, place, state } : [];
+  });
+  const sites = [...Map.groupBy(all, ({ index }) => outermost(picture, layout, index)).values()];
+  if (isDetailed) return sites.flat();
+  return sites.flatMap(([first, ...members]) => {
+    if (first?.place.form !== "site") return first ?? [];
+    const memberStates = members.map((member) => member.state);
+    return { ...first, state: siteState(first.state, memberStates) };
+  });
 }
 
-function Edges({ layout: { places, arrows, width, height }, selected }: { layout: Layout; selected?: MapNode }) {
-  const carriers = places.filter((it) => it.width && isCarrier(it.node));
-  const cables = (all: Place[]) =>
-    all.flatMap((from) => joined(places, from).map((to) => cable(places, from, to))).join("");
+/** Returns the rectangle around the sites and nodes that are damaged, if there are any. */
+function damagedArea(picture: Picture, layout: MapLayout, states: NodeState[]) {
+  const places = states.flatMap((state, index) => {
+    return (isDamaged(state) && layout.places[outermost(picture, layout, index)]) || [];
+  });
+  return places.length ? bounds(places) : undefined;
+}
+
+/** Returns the paths of the replication arrows. Across a large network, only those of `selected` are legible. */
+function shownArrows(picture: Picture, layout: MapLayout, isDetailed: boolean, selected?: MapNode) {
+  const isNetwork = layout === picture.layouts[0];
+  if (isNetwork && !isDetailed) return [];
+  const showsAll = !isNetwork || layout.arrows.length <= ARROWS_MAX;
+  const pairs = layout.arrows.filter((pair) => showsAll || pair.some((end) => picture.nodes[end] === selected));
+  const paths = pairs.flatMap((pair) => {
+    const [from, to] = pair.map((end) => layout.places[end]);
+    return from && to ? arrow(from, to) : [];
+  });
+  return [...new Set(paths)];
+}
+
+function Cables({ layout, shown, selected }: { layout: MapLayout; shown: Shown[]; selected?: MapNode }) {
+  const carriers = shown.filter(({ node }) => ["link", "cable", "router"].includes(node.kind));
+  const path = (ends?: Shown[]) => {
+    const indices = ends && new Set(ends.map(({ index }) => index));
+    const cables = layout.cables.filter((pair) => !indices || pair.some((end) => indices.has(end)));
+    return cables.map((pair) => polyline(pair.flatMap((end) => layout.places[end] ?? []).map(center))).join("");
+  };
   return (
-    <svg width={width} height={height} aria-hidden="true">
-      <marker id="arrowhead" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="6" markerHeight="6" orient="auto">
-        <path d="M0 0L8 4L0 8Z" />
-      </marker>
-      <path class="cable" d={cables(carriers)} />
-      <path class="cable selected" d={cables(carriers.filter((it) => it.node === selected))} />
-      {arrows.map((path) => (
-        <path key={path} class="flow" d={path} marker-end="url(#arrowhead)" />
-      ))}
+    <svg width={layout.width} height={layout.height} aria-hidden="true">
+      <path class={`cable ${layout.cables.length > CABLES_MAX ? "crowded" : ""}`} d={path()} />
+      <path class="cable selected" d={path(carriers.filter(({ node }) => node === selected))} />
+      <path class="cable broken" d={path(carriers.filter(({ state }) => state.faults.length))} />
     </svg>
   );
 }
 
-/** Returns the tone of a node and the lines below its name. `owned` names the groups that a host owns. */
-function describe(
-  picture: Picture,
-  node: MapNode,
-  lanes: Lane[],
-  at: number,
-  owned: string[],
-): [string | null, Line[]] {
-  if (isRow(node) || isCarrier(node)) return [null, [["detail", node.detail || node.kind]]];
-  const symbol = (state: State) => (state[1].includes("master browser") ? "★" : symbolOf(state));
-  const size = sizeOf(node.hosts);
-  if (size <= 1) {
-    const [tone, text] = lanes[0] ? stateAt(picture, lanes[0], at) : UNKNOWN;
-    // The state in the lane of a disk is that of its group.
-    if (node.kind === "disk")
-      return [
-        null,
-        [
-          ["detail", node.detail],
-          [null, tone ? text.replace(/.*, on /, "on ") : ""],
-        ],
-      ];
-    const clauses = clausesOf([tone, text]).map((it, n) =>
-      n && !it.includes("master browser") ? it : `${symbol([tone, it])} ${it}`,
-    );
-    const lines = [...clauses, ...(owned.length ? [`◆ ${owned.join(", ")}`] : [])].map((it): Line => [null, it]);
-    // A server's roles and version share the remaining lines.
-    const details = lines.length === 1 && node.kind === "hosts" ? node.detail.split(/, (?!.*,)/) : [node.detail];
-    return [tone, lines.length < LINES ? [...details.map((it): Line => ["detail", it]), ...lines] : lines];
-  }
-  const rank = ([tone]: State) => (tone ? Object.keys(TONES).indexOf(tone) : Infinity);
-  const counts = [...Map.groupBy(lanes, (lane) => stateAt(picture, lane, at))].sort((a, b) => rank(a[0]) - rank(b[0]));
-  const lines = counts.map(([state, all]): Line => [state[0], `${symbol(state)} ${grouped(all.length)} ${state[1]}`]);
-  if (lanes.length < size) lines.push([null, `? ${grouped(size - lanes.length)} not recorded`]);
-  return ["folded", lines.length < LINES ? [["detail", plural(size, "host")], ...lines] : lines];
+interface ButtonProps {
+  item: Shown;
+  /** Whether the button is only the title of a site whose members are drawn too. */
+  isTitle: boolean;
+  isSelected: boolean;
+  /** The number of lines that fit below the name. */
+  lineCount: number;
+  onClick(): void;
+  onFocus(): void;
 }
 
-const fit = (lines: Line[]): Line[] =>
-  lines.length <= LINES
-    ? lines
-    : [...lines.slice(0, LINES - 1), ["detail", `and ${lines.length - LINES + 1} more states`]];
+function NodeButton({ item: { node, place, state }, isTitle, isSelected, lineCount, onClick, onFocus }: ButtonProps) {
+  const { tone, lines, faults } = state;
+  const texts = [titleOf(node), ...lines.map((line) => line.text), ...faults.map((fault) => fault.title)];
+  const label = texts.filter(Boolean);
+  const shownLines = fitLines(lines, place.form === "dot" ? 0 : isTitle ? 1 : lineCount);
+  // The most alarming state may use a spare line.
+  const wrapped = shownLines.length < lineCount ? shownLines.findIndex((line) => !line.isDetail) : -1;
+  const classes = [
+    `node is-${node.kind} as-${isTitle ? "title" : place.form}`,
+    tone,
+    node.kind === "hosts" && sizeOf(node.hosts) > 1 && "folded",
+    faults.length && "faulty",
+  ];
+  return (
+    <button
+      type="button"
+      class={classes.filter(Boolean).join(" ")}
+      style={isTitle ? `left:${place.x}px;top:${place.y}px;max-width:${place.width}px` : position(place)}
+      title={label.join("\n")}
+      aria-label={`${label.join("; ")};`}
+      aria-pressed={isSelected}
+      onClick={onClick}
+      onFocus={onFocus}
+    >
+      {place.form === "dot" ? (
+        faults.length > 0 && "↯"
+      ) : (
+        <b>
+          {faults.length > 0 && "↯ "}
+          {["link", "router", "subnet"].includes(node.kind) ? node.name : titleOf(node)}
+        </b>
+      )}
+      {shownLines.map(({ text, tone, isDetail }, index) => (
+        <span key={text} class={isDetail ? "detail" : `${tone ?? ""} ${index === wrapped ? "may-wrap" : ""}`}>
+          {text}
+        </span>
+      ))}
+    </button>
+  );
+}
+
+/** Explains the colors and symbols of the nodes that are in the window, and no others. */
+function Legend({ shown, hasArrows }: { shown: Shown[]; hasArrows: boolean }) {
+  const lines = shown.flatMap(({ state }) => state.lines);
+  const tones = new Set([...shown.map(({ state }) => state.tone), ...lines.map((line) => line.tone)]);
+  const dots = new Set(shown.filter(({ place }) => place.form === "dot").map(({ node }) => node.kind));
+  return (
+    <p class="legend">
+      {shown.some(({ state }) => state.faults.length) && <span class="fail">↯ fault</span>}
+      {Object.entries(TONES).map(
+        ([tone, words]) =>
+          tones.has(tone as keyof typeof TONES) && (
+            <span key={tone} class={tone}>
+              {words.join(" ")}
+            </span>
+          ),
+      )}
+      {Object.entries(SYMBOLS).map(
+        ([symbol, meaning]) =>
+          lines.some((line) => line.text.startsWith(symbol)) && <span key={symbol}>{`${symbol} ${meaning}`}</span>,
+      )}
+      {dots.size > 0 && <span>● {[...dots].map((kind) => (kind === "cable" ? "disk cable" : kind)).join(", ")}</span>}
+      {hasArrows && <span class="inconclusive">→ replication</span>}
+    </p>
+  );
+}

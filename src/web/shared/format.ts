@@ -14,6 +14,17 @@ export function clock(at: number): string {
 /** Formats a time without its milliseconds. */
 export const shortClock = (at: number) => clock(at).slice(0, -4);
 
+/** Formats a time without seconds and milliseconds that are zero. */
+export const exactClock = (at: number) => clock(at).replace(/(:00)?\.000$/, "");
+
+/** Formats a period and its length. `end` is the end of the run. */
+export function timeRange(from: number, until: number, end: number): string {
+  const time = (at: number) => shortClock(at).replace(/:00$/, "");
+  if (until <= from) return `at ${time(from)}`;
+  if (until >= end) return `from ${time(from)} to the end of the run (at least ${duration(end - from)})`;
+  return `from ${time(from)} to ${time(until)} (${duration(until - from)})`;
+}
+
 /** Parses a time as `clock` formats it. The seconds are optional. */
 export function parseClock(text: string): number | undefined {
   const parts = text.trim().match(/^(?:(\d+)d\s*)?(\d+):([0-5]\d)(?::([0-5]\d(?:\.\d+)?))?$/);
@@ -21,14 +32,22 @@ export function parseClock(text: string): number | undefined {
   return Math.round([DAY, HOUR, MINUTE, SECOND].reduce((sum, unit, n) => sum + unit * Number(parts[n + 1] ?? 0), 0));
 }
 
+/** Formats a length of time in at most two units, such as `4.56 s` or `2 h 40 min`. */
 export function duration(length: number): string {
+  if (length < SECOND) return `${Number((length / 1000).toPrecision(3))} ms`;
+  if (length < MINUTE) return `${Number((length / SECOND).toPrecision(3))} s`;
   const units = [
-    [DAY, "d"],
-    [HOUR, "h"],
-    [MINUTE, "min"],
-  ] as const;
-  const [size, unit] = units.find(([size]) => length >= 2 * size) ?? (length >= SECOND ? [SECOND, "s"] : [1000, "ms"]);
-  return `${Number((length / size).toPrecision(3))} ${unit}`;
+    { name: "d", size: DAY },
+    { name: "h", size: HOUR },
+    { name: "min", size: MINUTE },
+    { name: "s", size: SECOND },
+  ];
+  const largest = units.findIndex(({ size }) => length >= size);
+  const [major, minor] = units.slice(largest);
+  if (!major || !minor) throw new Error("a minute or more has two units");
+  const rounded = Math.round(length / minor.size) * minor.size;
+  const rest = (rounded % major.size) / minor.size;
+  return `${Math.floor(rounded / major.size)} ${major.name}${rest ? ` ${rest} ${minor.name}` : ""}`;
 }
 
 export const grouped = (count: number) => count.toLocaleString("en-US");

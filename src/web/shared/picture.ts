@@ -29,12 +29,32 @@ export const sizeOf = (ranges: HostRanges) => ranges.reduce((sum, [first, end]) 
 export const boxOf = (picture: Picture, host: number) =>
   picture.nodes.findIndex((it) => it.kind === "hosts" && contains(it.hosts, host));
 
+const knownLanes = new WeakMap<Picture, Map<number | string, Lane>>();
+
 /** Returns the lanes of the hosts in a box, or the lane of a disk or group. */
-export const lanesOf = (picture: Picture, node: MapNode) =>
-  picture.lanes.filter((it) => (it.host === null ? it.name === node.lane : contains(node.hosts, it.host)));
+export function lanesOf(picture: Picture, node: MapNode): Lane[] {
+  const known = knownLanes.get(picture) ?? new Map(picture.lanes.map((lane) => [lane.host ?? lane.name, lane]));
+  knownLanes.set(picture, known);
+  const hosts = node.hosts.flatMap(([first, end]) => Array.from({ length: end - first }, (_, index) => first + index));
+  return (node.lane === null ? hosts : [node.lane]).flatMap((key: number | string) => known.get(key) ?? []);
+}
+
+/** Returns the markers of the faults that act on `node` at any time. */
+export const faultsOf = (picture: Picture, node: MapNode) => node.faults.flatMap((index) => picture.marks[index] ?? []);
+
+/** Returns the index of the last change in `lane` at or before `at`, or -1. */
+export function changeAt({ times }: Lane, at: number) {
+  let [low, high] = [0, times.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((times[middle] ?? 0) <= at) low = middle + 1;
+    else high = middle;
+  }
+  return low - 1;
+}
 
 export function stateAt(picture: Picture, lane: Lane, at: number): State {
-  const state = lane.states[lane.times.findLastIndex((time) => time <= at)];
+  const state = lane.states[changeAt(lane, at)];
   // Only the lane of a resource begins later than the run.
   return picture.states[state ?? -1] ?? ["off", "no owner"];
 }

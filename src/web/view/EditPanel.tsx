@@ -9,6 +9,7 @@ import { effect } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Note } from "./api";
 import { check, typeText, version } from "./scenario";
+import { show } from "./state";
 import { Link, List } from "./widgets";
 
 let isReplacing = false;
@@ -58,6 +59,25 @@ effect(() => {
   );
 });
 
+/** Returns the position that must stay in sight: the cursor while the user types, or else the first error. */
+function importantPosition() {
+  const error = notes().find((note) => note.isOwn && note.severity === "error");
+  return error && !editor.hasFocus ? rangeOf(error).from : editor.state.selection.main.head;
+}
+
+// The messages about an error take room from the editor, and would cover its last lines.
+new ResizeObserver(() => {
+  if (check.value?.errors.length)
+    editor.dispatch({ effects: EditorView.scrollIntoView(importantPosition(), { yMargin: 24 }) });
+}).observe(editor.dom);
+
+/** Opens the editor with the cursor at the start of `line`, counted from 1. */
+export function showLine(line: number) {
+  const { doc } = editor.state;
+  editor.dispatch({ selection: { anchor: doc.line(Math.min(line, doc.lines)).from }, scrollIntoView: true });
+  show("Edit");
+}
+
 function notes() {
   const { file, errors = [], warnings = [] } = check.value ?? {};
   return [...errors, ...warnings].map((it, n) => ({
@@ -79,7 +99,7 @@ export function EditPanel() {
   const holder = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     holder.current?.append(editor.dom);
-    editor.dispatch({ effects: EditorView.scrollIntoView(editor.state.selection.main.head, { y: "center" }) });
+    editor.dispatch({ effects: EditorView.scrollIntoView(importantPosition(), { y: "center" }) });
   }, []);
   const goTo = (note: Note) => {
     editor.dispatch({ selection: { anchor: rangeOf(note).from }, scrollIntoView: true });

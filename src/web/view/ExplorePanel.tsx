@@ -1,11 +1,12 @@
 // Starts sweeps, searches and shrinking, and opens their results as runs.
 import { signal } from "@preact/signals";
 import { plural } from "../shared/format";
-import { ask, type Item, type Options } from "./api";
+import { ask, type Item, type Options, type SweepSummary } from "./api";
 import { openVariant } from "./files";
+import { SweepChart } from "./SweepChart";
 import { type ShownRun, showError } from "./scenario";
 import { show } from "./state";
-import { Disclosure, Link, List, Notes, store, VerdictWord } from "./widgets";
+import { Disclosure, Link, List, Notes, store, useAnswer, VerdictWord } from "./widgets";
 
 interface Job {
   kind: "sweep" | "search" | "shrink";
@@ -16,17 +17,21 @@ interface Job {
   controller: AbortController;
   /** How the job has ended, once it has. */
   status?: string;
-  summary: string[];
+  /** The answer: the sentences of a search or of shrinking, or the charts of a sweep. */
+  summary?: string[] | SweepSummary;
 }
 
 /** The interval at which a running job is redrawn, in milliseconds. */
 const REDRAW = 200;
 
 const job = signal<Job>();
-const seeds = signal("20");
+const seeds = signal("10");
+/** The path of the setting to vary, and its values, as `--vary` accepts them. */
+const setting = signal("");
+const values = signal("");
 
-async function start(kind: Job["kind"], origin: ShownRun, request: (options: Options) => Promise<string[]>) {
-  const own: Job = { kind, origin, items: [], summary: [], controller: new AbortController() };
+async function start(kind: Job["kind"], origin: ShownRun, request: (options: Options) => Promise<Job["summary"]>) {
+  const own: Job = { kind, origin, items: [], controller: new AbortController() };
   const redraw = () => {
     job.value = { ...own };
   };
@@ -54,25 +59,11 @@ export function ExplorePanel({ run }: { run: ShownRun }) {
   const { source } = run;
   const search = (only_single_points: boolean) =>
     start("search", run, (it) => ask("search", { source, only_single_points }, it));
-  const sweep = (event: Event) => {
-    event.preventDefault();
-    start("sweep", run, (it) => ask("sweep", { source, seeds: Number(seeds.value) }, it));
-  };
   return (
     <>
       <fieldset disabled={job.value && !job.value.status}>
         <legend>Run many variations of this scenario</legend>
-        <form class="tools" onSubmit={sweep}>
-          <button type="submit">Sweep</button>
-          <label>
-            seeds 1 to <input type="number" required min={1} max={100000} value={seeds.value} onInput={store(seeds)} />
-          </label>
-          {run.settings.length > 0 &&
-            `with ${plural(
-              run.settings.reduce((count, it) => count * it.length, 1),
-              "setting",
-            )} from [vary]`}
-        </form>
+        <SweepForm run={run} />
         <p class="tools">
           <button type="button" onClick={() => search(true)}>
             Find single points of failure
@@ -101,9 +92,57 @@ export function ExplorePanel({ run }: { run: ShownRun }) {
   );
 }
 
+function SweepForm({ run }: { run: ShownRun }) {
+  const { source, varied } = run;
+  const { answer: suggestions = [] } = useAnswer("settings", { source });
+  const sweep = (event: Event) => {
+    event.preventDefault();
+    const vary = setting.value.trim() ? `${setting.value.trim()}=${values.value.trim()}` : null;
+    start("sweep", run, (options) => ask("sweep", { source, seeds: Number(seeds.value), vary }, options));
+  };
+  const chooseSetting = (path: string) => {
+    setting.value = path;
+    values.value = suggestions.find((suggestion) => suggestion.path === path)?.values ?? values.value;
+  };
+  const others = varied.map(({ name }) => name).filter((name) => name !== setting.value);
+  return (
+    <form class="sweep-form" onSubmit={sweep}>
+      <label for="setting">Setting</label>
+      <input
+        id="setting"
+        list="settings"
+        placeholder="choose or type one, or vary only the seed"
+        value={setting.value}
+        onInput={(event) => chooseSetting(event.currentTarget.value)}
+      />
+      <datalist id="settings">
+        {suggestions.map(({ path }) => (
+          <option key={path} value={path} />
+        ))}
+      </datalist>
+      <label for="values">Values</label>
+      <input
+        id="values"
+        required
+        disabled={!setting.value.trim()}
+        placeholder="5min..30min step 5min, or 1s,2s,5s"
+        value={values.value}
+        onInput={store(values)}
+      />
+      <button type="submit">Sweep</button>
+      <label>
+        seeds 1 to <input type="number" required min={1} max={100000} value={seeds.value} onInput={store(seeds)} />
+        {others.length > 0 && ` with each ${others.join(" and ")}`}
+      </label>
+    </form>
+  );
+}
+
 function Results({ job }: { job: Job }) {
   const { kind, origin, items, progress, status, summary, controller } = job;
   const { fail = [], inconclusive = [], pass = [] } = Object.groupBy(items, (it) => it.verdict ?? "pass");
+  // The chart has a point for each run that passed.
+  const hasChart = summary && !Array.isArray(summary) && summary.charts.length > 0;
   return (
     <section class="job">
       <h3>
@@ -125,18 +164,26 @@ function Results({ job }: { job: Job }) {
           {kind === "sweep" && `, ${fail.length} failed`}
         </span>
       </p>
-      {kind === "sweep" ? (
-        summary[0] && (
-          <Disclosure summary="Summary and metrics">
-            <pre>{summary[0]}</pre>
-            <p class="soft">Any commands above refer to the saved file.</p>
-          </Disclosure>
-        )
-      ) : (
+      {Array.isArray(summary) ? (
         <Notes lines={summary} />
+      ) : (
+        summary && (
+          <>
+            <SweepChart
+              summary={summary}
+              onOpen={(title, seed, picks) =>
+                openVariant(origin, kind, { title, open: { seed, picks } }).catch(showError)
+              }
+            />
+            <Disclosure summary="Summary and metrics">
+              <pre>{summary.text}</pre>
+              <p class="soft">Any commands above refer to the saved file.</p>
+            </Disclosure>
+          </>
+        )
       )}
       <List
-        items={[...fail, ...inconclusive, ...pass]}
+        items={[...fail, ...inconclusive, ...(hasChart ? [] : pass)]}
         limit={20}
         row={(it) => [
           <>

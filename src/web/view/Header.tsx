@@ -5,6 +5,7 @@ import { showsExamples } from "./Examples";
 import { conflict, download, isDisconnected, isModified, reload, save } from "./files";
 import { check, history, notice, progress, rewrite, run, runError, showError, travel, version } from "./scenario";
 import { show } from "./state";
+import { Variants } from "./Variants";
 import { assign, Field, Link, VerdictWord } from "./widgets";
 
 /** Saves the text to its file. An example has no folder, so it is downloaded. */
@@ -32,6 +33,7 @@ export function Header() {
       <h1 title={outcome?.title}>
         {outcome && <VerdictWord verdict={outcome.verdict} />} {outcome?.title ?? "winstorm"}
       </h1>
+      {run.value && <Variants run={run.value} />}
       {current && (
         <div class="tools">
           <span class="soft">

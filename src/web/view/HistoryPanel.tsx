@@ -28,11 +28,7 @@ export function HistoryPanel({ run }: { run: ShownRun }) {
           <Name key={it} name={it} />
         ))}
       </p>
-      {historyName.value ? (
-        <NameHistory key={historyName.value} run={run} name={historyName.value} />
-      ) : (
-        <p class="card">Enter a name, or click one in any table, to follow it through every server and cache.</p>
-      )}
+      {historyName.value && <NameHistory key={historyName.value} run={run} name={historyName.value} />}
     </>
   );
 }

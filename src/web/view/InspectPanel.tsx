@@ -1,13 +1,17 @@
-// The selected part of the map: the actions on it and, for a host, its tables at the current moment.
+// The selected part of the map with its faults, actions and tables, or the history of a name, or the messages of either.
 import { signal, useSignal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
 import { clock, grouped, plural, SECOND } from "../shared/format";
-import { boxOf, describeState, lanesOf, sizeOf, stateAt } from "../shared/picture";
+import { titleOf } from "../shared/nodeState";
+import { describeState, faultsOf, isActive, lanesOf, type Mark, sizeOf, stateAt } from "../shared/picture";
 import type { OfferedAction, Requests, Source, Table } from "./api";
+import { entryOf, FaultControls } from "./Faults";
+import { HistoryPanel } from "./HistoryPanel";
+import { MessagesPanel } from "./MessagesPanel";
 import { Registry } from "./Registry";
 import type { ShownRun } from "./scenario";
-import { act, select, selection, settledTime, time } from "./state";
-import { Disclosure, Field, Link, List, Name, Notes, Pending, store, useAnswer } from "./widgets";
+import { act, historyName, select, selection, settledTime, showsMessages, time } from "./state";
+import { assign, Disclosure, Field, Link, List, Name, Notes, Pending, store, useAnswer } from "./widgets";
 
 const DURATIONS = [
   ["", "until the end of the run"],
@@ -16,25 +20,53 @@ const DURATIONS = [
   ["600", "10 minutes"],
   ["3600", "1 hour"],
 ];
+/** The number of faults of one node that are listed, the nearest in time first. */
+const FAULTS_MAX = 5;
 /** The duration of new faults in seconds, or an empty string for the rest of the run. */
 const lasts = signal("");
 
 export function InspectPanel({ run }: { run: ShownRun }) {
-  if (!selection.value) return <p class="card">Click a host, link, subnet, disk or group on the map.</p>;
+  const Content = showsMessages.value ? MessagesPanel : selection.value ? SelectedPart : HistoryPanel;
+  return (
+    <>
+      <p class="switch">
+        <button type="button" aria-pressed={!showsMessages.value} onClick={assign(showsMessages, false)}>
+          State
+        </button>
+        <button type="button" aria-pressed={showsMessages.value} onClick={assign(showsMessages, true)}>
+          Messages
+        </button>
+        {Content === SelectedPart && <Link onClick={() => select()}>Follow a name instead</Link>}
+      </p>
+      {Content === HistoryPanel && !historyName.value && (
+        <p class="card">
+          Click anything on the map to inspect it or break it. Or enter a name, to follow it through every server and
+          cache.
+        </p>
+      )}
+      <Content run={run} />
+    </>
+  );
+}
+
+function SelectedPart({ run }: { run: ShownRun }) {
+  if (!selection.value) return null;
   const [{ node, members, lane, target }, { picture, source }] = [selection.value, run];
   const own = node.kind === "group" ? lanesOf(picture, node)[0] : lane;
   const state = own && stateAt(picture, own, time.value);
-  const title = node.kind === "hosts" ? target.name : `${node.kind} ${node.name}`;
-  const partners = picture.flows
-    .filter(([, to]) => to === lane?.host)
-    .map(([from]) => picture.nodes[boxOf(picture, from)]?.name);
+  const title = node.kind === "hosts" ? target.name : titleOf(node);
+  const inflows = picture.layouts[0]?.arrows.filter(([, to]) => picture.nodes[to] === node) ?? [];
+  const partners = [...new Set(inflows.map(([from]) => picture.nodes[from]?.name))];
+  const distance = ({ at, until }: Mark) => Math.max(at - time.value, time.value - until, 0);
+  const faults = faultsOf(picture, node).sort((a, b) => distance(a) - distance(b));
+  const active = faults.filter((mark) => isActive(picture, mark, time.value));
   const isOfCluster = ["cluster", "disk", "group"].includes(node.kind);
   return (
     <div key={title}>
       <h2>{title}</h2>
       <p class="soft">
         {[
-          node.detail,
+          ...node.details,
           state && describeState(state),
           node.joins.length && `connected to ${node.joins.map((it) => picture.nodes[it]?.name).join(", ")}`,
           partners.length && `replicates from ${partners.join(", ")}`,
@@ -49,7 +81,10 @@ export function InspectPanel({ run }: { run: ShownRun }) {
           </>
         )}
       </p>
-      <Actions source={source} target={target} title={title} end={picture.end} />
+      {faults.slice(0, FAULTS_MAX).map((mark) => (
+        <FaultControls key={`${mark.fault} ${mark.at}`} picture={picture} mark={mark} />
+      ))}
+      <Actions source={source} target={target} title={title} end={picture.end} active={active} />
       {isOfCluster && run.registry_keys.length > 0 && (
         <>
           <h3>Checkpointed registry keys</h3>
@@ -62,9 +97,19 @@ export function InspectPanel({ run }: { run: ShownRun }) {
   );
 }
 
-function Actions({ source, target, title, end }: Requests["actions"][0] & { title: string; end: number }) {
-  const { answer, error } = useAnswer("actions", { source, target });
-  if (!answer) return <Pending error={error} />;
+type ActionsProps = Requests["actions"][0] & {
+  title: string;
+  /** The end of the run. */
+  end: number;
+  /** The faults that act on the target now, and so are not offered again. */
+  active: Mark[];
+};
+
+function Actions({ source, target, title, end, active }: ActionsProps) {
+  const { answer: all, error } = useAnswer("actions", { source, target });
+  if (!all) return <Pending error={error} />;
+  const answer = all.filter(({ keys }) => !active.some((mark) => entryOf(mark)?.keys === keys));
+  if (!answer.length) return null;
   // A fault that would outlast the run needs no duration.
   const seconds = time.value + Number(lasts.value) * SECOND < end ? Number(lasts.value) : 0;
   const button = ({ label, kind, keys }: OfferedAction) => (

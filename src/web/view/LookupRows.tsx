@@ -37,7 +37,7 @@ export function LookupRows({ rows, source }: { rows: LookupRow[]; source?: Sourc
         {it.name_count > names.length && ` and ${grouped(it.name_count - names.length)} more`}
         <div class="soft">
           {plural(it.lookups, "lookup")} from <Moment at={it.from} /> to <Moment at={it.last.at} />
-          {source && `; ${recovery(it)}`}
+          {source && recovery(it)}
         </div>
         {source && <Why source={source} failure={it.last} />}
       </div>,
@@ -46,8 +46,10 @@ export function LookupRows({ rows, source }: { rows: LookupRow[]; source?: Sourc
   return <List items={rows} row={row} />;
 }
 
-function recovery({ pairs, unrecovered }: LookupRow) {
-  if (unrecovered === 0) return "recovered later";
-  if (unrecovered === pairs) return "no recovery seen";
-  return `${grouped(pairs - unrecovered)} of ${grouped(pairs)} pairs of host and name were tried again with success`;
+function recovery({ effect, pairs, unrecovered }: LookupRow) {
+  if (unrecovered === 0) return "; recovered later";
+  // Only a host that lacks a name has something to recover from, and is marked on the map until then.
+  if (effect !== "failed" && effect !== "wrong-address") return unrecovered === pairs ? "; also the last time" : "";
+  if (unrecovered === pairs) return "; no recovery seen";
+  return `; ${grouped(pairs - unrecovered)} of ${grouped(pairs)} pairs of host and name recovered later`;
 }

@@ -1,12 +1,24 @@
 // The playback controls, and the packets that move across the map.
 import { Fragment } from "preact";
 import { clock, duration, parseClock, SECOND } from "../shared/format";
-import { center, type Layout, route } from "../shared/layout";
+import { center, polyline, route } from "../shared/geometry";
 import { delivery, type Host, type Row, sentence } from "../shared/messages";
-import { boxOf, isActive, type Picture } from "../shared/picture";
+import { boxOf, type Picture } from "../shared/picture";
+import type { MapLayout } from "./api";
+import { FaultControls } from "./Faults";
 import { eventsPerFrame, FRAME, goTo, protocol, skipped, step } from "./playback";
 import { showError } from "./scenario";
-import { currentRows, filterName, isPlaying, seek, select, selection, show, time } from "./state";
+import {
+  currentRows,
+  filterName,
+  isPlaying,
+  seek,
+  select,
+  selectedFault,
+  selection,
+  showMessages,
+  time,
+} from "./state";
 import { assign, Field } from "./widgets";
 
 /** The maximum number of messages that are drawn at once. */
@@ -19,7 +31,9 @@ export function stepOnce(direction: -1 | 1) {
 
 export function Player({ picture }: { picture: Picture }) {
   const [row, target] = [currentRows.value.at(-1), selection.value?.target];
-  const faults = picture.marks.filter((it) => isActive(picture, it, time.value)).map((it) => `↯ ${it.title}`);
+  // Of a fault that repeats, the controls show the latest occurrence so far.
+  const occurrences = picture.marks.filter((mark) => mark.fault === selectedFault.value);
+  const fault = occurrences.findLast((mark) => mark.at <= time.value) ?? occurrences[0];
   const filters: [string | undefined, () => void][] = [
     [target?.hosts.length ? target.name : "", () => select()],
     [filterName.value, assign(filterName, "")],
@@ -30,7 +44,7 @@ export function Player({ picture }: { picture: Picture }) {
     if (at === undefined || at > picture.end) showError(new Error(`enter a time from 00:00 to ${clock(picture.end)}`));
     else seek(at);
   };
-  const caption = row ? `${sentence(row)}. ${row.lost.length ? delivery(row) : ""}` : faults.join(" · ");
+  const caption = row ? `${sentence(row)}. ${row.lost.length ? delivery(row) : ""}` : "";
   return (
     <div class="player">
       <div class="tools">
@@ -71,40 +85,36 @@ export function Player({ picture }: { picture: Picture }) {
               </button>
             ),
         )}
+        <p class="caption" title={caption} aria-live="polite">
+          {row && skipped.value >= SECOND && <mark>» skipped {duration(skipped.value)} of idle time</mark>} {caption}
+        </p>
       </div>
-      <p class="caption" title={caption} aria-live="polite">
-        {row && skipped.value >= SECOND && <mark>» skipped {duration(skipped.value)} of idle time</mark>} {caption}
-      </p>
+      {fault && <FaultControls picture={picture} mark={fault} />}
     </div>
   );
 }
 
-export function Packets({ picture, layout: { places, width, height } }: { picture: Picture; layout: Layout }) {
-  const placeOf = (host?: Host) => [places[boxOf(picture, host?.index ?? -1)]].find((it) => it?.width);
+export function Packets({ picture, layout }: { picture: Picture; layout: MapLayout }) {
+  const { places, width, height } = layout;
+  const shownBox = (host?: Host) => [boxOf(picture, host?.index ?? -1)].filter((box) => places[box]);
   const open = (row: Row) => {
     seek(row.at);
     goTo([row]);
-    show("Messages");
+    showMessages();
   };
   return currentRows.value
     .filter((it) => it.label)
     .slice(-PACKETS_MAX)
     .map((row) => {
-      const from = placeOf(row.host);
-      if (!from) return null;
-      const ends = new Set(
-        [row.to, ...[...row.taken, ...row.lost].map((it) => it.host)].flatMap((it) => placeOf(it) ?? []),
-      );
+      const [from = -1] = shownBox(row.host);
+      const start = places[from];
+      if (!start) return null;
+      const receivers = [row.to, ...[...row.taken, ...row.lost].map(({ host }) => host)];
+      const ends = new Set(receivers.flatMap(shownBox));
       ends.delete(from);
-      const paths = [...ends].map(
-        (to) =>
-          `M${route(places, from, to)
-            .map(center)
-            .map(({ x, y }) => `${x} ${y}`)
-            .join("L")}`,
-      );
+      const paths = [...ends].map((to) => polyline(route(picture, layout, from, to).map(center)));
       // A message that reaches no other box only leaves its own.
-      const [main = `M${center(from).x} ${center(from).y}h60`] = paths;
+      const [main = `${polyline([center(start)])}h60`] = paths;
       const isLost = row.lost.length > 0 && !row.taken.length;
       return (
         <Fragment key={`${row.at} ${row.order}`}>

@@ -1,11 +1,17 @@
-// The verdicts, failed lookups, metrics and timeline of the run.
+// The changes since the previous run, if there was one, and the verdicts, failed lookups, metrics and timeline of the run.
 import { plural } from "../shared/format";
 import type { Metric } from "./api";
-import { openVariant } from "./files";
+import { Changes } from "./Changes";
 import { LookupRows } from "./LookupRows";
-import { type ShownRun, showError } from "./scenario";
-import { Why } from "./Why";
-import { Disclosure, Events, Link, List, Notes, VerdictWord } from "./widgets";
+import { ExpectationRow, metricText } from "./outcome";
+import type { ShownRun } from "./scenario";
+import { Disclosure, Events, List, Notes } from "./widgets";
+
+const HELP = [
+  "The wheel zooms the map and the timeline, and a drag moves them. Drag a fault, or one of its ends, to change it.",
+  "`1` to `4` open a panel; `m` goes to the map, `t` to the slider and `f` to the faults. `p` plays, `,` and `.` step. `Ctrl-Z`, `Ctrl-Y` and `Ctrl-S` undo, redo and save.",
+  "On the map, the arrow keys move, `+` and `-` zoom. On the timeline, `a` and `d` move, `w` and `s` zoom. In both, `0` shows everything.",
+];
 
 export function ResultPanel({ run }: { run: ShownRun }) {
   const { expectations, metrics, events, omitted_events, warnings, digest } = run.outcome;
@@ -15,6 +21,12 @@ export function ResultPanel({ run }: { run: ShownRun }) {
   const metric = (it: Metric) => [it.title, metricText(it)];
   return (
     <>
+      {run.before && (
+        <>
+          <Changes run={run} before={run.before} />
+          <h3 class="divider">The whole run</h3>
+        </>
+      )}
       <Introduction run={run} />
       <Notes lines={warnings} />
       <h3>Expectations</h3>
@@ -22,7 +34,9 @@ export function ResultPanel({ run }: { run: ShownRun }) {
       <List items={failedFirst} row={([index]) => [<ExpectationRow run={run} index={index} />]} />
       <h3>Failed and slow lookups</h3>
       <LookupRows rows={run.lookup_problems} source={run.source} />
-      <Notes lines={[run.has_lookups && !run.lookup_problems.length && "None.", ...run.lookup_caveats]} />
+      <Notes
+        lines={[run.has_lookups && !run.lookup_problems.length && "None.", ...(run.before ? [] : run.lookup_caveats)]}
+      />
       <h3>Metrics</h3>
       <List items={metrics.filter((it) => it.is_key)} limit={20} row={metric} />
       <Disclosure summary="All metrics">
@@ -31,6 +45,9 @@ export function ResultPanel({ run }: { run: ShownRun }) {
       <h3>Timeline</h3>
       <Events events={events} />
       <Notes lines={[omitted_events > 0 && `Messages has ${plural(omitted_events, "more event")}.`]} />
+      <Disclosure summary="Mouse and keyboard">
+        <Notes lines={HELP} />
+      </Disclosure>
       <p class="soft">
         Digest of this run: <code id="digest">{digest}</code>
       </p>
@@ -39,31 +56,12 @@ export function ResultPanel({ run }: { run: ShownRun }) {
 }
 
 function Introduction({ run }: { run: ShownRun }) {
-  const open = (pick: string) =>
-    openVariant(run, "variant", { title: pick, open: { seed: run.outcome.seed, picks: [pick] } }).catch(showError);
   return (
     <>
-      <p class="card">
-        Choose a time with the slider, then click anything on the map to inspect it or break it. Explore can try every
-        single point of failure for you.
-      </p>
       {run.symptom && (
         <p>
           <b>Documented failure:</b> {run.symptom}. PASS means that the run reproduces it.
         </p>
-      )}
-      {run.settings.length > 0 && (
-        <>
-          <p>
-            <b>This is the base scenario, without any of its alternative plans or settings.</b>
-          </p>
-          <Disclosure summary="Open an alternative">
-            <List
-              items={run.settings.flat()}
-              row={(it) => [<Link onClick={() => open(it)}>{it.replace(/^vary\./, "")}</Link>]}
-            />
-          </Disclosure>
-        </>
       )}
       {run.about.length > 0 && (
         <details open={!!run.symptom}>
@@ -71,29 +69,6 @@ function Introduction({ run }: { run: ShownRun }) {
           <Notes lines={run.about.join("\n").split("\n\n")} />
         </details>
       )}
-      <Disclosure summary="Keyboard shortcuts">
-        <Notes
-          lines={[
-            "`1` to `7` open a panel, `m` goes to the map, `t` to the slider; `p` plays, `,` and `.` step; `Ctrl-Z`, `Ctrl-Y` and `Ctrl-S` undo, redo and save.",
-          ]}
-        />
-      </Disclosure>
     </>
-  );
-}
-
-/** Formats a metric so that no line break separates a number from its unit. */
-export const metricText = (it?: Metric) => it?.text?.replace(/(\d) /g, "$1\u00a0") ?? "not measured";
-
-export function ExpectationRow({ run, index }: { run: ShownRun; index: number }) {
-  const it = run.outcome.expectations[index];
-  return (
-    it && (
-      <>
-        <VerdictWord verdict={it.verdict} /> {it.title}
-        <div class="soft">{it.detail}</div>
-        {it.at !== null && <Why source={run.source} failure={{ expectation: index }} />}
-      </>
-    )
   );
 }

@@ -1,7 +1,17 @@
 // Opens and saves scenarios, and follows changes that other programs make to them.
 import { batch, computed, signal } from "@preact/signals";
 import { ask, type Item, type Launch } from "./api";
-import { commit, generation, history, notice, type ShownRun, showError, version } from "./scenario";
+import {
+  commit,
+  generation,
+  history,
+  notice,
+  type ShownRun,
+  showError,
+  sourceOf,
+  type Version,
+  version,
+} from "./scenario";
 
 /** The interval at which files are checked for changes, in milliseconds. */
 const POLL_INTERVAL = 500;
@@ -30,10 +40,13 @@ let isSaving = false;
 /** The number of variations that have been given a file name of their own. */
 let variants = 0;
 
-export async function start() {
-  launch.value = await ask("start", {});
-  if (launch.value.file === null) return;
-  await open(launch.value.file, false).catch(showError);
+/** Opens the `example`, or else the file of the command line, with the overrides `picks` if there are any. */
+export async function start(example: string | null, picks: string[]) {
+  const options = await ask("start", {});
+  launch.value = options;
+  const name = example ?? options.file;
+  if (name !== null) await open(name, example !== null, { picks }).catch(showError);
+  if (options.file === null) return;
   for (;;) {
     await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL));
     if (!document.hidden)
@@ -44,25 +57,29 @@ export async function start() {
   }
 }
 
-export async function open(name: string, is_example: boolean, change = `Open ${name}`) {
+export async function open(
+  name: string,
+  is_example: boolean,
+  { change = `Open ${name}`, picks = [] as string[] } = {},
+) {
   const file = await ask("open", { name, is_example });
   const source = { name, is_example, ...file };
   const options = saved.has(name) ? undefined : launch.value;
   const seed = options?.seed ?? null;
-  const picks = !is_example && name === options?.file ? options.overrides : [];
+  if (!picks.length && !is_example && name === options?.file) picks = options.overrides;
   const text = seed ? await ask("variant", { source, seed, picks: [] }) : file.text;
   const flattened = picks.length ? await ask("variant", { source, seed, picks }).catch((error: Error) => error) : null;
   batch(() => {
     stored.value = { ...stored.value, [name]: { text, revision: file.revision } };
     generation.value = file.generation;
     conflict.value = undefined;
-    commit({ name, is_example, text, file: name, change });
+    const base = { name, is_example, text, file: name, change };
+    commit(base);
     if (flattened instanceof Error) {
       // The file stays open, so that an error in its text can be corrected.
       showError(new Error(`${name} is shown without --set: ${flattened.message}`));
     } else if (flattened !== null) {
-      // The flattened text has no comments or variants, so Save must not write it over the user's file.
-      commit({ name, is_example, text: flattened, file: variantName(name, "set"), change: `Set ${picks.join(", ")}` });
+      commitVariant(base, picks, flattened);
     }
   });
 }
@@ -72,9 +89,22 @@ function variantName(file: string, kind: string) {
   return `${file.replace(/\.toml$/, "")}-${kind}-${++variants}.toml`;
 }
 
+/** Makes `text`, which is `base` with the overrides `picks`, the current version. */
+function commitVariant(base: Version, picks: string[], text: string) {
+  // The flattened text has no comments or variants, so Save must not write it over the user's file.
+  const file = variantName(base.file, "set");
+  commit({ ...base, text, file, variant: { base, picks }, change: `Set ${picks.join(", ")}` });
+}
+
+/** Opens `base` with the overrides `picks` and with `seed`, or unchanged if there are no overrides. */
+export async function chooseVariant(base: Version, picks: string[], seed: string) {
+  if (picks.length) commitVariant(base, picks, await ask("variant", { source: sourceOf(base), seed, picks }));
+  else commit({ ...base, change: `Open ${base.file}` });
+}
+
 /** Opens a variation of the scenario of `origin`. `kind` becomes part of the name of a new file. */
 export async function openVariant(
-  { source, file }: ShownRun,
+  { source, file, version: origin }: ShownRun,
   kind: string,
   { title, open }: Pick<Item, "title" | "open">,
 ) {
@@ -85,10 +115,12 @@ export async function openVariant(
   const isLatest =
     withoutSeed(versions.slice(0, index + 1).findLast((it) => it.file === file)?.text) === withoutSeed(text);
   const name = isLatest ? file : variantName(file, kind);
-  commit({ ...source, text, file: name, change: `Open ${title}` });
+  const picks = "picks" in open ? [...(origin.variant?.picks ?? []), ...open.picks] : [];
+  const variant = picks.length ? { base: origin.variant?.base ?? origin, picks } : undefined;
+  commit({ ...source, text, file: name, variant, change: `Open ${title}` });
 }
 
-export const reload = (file: string) => open(file, false, `${file} has changed on disk`);
+export const reload = (file: string) => open(file, false, { change: `${file} has changed on disk` });
 
 /** Saves the current text as `file`, which must be new or unchanged on disk. */
 export async function save(file: string) {

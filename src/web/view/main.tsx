@@ -2,31 +2,37 @@
 import { computed, effect } from "@preact/signals";
 import { render } from "preact";
 import { Lanes } from "../shared/Lanes";
-import { Legend, NetworkMap } from "../shared/NetworkMap";
-import type { Picture } from "../shared/picture";
-import { ChangesPanel } from "./ChangesPanel";
+import { NetworkMap } from "../shared/NetworkMap";
+import type { Mark, Picture } from "../shared/picture";
+import { requested } from "./address";
 import { EditPanel } from "./EditPanel";
 import { Examples, showsExamples } from "./Examples";
 import { ExplorePanel } from "./ExplorePanel";
+import { faultEditor } from "./Faults";
 import { hasUnsavedWork, launch, start } from "./files";
 import { Header, Status, saveOrDownload } from "./Header";
-import { HistoryPanel } from "./HistoryPanel";
 import { InspectPanel } from "./InspectPanel";
-import { MessagesPanel } from "./MessagesPanel";
 import { Packets, Player, stepOnce } from "./Player";
 import { ResultPanel } from "./ResultPanel";
+import { Synopsis } from "./Synopsis";
 import { progress, run, runError, showError, travel, version } from "./scenario";
-import { isPlaying, seek, select, selection, selectLane, show, TABS, tab, time } from "./state";
+import {
+  isPlaying,
+  period,
+  seek,
+  select,
+  selectedFault,
+  selection,
+  selectLane,
+  show,
+  showPeriod,
+  TABS,
+  tab,
+  time,
+} from "./state";
 import { assign, Pending } from "./widgets";
 
-const PANELS = {
-  Result: ResultPanel,
-  Changes: ChangesPanel,
-  Inspect: InspectPanel,
-  Messages: MessagesPanel,
-  History: HistoryPanel,
-  Explore: ExplorePanel,
-};
+const PANELS = { Result: ResultPanel, Inspect: InspectPanel, Explore: ExplorePanel };
 
 const isRunning = computed(() => progress.value !== undefined);
 const showsPicker = computed(() => showsExamples.value || (launch.value?.file === null && !version.value));
@@ -39,6 +45,7 @@ function App() {
         <Examples />
       ) : (
         <main class="workspace" aria-busy={isRunning.value}>
+          {run.value && <Synopsis run={run.value} />}
           {run.value ? (
             <Network picture={run.value.picture} />
           ) : (
@@ -52,10 +59,14 @@ function App() {
   );
 }
 
+function selectMark(mark: Mark) {
+  selectedFault.value = mark.fault ?? undefined;
+}
+
 function Network({ picture }: { picture: Picture }) {
   return (
     <div class="network">
-      <section aria-label="Map">
+      <section>
         <NetworkMap
           picture={picture}
           at={time.value}
@@ -64,15 +75,17 @@ function Network({ picture }: { picture: Picture }) {
           overlay={(layout) => <Packets picture={picture} layout={layout} />}
         />
       </section>
-      <Legend />
       <Player picture={picture} />
-      <section aria-label="Timeline">
+      <section>
         <Lanes
-          key={picture.end}
           picture={picture}
           at={time.value}
           selected={selection.value?.lane}
+          period={period.value}
+          editor={faultEditor.value}
           onSeek={seek}
+          onPeriod={showPeriod}
+          onSelectMark={selectMark}
           onSelect={selectLane}
         />
       </section>
@@ -109,7 +122,7 @@ function Panels() {
       <div id="panel" role="tabpanel" aria-labelledby={tab.value} tabIndex={-1}>
         {!Panel ? (
           <EditPanel />
-        ) : run.value && !(isRunning.value && tab.value === "Changes") ? (
+        ) : run.value && !(isRunning.value && tab.value === "Result") ? (
           <Panel run={run.value} />
         ) : (
           <Pending error={runError.value} />
@@ -134,6 +147,7 @@ const KEYS: Record<string, () => void> = {
   },
   m: () => focus(".node[aria-pressed=true]", ".node"),
   t: () => focus("[type=range]"),
+  f: () => focus(".mark[aria-pressed=true]", ".mark.is-fault"),
 };
 
 addEventListener("keydown", (event) => {
@@ -145,7 +159,7 @@ addEventListener("keydown", (event) => {
   if (!keys[key] || event.altKey) return;
   event.preventDefault();
   // Undoing redraws the panel, which would drop the focus.
-  if (key in undoKeys && tab.value === "Changes" && target.closest("#panel")) show("Changes");
+  if (key in undoKeys && tab.value === "Result" && target.closest("#panel")) show("Result");
   keys[key]();
 });
 addEventListener("beforeunload", (event) => hasUnsavedWork.value && event.preventDefault());
@@ -157,4 +171,4 @@ effect(() => {
 });
 
 render(<App />, document.getElementById("app") as HTMLElement);
-start().catch(showError);
+start(requested.example, requested.picks).catch(showError);

@@ -3,7 +3,7 @@ import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import { compareRows, type Row, unpack } from "../shared/messages";
 import { ask, type Filter } from "./api";
 import { notice, run, showError } from "./scenario";
-import { currentRows, filterName, isPlaying, selection, settledTime, tab, time } from "./state";
+import { currentRows, filterName, isPlaying, selection, settledTime, showsMessages, tab, time } from "./state";
 
 /** The duration of one frame of playback, in milliseconds. */
 export const FRAME = 800;
@@ -75,7 +75,7 @@ excerptKey.subscribe(() => {
 
 effect(() => {
   const at = settledTime.value;
-  if (excerptKey.value && tab.value === "Messages" && !isPlaying.value)
+  if (excerptKey.value && tab.value === "Inspect" && showsMessages.value && !isPlaying.value)
     untracked(() => run.value && !loadedAt(at) && load(at).catch(showError));
 });
 

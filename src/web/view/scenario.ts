@@ -15,6 +15,8 @@ export interface Version {
   text: string;
   /** The name under which the text is saved. */
   file: string;
+  /** The scenario from which the text was derived, and the overrides that did so. */
+  variant?: { base: Version; picks: string[] };
   /** The change that led to this version. */
   change: string;
   /** For a version that an action has made, the times to show after undoing and after doing it. */
@@ -23,6 +25,7 @@ export interface Version {
 
 export interface ShownRun extends RunSummary {
   source: Source;
+  version: Version;
   file: string;
   change: string;
   /** The outcome of the run that was shown before, if that was of the same file. */
@@ -84,7 +87,15 @@ export async function rewrite(change: string, edit: (source: Source) => Promise<
   if (!current) return;
   const text = await edit(sourceOf(current));
   if (version.value !== current) throw new Error(`"${change}" was not applied, because the text changed meanwhile`);
-  commit({ ...current, text, change }, { times });
+  if (text !== current.text) commit({ ...current, text, change }, { times });
+}
+
+/** Resolves when no run is in progress. */
+export async function nextRun() {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const stop = effect(() => void (progress.value === undefined && resolve()));
+  await promise;
+  stop();
 }
 
 /** Undoes (-1) or redoes (1) one change. */
@@ -117,8 +128,9 @@ async function checkAndRun(current: Version, change: string, signal: AbortSignal
   batch(() => {
     progress.value = undefined;
     runError.value = result instanceof Error ? result.message : undefined;
-    if (!result) run.value &&= { ...run.value, file };
-    else if (!(result instanceof Error)) run.value = { ...result, source, file, change, before: previous?.outcome };
+    if (!result) run.value &&= { ...run.value, version: current, file };
+    else if (!(result instanceof Error))
+      run.value = { ...result, source, version: current, file, change, before: previous?.outcome };
   });
 }
 

@@ -1,16 +1,23 @@
-// What the user is looking at: the moment, the selected part or name, and the panel.
+// What the user is looking at: the moment and period, the selected part, fault or name, and the panel.
 import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import { clamp, MINUTE, SECOND, shortClock } from "../shared/format";
 import type { Row } from "../shared/messages";
+import { including, lengthOf, type Period, within } from "../shared/period";
 import { boxOf, type HostRanges, type Lane, lanesOf, type MapNode, sizeOf } from "../shared/picture";
 import { ask, type NewEntry } from "./api";
 import { history, rewrite, run, type ShownRun, showError } from "./scenario";
 
-export const TABS = ["Result", "Changes", "Inspect", "Messages", "History", "Edit", "Explore"] as const;
+export const TABS = ["Result", "Inspect", "Edit", "Explore"] as const;
 export type Tab = (typeof TABS)[number];
 
 export const tab = signal<Tab>("Result");
+/** Whether the Inspect panel shows the messages of the selection instead of its state. */
+export const showsMessages = signal(false);
 export const time = signal(0);
+/** The part of the run that the timeline shows. */
+export const period = signal<Period>({ from: 0, until: 1 });
+/** The label of the selected fault. */
+export const selectedFault = signal<string>();
 /** The time of everything that needs a replay. It does not change while the slider is being dragged. */
 export const settledTime = signal(0);
 /** The messages or events at which playback stands, in order. */
@@ -24,9 +31,9 @@ export const filterName = signal("");
 export const editedKey = signal("");
 
 /** The selection is kept by name, so that it carries over to the next run. */
-const selected = signal<{ node: string; host?: string }>();
+export const selected = signal<{ node: string; host?: string }>();
 const parentOf = (node: MapNode) => run.value?.picture.nodes[node.parent ?? -1]?.name;
-const keyOf = (node: MapNode) => [node.kind, parentOf(node), node.name].join("\n");
+const keyOf = (node: MapNode) => [node.kind, parentOf(node), node.name].filter(Boolean).join("/");
 
 /** The selected node, the lanes of its hosts, the one selected host if any, and the target of actions. */
 export const selection = computed(() => {
@@ -50,10 +57,16 @@ export function show(name: Tab) {
   document.getElementById("panel")?.focus();
 }
 
+export function showMessages() {
+  showsMessages.value = true;
+  show("Inspect");
+}
+
 export function select(node?: MapNode, host?: string) {
   selected.value = node && { node: keyOf(node), host };
-  if (!node || tab.value === "Messages") return;
-  filterName.value = "";
+  if (!node || (tab.value === "Inspect" && showsMessages.value)) return;
+  historyName.value = filterName.value = "";
+  showsMessages.value = false;
   show("Inspect");
 }
 
@@ -64,8 +77,9 @@ export function selectLane({ host, name }: Lane) {
 
 export function selectName(name: string) {
   historyName.value = filterName.value = name;
+  showsMessages.value = false;
   select();
-  show("History");
+  show("Inspect");
 }
 
 /** Moves to a moment and stops playback. */
@@ -78,26 +92,31 @@ export function seek(at: number, isFinal = true) {
   });
 }
 
+export function showPeriod(next: Period) {
+  period.value = within(next.from, lengthOf(next), run.peek()?.picture.end ?? 1);
+}
+
+// The timeline follows the moment, but can be moved away from it.
+time.subscribe((at) => showPeriod(including(period.peek(), at, run.peek()?.picture.end ?? 1)));
+
+/** Goes to the moment and period at which the page opens a run. */
+export function showOpening({ picture: { opening } }: ShownRun) {
+  seek(opening.at);
+  showPeriod(opening);
+}
+
 /** Adds a fault or step to the scenario, and moves on a little, so that the map shows its effect. */
 export function act(label: string, entry: NewEntry) {
   const end = run.value?.picture.end ?? 0;
   const ahead = Math.min(MINUTE, end / 60, (end - entry.at) / 2, ((entry.lasts ?? Infinity) * SECOND) / 2);
   const after = entry.at + (entry.kind === "instant-fault" ? 0 : Math.floor(ahead / SECOND) * SECOND);
   rewrite(`${label} at ${shortClock(entry.at)}`, (source) => ask("append", { source, entry }), [entry.at, after]).then(
-    () => show("Changes"),
+    () => show("Result"),
     showError,
   );
 }
 
 history.subscribe(({ time }) => time !== undefined && seek(time));
-
-/** Returns the first failure, or else a round time before the first fault at which the network has probably started. */
-function openingTime({ picture: { marks, end }, change_at }: ShownRun) {
-  const failures = marks.filter((it) => it.kind === "failure" && it.at < end).map((it) => it.at);
-  if (failures.length) return Math.min(...failures);
-  const calm = Math.min(end / 3, ...marks.map((it) => it.at * 0.75).filter((at) => at >= 3 * MINUTE));
-  return change_at ?? calm - (calm % (calm > MINUTE ? MINUTE : SECOND));
-}
 
 let shownSource: ShownRun["source"] | undefined;
 effect(() => {
@@ -106,10 +125,15 @@ effect(() => {
   const isFirst = !shownSource;
   shownSource = next.source;
   untracked(() => {
-    if (next.before) return seek(time.value);
-    seek(openingTime(next));
+    if (next.before) {
+      // The length of the run may have changed.
+      showPeriod(period.value);
+      return seek(time.value);
+    }
+    showOpening(next);
     select();
+    selectedFault.value = undefined;
     historyName.value = filterName.value = editedKey.value = "";
-    if (!isFirst && tab.value !== "Edit") tab.value = "Result";
+    if (!isFirst && tab.value === "Inspect") tab.value = "Result";
   });
 });

@@ -3,16 +3,15 @@ import { shortClock } from "../shared/format";
 import { ask, type Metric, type Outcome, type TimedEvent } from "./api";
 import { NameHistory } from "./HistoryPanel";
 import { LookupRows } from "./LookupRows";
-import { ExpectationRow, metricText } from "./ResultPanel";
+import { ExpectationRow, metricText } from "./outcome";
 import { rewrite, type ShownRun, showError } from "./scenario";
 import { editedKey } from "./state";
 import { Disclosure, Events, Link, List, Notes, VerdictWord } from "./widgets";
 
 const extend = () => rewrite("Run twice as long", (source) => ask("extend", { source })).catch(showError);
 
-export function ChangesPanel({ run }: { run: ShownRun }) {
-  const { before, outcome: after, lookup_changes: lookups, source } = run;
-  if (!before) return <p class="card">After you add a fault or edit the text, this panel shows what has changed.</p>;
+export function Changes({ run, before }: { run: ShownRun; before: Outcome }) {
+  const { outcome: after, lookup_changes: lookups, source } = run;
   const verdicts = pair(before.expectations, after.expectations, (it) => it.title).filter(
     ([a, b]) => a?.verdict !== b?.verdict,
   );

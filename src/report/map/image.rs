@@ -1,0 +1,180 @@
+//! Draws each layout of the map as an image.
+
+use super::Map;
+use super::nodes::{Node, SUBNETS_MAX};
+use super::places::{Form, MapLayout, Place};
+use crate::canvas::{Anchor, Colour, Point, Shape, along, segment, text_width};
+use crate::chart::{Chart, Placement, SIZE};
+use crate::draw::{AXIS, INK, MARGIN, PALETTE, SOFT, TEXT, shorten, text};
+use crate::format::pluralize;
+use plotters::style::RGBColor;
+use winstorm_base::unique_in_order;
+use winstorm_scenario::Plan;
+
+/// The size above which a layout is drawn smaller, in pixels.
+const AREA_MAX: Point = (2400.0, 1500.0);
+/// The scale at which a small layout is drawn.
+const SCALE_MAX: f64 = 1.3;
+/// The scale below which a site is drawn as one box, without its members.
+const DETAILED_FROM: f64 = 0.9;
+/// The size of the text in a box at a scale of 1.
+const LABEL: f64 = 12.0;
+/// The height reserved for the title and the legend.
+const TOP: f64 = 112.0;
+const FLOW: Colour = PALETTE[1];
+
+/// The appearance of one kind of node.
+#[derive(Copy, Clone)]
+struct Style {
+    /// The name in the legend.
+    name: &'static str,
+    fill: Colour,
+    border: Colour,
+}
+
+/// Returns the network diagram, followed by the replication diagrams.
+pub(crate) fn diagrams(plan: &Plan, subtitle: &str) -> Vec<Chart> {
+    let Map { nodes, layouts } = Map::new(plan, &[]);
+    let hosts = pluralize(plan.host_count() as u64, "host");
+    let subnets = pluralize(plan.subnets.len() as u64, "subnet");
+    let note = if plan.subnets.len() > SUBNETS_MAX { " (only a part is shown)" } else { "" };
+    let mut charts = Vec::new();
+    for (index, layout) in layouts.iter().enumerate().take_while(|_| !nodes.is_empty()) {
+        let (name, title, arrows) = match index {
+            0 => ("network", format!("Network: {hosts} on {subnets}{note}"), &[][..]),
+            _ => ("replication", format!("{}{note}", layout.title), &layout.arrows[..]),
+        };
+        let (shapes, size) = draw(&nodes, layout, arrows);
+        charts.push(Chart::drawing(
+            name,
+            [title, subtitle.into()],
+            Placement::Network,
+            shapes,
+            size,
+        ));
+    }
+    charts
+}
+
+/// Returns the shapes of `layout` with `arrows` and a legend, and the size of the image.
+fn draw(nodes: &[Node], layout: &MapLayout, arrows: &[[usize; 2]]) -> (Vec<Shape>, (u32, u32)) {
+    let scale = SCALE_MAX.min(AREA_MAX.0 / layout.width).min(AREA_MAX.1 / layout.height);
+    let is_detailed = scale >= DETAILED_FROM;
+    let width = (layout.width * scale + 2.0 * MARGIN).max(f64::from(SIZE.0)).ceil();
+    let left = (width - layout.width * scale) / 2.0;
+    let place_of = |node: usize| {
+        let Place { x, y, width, height, form } = layout.places[node]?;
+        let (width, height) = (width * scale, height * scale);
+        let place = Place { x: left + x * scale, y: TOP + y * scale, width, height, form };
+        (is_detailed || form != Form::Member).then_some(place)
+    };
+    let ends = |pair: &[usize; 2]| pair.map(|node| place_of(node).expect("lines end at boxes"));
+    let mut out = Vec::new();
+    for [from, to] in layout.cables.iter().map(ends) {
+        out.push(segment(from.center(), to.center(), 2.5, AXIS));
+    }
+    for [from, to] in arrows.iter().map(ends) {
+        arrow(&mut out, exit(&from, to.center()), exit(&to, from.center()));
+    }
+    // Sites precede their members, so the members are drawn on top.
+    let mut styles = Vec::new();
+    for (index, node) in nodes.iter().enumerate() {
+        let Some(place) = place_of(index) else { continue };
+        frame(&mut out, &place, style_of(node));
+        labels(&mut out, node, &place, LABEL * scale.max(1.0), is_detailed);
+        styles.push(style_of(node));
+    }
+    legend(&mut out, &styles, !arrows.is_empty());
+    (out, (width as u32, (TOP + layout.height * scale + MARGIN) as u32))
+}
+
+fn style_of(node: &Node) -> Style {
+    let (name, fill, border) = match node.kind {
+        "subnet" => ("subnet", RGBColor(0xEA, 0xF2, 0xFB), PALETTE[0]),
+        "link" => ("link", RGBColor(0xFF, 0xF8, 0xE6), PALETTE[4]),
+        "hosts" if node.is_server => {
+            ("server", RGBColor(0xE2, 0xF4, 0xEC), RGBColor(0x0B, 0x6B, 0x4F))
+        }
+        "hosts" => ("other hosts", RGBColor(0xFF, 0xFF, 0xFF), SOFT),
+        "router" => ("router", RGBColor(0xE3, 0xE6, 0xEA), SOFT),
+        _ => ("cluster", RGBColor(0xF3, 0xEC, 0xFA), RGBColor(0x6B, 0x4B, 0x9A)),
+    };
+    Style { name, fill, border }
+}
+
+/// Writes the name of `node` into its place and, if `is_detailed` is set, its details.
+fn labels(out: &mut Vec<Shape>, node: &Node, place: &Place, size: f64, is_detailed: bool) {
+    let mut lines = vec![match node.kind {
+        "subnet" | "hosts" | "router" | "link" => node.name.clone(),
+        kind => format!("{kind} {}", node.name),
+    }];
+    let hosts: u32 = node.hosts.iter().map(|[first, end]| end - first).sum();
+    let (x, mut y) = place.center();
+    match place.form {
+        Form::Dot => return,
+        _ if !is_detailed => {}
+        Form::Site => {
+            lines = vec![[&lines[..], &node.details].concat().join("  ")];
+            y = place.y + size * 1.1;
+        }
+        Form::Member | Form::Free => {
+            lines.extend((hosts > 1).then(|| pluralize(hosts.into(), "host")));
+            lines.extend(node.details.iter().cloned());
+        }
+    }
+    for (row, line) in lines.iter().enumerate() {
+        let offset = (row as f64 - (lines.len() - 1) as f64 / 2.0) * size * 1.3;
+        let (line, ink) =
+            (shorten(line, size, place.width - 6.0), if row == 0 { INK } else { SOFT });
+        text(out, (x, y + offset), &line, size, Anchor::Middle, ink);
+    }
+}
+
+fn legend(out: &mut Vec<Shape>, styles: &[Style], has_arrows: bool) {
+    let (mut x, y) = (MARGIN, 84.0);
+    for name in unique_in_order(styles.iter().map(|style| style.name)) {
+        let style = styles.iter().find(|style| style.name == name).expect("the name is in use");
+        frame(out, &Place { x, y: y - 7.0, width: 22.0, height: 14.0, form: Form::Free }, *style);
+        text(out, (x + 30.0, y), name, TEXT, Anchor::Start, INK);
+        x += 56.0 + text_width(name, TEXT);
+    }
+    if has_arrows {
+        arrow(out, (x, y), (x + 40.0, y));
+        text(out, (x + 48.0, y), "direction in which records replicate", TEXT, Anchor::Start, INK);
+    }
+}
+
+fn frame(out: &mut Vec<Shape>, place: &Place, style: Style) {
+    for (inset, colour) in [(0.0, style.border), (1.5, style.fill)] {
+        out.push(match place.form {
+            Form::Dot => {
+                let radius = (place.width / 2.0).max(4.0) - inset;
+                Shape::Dot { at: place.center(), radius, colour, alpha: 1.0 }
+            }
+            _ => Shape::Rect {
+                from: (place.x + inset, place.y + inset),
+                to: (place.x + place.width - inset, place.y + place.height - inset),
+                colour,
+                alpha: 1.0,
+            },
+        });
+    }
+}
+
+/// Returns the point just outside `place` on the line from its center toward `target`.
+fn exit(place: &Place, target: Point) -> Point {
+    let center = place.center();
+    let (x, y) = (target.0 - center.0, target.1 - center.1);
+    let part = ((place.width / 2.0 + 4.0) / x.abs()).min((place.height / 2.0 + 4.0) / y.abs());
+    (center.0 + x * part, center.1 + y * part)
+}
+
+fn arrow(out: &mut Vec<Shape>, from: Point, to: Point) {
+    let (end, start) = (along(from, to), along(to, from));
+    out.push(segment(start(6.0, 0.0), end(10.0, 0.0), 3.0, FLOW));
+    out.push(Shape::Polygon {
+        points: vec![to, end(15.0, 7.0), end(15.0, -7.0)],
+        colour: FLOW,
+        alpha: 1.0,
+    });
+}

@@ -1,0 +1,291 @@
+//! Decides which nodes the map has. Similar hosts are folded into one box.
+
+use crate::format::{duration, grouped, number};
+use serde::Serialize;
+use ts_rs::TS;
+use winstorm_base::{SortedMap, SortedSet, sorted_by_key, unique_in_order};
+use winstorm_scenario::metrics::{FaultSpan, HostComposite, Topology};
+use winstorm_scenario::serving::is_server;
+use winstorm_scenario::{AffectedPart, Plan};
+use winstorm_sim::HostId;
+use winstorm_sim::net::{Carrier, LinkId, MediumConfig, RouterId, SubnetId};
+
+/// The maximum number of subnets on the map.
+pub(crate) const SUBNETS_MAX: usize = 250;
+/// The number of boxes for the servers of one subnet, and again for its other hosts, above which
+/// the hosts are folded further.
+const BOXES_MAX: usize = 12;
+/// The largest number of servers on a subnet where each has its own box.
+const UNFOLDED_SERVERS_MAX: usize = 64;
+/// The same limit for the other hosts.
+const UNFOLDED_CLIENTS_MAX: usize = 4;
+
+/// A subnet, router, link, box of hosts, cluster, shared disk, disk cable or cluster group.
+#[derive(Default, Serialize, TS)]
+#[ts(rename = "MapNode")]
+pub(crate) struct Node {
+    /// `subnet`, `router`, `link`, `hosts`, or a kind that a plugin supplies.
+    pub kind: &'static str,
+    pub name: String,
+    /// Short facts that do not change, such as a role, a product version or a delay.
+    pub details: Vec<String>,
+    /// The index of the subnet or cluster to which the node belongs.
+    pub parent: Option<usize>,
+    /// The indices of the other nodes to which the node is connected.
+    pub joins: Vec<usize>,
+    /// The hosts of a box or cluster, as half-open ranges of host indices.
+    pub hosts: Vec<[u32; 2]>,
+    /// The name of the lane that has the state of a disk or group.
+    lane: Option<String>,
+    /// The indices of the run's faults that act on the node.
+    faults: Vec<usize>,
+    /// Whether the node is a box of servers.
+    #[serde(skip)]
+    pub is_server: bool,
+    /// The subnet, router or link that the node shows.
+    #[serde(skip)]
+    part: Option<AffectedPart>,
+}
+
+/// The nodes of a map.
+pub(super) struct Graph {
+    pub nodes: Vec<Node>,
+    /// For each host, the index of its box, unless its subnet is not shown.
+    box_of: Vec<Option<usize>>,
+}
+
+/// A node on which a fault of the plan acts.
+#[derive(Copy, Clone)]
+struct Effect {
+    node: usize,
+    /// A host that an occurrence of the fault must hit to act on the node.
+    condition: Option<HostId>,
+}
+
+impl Graph {
+    pub(super) fn new(plan: &Plan, topologies: &[Topology], faults: &[FaultSpan]) -> Graph {
+        let mut nodes = network(plan);
+        nodes.extend(host_boxes(plan, topologies));
+        let mut box_of = vec![None; plan.hosts.len()];
+        for (index, node) in nodes.iter().enumerate() {
+            for &[first, end] in &node.hosts {
+                box_of[first as usize..end as usize].fill(Some(index));
+            }
+        }
+        let mut graph = Graph { nodes, box_of };
+        let mut effects = Vec::new();
+        for fault in &plan.faults {
+            let nodes = fault.what.facts.of().flat_map(|part| graph.nodes_of(part));
+            effects.push(Vec::from_iter(nodes.map(|node| Effect { node, condition: None })));
+        }
+        for composite in topologies.iter().flat_map(|topology| &topology.composites) {
+            graph.add_composite(composite, &mut effects);
+        }
+        let labels = plan.faults.iter().map(|fault| &*fault.label);
+        graph.mark_faults(faults, &labels.zip(effects).collect());
+        graph
+    }
+
+    /// Returns the pairs of boxes from and to which records replicate in `topology`.
+    pub(super) fn flows(&self, topology: &Topology) -> Vec<[usize; 2]> {
+        let mut flows = SortedSet::new();
+        for servers in &topology.flows {
+            let boxes = servers.each_ref().map(|(host, _)| self.box_of[host.0 as usize]);
+            if let [Some(from), Some(to)] = boxes
+                && from != to
+            {
+                flows.insert([from, to]);
+            }
+        }
+        flows.into_iter().collect()
+    }
+
+    fn boxes_of(&self, hosts: &[HostId]) -> Vec<usize> {
+        unique_in_order(hosts.iter().filter_map(|host| self.box_of[host.index()]))
+    }
+
+    fn nodes_of(&self, part: &AffectedPart) -> Vec<usize> {
+        match part {
+            AffectedPart::Hosts(hosts) => self.boxes_of(hosts),
+            _ => {
+                Vec::from_iter(self.nodes.iter().position(|node| node.part.as_ref() == Some(part)))
+            }
+        }
+    }
+
+    /// Adds a cluster and its parts. `effects` has the effects of each fault of the plan.
+    fn add_composite(&mut self, whole: &HostComposite, effects: &mut [Vec<Effect>]) {
+        let hosts = Vec::from_iter(whole.nodes.iter().map(|actor| HostId(actor.0)));
+        let parent = self.nodes.len();
+        self.nodes.push(Node {
+            joins: self.boxes_of(&hosts),
+            hosts: ranges(hosts.into_iter()),
+            ..node(whole.kind, &whole.name, Vec::new())
+        });
+        for part in &whole.parts {
+            let joins = match part.host.map(|host| self.box_of[host.index()]) {
+                None => Vec::new(),
+                Some(Some(host_box)) => vec![host_box, parent],
+                // The host of this cable is not on the map.
+                Some(None) => continue,
+            };
+            for &fault in &part.faults {
+                effects[fault].push(Effect { node: self.nodes.len(), condition: part.host });
+            }
+            self.nodes.push(Node {
+                parent: Some(parent),
+                joins,
+                lane: part.lane.clone(),
+                ..node(part.kind, &part.name, vec![part.detail.clone()])
+            });
+        }
+    }
+
+    /// Fills in [`Node::faults`]. `effects` has the effects of each fault of the plan, by its label.
+    fn mark_faults(&mut self, faults: &[FaultSpan], effects: &SortedMap<&str, Vec<Effect>>) {
+        for (index, span) in faults.iter().enumerate() {
+            if span.had_no_effect {
+                continue;
+            }
+            let mut affected = SortedSet::from_iter(self.boxes_of(&span.hosts));
+            for effect in effects.get(&*span.name).into_iter().flatten() {
+                if effect.condition.is_none_or(|host| span.hosts.contains(&host)) {
+                    affected.insert(effect.node);
+                }
+            }
+            for node in affected {
+                self.nodes[node].faults.push(index);
+            }
+        }
+    }
+}
+
+fn node(kind: &'static str, name: &str, details: Vec<String>) -> Node {
+    Node { kind, name: name.into(), details, ..Node::default() }
+}
+
+/// Returns the subnets, routers and links. A subnet stands in for a router that a link implies.
+fn network(plan: &Plan) -> Vec<Node> {
+    let mut nodes = Vec::new();
+    for (subnet, id) in plan.subnets.iter().take(SUBNETS_MAX).zip(0..) {
+        let part = Some(AffectedPart::Subnet(SubnetId(id)));
+        nodes.push(Node { part, ..node("subnet", &subnet.name, vec![subnet.prefix.to_string()]) });
+    }
+    let mut routers = Vec::new();
+    for (router, id) in plan.routers.iter().zip(0..) {
+        let subnets = router.attached.iter().map(|(subnet, _)| subnet.index());
+        let joins = Vec::from_iter(subnets.filter(|&subnet| subnet < SUBNETS_MAX));
+        let is_hidden = joins.is_empty() && !router.attached.is_empty();
+        if is_hidden || router.implied && joins.len() == 1 {
+            routers.push(joins.first().copied());
+            continue;
+        }
+        routers.push(Some(nodes.len()));
+        let part = Some(AffectedPart::Carrier(Carrier::Router(RouterId(id))));
+        let router = Node { part, ..node("router", &router.name, vec!["router".into()]) };
+        nodes.push(match joins[..] {
+            [only] => Node { parent: Some(only), ..router },
+            _ => Node { joins, ..router },
+        });
+    }
+    for (link, id) in plan.links.iter().zip(0..) {
+        if let [Some(a), Some(b)] = link.ends.map(|end| routers[end.index()]) {
+            let part = Some(AffectedPart::Carrier(Carrier::Link(LinkId(id))));
+            let details = describe_medium(&link.medium);
+            nodes.push(Node { joins: vec![a, b], part, ..node("link", &link.name, details) });
+        }
+    }
+    nodes
+}
+
+/// Returns the delay of a link and, if it is limited, the bandwidth.
+fn describe_medium(medium: &MediumConfig) -> Vec<String> {
+    let [low, high] = [medium.delay.0, medium.delay.1].map(|delay| duration(delay.as_secs_f64()));
+    let unit = high.rsplit_once(' ').map_or(String::new(), |(_, unit)| format!(" {unit}"));
+    let delay = match low == high {
+        true => low,
+        false => format!("{}–{high}", low.strip_suffix(&unit).unwrap_or(&low)),
+    };
+    let bandwidth = medium.bandwidth_bits_per_s.map(|bits| {
+        let units = [(1e9, "Gbit/s"), (1e6, "Mbit/s"), (1e3, "kbit/s")];
+        match units.into_iter().find(|(size, _)| bits as f64 >= *size) {
+            Some((size, unit)) => format!("{} {unit}", number(bits as f64 / size)),
+            None => format!("{} bit/s", grouped(bits)),
+        }
+    });
+    [delay].into_iter().chain(bandwidth).collect()
+}
+
+/// Returns the boxes of hosts, by subnet, with the servers first.
+fn host_boxes(plan: &Plan, topologies: &[Topology]) -> Vec<Node> {
+    let mut roles: SortedMap<u32, Vec<&str>> = SortedMap::new();
+    for (host, role) in topologies.iter().flat_map(|topology| &topology.roles) {
+        roles.entry(host.0).or_default().push(role);
+    }
+    let mut sets: SortedMap<(usize, bool), Vec<HostId>> = SortedMap::new();
+    for (id, host) in plan.host_refs().zip(&plan.hosts).take(plan.host_count()) {
+        let is_client = !is_server(host) && !roles.contains_key(&id.0);
+        if host.subnet.index() < SUBNETS_MAX {
+            sets.entry((host.subnet.index(), is_client)).or_default().push(id);
+        }
+    }
+    let mut nodes = Vec::new();
+    for ((subnet, is_client), all) in sets {
+        for (name, hosts) in fold(plan, &all, is_client) {
+            let (first, is_single) = (hosts[0], hosts.len() == 1);
+            let mut details = Vec::new();
+            if let Some(own) = roles.get(&first.0)
+                && hosts.iter().all(|host| roles.get(&host.0) == Some(own))
+            {
+                details.push(own.join(", "));
+            }
+            details.extend(is_single.then(|| plan.system_of(first)));
+            let adapters = hosts.iter().flat_map(|host| &plan.hosts[host.index()].interfaces);
+            let others = adapters.map(|adapter| adapter.subnet.index());
+            nodes.push(Node {
+                parent: Some(subnet),
+                joins: unique_in_order(
+                    others.filter(|&other| other < SUBNETS_MAX && other != subnet),
+                ),
+                hosts: ranges(hosts.into_iter()),
+                is_server: !is_client,
+                ..node("hosts", if is_single { plan.name_of(first) } else { name }, details)
+            });
+        }
+    }
+    nodes
+}
+
+/// Divides `hosts` into named boxes, by the finest criterion that gives few enough boxes: the host,
+/// its scenario entry, or its name without a number. As a last resort, the smallest boxes are merged.
+fn fold<'a>(plan: &'a Plan, hosts: &[HostId], is_client: bool) -> Vec<(&'a str, Vec<HostId>)> {
+    let by = |name: &dyn Fn(HostId) -> &'a str| {
+        let mut boxes: SortedMap<&str, Vec<HostId>> = SortedMap::new();
+        hosts.iter().for_each(|&host| boxes.entry(name(host)).or_default().push(host));
+        sorted_by_key(boxes, |it| it.1[0])
+    };
+    if hosts.len() <= if is_client { UNFOLDED_CLIENTS_MAX } else { UNFOLDED_SERVERS_MAX } {
+        return by(&|host| plan.name_of(host));
+    }
+    let entries = by(&|host| &plan.group_of(host).template);
+    if entries.len() <= BOXES_MAX {
+        return entries;
+    }
+    let stems =
+        by(&|host| plan.name_of(host).trim_end_matches(|c: char| c.is_numeric() || c == '-'));
+    let mut boxes = sorted_by_key(stems, |it| std::cmp::Reverse(it.1.len()));
+    if boxes.len() > BOXES_MAX {
+        let rest = sorted_by_key(boxes.drain(BOXES_MAX - 1..).flat_map(|it| it.1), |it| *it);
+        boxes.push((if is_client { "other hosts" } else { "other servers" }, rest));
+    }
+    boxes
+}
+
+fn ranges(hosts: impl Iterator<Item = HostId>) -> Vec<[u32; 2]> {
+    let mut ranges: Vec<[u32; 2]> = Vec::new();
+    for HostId(host) in hosts {
+        let first = ranges.pop_if(|last| last[1] == host).map_or(host, |last| last[0]);
+        ranges.push([first, host + 1]);
+    }
+    ranges
+}

@@ -1,0 +1,275 @@
+//! Gives each node of the map its place.
+//!
+//! A subnet or a cluster is a *site*: a frame around a grid of its members. The sites, and the nodes that
+//! connect several of them, are the boxes that [`layout`] arranges.
+
+use super::layout::layout;
+use super::nodes::Node;
+use crate::canvas::Point;
+use serde::Serialize;
+use ts_rs::TS;
+use winstorm_base::{SortedSet, unique_in_order};
+
+/// The size of a box of hosts, a disk or a group, in pixels. It holds four lines of text.
+const BOX: Point = (150.0, 68.0);
+/// The size of a router or link that stands between sites.
+const CONNECTOR: Point = (104.0, 54.0);
+/// The size of the dot that stands for a disk cable, or for one of many links.
+const DOT: Point = (16.0, 16.0);
+/// The height of the title of a site.
+const TITLE: f64 = 26.0;
+/// The space around the members of a site.
+const PADDING: f64 = 8.0;
+/// The minimum space between two boxes. It leaves room for a dot or an arrow.
+const GAP: Point = (40.0, 36.0);
+/// The largest number of links that are drawn with their names.
+const NAMED_LINKS_MAX: usize = 8;
+/// The largest number of boxes of hosts that stand outside their subnets.
+const FREE_HOSTS_MAX: usize = 24;
+/// The number of positions along a line that are tried for its dot.
+const DOT_POSITIONS: u32 = 40;
+/// The number of dots after which further ones may cover others. This bounds the work for a large mesh.
+const SEPARATE_DOTS_MAX: usize = 500;
+
+/// One way to draw the nodes of a map. Lengths are in pixels at full size.
+#[derive(Serialize, TS)]
+pub(crate) struct MapLayout {
+    pub title: &'static str,
+    pub width: f64,
+    pub height: f64,
+    /// The place of each node, in the order of the nodes, or null if the node is not shown.
+    pub places: Vec<Option<Place>>,
+    /// The pairs of nodes between which a cable is drawn. Neither is a member of a site.
+    pub cables: Vec<[usize; 2]>,
+    /// The pairs of boxes from and to which records replicate.
+    pub arrows: Vec<[usize; 2]>,
+}
+
+/// The rectangle of a node, given by its top left corner and its size.
+#[derive(Copy, Clone, PartialEq, Debug, Serialize, TS)]
+pub(crate) struct Place {
+    pub x: f64,
+    pub y: f64,
+    pub width: f64,
+    pub height: f64,
+    pub form: Form,
+}
+
+/// The way in which a node is drawn.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, TS)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Form {
+    /// A frame with a title, around the members.
+    Site,
+    /// A box inside the site of its parent. It is hidden when the map is zoomed out.
+    Member,
+    /// A box outside all sites.
+    Free,
+    /// A small mark on a cable, without text.
+    Dot,
+}
+
+impl Place {
+    fn around(center: Point, size: Point, form: Form) -> Place {
+        let (x, y) = ((center.0 - size.0 / 2.0).round(), (center.1 - size.1 / 2.0).round());
+        Place { x, y, width: size.0, height: size.1, form }
+    }
+
+    pub(super) fn center(&self) -> Point {
+        (self.x + self.width / 2.0, self.y + self.height / 2.0)
+    }
+
+    fn overlaps(&self, other: &Place) -> bool {
+        self.x < other.x + other.width
+            && other.x < self.x + self.width
+            && self.y < other.y + other.height
+            && other.y < self.y + self.height
+    }
+}
+
+/// Returns the layout of the whole network, without arrows.
+pub(super) fn network(nodes: &[Node]) -> MapLayout {
+    let forms = forms(nodes);
+    let outermost = |index: usize| match (forms[index], nodes[index].parent) {
+        (Form::Member, Some(site)) => site,
+        _ => index,
+    };
+    let mut members = vec![Vec::new(); nodes.len()];
+    for (index, node) in nodes.iter().enumerate() {
+        if forms[index] == Form::Member {
+            members[node.parent.expect("a member has a site")].push(index);
+        }
+    }
+    let mut cables = Vec::new();
+    // The connections between boxes. A dot is not a box, so the two cables of a dot count as one.
+    let mut edges = Vec::new();
+    let mut sizes = vec![None; nodes.len()];
+    for (index, node) in nodes.iter().enumerate() {
+        let mut ends = Vec::from_iter(node.joins.iter().map(|&end| outermost(end)));
+        match forms[index] {
+            Form::Site => {
+                // A node with a disk cable is connected to its cluster through that cable.
+                let is_own_cable = |part: &Node| part.parent == Some(index) && part.kind == "cable";
+                if !ends.is_empty() && nodes.iter().any(is_own_cable) {
+                    ends.clear();
+                }
+                sizes[index] = Some(Grid::of(members[index].len()).size());
+            }
+            Form::Free if node.kind == "hosts" => {
+                ends.extend(node.parent);
+                sizes[index] = Some(BOX);
+            }
+            Form::Free => sizes[index] = Some(CONNECTOR),
+            Form::Dot => edges.push([ends[0], ends[1]]),
+            Form::Member => {}
+        }
+        let own = ends.into_iter().map(|end| [outermost(index), end]);
+        cables.extend(own.clone());
+        if forms[index] != Form::Dot {
+            edges.extend(own);
+        }
+    }
+    let mut map = arrange("Network", &sizes, &edges, &forms);
+    for (site, own) in members.iter().enumerate() {
+        for (position, &member) in own.iter().enumerate() {
+            let frame = map.places[site].expect("every site has a place");
+            map.places[member] = Some(Grid::of(own.len()).cell(&frame, position));
+        }
+    }
+    let mut obstacles = Vec::from_iter(map.places.iter().flatten().copied());
+    obstacles.retain(|place| place.form != Form::Member);
+    let obstacles_max = obstacles.len() + SEPARATE_DOTS_MAX;
+    let mut degrees = vec![0; nodes.len()];
+    for &end in edges.iter().flatten() {
+        degrees[end] += 1;
+    }
+    for (index, node) in nodes.iter().enumerate() {
+        if forms[index] == Form::Dot {
+            // A hub has no room around it for the dots of all its links.
+            let mut ends = [0, 1].map(|side| outermost(node.joins[side]));
+            ends.sort_by_key(|&end| degrees[end]);
+            let is_spoke = degrees[ends[1]] > 2 * degrees[ends[0]];
+            let ends = ends.map(|end| map.places[end].expect("a link joins boxes"));
+            let dot = place_dot(ends, is_spoke, &obstacles);
+            obstacles.extend((obstacles.len() < obstacles_max).then_some(dot));
+            map.places[index] = Some(dot);
+        }
+    }
+    map.cables = unique_in_order(cables.into_iter().filter(|[from, to]| from != to));
+    map
+}
+
+/// Returns a layout of only the boxes between which records `flow`. The map has `count` nodes.
+pub(super) fn replication(title: &'static str, count: usize, flows: Vec<[usize; 2]>) -> MapLayout {
+    let mut sizes = vec![None; count];
+    for &server in flows.iter().flatten() {
+        sizes[server] = Some(BOX);
+    }
+    let map = arrange(title, &sizes, &flows, &vec![Form::Free; count]);
+    MapLayout { arrows: flows, ..map }
+}
+
+/// Returns the form of each node in the layout of the whole network.
+fn forms(nodes: &[Node]) -> Vec<Form> {
+    // A host on several subnets, or in a cluster, stands between the sites to which it is connected.
+    let mut free_hosts = SortedSet::new();
+    for (index, node) in nodes.iter().enumerate() {
+        match node.kind {
+            "cluster" => free_hosts.extend(&node.joins),
+            "hosts" if !node.joins.is_empty() => free_hosts.extend([index]),
+            _ => {}
+        }
+    }
+    if free_hosts.len() > FREE_HOSTS_MAX {
+        free_hosts.clear();
+    }
+    let links = nodes.iter().filter(|node| node.kind == "link").count();
+    let form = |(index, node): (usize, &Node)| match node.kind {
+        "subnet" | "cluster" => Form::Site,
+        "cable" => Form::Dot,
+        "link" if links > NAMED_LINKS_MAX => Form::Dot,
+        _ if node.parent.is_some() && !free_hosts.contains(&index) => Form::Member,
+        _ => Form::Free,
+    };
+    nodes.iter().enumerate().map(form).collect()
+}
+
+/// Returns a layout with the places of the nodes that have one of the `sizes`.
+fn arrange(
+    title: &'static str,
+    sizes: &[Option<Point>],
+    edges: &[[usize; 2]],
+    forms: &[Form],
+) -> MapLayout {
+    let boxes = Vec::from_iter((0..sizes.len()).filter(|&node| sizes[node].is_some()));
+    let mut pairs = SortedSet::new();
+    for edge in edges {
+        let [a, b] = edge.map(|node| boxes.binary_search(&node).expect("an edge joins boxes"));
+        if a != b {
+            pairs.insert([a.min(b), a.max(b)]);
+        }
+    }
+    let box_sizes = Vec::from_iter(sizes.iter().flatten().copied());
+    let (centers, (width, height)) = layout(&box_sizes, &Vec::from_iter(pairs), GAP);
+    let mut places = vec![None; sizes.len()];
+    for ((node, center), size) in boxes.into_iter().zip(centers).zip(box_sizes) {
+        places[node] = Some(Place::around(center, size, forms[node]));
+    }
+    let (width, height) = (width.ceil(), height.ceil());
+    MapLayout { title, width, height, places, cables: Vec::new(), arrows: Vec::new() }
+}
+
+/// Returns a place on the line between `ends` that none of the `obstacles` covers, if there is one. The
+/// place is next to the first end if `is_spoke` is set, and near the middle otherwise.
+fn place_dot(ends: [Place; 2], is_spoke: bool, obstacles: &[Place]) -> Place {
+    let [from, to] = ends.map(|end| end.center());
+    let mut candidates = Vec::new();
+    for step in 1..DOT_POSITIONS {
+        let share = f64::from(step) / f64::from(DOT_POSITIONS);
+        let center = (from.0 + (to.0 - from.0) * share, from.1 + (to.1 - from.1) * share);
+        let dot = Place::around(center, DOT, Form::Dot);
+        if !ends.iter().any(|end| end.overlaps(&dot)) {
+            candidates.push(dot);
+        }
+    }
+    let preferred = if is_spoke { 0 } else { candidates.len() / 2 };
+    let mut order = Vec::from_iter(0..candidates.len());
+    order.sort_by_key(|index| index.abs_diff(preferred));
+    let is_free =
+        |&index: &usize| !obstacles.iter().any(|other| other.overlaps(&candidates[index]));
+    let chosen = order.into_iter().find(is_free).unwrap_or(preferred);
+    // There is no candidate if both ends are in one site. The dot then sits on the frame's corner.
+    let corner = Place::around((ends[0].x + ends[0].width, ends[0].y), DOT, Form::Dot);
+    candidates.get(chosen).copied().unwrap_or(corner)
+}
+
+/// The arrangement of the members of a site.
+struct Grid {
+    columns: usize,
+    rows: usize,
+}
+
+impl Grid {
+    /// Returns a grid for `count` members that is about as wide as it is high.
+    fn of(count: usize) -> Grid {
+        let columns = if count < 2 { 1 } else { (count * 2 / 3).isqrt().max(2) };
+        Grid { columns, rows: count.div_ceil(columns) }
+    }
+
+    /// Returns the size of the whole site. A site without members is as high as a box.
+    fn size(&self) -> Point {
+        let width = PADDING + self.columns as f64 * (BOX.0 + PADDING);
+        (width, (TITLE + self.rows as f64 * (BOX.1 + PADDING)).max(BOX.1))
+    }
+
+    fn cell(&self, site: &Place, position: usize) -> Place {
+        let (row, column) = (position / self.columns, position % self.columns);
+        Place {
+            x: site.x + PADDING + column as f64 * (BOX.0 + PADDING),
+            y: site.y + TITLE + row as f64 * (BOX.1 + PADDING),
+            width: BOX.0,
+            height: BOX.1,
+            form: Form::Member,
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! Moves, ends and deletes the faults of a scenario, or says why that needs an edit by hand.
+
+use crate::client::Answer;
+use crate::edit;
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::document::{Item, Table, quoted, write_value};
+use winstorm_scenario::language::FAULT;
+use winstorm_scenario::metrics::Origin;
+use winstorm_scenario::{FaultPlan, FaultSchedule, Plan, bundle_members};
+
+/// A fault of the scenario, and what the page can do with it.
+#[derive(Serialize, TS)]
+pub(crate) struct FaultEntry {
+    label: String,
+    /// The keyword and its value, as one line of TOML.
+    keys: String,
+    /// The line on which the entry begins, unless it is in another file.
+    line: Option<u32>,
+    /// Whether the fault is over at once, and so has no length to change.
+    is_instantaneous: bool,
+    /// The reason why the page cannot change the times of the fault, if there is one.
+    why_fixed: Option<String>,
+    /// Whether the page can delete the fault. If not, `why_fixed` gives the reason.
+    is_deletable: bool,
+}
+
+/// A change to one fault. Times are in microseconds.
+#[derive(Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum FaultChange {
+    /// Gives the fault a new start, and keeps its length.
+    Move {
+        at: u64,
+    },
+    /// Gives the fault a new start and end. An end after that of the run stands for that of the run.
+    Resize {
+        at: u64,
+        until: u64,
+    },
+    Delete {},
+}
+
+/// A fault of a plan, with the entry of the document from which it was read.
+struct Written<'a> {
+    fault: &'a FaultPlan,
+    /// The entry in the `fault` list, which several faults share if it has `each_of`.
+    entry: &'a Item,
+    /// The keys that apply to the fault.
+    keys: Table,
+    origin: Option<Origin>,
+}
+
+/// Describes the faults of `plan`, in their order.
+pub(crate) fn entries(plan: &Plan) -> Vec<FaultEntry> {
+    let mut entries = Vec::new();
+    for written in written_faults(plan) {
+        let keyword = written.keys.entries.iter().find(|entry| !FAULT.is_common_key(&entry.key));
+        let keyword = keyword.expect("a valid fault has a keyword");
+        entries.push(FaultEntry {
+            label: written.fault.label.clone(),
+            keys: format!("{} = {}", keyword.key, write_value(&keyword.node)),
+            line: match written.origin {
+                Some(Origin::File { line, .. }) if written.entry.span.source == 0 => Some(line),
+                _ => None,
+            },
+            is_instantaneous: written.fault.what.is_instantaneous,
+            why_fixed: written.why_fixed(),
+            is_deletable: written.why_out_of_reach().is_none(),
+        });
+    }
+    entries
+}
+
+/// Returns the text of `plan` after `change` to the fault with this `label`. All other text, including
+/// comments, stays as it is.
+///
+/// # Errors
+///
+/// Fails if the page cannot change this fault, or if the new times are impossible.
+pub(crate) fn change(plan: &Plan, label: &str, change: &FaultChange) -> Answer<String> {
+    let written = written_faults(plan).into_iter().find(|written| written.fault.label == label);
+    let written = written.ok_or(format!("the scenario has no fault `{label}`"))?;
+    let obstacle = match change {
+        FaultChange::Delete {} => written.why_out_of_reach(),
+        _ => written.why_fixed(),
+    };
+    if let Some(reason) = obstacle {
+        return Err(format!("this fault cannot be changed here, because {reason}").into());
+    }
+    let (text, start) = (plan.own_text(), written.entry.span.start);
+    let (at, until) = match *change {
+        FaultChange::Delete {} => return edit::without_entry(text, "fault", start),
+        FaultChange::Move { at } => (at, None),
+        FaultChange::Resize { at, until } => (at, Some(until)),
+    };
+    let (time, end) =
+        (|micros: u64| SimTime(micros.saturating_mul(1000)), SimTime::ZERO + plan.duration);
+    if time(at) >= end {
+        return Err(format!("a fault must begin before the run ends at {end}").into());
+    }
+    let mut text = text.to_string();
+    if written.fault.schedule != FaultSchedule::At(time(at)) {
+        text = edit::with_entry_key(&text, "fault", start, "at", &quoted(&edit::time_text(at)))?;
+    }
+    let Some(until) = until else { return Ok(text) };
+    if written.fault.what.is_instantaneous {
+        return Err("this fault is over at once, so it has no end".into());
+    }
+    if until <= at {
+        return Err("a fault must end after it begins".into());
+    }
+    let lasts: SimDuration = time(until).min(end).since(time(at));
+    // A fault without an end keeps lasting to the end of the run, even if the run is made longer.
+    if time(until) >= end && written.fault.length().is_none() {
+        return Ok(text);
+    }
+    edit::with_entry_key(&text, "fault", start, "lasts", &quoted(&lasts.to_exact_string()))
+}
+
+fn written_faults(plan: &Plan) -> Vec<Written<'_>> {
+    let (mut all, mut faults) = (Vec::new(), plan.faults.iter());
+    let entries = plan.source.get("fault").map_or(&[][..], Item::items);
+    for (number, entry) in (1..).zip(entries) {
+        let mut members = Vec::from_iter(bundle_members(entry.keys()));
+        if members.is_empty() {
+            members.push(entry.clone());
+        }
+        for member in members {
+            let fault = faults.next().expect("each entry of a valid scenario is a fault");
+            let origin = plan.source.origin_of(&format!("fault.{number}"));
+            all.push(Written { fault, entry, keys: member.keys().clone(), origin });
+        }
+    }
+    all
+}
+
+impl Written<'_> {
+    /// Returns the reason why the fault has no entry of its own in the text, if it has none.
+    fn why_out_of_reach(&self) -> Option<String> {
+        match &self.origin {
+            Some(Origin::File { file, .. }) if self.entry.span.source != 0 => {
+                Some(format!("it is in the included file {file}"))
+            }
+            _ if self.fault.bundle.is_some() => {
+                Some("it shares its entry with other faults (`each_of`)".into())
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the reason why the times on the timeline are not simply those in the text, if there is one.
+    fn why_fixed(&self) -> Option<String> {
+        let fault = self.fault;
+        let reason = match fault.schedule {
+            _ if fault.trigger.is_some() => Some("an event triggers it"),
+            FaultSchedule::Between(..) => Some("its start is random"),
+            FaultSchedule::Every { .. } => Some("it repeats"),
+            FaultSchedule::At(_) => {
+                fault.lasts.filter(|lasts| lasts.low != lasts.high).map(|_| "its length is random")
+            }
+        };
+        self.why_out_of_reach().or(reason.map(String::from))
+    }
+}

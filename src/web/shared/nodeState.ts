@@ -1,0 +1,118 @@
+// What the map says about a node at one moment.
+import { grouped, plural } from "./format";
+import {
+  clausesOf,
+  faultsOf,
+  isActive,
+  type LaneTone,
+  lanesOf,
+  type MapNode,
+  type Mark,
+  type Picture,
+  type State,
+  sizeOf,
+  stateAt,
+  symbolOf,
+  TONES,
+  UNKNOWN,
+} from "./picture";
+
+/** A line of text below the name of a node. */
+export interface Line {
+  text: string;
+  /** The tone of the line's own background. */
+  tone?: LaneTone | null;
+  /** Whether the line is a fact that does not change. Such lines are the first to go if room is short. */
+  isDetail?: boolean;
+}
+
+export interface NodeState {
+  /** The tone of the whole node. A box of several hosts has a tone for each line instead. */
+  tone: LaneTone | null;
+  lines: Line[];
+  /** The faults that act on the node at this moment. */
+  faults: Mark[];
+  /** The most alarming state in the node, and the hosts that are in it. */
+  worst?: { tone: LaneTone; text: string; rank: number };
+}
+
+/** The tones from the most to the least alarming. A host that a fault has switched off counts as `troubled`. */
+const RANKS: LaneTone[] = ["troubled", "failed-over", "diverged", "serving", "on", "booting", "off"];
+
+export const titleOf = (node: MapNode) => (node.kind === "hosts" ? node.name : `${node.kind} ${node.name}`);
+
+/** Returns whether a fault acts on the node, or something in it is in trouble. */
+export const isDamaged = (state: NodeState) => state.faults.length > 0 || state.worst?.rank === 0;
+
+/** Returns the state of every node of `picture` at the time `at`. */
+export function nodeStates(picture: Picture, at: number): NodeState[] {
+  const groups = picture.nodes.filter((node) => node.kind === "group");
+  const groupsByOwner = Map.groupBy(groups, (group) => {
+    const lane = lanesOf(picture, group)[0];
+    return lane && stateAt(picture, lane, at)[1].match(/(?:^|, )on (.+)$/)?.[1];
+  });
+  return picture.nodes.map((node) => {
+    const faults = faultsOf(picture, node).filter((mark) => isActive(picture, mark, at));
+    const details = node.details.map((text) => ({ text, isDetail: true }));
+    if (!["hosts", "disk", "group"].includes(node.kind)) return { tone: null, lines: details, faults };
+    const states = lanesOf(picture, node).map((lane) => stateAt(picture, lane, at));
+    if (sizeOf(node.hosts) > 1) return foldedState(node, states, faults);
+    const state = states[0] ?? UNKNOWN;
+    // The state in the lane of a disk is that of its group.
+    if (node.kind === "disk")
+      return { tone: null, lines: [...details, { text: state[0] ? state[1].replace(/.*, on /, "on ") : "" }], faults };
+    const lines: Line[] = clausesOf(state).map((clause, index) => ({
+      text: index && !clause.includes("master browser") ? clause : `${symbol([state[0], clause])} ${clause}`,
+    }));
+    const owned = node.kind === "hosts" && groupsByOwner.get(node.name);
+    if (owned) lines.push({ text: `◆ ${owned.map((group) => group.name).join(", ")}` });
+    const isDown = faults.length > 0 || node.kind === "group";
+    return { tone: state[0], lines: [...details, ...lines], faults, worst: ranked(state, node.name, isDown) };
+  });
+}
+
+/** Returns the state of a site that is drawn as one shape: the worst among its `members`. */
+export function siteState(own: NodeState, members: NodeState[]): NodeState {
+  const worst = members.flatMap((member) => member.worst ?? []).sort((a, b) => a.rank - b.rank)[0];
+  const isNormal = !worst || worst.rank >= RANKS.indexOf("serving");
+  return {
+    tone: worst?.tone ?? null,
+    lines: isNormal ? [] : [{ text: worst.text }],
+    faults: [...new Set([own, ...members].flatMap((state) => state.faults))],
+    worst,
+  };
+}
+
+/** Returns at most `count` of `lines`. Details are dropped first, from the last one. */
+export function fitLines(lines: Line[], count: number): Line[] {
+  const kept = [...lines];
+  while (kept.length > count) {
+    const lastDetail = kept.findLastIndex((line) => line.isDetail);
+    if (lastDetail < 0) break;
+    kept.splice(lastDetail, 1);
+  }
+  if (kept.length <= count || count < 3) return kept.slice(0, Math.max(count, 0));
+  return [...kept.slice(0, count - 1), { text: `and ${kept.length - count + 1} more states`, isDetail: true }];
+}
+
+const symbol = (state: State) => (state[1].includes("master browser") ? "★" : symbolOf(state));
+
+function ranked(state: State, who: string, isOffHarmful: boolean): NodeState["worst"] {
+  const [tone] = state;
+  if (!tone) return undefined;
+  const rank = tone === "off" && isOffHarmful ? 0 : RANKS.indexOf(tone);
+  return { tone, text: `${symbolOf(state)} ${who} ${clausesOf(state)[0]}`, rank };
+}
+
+/** Returns the state of a box of several hosts, with a line that counts the hosts in each state. */
+function foldedState(node: MapNode, states: State[], faults: Mark[]): NodeState {
+  const order = ([tone]: State) => (tone ? Object.keys(TONES).indexOf(tone) : Infinity);
+  const counts = [...Map.groupBy(states, (state) => state)].sort(([a], [b]) => order(a) - order(b));
+  const size = sizeOf(node.hosts);
+  const lines: Line[] = [{ text: plural(size, "host"), isDetail: true }];
+  for (const [state, hosts] of counts)
+    lines.push({ text: `${symbol(state)} ${grouped(hosts.length)} ${state[1]}`, tone: state[0] });
+  if (states.length < size) lines.push({ text: `? ${grouped(size - states.length)} not recorded` });
+  const all = counts.flatMap(([state, hosts]) => ranked(state, grouped(hosts.length), faults.length > 0) ?? []);
+  return { tone: null, lines, faults, worst: all.sort((a, b) => a.rank - b.rank)[0] };
+}
