@@ -228,7 +228,7 @@ pub(super) fn mark(verdict: Verdict) -> Text {
 }
 
 /// Returns whether the short summary shows `metric`.
-fn is_key_metric(result: &RunResult, metric: &Metric) -> bool {
+pub(super) fn is_key_metric(result: &RunResult, metric: &Metric) -> bool {
     let is_failover_time =
         metric.name == FAILOVER.name || FAILOVER_TIME.parts(&metric.name).is_some();
     match result.catalogue.prominence(&metric.name) {

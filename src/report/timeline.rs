@@ -7,6 +7,7 @@ use serde::Serialize;
 use std::cmp::Reverse;
 use winstorm_base::text::one_line;
 use winstorm_scenario::metrics::cost::Interruptions;
+use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::faults::{CONVERGENCE_TIME, NOT_RECOVERED, RECOVERY_TIME};
 use winstorm_scenario::metrics::{EventOrigin, FaultSpan, Metric, PacketsHit, RunResult};
 
@@ -86,8 +87,16 @@ pub(super) fn overlapping_faults(result: &RunResult, fault: &FaultSpan) -> u64 {
 
 /// Describes the interruptions of the services that were down longest during `fault`, longest first.
 pub(super) fn interruptions(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
+    describe_interruptions(result, &|all| all.caused_by(fault, &result.faults))
+}
+
+/// Like [`interruptions`], for the periods that `select` returns of each service.
+pub(super) fn describe_interruptions(
+    result: &RunResult,
+    select: &dyn Fn(&Interruptions) -> Vec<Period>,
+) -> Vec<String> {
     let describe = |all: &Interruptions| {
-        let periods = all.caused_by(fault, &result.faults);
+        let periods = select(all);
         let longest = periods.iter().max_by_key(|period| result.length_of(period))?;
         let length = result.length_of(longest);
         let mut text = duration(length.as_secs_f64());

@@ -95,10 +95,12 @@ impl Tally {
         };
         let names = match self.names.len() {
             0..=LISTED_MAX => Vec::from_iter(self.names.iter().cloned()).join(", "),
+            count if hosts.len() > 1 => format!("some of {}", pluralize(count as u64, "name")),
             count => pluralize(count as u64, "name"),
         };
         let who = match hosts.len() {
-            0..=LISTED_MAX => describe_hosts(plan, &hosts),
+            1 => format!("Host {}", plan.name_of(hosts[0])),
+            2..=LISTED_MAX => format!("Hosts {}", describe_hosts(plan, &hosts)),
             count => pluralize(count as u64, "host"),
         };
         Victims {

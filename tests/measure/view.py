@@ -1,51 +1,92 @@
-"""Prints the table of results/view/README.md: how soon the page of `winstorm view` responds."""
+"""Prints the table of results/view/README.md: how soon the page of `winstorm view` responds.
 
+    view.py [OLD]
+
+With the path of an older program, both pages act at once on one processor, and the table also has their ratios.
+"""
+
+import contextlib
+import os
 import statistics
 import sys
 import tempfile
 
 sys.dont_write_bytecode = True
 sys.path.append("tests/page")
-from driver import factory, served
+import networks
+from driver import WINSTORM, factory, served
 
-ROUNDS = 5
+ROUNDS = 7
+PROGRAMS = [WINSTORM, *sys.argv[1:]]
 
-# Clicks a button, or moves the slider to `share`, and returns the seconds until `text` is drawn and nothing is pending.
-TIMED = """async (element, { share, events, text }) => {
+# Clicks a button, or moves the slider to `share`. `window.seconds` becomes the time until `text` is drawn and nothing is pending.
+START = """(element, { share, events, text }) => {
   const drawn = () => new Promise((done) => requestAnimationFrame(() => setTimeout(done)));
-  const start = performance.now();
-  if (events) element.value = element.max * share;
-  for (const name of events ?? ["click"]) element.dispatchEvent(new Event(name));
   const isDone = () => document.querySelector("#panel").textContent.includes(text) && !document.querySelector("[aria-busy=true]");
-  do await new Promise((done) => setTimeout(done, 2));
-  while (text && !isDone());
-  await drawn();
-  return (performance.now() - start) / 1000;
+  window.seconds = (async () => {
+    await new Promise((done) => setTimeout(done, 100 - (Date.now() % 100)));
+    const start = performance.now();
+    if (events) element.value = element.max * share;
+    for (const name of events ?? ["click"]) element.dispatchEvent(new Event(name));
+    do await new Promise((done) => setTimeout(done, 2));
+    while (text && !isDone());
+    await drawn();
+    return (performance.now() - start) / 1000;
+  })();
 }"""
+
+
+def timed(views, element_of, **options):
+    """Acts in all `views` at once, and returns the seconds that each took."""
+    for element in [element_of(view).element_handle() for view in views]:
+        element.evaluate(START, options)
+    return [view.page.evaluate("() => window.seconds") for view in views]
+
+
+def cell(rounds):
+    """Formats the median and the maximum of the first program, and the median ratio to the second."""
+    own = [seconds[0] for seconds in rounds]
+    text = f"{statistics.median(own):.3f} ({max(own):.3f})"
+    return text if len(PROGRAMS) == 1 else f"{text}, ratio {statistics.median(new / old for new, old in rounds):.2f}"
 
 
 def measure(title, file, server):
     clicks, tables = [], []
-    with served(file) as view:
-        slider = view.page.get_by_role("slider")
-        seek = lambda share, events, text: slider.evaluate(TIMED, {"share": share, "events": events, "text": text})
-        frames = [seek(n / 50, ["input"], "") for n in range(50)]
-        seek(0.5, ["input", "change"], "")
-        for n in range(ROUNDS):
-            view.node(server).click()
+    with contextlib.ExitStack() as stack:
+        views = [stack.enter_context(served(file, program=program)) for program in PROGRAMS]
+        for view in views:
             view.settle()
+            # Older pages open on the whole run, and show every host.
+            if view.button("Whole run").count():
+                view.page.get_by_role("slider").press("0")
+                view.page.locator(".node").first.focus()
+                while not view.node(server).count():
+                    view.button("Zoom in on the map").click()
+        seek = lambda share, events, text: timed(views, lambda view: view.page.get_by_role("slider"), share=share, events=events, text=text)
+        frames = [seek(step / 50, ["input"], "") for step in range(50)]
+        seek(0.5, ["input", "change"], "")
+        for number in range(ROUNDS):
+            for view in views:
+                view.node(server).dispatch_event("click")
+                view.settle()
             tables.append(seek(1, ["input", "change"], "Tables at"))
             # Each round acts at another time, so that the run is not among the recent ones.
-            seek(0.4 + n / 50, ["input", "change"], "Tables at")
-            clicks.append(view.button("Cut power").evaluate(TIMED, {"text": "Who lost which names"}))
-            view.button("Undo").click()
-            view.settle()
-    print(f"| {title} |", *(f"{statistics.median(it):.3f} ({max(it):.3f}) |" for it in [clicks, tables, frames]), flush=True)
+            seek(0.4 + number / 50, ["input", "change"], "Tables at")
+            clicks.append(timed(views, lambda view: view.button("Cut power"), text="Who lost which names"))
+            for view in views:
+                view.button("Undo").click()
+                view.settle()
+    print(f"| {title} |", *(f"{cell(rounds)} |" for rounds in [clicks, tables, frames]), flush=True)
 
 
+if len(PROGRAMS) > 1:
+    os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
 print("| scenario | click to changes | tables at the end of the run | one move of the slider |\n|---|---|---|---|")
 with tempfile.TemporaryDirectory() as folder:
     measure("the factory of `docs/retire`, 24 hosts", factory(folder), "wins-b")
-measure("`cluster/failover`", "scenarios/cluster/failover.toml", "node-1")
-measure("`wins/primary-failover`, 216 hosts (the main job)", "scenarios/wins/primary-failover.toml", "wins-b")
-measure("`storms/power-return`, 5,000 hosts", "scenarios/storms/power-return.toml", "wins-e")
+    measure("`cluster/failover`", "scenarios/cluster/failover.toml", "node-1")
+    measure("`wins/primary-failover`, 216 hosts (the main job)", "scenarios/wins/primary-failover.toml", "wins-b")
+    with open(f"{folder}/hub.toml", "w") as hub:
+        hub.write(networks.hub(40, failed=31))
+    measure("a hub with 40 branches, 247 hosts", hub.name, "wins-7")
+    measure("`storms/power-return`, 5,000 hosts", "scenarios/storms/power-return.toml", "wins-e")

@@ -115,9 +115,9 @@ class View:
 
 
 @contextlib.contextmanager
-def served(*arguments):
+def served(*arguments, program=WINSTORM):
     """Yields the View of `winstorm view ARGUMENTS`, whose `server` is the process."""
-    command = [WINSTORM, "view", "--no-open", *arguments]
+    command = [program, "view", "--no-open", *arguments]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as server:
         try:
             with contextlib.closing(View(server.stdout.readline().strip())) as view:

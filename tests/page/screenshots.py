@@ -1,20 +1,31 @@
 """Takes the pictures of `winstorm view` for the README and the book. Run it with `cargo xtask screenshots`."""
 
+import tempfile
+
+import networks
 from driver import served
 
 with served("scenarios/wins/primary-failover.toml") as view:
+    view.settle()
     view.enter("Time", "09:10")
     view.node("link leased-line").click()
-    view.page.get_by_label("A fault lasts").select_option("1 hour")
+    view.page.get_by_label("A fault lasts").select_option("10 minutes")
     view.act("link leased-line", "Cut the link")
-    view.enter("Time", "09:25")
-    for _ in range(2):
-        view.button("Zoom in in time").click()
+    view.enter("Time", "09:18")
+    view.time().blur()
     view.page.mouse.move(0, 0)
     view.page.screenshot(path="docs/images/view.png")
 
+with tempfile.NamedTemporaryFile("w", prefix="hub-", suffix=".toml") as hub:
+    hub.write(networks.hub(40, failed=31))
+    hub.flush()
+    with served(hub.name) as view:
+        view.settle()
+        view.page.locator(".network").screenshot(path="docs/images/view-hub.png")
+
 with served() as view:
     view.open_example("cluster/offline-edit-lost")
+    view.enter("Time", "00:06")
     view.act("group stock", "Take offline")
     view.act("node-1", "Set Limit to")
     view.act("group stock", "Bring online")

@@ -173,6 +173,7 @@ class Tests(unittest.TestCase):
         view.button("Examples").click()
         photograph(view, "examples")
         view.open_example("browser/master-dies")
+        view.enter("Time", "00:50")
         expect(view.page.locator(".map")).to_contain_text(re.compile("★[^★]*master browser"))
 
     def test_playback_and_dropping_a_packet_by_keyboard(self):
@@ -342,7 +343,7 @@ class Tests(unittest.TestCase):
         self.assertLess(math.dist(middle(boxes[0]), middle(window)), window["height"] / 8)
         expect(view.page.locator(".node.faulty")).to_have_text(re.compile("branch-31"))
         expect(view.page.locator(".flow")).to_have_count(0)
-        expect(view.page.locator(".legend span")).to_have_text(["↯ fault", "✓ serving", "✕ off", "● link"])
+        expect(view.page.locator(".legend span")).to_have_text(["↯ fault", "! problem", "✓ serving", "● link"])
         photograph(view, "hub")
 
         view.act("link line-7", "Cut the link")
@@ -437,7 +438,7 @@ class Tests(unittest.TestCase):
         def drag(share, minutes, at, lasts):
             box = bar.bounding_box()
             view.drag(box["x"] + 2 + (box["width"] - 4) * share, middle(box)[1], minutes * minute)
-            expect(view.page.locator(".synopsis")).to_contain_text(re.compile(f"from {at} .*{lasts[:-3]} min"))
+            expect(view.page.locator(".synopsis")).to_contain_text(re.compile(f"from {at}:00 .*{lasts[:-3]} min"))
             self.assertEqual(view.text(), TWO_SITES + fault(at, lasts))
 
         drag(0.5, 10, "00:30", "10min")
@@ -476,12 +477,13 @@ class Tests(unittest.TestCase):
         expect(view.page.get_by_label("Values")).to_have_value("5min..20min step 5min")
         view.page.get_by_label("seeds 1 to").fill("3")
         view.button("Sweep").click()
+        view.page.get_by_label("Metric").select_option(label="Lookups answered correctly")
         expect(view.page.locator(".point")).to_have_count(12)
         expect(view.page.locator(".median")).to_have_count(1)
         point = lambda lasts: view.page.locator(f'.point[aria-label^="fault.1.lasts={lasts}, seed 2:"]')
-        self.assertLess(point("20min").bounding_box()["y"], point("5min").bounding_box()["y"])
+        self.assertGreater(point("20min").bounding_box()["y"], point("5min").bounding_box()["y"])
         point("15min").press("Enter")
-        expect(view.page.locator(".synopsis")).to_contain_text("from 00:20 to 00:35")
+        expect(view.page.locator(".synopsis")).to_contain_text("from 00:20:00 to 00:35:00")
         expect(view.page.locator("header")).to_contain_text("fault.1.lasts=15min")
         photograph(view, "curve")
         self.assertEqual(view.digest(), digest_of(self.file, "--seed", "2", "--set", "fault.1.lasts=15min"))

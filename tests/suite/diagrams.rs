@@ -220,9 +220,9 @@ fn the_diagrams_show_links_servers_nodes_and_partners() {
         String::from_utf8(file.expect(name).1).expect("text")
     };
     let (sites, cluster) = (lab::plan(SPLIT), plan_of("scenarios/cluster/failover.toml", &[]));
-    assert_contains(&diagram(&sites, "network"), &["20 ms", "512 kbit/s", "wins-a: WINS server"]);
+    assert_contains(&diagram(&sites, "network"), &["20 ms", "512 kbit/s", "wins-a", "WINS server"]);
     assert_contains(&diagram(&sites, "replication"), &["wins-a", "wins-b", "<polygon"]);
-    assert_contains(&diagram(&cluster, "network"), &["node of cluster"]);
+    assert_contains(&diagram(&cluster, "network"), &["node of cluster", "disk quorum", "<circle"]);
 }
 
 /// The sender, receiver and IP identification of a frame, and whether the frame was on a link.

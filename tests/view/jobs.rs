@@ -23,6 +23,26 @@ fn a_sweep_reports_each_run_and_stops_when_it_is_canceled() {
 }
 
 #[test]
+fn every_suggested_range_can_be_swept_and_gives_a_point_for_each_run() {
+    let page = Page::new(None);
+    let sites = page.fault(&source(SITES), "link_down = 'wan'", 9, Some(10));
+    let suggestions = page.ask("settings", json!({ "source": sites }));
+    assert!(list(&suggestions).len() > 3);
+    for suggestion in list(&suggestions) {
+        let vary = format!("{}={}", text(&suggestion["path"]), text(&suggestion["values"]));
+        let sweep = page.ask("sweep", json!({ "source": sites, "seeds": 2, "vary": vary }));
+        let chart = &sweep["charts"][0];
+        assert_eq!(list(&chart["x"]["ticks"]).len(), 4, "{vary}");
+        assert_eq!(
+            list(&chart["runs"]).len() as u64 + chart["unmeasured_runs"].as_u64().unwrap(),
+            8
+        );
+    }
+    let wrong = json!({ "source": sites, "seeds": 2, "vary": "link.wan.dealy=1s,2s" });
+    assert!(page.try_ask("sweep", wrong).unwrap_err().contains("`delay`"));
+}
+
+#[test]
 fn a_run_of_a_sweep_opens_with_its_digest() {
     on_two_threads(&[quick_examples(), vec!["swarms/names.toml".into()]].concat(), |name| {
         let (page, path) = (Page::new(None), format!("scenarios/{name}"));

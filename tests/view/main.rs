@@ -1,8 +1,11 @@
 //! Tests of the requests behind `winstorm view`. `tests/page/view.py` tests the page in a browser.
 
 mod actions;
+mod faults;
 mod files;
 mod http;
 mod inspection;
 mod jobs;
+mod map;
+mod opening;
 mod support;

@@ -13,12 +13,12 @@ use super::opening::opening;
 use crate::format::{grouped, metric_label_in, title_of, value};
 use crate::headline::{self, Figure};
 use crate::map::{Map, MapLayout, Node, SUBNETS_MAX};
-use crate::summary::{is_single, maximum};
+use crate::summary::{is_key_metric, is_single, maximum};
 use crate::{causes, state};
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_base::SimTime;
-use winstorm_scenario::metrics::definition::{Better, Prominence};
+use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::{self, NameChange, NameChangeKind, Note, RunResult, Verdict};
 use winstorm_scenario::{Diagnostics, Plan};
 
@@ -189,19 +189,13 @@ fn metric(result: &RunResult, metric: &metrics::Metric) -> Metric {
         true => Some(maximum(metric)),
         false => Some(format!("median {}, max {}", value(*p50, unit), maximum(metric))),
     };
-    let is_key = match result.catalogue.prominence(name) {
-        Prominence::Headline => true,
-        Prominence::Cost => *max > 0.0,
-        Prominence::Unfinished => metric.is_lower_bound,
-        Prominence::Verbose => false,
-    };
     Metric {
         name: name.clone(),
         title: metric_label_in(result, name),
         text,
         max: *max,
         better: result.catalogue.find(name).map(|definition| definition.better),
-        is_key: is_key || result.expected_metrics.contains(name),
+        is_key: is_key_metric(result, metric),
     }
 }
 

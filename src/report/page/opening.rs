@@ -3,11 +3,13 @@
 use super::lanes::{Mark, MarkKind, fault_mark, micros_of};
 use super::messages::micros;
 use crate::focus::Focus;
-use crate::timeline::{entries, interruptions};
+use crate::format::{clock, pluralize};
+use crate::timeline::{describe_interruptions, entries, interruptions};
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_base::{SimTime, SortedMap};
-use winstorm_scenario::metrics::{LaneTone, RunResult};
+use winstorm_scenario::metrics::distribution::Period;
+use winstorm_scenario::metrics::{FaultSpan, LaneTone, RunResult};
 
 /// What a page shows first. Times are in microseconds.
 #[derive(Serialize, TS)]
@@ -20,8 +22,8 @@ pub struct Opening {
     pub until: u64,
     /// The fault, storm or step that the period is about, if the run has one there.
     pub cause: Option<Mark>,
-    /// The services that the cause interrupted, each with the length of its interruption.
-    interruptions: Vec<String>,
+    /// Sentences about the services that were interrupted and the changes that were lost.
+    losses: Vec<String>,
 }
 
 /// Returns the opening of the pages of `result`. `change_at` is the time of the change that the scenario's
@@ -45,7 +47,7 @@ pub(super) fn opening(result: &RunResult, change_at: Option<SimTime>) -> Opening
         let (from, until) =
             failure.map_or((0, end), |at| (at / 2, (at + at / 2 + end / 50).min(end)));
         let at = failure.or(change_at.map(micros)).unwrap_or(calm);
-        return Opening { at, from, until, cause: None, interruptions: Vec::new() };
+        return Opening { at, from, until, cause: None, losses: losses(result, None, from, until) };
     };
     let cause = match focus.fault {
         Some(index) => fault_mark(&result.faults[index]),
@@ -68,8 +70,31 @@ pub(super) fn opening(result: &RunResult, change_at: Option<SimTime>) -> Opening
         Some(at) => at,
     };
     let until = until.max(at + (at - from) / 5).min(end);
-    let interruptions = interruptions(result, &focus.cause);
-    Opening { at, from, until, cause: Some(cause), interruptions }
+    let losses = losses(result, Some(&focus.cause), from, until);
+    Opening { at, from, until, cause: Some(cause), losses }
+}
+
+/// Describes the services that `cause` interrupted or, if there are none, all that were interrupted between
+/// `from` and `until`. Changes that were lost in that period follow the first service.
+fn losses(result: &RunResult, cause: Option<&FaultSpan>, from: u64, until: u64) -> Vec<String> {
+    let mut sentences = cause.map_or(Vec::new(), |cause| interruptions(result, cause));
+    if sentences.is_empty() {
+        let is_shown = |&(start, end): &Period| {
+            micros(start) <= until && end.is_none_or(|end| micros(end) >= from)
+        };
+        sentences = describe_interruptions(result, &|service| {
+            service.periods.iter().map(|&(period, _)| period).filter(is_shown).collect()
+        });
+    }
+    if let Some(value) = &result.activity.tracked_value
+        && let Some(loss) =
+            value.loss.as_ref().filter(|loss| (from..=until).contains(&micros(loss.at)))
+    {
+        let (changes, at) = (pluralize(loss.count, "change"), clock(loss.at.as_secs_f64()));
+        let sentence = format!("{changes} to {} on {} lost at {at}", value.name, loss.host);
+        sentences.insert(sentences.len().min(1), sentence);
+    }
+    sentences
 }
 
 /// Returns the focus for a failure at the time `failure`, in seconds: the usual one if its period contains

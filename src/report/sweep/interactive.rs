@@ -27,6 +27,8 @@ pub struct SweepChart {
     runs: Vec<RunPoint>,
     /// The number of runs that have a value but no point.
     omitted_runs: usize,
+    /// The number of runs in which the metric was not measured.
+    unmeasured_runs: usize,
 }
 
 /// An axis of a chart. A position on it is a share of its length, from 0 to 1.
@@ -132,6 +134,7 @@ fn chart(
         y: Axis { title: String::new(), ticks: y_ticks },
         curves: if is_over_seeds { Vec::new() } else { lines },
         omitted_runs: values().count() - runs.len(),
+        unmeasured_runs: sweep.rows.len() - values().count(),
         runs,
     }
 }

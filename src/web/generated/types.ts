@@ -418,9 +418,9 @@ until: number,
  */
 cause: Mark | null,
 /**
- * The services that the cause interrupted, each with the length of its interruption.
+ * Sentences about the services that were interrupted and the changes that were lost.
  */
-interruptions: Array<string>, };
+losses: Array<string>, };
 
 /**
  * The verdicts, metrics and timeline of a run.
@@ -590,7 +590,11 @@ curves: Array<Curve>, runs: Array<RunPoint>,
 /**
  * The number of runs that have a value but no point.
  */
-omitted_runs: number, };
+omitted_runs: number,
+/**
+ * The number of runs in which the metric was not measured.
+ */
+unmeasured_runs: number, };
 
 /**
  * The answer to a sweep.

@@ -7,6 +7,7 @@ import { lengthOf, type Period, placed, stepOf } from "./period";
 import type { Mark } from "./picture";
 import { Track } from "./Track";
 
+const TITLES = { fault: "faults", step: "steps", failure: "failed checks" };
 const FAULT_ROWS = 3;
 /** The width in pixels of the ends of a fault's bar, at which a drag changes its length. */
 const HANDLE = 8;
@@ -52,7 +53,7 @@ export function Marks(props: Props) {
   return rows.map(
     (row, index) =>
       row[0] && (
-        <Track key={index} title={`${row[0].kind}s`}>
+        <Track key={index} title={TITLES[row[0].kind]}>
           {row.map((mark, index) => (
             <Marker key={`${index} ${mark.at} ${mark.until}`} mark={mark} isCrowded={crowded.has(mark)} {...props} />
           ))}

@@ -19,10 +19,9 @@ export const exactClock = (at: number) => clock(at).replace(/(:00)?\.000$/, "");
 
 /** Formats a period and its length. `end` is the end of the run. */
 export function timeRange(from: number, until: number, end: number): string {
-  const time = (at: number) => shortClock(at).replace(/:00$/, "");
-  if (until <= from) return `at ${time(from)}`;
-  if (until >= end) return `from ${time(from)} to the end of the run (at least ${duration(end - from)})`;
-  return `from ${time(from)} to ${time(until)} (${duration(until - from)})`;
+  if (until <= from) return `at ${shortClock(from)}`;
+  if (until >= end) return `from ${shortClock(from)} to the end of the run (at least ${duration(end - from)})`;
+  return `from ${shortClock(from)} to ${shortClock(until)} (${duration(until - from)})`;
 }
 
 /** Parses a time as `clock` formats it. The seconds are optional. */

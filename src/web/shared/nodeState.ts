@@ -73,11 +73,14 @@ export function nodeStates(picture: Picture, at: number): NodeState[] {
 
 /** Returns the state of a site that is drawn as one shape: the worst among its `members`. */
 export function siteState(own: NodeState, members: NodeState[]): NodeState {
-  const worst = members.flatMap((member) => member.worst ?? []).sort((a, b) => a.rank - b.rank)[0];
-  const isNormal = !worst || worst.rank >= RANKS.indexOf("serving");
+  const all = members.flatMap((member) => member.worst ?? []).sort((a, b) => a.rank - b.rank);
+  const [worst] = all;
+  const abnormal = all.filter(({ rank }) => rank < RANKS.indexOf("serving"));
+  // A site is not switched off because one of its hosts is.
+  const isPartlyOff = worst?.rank === 0 && all.some(({ tone }) => tone !== "off");
   return {
-    tone: worst?.tone ?? null,
-    lines: isNormal ? [] : [{ text: worst.text }],
+    tone: isPartlyOff ? "troubled" : (worst?.tone ?? null),
+    lines: [...new Set(abnormal.map(({ text }) => text))].map((text) => ({ text })),
     faults: [...new Set([own, ...members].flatMap((state) => state.faults))],
     worst,
   };

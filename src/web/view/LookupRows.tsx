@@ -49,7 +49,7 @@ export function LookupRows({ rows, source }: { rows: LookupRow[]; source?: Sourc
 function recovery({ effect, pairs, unrecovered }: LookupRow) {
   if (unrecovered === 0) return "; recovered later";
   // Only a host that lacks a name has something to recover from, and is marked on the map until then.
-  if (effect !== "failed" && effect !== "wrong-address") return unrecovered === pairs ? "; also the last time" : "";
+  if (effect !== "failed" && effect !== "wrong-address") return unrecovered === pairs ? "; no better at the end" : "";
   if (unrecovered === pairs) return "; no recovery seen";
   return `; ${grouped(pairs - unrecovered)} of ${grouped(pairs)} pairs of host and name recovered later`;
 }

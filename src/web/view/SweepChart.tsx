@@ -52,7 +52,7 @@ export function SweepChart({ summary: { charts, picks }, onOpen }: Props) {
         {hasLines && " The line is the median."}
         {chart.runs.some((run) => run.verdict === "fail") && " Red points failed."}
         {chart.runs.some((run) => run.is_lower_bound) && " A triangle is a lower bound."}
-        {chart.curves.some((curve) => curve.medians.includes(null)) && " A gap was not measured."}
+        {chart.unmeasured_runs > 0 && ` Not measured in ${plural(chart.unmeasured_runs, "run")}.`}
         {chart.omitted_runs > 0 && ` Not drawn: ${plural(chart.omitted_runs, "run")}.`}
       </figcaption>
     </figure>

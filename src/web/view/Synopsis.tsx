@@ -1,5 +1,5 @@
 // The answer at the top of the page: what happened, who was hurt and for how long, and the headline figures.
-import { duration, exactClock, plural, shortClock, timeRange } from "../shared/format";
+import { duration, plural, shortClock, timeRange } from "../shared/format";
 import type { Figure, Victims } from "./api";
 import type { ShownRun } from "./scenario";
 import { seek, showOpening } from "./state";
@@ -44,14 +44,13 @@ function Cause({ run }: { run: ShownRun }) {
       </p>
       {failure && (
         <p class="fail" title={failure.detail}>
-          Expected, but not true
+          The check “{failure.title}” failed
           {failedAt < end && (
             <>
               {" "}
               at <Link onClick={() => seek(failedAt)}>{shortClock(failedAt)}</Link>
             </>
           )}
-          : {failure.title}
           {failures.length > 1 && ` (and ${failures.length - 1} more)`}
         </p>
       )}
@@ -65,12 +64,14 @@ function Hurt({ run }: { run: ShownRun }) {
     ...run.victims.map((victims) => ({
       isSevere: victims.harm !== "slow",
       what: sentence(victims),
-      when: timeRange(victims.from, victims.until ?? end, end),
+      when:
+        timeRange(victims.from, victims.until ?? end, end) +
+        (isRegained(victims) ? ", when the last one got an answer again" : ""),
     })),
-    ...opening.interruptions.map((what) => ({ isSevere: true, what, when: "" })),
+    ...opening.losses.map((what) => ({ isSevere: true, what, when: "" })),
   ];
   const [first, ...rest] = harms.sort((a, b) => +b.isSevere - +a.isSevere).slice(0, HARMS_MAX);
-  const period = `from ${exactClock(opening.cause?.at ?? opening.from)} to ${shortClock(opening.until)}`;
+  const period = `from ${shortClock(opening.cause?.at ?? opening.from)} to ${shortClock(opening.until)}`;
   return (
     <div>
       <small>Who was hurt{run.are_lookups_estimated && " (the scenario estimates who looks up which name)"}</small>
@@ -82,7 +83,7 @@ function Hurt({ run }: { run: ShownRun }) {
       ) : (
         <>
           <b>{run.has_lookups ? "No lookup failed or was slow" : "Not measured"}</b>
-          <p class="soft">{run.has_lookups ? period : "No lookups were recorded, and no service was interrupted."}</p>
+          <p class="soft">{run.has_lookups ? period : "No lookups were recorded in this run."}</p>
         </>
       )}
       {rest.map(({ what, when }) => (
@@ -93,6 +94,8 @@ function Hurt({ run }: { run: ShownRun }) {
     </div>
   );
 }
+
+const isRegained = ({ harm, until }: Victims) => harm === "failed" && until !== null;
 
 function sentence({ harm, who, names, longest_wait }: Victims) {
   switch (harm) {

@@ -33,7 +33,7 @@ topics (see results/README.md):
   scale                        100,000 and 1,000,000 clients
   search                       the runs that a search needs for each injected bug, and its speed
   serve [FOLDER]               the throughput of `winstorm serve wins` beside Samba
-  view                         how soon `winstorm view` responds to a click";
+  view [OLD]                   how soon `winstorm view` responds to a click, beside an older program";
 
 /// Measures the topic that `args` name, or lists the topics.
 pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {

@@ -1,0 +1,49 @@
+//! The moment, period and summary with which the page opens.
+
+use crate::support::*;
+use serde_json::{Value, json};
+use winstorm_test_support::digests::on_two_threads;
+
+/// Returns the start, the moment and the end of the opening of `run`, in microseconds.
+fn times(run: &Value) -> [u64; 3] {
+    ["from", "at", "until"].map(|key| run["picture"]["opening"][key].as_u64().unwrap())
+}
+
+#[test]
+fn the_page_opens_on_the_first_failure_or_else_on_the_most_harmful_fault() {
+    let page = Page::new(None);
+    let with_faults = |text: &str| {
+        let harmless = page.fault(&source(text), "crash = 'far-6'", 2, Some(1));
+        let mild = page.fault(&harmless, "pause = 'near'", 10, Some(5));
+        page.run(&page.fault(&mild, "link_down = 'wan'", 30, Some(20)))
+    };
+    let failing = with_faults(SITES);
+    assert_eq!(failing["picture"]["opening"]["cause"]["fault"], "pause near");
+    assert!((10 * MINUTE..15 * MINUTE).contains(&times(&failing)[1]));
+
+    let passing = with_faults(SITES.split("expect =").next().unwrap());
+    assert_eq!(passing["picture"]["opening"]["cause"]["fault"], "link_down wan");
+    assert!((30 * MINUTE..50 * MINUTE).contains(&times(&passing)[1]));
+    let victims = &passing["victims"][0];
+    assert_eq!([&victims["who"], &victims["names"]], ["6 hosts in subnet south", "FILES<20>"]);
+    // The list of lookups finds the first failure by another route.
+    let rows = list(&passing["lookup_problems"]).iter().filter(|row| row["effect"] == "failed");
+    assert_eq!(victims["from"].as_u64(), rows.filter_map(|row| row["from"].as_u64()).min());
+}
+
+#[test]
+fn a_run_without_a_fault_is_shown_whole() {
+    let run = Page::new(None).run(&source(SITES));
+    assert_eq!(times(&run), [0, 20 * MINUTE, 60 * MINUTE]);
+    assert_eq!([&run["picture"]["opening"]["cause"], &run["victims"]], [&Value::Null, &json!([])]);
+}
+
+#[test]
+fn the_opening_moment_of_every_shipped_scenario_is_in_its_period() {
+    on_two_threads(&quick_examples(), |name| {
+        let page = Page::new(None);
+        let run = page.run(&page.example(name));
+        let ([from, at, until], end) = (times(&run), run["picture"]["end"].as_u64().unwrap());
+        assert!([from, at, until, end].is_sorted() && from < until, "{name}: {from} {at} {until}");
+    });
+}
