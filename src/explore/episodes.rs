@@ -52,6 +52,8 @@ struct Episode {
     harm: Harm,
     /// The indices of the fault occurrences that are charged with the episode.
     causes: Vec<usize>,
+    /// A fault that was charged with the first lookup. Others may have taken the episode over since.
+    first_cause: Option<usize>,
     /// The start of the first lookup.
     first: SimTime,
     /// The end of the latest lookup.
@@ -76,14 +78,25 @@ enum Repair {
 
 impl Episode {
     /// Returns the period in which `client` lacked `name`, unless the episode has no failures. `ended`
-    /// is the end of the lookup that ended the episode, if one has.
+    /// is the time at which the episode ended, if it has.
     fn loss(&self, client: u32, name: NetbiosName, ended: Option<SimTime>) -> Option<LostName> {
+        if !self.harm.is_failure() {
+            return None;
+        }
         let until = match self.repair {
             Repair::Presumed(at) => Some(at),
             Repair::Unknown | Repair::Disproved => ended,
         };
-        let lost = LostName { client: HostId(client), name, from: self.first, until };
-        self.harm.is_failure().then_some(lost)
+        let mut faults = Vec::from_iter(self.first_cause);
+        faults.extend(self.causes.iter().filter(|&&cause| Some(cause) != self.first_cause));
+        Some(LostName {
+            client: HostId(client),
+            name,
+            harm: self.harm,
+            faults,
+            from: self.first,
+            until,
+        })
     }
 }
 
@@ -108,11 +121,12 @@ impl Episodes {
     }
 
     /// Returns the periods of the episodes of failures that no lookup has ended.
-    pub(super) fn remaining_losses(&self) -> Vec<LostName> {
+    pub(super) fn remaining_losses(&self, hosts: &HostHistory) -> Vec<LostName> {
         let mut losses = Vec::new();
         for (client, episodes) in (0..).zip(&self.current) {
             for (&name, episode) in episodes {
-                losses.extend(episode.loss(client, name, None));
+                let ended = (!hosts.is_up(HostId(client))).then_some(episode.last);
+                losses.extend(episode.loss(client, name, ended));
             }
         }
         losses
@@ -239,6 +253,7 @@ impl Episodes {
         }
         let ends_failures = ended.as_ref().is_some_and(|episode| episode.harm.is_failure());
         let first = continued.as_ref().map_or(lookup.started, |episode| episode.first);
+        let first_cause = continued.as_ref().and_then(|episode| episode.first_cause);
         let repair = match continued.as_ref().map(|episode| episode.repair) {
             None | Some(Repair::Unknown) => Repair::Unknown,
             Some(Repair::Presumed(_) | Repair::Disproved) => Repair::Disproved,
@@ -265,6 +280,7 @@ impl Episodes {
         if harm != Harm::Slow || causes.is_empty() {
             let episode = Episode {
                 harm,
+                first_cause: first_cause.or(causes.first().copied()),
                 causes,
                 first,
                 last: lookup.ended,

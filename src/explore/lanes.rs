@@ -2,7 +2,7 @@
 //! The same events provide the data for the overview chart.
 
 use super::activity::{count, count_lookup, subnet_lanes};
-use super::lookup_history::LookupHistory;
+use super::histories::Histories;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, LostName, Tally, TimeLane};
 use winstorm_scenario::serving::{is_server, is_silent_change, is_unreachable};
@@ -168,7 +168,7 @@ impl LaneRecorder {
     pub(crate) fn finish(
         mut self,
         plan: &Plan,
-        lookups: &LookupHistory,
+        histories: &Histories,
         resources: Vec<TimeLane>,
         roles: Vec<TimeLane>,
         mut activity: Activity,
@@ -176,10 +176,10 @@ impl LaneRecorder {
         if !self.is_enabled() {
             return Default::default();
         }
-        for loss in lookups.episodes.remaining_losses() {
+        for loss in histories.lookups.episodes.remaining_losses(&histories.hosts) {
             self.add_loss(loss);
         }
-        let subnets = subnet_lanes(plan, &lookups.counts);
+        let subnets = subnet_lanes(plan, &histories.lookups.counts);
         let mut lanes = resources;
         for (all, what) in [(roles, "subnet roles"), (subnets, "subnets with failed lookups")] {
             if all.len() > SUBNETS_MAX {

@@ -461,7 +461,7 @@ fn evaluate(
             violation.hosts.iter().map(|&host| plan.name_of(host).into()).collect();
     }
     let (lanes, activity) =
-        observers.lanes.finish(plan, &observers.histories.lookups, resource_lanes, lanes, activity);
+        observers.lanes.finish(plan, &observers.histories, resource_lanes, lanes, activity);
     RunResult {
         catalogue: plan.plugins.catalogue().clone(),
         title: plan.title.clone(),

@@ -1,7 +1,7 @@
 //! Chooses the part of a run that the overview chart and the pages show first.
 
 use super::format::pluralize;
-use super::timeline::{TimelineEntry, entries};
+use super::timeline::entries;
 use winstorm_scenario::metrics::catalogue::HOSTS_FOUND;
 use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
 use winstorm_scenario::metrics::{FaultSpan, RunResult, Subject, ValueLoss};
@@ -27,7 +27,7 @@ impl Focus {
         }
         if result.faults.is_empty() {
             let first_step = entries(result).into_iter().find(|entry| entry.step)?;
-            return Some(Focus::on_step(result, first_step));
+            return Some(Focus::on_step(result, first_step.at, first_step.what));
         }
         // The headline figure is shown with the focus, so the two must belong to the same fault.
         let index = result.headlines.first().and_then(|headline| {
@@ -78,9 +78,9 @@ impl Focus {
         Focus { cause: fault.clone(), fault: Some(index), from, until, convergence_time }
     }
 
-    /// Returns the focus on the lost changes, if there are any, or else on all that follows `step`.
-    pub(super) fn on_step(result: &RunResult, step: TimelineEntry) -> Focus {
-        let (TimelineEntry { at, what, .. }, end) = (step, result.sim_time.as_secs_f64());
+    /// Returns the focus on the lost changes, if there are any, or else on all that follows the step `what`.
+    pub(super) fn on_step(result: &RunResult, at: f64, what: String) -> Focus {
+        let end = result.sim_time.as_secs_f64();
         let cause = FaultSpan { name: what, from: at, until: at, ..FaultSpan::default() };
         let (from, until) = around_loss(result).unwrap_or(((at - (end - at) / 6.0).max(0.0), end));
         Focus { cause, fault: None, from, until, convergence_time: None }

@@ -105,8 +105,10 @@ struct Overview<'a> {
 
 fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     result.lanes.first()?;
-    let Focus { cause, from, until, convergence_time, .. } = Focus::of(result)?;
-    Overview { convergence_time, ..Overview::new(result, &cause, from, until) }.chart(others)
+    let Focus { cause, fault, from, until, convergence_time } = Focus::of(result)?;
+    // A fault of the run is told from the others by its address.
+    let cause = fault.map_or(&cause, |index| &result.faults[index]);
+    Overview { convergence_time, ..Overview::new(result, cause, from, until) }.chart(others)
 }
 
 impl<'r> Overview<'r> {

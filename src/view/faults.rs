@@ -47,6 +47,8 @@ struct Written<'a> {
     fault: &'a FaultPlan,
     /// The entry in the `fault` list, which several faults share if it has `each_of`.
     entry: &'a Item,
+    /// The position of `entry` in the list, counted from 1 as in paths.
+    number: usize,
     /// The keys that apply to the fault.
     keys: Table,
     origin: Option<Origin>,
@@ -91,7 +93,14 @@ pub(crate) fn change(plan: &Plan, label: &str, change: &FaultChange) -> Answer<S
     }
     let (text, start) = (plan.own_text(), written.entry.span.start);
     let (at, until) = match *change {
-        FaultChange::Delete {} => return edit::without_entry(text, "fault", start),
+        FaultChange::Delete {} => {
+            if let Some(path) = path_from(plan, written.number) {
+                return Err(
+                    format!("the path `{path}` in the text would then mean another fault").into()
+                );
+            }
+            return edit::without_entry(text, "fault", start);
+        }
         FaultChange::Move { at } => (at, None),
         FaultChange::Resize { at, until } => (at, Some(until)),
     };
@@ -119,6 +128,21 @@ pub(crate) fn change(plan: &Plan, label: &str, change: &FaultChange) -> Answer<S
     edit::with_entry_key(&text, "fault", start, "lasts", &quoted(&lasts.to_exact_string()))
 }
 
+/// Returns a path, such as a key of the `vary` table, that names the fault at position `first` or a later one.
+fn path_from(plan: &Plan, first: usize) -> Option<String> {
+    let is_affected = |path: &&str| {
+        let rest = path.strip_prefix("fault.").and_then(|rest| rest.split(['.', '=']).next());
+        rest.and_then(|number| number.parse().ok()).is_some_and(|number: usize| number >= first)
+    };
+    for (keys, value) in plan.source.settings() {
+        let texts = value.items().iter().filter_map(Item::text);
+        if let Some(path) = keys.iter().map(String::as_str).chain(texts).find(is_affected) {
+            return Some(path.into());
+        }
+    }
+    None
+}
+
 fn written_faults(plan: &Plan) -> Vec<Written<'_>> {
     let (mut all, mut faults) = (Vec::new(), plan.faults.iter());
     let entries = plan.source.get("fault").map_or(&[][..], Item::items);
@@ -130,7 +154,7 @@ fn written_faults(plan: &Plan) -> Vec<Written<'_>> {
         for member in members {
             let fault = faults.next().expect("each entry of a valid scenario is a fault");
             let origin = plan.source.origin_of(&format!("fault.{number}"));
-            all.push(Written { fault, entry, keys: member.keys().clone(), origin });
+            all.push(Written { fault, entry, number, keys: member.keys().clone(), origin });
         }
     }
     all

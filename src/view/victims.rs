@@ -4,112 +4,127 @@ use crate::lookups::name_text;
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_report::data::{Opening, micros};
-use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::metrics::lookups::Harm;
-use winstorm_scenario::{Plan, describe_hosts};
+use winstorm_scenario::metrics::{LostName, RunResult};
+use winstorm_scenario::{FailedLookup, Plan, describe_hosts};
 use winstorm_sim::HostId;
+use winstorm_wire::NetbiosName;
 
 /// The largest number of names or subnets that are listed rather than counted.
 const LISTED_MAX: usize = 3;
 
-/// The hosts whose lookups went wrong in one way.
+/// The hosts whose lookups went wrong in one way. Times are in microseconds.
 #[derive(Serialize, TS)]
 pub(crate) struct Victims {
-    /// `failed` also stands for a wrong address.
     harm: Harm,
     /// The hosts, as in `12 hosts in subnet branch-31`.
     who: String,
     /// The names that the hosts looked up, or their number.
     names: String,
-    /// The start of the first affected lookup, in microseconds.
+    /// The start of the first affected lookup.
     from: u64,
-    /// The end of the harm in microseconds, or null if some names were still lost when the run ended.
-    until: Option<u64>,
-    /// The duration of the slowest lookup in microseconds, if the harm is that lookups were slow.
-    longest_wait: Option<u64>,
+    /// The time at which the last host recovered, or else the end of the run.
+    until: u64,
+    /// The longest time for which one host lacked one name. For other harm, that of the slowest lookup.
+    longest: u64,
+    hosts: usize,
+    /// The number of hosts that still lacked a name when the run ended.
+    unrecovered: usize,
 }
 
-#[derive(Default)]
-struct Tally {
-    hosts: SortedSet<HostId>,
-    names: SortedSet<String>,
-    from: Option<SimTime>,
-    until: SimTime,
-    longest_wait: u64,
+/// A period in which one host suffered with one name.
+struct Case {
+    host: HostId,
+    name: NetbiosName,
+    from: SimTime,
+    until: Option<SimTime>,
 }
 
 /// Returns the victims for each kind of harm that occurred, the worst kind first.
 ///
-/// A lost name counts if it was lost at any time in the opening period. Other harm counts only while the
-/// cause lasted, because a few lookups are slow by chance in most runs.
+/// A lost name counts if it is charged to the fault of the opening. If the opening has no fault, a lost name
+/// counts if it is charged to none and was lost in the opening's period. Other harm counts only while the cause
+/// lasted, because a few lookups are slow by chance in most runs.
 pub(crate) fn victims(plan: &Plan, result: &RunResult, opening: &Opening) -> Vec<Victims> {
-    let (start, end) = match &opening.cause {
-        Some(cause) if cause.until > cause.at => (cause.at, cause.until),
-        Some(cause) => (cause.at, opening.until),
-        None => (opening.from, opening.until),
+    let during = match &opening.cause {
+        Some(cause) if cause.until > cause.at => cause.at..=cause.until,
+        Some(cause) => cause.at..=opening.until,
+        None => opening.from..=opening.until,
     };
-    let mut tallies: SortedMap<Harm, Tally> = SortedMap::new();
+    let mut cases: SortedMap<Harm, Vec<Case>> = SortedMap::new();
     for loss in &result.activity.lost_names {
-        let until = loss.until.unwrap_or(SimTime::MAX);
-        if micros(loss.from) <= opening.until.max(end) && micros(until) >= start {
-            let tally = tallies.entry(Harm::Failed).or_default();
-            tally.add(loss.client, name_text(loss.name, plan), loss.from, until);
-        }
-    }
-    for (ended, lookup) in result.activity.lookup_log.iter().flatten() {
-        let took = ended.since(lookup.started);
-        let Some(harm) = Harm::of(lookup.result, took).filter(|harm| !harm.is_failure()) else {
-            continue;
+        let is_counted = match opening.fault {
+            Some(fault) => loss.faults.contains(&fault),
+            None => {
+                loss.faults.is_empty()
+                    && (*during.start()..=opening.until).contains(&micros(loss.from))
+            }
         };
-        if micros(*ended) >= start && micros(lookup.started) <= end {
-            let tally = tallies.entry(harm).or_default();
-            tally.add(lookup.client, name_text(lookup.name, plan), lookup.started, *ended);
-            tally.longest_wait = tally.longest_wait.max(took.0 / 1000);
+        if is_counted {
+            let &LostName { client: host, name, from, until, .. } = loss;
+            cases.entry(loss.harm).or_default().push(Case { host, name, from, until });
         }
     }
-    let worst_first = [Harm::Failed, Harm::ClientDown, Harm::OwnerDown, Harm::Slow];
-    let describe = |harm| Some(tallies.get(&harm)?.describe(harm, plan));
-    worst_first.into_iter().filter_map(describe).collect()
+    for &(ended, ref lookup) in result.activity.lookup_log.iter().flatten() {
+        let &FailedLookup { client: host, name, started: from, .. } = lookup;
+        let Some(harm) = Harm::of(lookup.result, ended.since(from)) else { continue };
+        if !harm.is_failure() && micros(ended) >= *during.start() && micros(from) <= *during.end() {
+            cases.entry(harm).or_default().push(Case { host, name, from, until: Some(ended) });
+        }
+    }
+    let worst_first =
+        [Harm::Failed, Harm::WrongAddress, Harm::ClientDown, Harm::OwnerDown, Harm::Slow];
+    let end = SimTime::ZERO + result.sim_time;
+    let of_kind = |harm| Some(describe(harm, cases.get(&harm)?, plan, end));
+    worst_first.into_iter().filter_map(of_kind).collect()
 }
 
-impl Tally {
-    fn add(&mut self, host: HostId, name: String, from: SimTime, until: SimTime) {
-        self.hosts.insert(host);
-        self.names.insert(name);
-        self.from = Some(self.from.map_or(from, |first| first.min(from)));
-        self.until = self.until.max(until);
+/// Sums up `cases`, of which there is at least one, in a run that ended at `end`.
+fn describe(harm: Harm, cases: &[Case], plan: &Plan, end: SimTime) -> Victims {
+    let (mut hosts, mut unrecovered, mut names) =
+        (SortedSet::new(), SortedSet::new(), SortedSet::new());
+    let (mut first, mut last, mut longest) = (end, SimTime::ZERO, SimDuration::ZERO);
+    for case in cases {
+        hosts.insert(case.host);
+        names.insert(case.name);
+        unrecovered.extend(case.until.is_none().then_some(case.host));
+        let until = case.until.unwrap_or(end);
+        (first, last) = (first.min(case.from), last.max(until));
+        longest = longest.max(until.since(case.from));
     }
+    let count = pluralize(names.len() as u64, "name");
+    Victims {
+        harm,
+        who: who(&Vec::from_iter(hosts.iter().copied()), plan),
+        names: match names.len() {
+            0..=LISTED_MAX => {
+                Vec::from_iter(names.iter().map(|&name| name_text(name, plan))).join(", ")
+            }
+            _ if hosts.len() > 1 => format!("some of {count}"),
+            _ => count,
+        },
+        from: micros(first),
+        until: micros(last),
+        longest: longest.0 / 1000,
+        hosts: hosts.len(),
+        unrecovered: unrecovered.len(),
+    }
+}
 
-    fn describe(&self, harm: Harm, plan: &Plan) -> Victims {
-        let hosts = Vec::from_iter(self.hosts.iter().copied());
-        let subnets =
-            SortedSet::from_iter(hosts.iter().map(|host| plan.hosts[host.index()].subnet));
-        let names =
-            Vec::from_iter(subnets.iter().map(|subnet| &*plan.subnets[subnet.index()].name));
-        let place = match names.len() {
-            1 => format!("subnet {}", names[0]),
-            2..=LISTED_MAX => format!("subnets {}", names.join(", ")),
-            count => pluralize(count as u64, "subnet"),
-        };
-        let names = match self.names.len() {
-            0..=LISTED_MAX => Vec::from_iter(self.names.iter().cloned()).join(", "),
-            count if hosts.len() > 1 => format!("some of {}", pluralize(count as u64, "name")),
-            count => pluralize(count as u64, "name"),
-        };
-        let who = match hosts.len() {
-            1 => format!("Host {}", plan.name_of(hosts[0])),
-            2..=LISTED_MAX => format!("Hosts {}", describe_hosts(plan, &hosts)),
-            count => pluralize(count as u64, "host"),
-        };
-        Victims {
-            harm,
-            who: format!("{who} in {place}"),
-            names,
-            from: micros(self.from.expect("a tally has a lookup")),
-            until: (self.until < SimTime::MAX).then(|| micros(self.until)),
-            longest_wait: (harm == Harm::Slow).then_some(self.longest_wait),
-        }
+/// Names or counts `hosts` and their subnets.
+fn who(hosts: &[HostId], plan: &Plan) -> String {
+    let subnets = SortedSet::from_iter(hosts.iter().map(|host| plan.hosts[host.index()].subnet));
+    let names = Vec::from_iter(subnets.iter().map(|subnet| &*plan.subnets[subnet.index()].name));
+    let place = match names.len() {
+        1 => format!("subnet {}", names[0]),
+        2..=LISTED_MAX => format!("subnets {}", names.join(", ")),
+        count => pluralize(count as u64, "subnet"),
+    };
+    match hosts.len() {
+        1 => format!("Host {} in {place}", plan.name_of(hosts[0])),
+        2..=LISTED_MAX => format!("Hosts {} in {place}", describe_hosts(plan, hosts)),
+        count => format!("{} in {place}", pluralize(count as u64, "host")),
     }
 }

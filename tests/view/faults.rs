@@ -43,6 +43,11 @@ fn an_impossible_change_is_refused_with_its_reason() {
         ("at = '9min'\nlasts = '1min..2min'\ncrash = 'near'", &moved, "its length is random"),
         ("every = '9min'\nlasts = '1min'\ncrash = 'near'", &moved, "it repeats"),
         ("drop_message = { from = 'near', nth = 2 }", &moved, "an event triggers it"),
+        (
+            "at = '9min'\ncrash = 'near'\n[vary]\n'fault.1.lasts' = ['1s']",
+            &deleted,
+            "`fault.1.lasts`",
+        ),
         ("at = '9min'\neach_of = [{ crash = 'near' }, { crash = 'files' }]", &deleted, "`each_of`"),
     ] {
         let scenario = source(&format!("{SITES}[[fault]]\n{keys}"));

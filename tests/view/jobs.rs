@@ -33,10 +33,7 @@ fn every_suggested_range_can_be_swept_and_gives_a_point_for_each_run() {
         let sweep = page.ask("sweep", json!({ "source": sites, "seeds": 2, "vary": vary }));
         let chart = &sweep["charts"][0];
         assert_eq!(list(&chart["x"]["ticks"]).len(), 4, "{vary}");
-        assert_eq!(
-            list(&chart["runs"]).len() as u64 + chart["unmeasured_runs"].as_u64().unwrap(),
-            8
-        );
+        assert_eq!(list(&chart["runs"]).len(), 8, "{vary}");
     }
     let wrong = json!({ "source": sites, "seeds": 2, "vary": "link.wan.dealy=1s,2s" });
     assert!(page.try_ask("sweep", wrong).unwrap_err().contains("`delay`"));

@@ -123,7 +123,7 @@ fn a_host_is_marked_until_the_name_that_it_lacks_resolves() {
     assert_eq!(marked_minutes(&run, "far-1"), [10]);
     let row = &run["lookup_problems"][0];
     assert_eq!([&row["names"], &row["unrecovered"]], [&json!(["FILES<20>"]), &json!(1)]);
-    assert!(run["victims"][0]["until"].is_null());
+    assert_eq!(run["victims"][0]["unrecovered"], 1);
 }
 
 #[test]

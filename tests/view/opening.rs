@@ -32,6 +32,47 @@ fn the_page_opens_on_the_first_failure_or_else_on_the_most_harmful_fault() {
 }
 
 #[test]
+fn a_harmless_fault_is_not_blamed_for_what_a_step_did() {
+    let page = Page::new(None);
+    let steps = "step = [{ at = '30min', stop_wins = 'wins' }, { at = '31min', lookup = { on = 'near', name = 'wins' } }]";
+    for text in [SITES, SITES.split("expect =").next().unwrap()] {
+        let run = page.run(&page.fault(
+            &source(&format!("{text}{steps}")),
+            "crash = 'far-6'",
+            2,
+            Some(1),
+        ));
+        assert_eq!(run["picture"]["opening"]["cause"]["at"], 30 * MINUTE);
+        assert_eq!([&run["victims"][0]["hosts"], &run["victims"][0]["unrecovered"]], [6, 6]);
+    }
+}
+
+#[test]
+fn a_host_that_is_down_does_not_prolong_the_harm() {
+    let page = Page::new(None);
+    let cut = page.fault(&source(SITES), "link_down = 'wan'", 20, Some(20));
+    let run = page.run(&page.fault(&cut, "crash = 'far-1'", 38, None));
+    let victims = &run["victims"][0];
+    assert_eq!([&victims["hosts"], &victims["unrecovered"]], [6, 0]);
+    assert!(victims["until"].as_u64().unwrap() < 50 * MINUTE);
+}
+
+#[test]
+fn the_four_main_jobs_name_their_victims() {
+    for (job, expected) in [
+        ("failover", r#""harm":"slow""#),
+        ("convergence", "Servers wins-a and wins-b had different records until 02:38:4"),
+        ("storm", "could not be found for up to 7 min 39 s"),
+        ("checkpoint", r"1 change to Software\\Shop on node-1 lost"),
+    ] {
+        let template = std::fs::read_to_string(format!("src/cli/templates/{job}.toml")).unwrap();
+        let run = Page::new(None).run(&source(&template));
+        let summary = json!([run["victims"], run["picture"]["opening"]["losses"]]).to_string();
+        assert!(summary.contains(expected), "{job}: {summary}");
+    }
+}
+
+#[test]
 fn a_run_without_a_fault_is_shown_whole() {
     let run = Page::new(None).run(&source(SITES));
     assert_eq!(times(&run), [0, 20 * MINUTE, 60 * MINUTE]);

@@ -97,7 +97,7 @@ fn style_of(node: &Node) -> Style {
         }
         "hosts" => ("other hosts", RGBColor(0xFF, 0xFF, 0xFF), SOFT),
         "router" => ("router", RGBColor(0xE3, 0xE6, 0xEA), SOFT),
-        _ => ("cluster", RGBColor(0xF3, 0xEC, 0xFA), RGBColor(0x6B, 0x4B, 0x9A)),
+        kind => (kind, RGBColor(0xF3, 0xEC, 0xFA), RGBColor(0x6B, 0x4B, 0x9A)),
     };
     Style { name, fill, border }
 }

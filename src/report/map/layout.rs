@@ -32,13 +32,18 @@ pub(super) fn layout(sizes: &[Point], edges: &[[usize; 2]], gap: Point) -> (Vec<
         return (Vec::new(), (0.0, 0.0));
     }
     let order = depth_first(sizes.len(), edges);
-    let (mut places, distances) = (on_circle(&order), distances(sizes.len(), edges));
+    let (mut places, distances) = (on_circle(&order), distances(sizes, edges));
     // A full mesh stays on the circle, where no box hides the edges of others.
     let is_full_mesh = 2 * edges.len() == sizes.len() * (sizes.len() - 1);
     let from_first = &distances[order[0]];
-    if order.iter().enumerate().skip(1).all(|(place, &node)| from_first[node] == place as f64) {
+    let is_edge =
+        |pair: &[usize]| edges.contains(&[pair[0], pair[1]]) || edges.contains(&[pair[1], pair[0]]);
+    if edges.len() + 1 == sizes.len() && order.windows(2).all(is_edge) {
         // The graph is a chain, which stress majorization would leave slightly bent.
-        order.iter().enumerate().for_each(|(place, &node)| places[node] = (place as f64, 0.0));
+        for &node in &order[1..] {
+            places[node] = (from_first[node], 0.0);
+        }
+        places[order[0]] = (0.0, 0.0);
     } else if !is_full_mesh {
         relax(&mut places, &distances);
         turn_level(&mut places);
@@ -94,19 +99,27 @@ fn on_circle(order: &[usize]) -> Vec<Point> {
     places
 }
 
-/// Returns the number of edges between every two nodes. Unconnected nodes count as a little farther
-/// apart than any connected ones.
-fn distances(count: usize, edges: &[[usize; 2]]) -> Vec<Vec<f64>> {
-    let graph = UnGraph::<(), ()>::from_edges(edges.iter().map(|&[a, b]| (a as u32, b as u32)));
+/// Returns the length of the shortest path between every two nodes. An edge between two boxes of average
+/// size has the length 1. Unconnected nodes count as a little farther apart than any connected ones.
+fn distances(sizes: &[Point], edges: &[[usize; 2]]) -> Vec<Vec<f64>> {
+    let extent = |node: usize| sizes[node].0 + sizes[node].1 * AREA.0 / AREA.1;
+    let count = sizes.len();
+    let average = (0..count).map(extent).sum::<f64>() / count as f64;
+    let weighted =
+        |&[a, b]: &[usize; 2]| (a as u32, b as u32, (extent(a) + extent(b)) / 2.0 / average);
+    let graph = UnGraph::<(), f64>::from_edges(edges.iter().map(weighted));
     let mut all = vec![vec![0.0; count]; count];
     let mut longest = 0.0_f64;
     for start in graph.node_indices() {
-        for (node, hops) in petgraph::algo::dijkstra(&graph, start, None, |_| 1_u32) {
-            all[start.index()][node.index()] = f64::from(hops);
-            longest = longest.max(f64::from(hops));
+        for (node, length) in petgraph::algo::dijkstra(&graph, start, None, |edge| *edge.weight()) {
+            all[start.index()][node.index()] = length;
+            longest = longest.max(length);
         }
     }
-    all.iter_mut().flatten().filter(|hops| **hops == 0.0).for_each(|hops| *hops = longest + 1.0);
+    all.iter_mut()
+        .flatten()
+        .filter(|length| **length == 0.0)
+        .for_each(|length| *length = longest + 1.0);
     all
 }
 
@@ -196,7 +209,7 @@ fn stretch(places: &[Point], sizes: &[Point], gap: Point) -> Point {
     (scale.0 * spare, scale.1 * spare)
 }
 
-/// Returns the horizontal and the vertical distance between the centers of two boxes that just keep the `gap`.
+/// Returns the distances along both axes between the centers of two boxes that just keep the `gap`.
 fn reach(size: Point, other: Point, gap: Point) -> Point {
     ((size.0 + other.0) / 2.0 + gap.0, (size.1 + other.1) / 2.0 + gap.1)
 }

@@ -42,6 +42,9 @@ pub(crate) struct Node {
     /// Whether the node is a box of servers.
     #[serde(skip)]
     pub is_server: bool,
+    /// Whether the node is a [`HostComposite`].
+    #[serde(skip)]
+    pub is_composite: bool,
     /// The subnet, router or link that the node shows.
     #[serde(skip)]
     part: Option<AffectedPart>,
@@ -118,6 +121,7 @@ impl Graph {
         let hosts = Vec::from_iter(whole.nodes.iter().map(|actor| HostId(actor.0)));
         let parent = self.nodes.len();
         self.nodes.push(Node {
+            is_composite: true,
             joins: self.boxes_of(&hosts),
             hosts: ranges(hosts.into_iter()),
             ..node(whole.kind, &whole.name, Vec::new())

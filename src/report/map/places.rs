@@ -1,6 +1,6 @@
 //! Gives each node of the map its place.
 //!
-//! A subnet or a cluster is a *site*: a frame around a grid of its members. The sites, and the nodes that
+//! A subnet or a composite is a site: a frame around a grid of its members. The sites, and the nodes that
 //! connect several of them, are the boxes that [`layout`] arranges.
 
 use super::layout::layout;
@@ -89,74 +89,28 @@ impl Place {
 
 /// Returns the layout of the whole network, without arrows.
 pub(super) fn network(nodes: &[Node]) -> MapLayout {
-    let forms = forms(nodes);
-    let outermost = |index: usize| match (forms[index], nodes[index].parent) {
-        (Form::Member, Some(site)) => site,
-        _ => index,
-    };
+    let network = Network { nodes, forms: forms(nodes) };
     let mut members = vec![Vec::new(); nodes.len()];
-    for (index, node) in nodes.iter().enumerate() {
-        if forms[index] == Form::Member {
-            members[node.parent.expect("a member has a site")].push(index);
-        }
+    for node in (0..nodes.len()).filter(|&node| network.forms[node] == Form::Member) {
+        members[network.outermost(node)].push(node);
     }
-    let mut cables = Vec::new();
-    // The connections between boxes. A dot is not a box, so the two cables of a dot count as one.
-    let mut edges = Vec::new();
-    let mut sizes = vec![None; nodes.len()];
-    for (index, node) in nodes.iter().enumerate() {
-        let mut ends = Vec::from_iter(node.joins.iter().map(|&end| outermost(end)));
-        match forms[index] {
-            Form::Site => {
-                // A node with a disk cable is connected to its cluster through that cable.
-                let is_own_cable = |part: &Node| part.parent == Some(index) && part.kind == "cable";
-                if !ends.is_empty() && nodes.iter().any(is_own_cable) {
-                    ends.clear();
-                }
-                sizes[index] = Some(Grid::of(members[index].len()).size());
-            }
-            Form::Free if node.kind == "hosts" => {
-                ends.extend(node.parent);
-                sizes[index] = Some(BOX);
-            }
-            Form::Free => sizes[index] = Some(CONNECTOR),
-            Form::Dot => edges.push([ends[0], ends[1]]),
-            Form::Member => {}
-        }
-        let own = ends.into_iter().map(|end| [outermost(index), end]);
-        cables.extend(own.clone());
-        if forms[index] != Form::Dot {
-            edges.extend(own);
-        }
-    }
-    let mut map = arrange("Network", &sizes, &edges, &forms);
+    let size = |node: usize| match network.forms[node] {
+        Form::Site => Some(Grid::of(members[node].len()).size()),
+        Form::Free if nodes[node].kind == "hosts" => Some(BOX),
+        Form::Free => Some(CONNECTOR),
+        Form::Member | Form::Dot => None,
+    };
+    let (sizes, edges) = (Vec::from_iter((0..nodes.len()).map(size)), network.edges());
+    let mut map = arrange("Network", &sizes, &edges, &network.forms);
+    network.place_dots(&edges, &mut map.places);
     for (site, own) in members.iter().enumerate() {
         for (position, &member) in own.iter().enumerate() {
             let frame = map.places[site].expect("every site has a place");
             map.places[member] = Some(Grid::of(own.len()).cell(&frame, position));
         }
     }
-    let mut obstacles = Vec::from_iter(map.places.iter().flatten().copied());
-    obstacles.retain(|place| place.form != Form::Member);
-    let obstacles_max = obstacles.len() + SEPARATE_DOTS_MAX;
-    let mut degrees = vec![0; nodes.len()];
-    for &end in edges.iter().flatten() {
-        degrees[end] += 1;
-    }
-    for (index, node) in nodes.iter().enumerate() {
-        if forms[index] == Form::Dot {
-            // A hub has no room around it for the dots of all its links.
-            let mut ends = [0, 1].map(|side| outermost(node.joins[side]));
-            ends.sort_by_key(|&end| degrees[end]);
-            let is_spoke = degrees[ends[1]] > 2 * degrees[ends[0]];
-            let ends = ends.map(|end| map.places[end].expect("a link joins boxes"));
-            let dot = place_dot(ends, is_spoke, &obstacles);
-            obstacles.extend((obstacles.len() < obstacles_max).then_some(dot));
-            map.places[index] = Some(dot);
-        }
-    }
-    map.cables = unique_in_order(cables.into_iter().filter(|[from, to]| from != to));
-    map
+    let cables = (0..nodes.len()).flat_map(|node| network.cables_of(node));
+    MapLayout { cables: unique_in_order(cables), ..map }
 }
 
 /// Returns a layout of only the boxes between which records `flow`. The map has `count` nodes.
@@ -169,13 +123,82 @@ pub(super) fn replication(title: &'static str, count: usize, flows: Vec<[usize; 
     MapLayout { arrows: flows, ..map }
 }
 
+/// The nodes of a map, with the forms that they have in the layout of the whole network.
+struct Network<'a> {
+    nodes: &'a [Node],
+    forms: Vec<Form>,
+}
+
+impl Network<'_> {
+    /// Returns the site of which `node` is a member, or else `node` itself.
+    fn outermost(&self, node: usize) -> usize {
+        self.nodes[node].parent.filter(|_| self.forms[node] == Form::Member).unwrap_or(node)
+    }
+
+    /// Returns the cables from the node `index`, or from its site, to the nodes that it joins.
+    fn cables_of(&self, index: usize) -> Vec<[usize; 2]> {
+        let node = &self.nodes[index];
+        // A host with a disk cable is connected to its cluster through that cable.
+        let is_own_cable = |part: &Node| part.parent == Some(index) && part.kind == "cable";
+        if node.is_composite && self.nodes.iter().any(is_own_cable) {
+            return Vec::new();
+        }
+        let own_subnet = node.parent.filter(|_| self.forms[index] == Form::Free);
+        let ends = node.joins.iter().copied().chain(own_subnet);
+        let cables = ends.map(|end| [self.outermost(index), self.outermost(end)]);
+        cables.filter(|[from, to]| from != to).collect()
+    }
+
+    /// Returns the two boxes between which the dot `node` lies.
+    fn ends_of(&self, node: usize) -> [usize; 2] {
+        [0, 1].map(|side| self.outermost(self.nodes[node].joins[side]))
+    }
+
+    /// Returns the pairs of boxes that should be close together.
+    fn edges(&self) -> Vec<[usize; 2]> {
+        let mut edges = Vec::new();
+        for (index, node) in self.nodes.iter().enumerate() {
+            match self.forms[index] {
+                Form::Dot => edges.push(self.ends_of(index)),
+                _ => edges.extend(self.cables_of(index)),
+            }
+            // Pulling the networks of a cluster together leaves its nodes between them and its disks.
+            if let Some(&host) = node.joins.first().filter(|_| node.is_composite) {
+                let Node { parent, joins, .. } = &self.nodes[host];
+                edges.extend(joins.iter().filter_map(|&other| Some([(*parent)?, other])));
+            }
+        }
+        edges
+    }
+
+    /// Adds the dots to `places`, which has those of all boxes.
+    fn place_dots(&self, edges: &[[usize; 2]], places: &mut [Option<Place>]) {
+        let mut obstacles = Vec::from_iter(places.iter().flatten().copied());
+        let obstacles_max = obstacles.len() + SEPARATE_DOTS_MAX;
+        let mut degrees = vec![0; places.len()];
+        for &end in edges.iter().flatten() {
+            degrees[end] += 1;
+        }
+        for node in (0..places.len()).filter(|&node| self.forms[node] == Form::Dot) {
+            // A hub has no room around it for the dots of all its links.
+            let mut ends = self.ends_of(node);
+            ends.sort_by_key(|&end| degrees[end]);
+            let is_spoke = degrees[ends[1]] > 2 * degrees[ends[0]];
+            let ends = ends.map(|end| places[end].expect("a dot lies between boxes"));
+            let dot = place_dot(ends, is_spoke, &obstacles);
+            obstacles.extend((obstacles.len() < obstacles_max).then_some(dot));
+            places[node] = Some(dot);
+        }
+    }
+}
+
 /// Returns the form of each node in the layout of the whole network.
 fn forms(nodes: &[Node]) -> Vec<Form> {
     // A host on several subnets, or in a cluster, stands between the sites to which it is connected.
     let mut free_hosts = SortedSet::new();
     for (index, node) in nodes.iter().enumerate() {
         match node.kind {
-            "cluster" => free_hosts.extend(&node.joins),
+            _ if node.is_composite => free_hosts.extend(&node.joins),
             "hosts" if !node.joins.is_empty() => free_hosts.extend([index]),
             _ => {}
         }
@@ -185,7 +208,8 @@ fn forms(nodes: &[Node]) -> Vec<Form> {
     }
     let links = nodes.iter().filter(|node| node.kind == "link").count();
     let form = |(index, node): (usize, &Node)| match node.kind {
-        "subnet" | "cluster" => Form::Site,
+        "subnet" => Form::Site,
+        _ if node.is_composite => Form::Site,
         "cable" => Form::Dot,
         "link" if links > NAMED_LINKS_MAX => Form::Dot,
         _ if node.parent.is_some() && !free_hosts.contains(&index) => Form::Member,

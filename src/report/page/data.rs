@@ -143,7 +143,7 @@ pub fn picture(result: &RunResult, plan: &Plan, spans_max: usize) -> Picture {
         end: micros(SimTime::ZERO + result.sim_time),
         nodes,
         layouts,
-        opening: opening(result, plan.impact_since),
+        opening: opening(result, plan),
         lanes,
         states,
         marks: lanes::marks(result),

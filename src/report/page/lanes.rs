@@ -137,7 +137,8 @@ pub(super) fn marks(result: &RunResult) -> Vec<Mark> {
 }
 
 pub(super) fn fault_mark(fault: &FaultSpan) -> Mark {
-    let label = if fault.has_default_name { String::new() } else { format!("{}: ", fault.name) };
+    let is_implied = fault.has_default_name || fault.description.starts_with(&fault.name);
+    let label = if is_implied { String::new() } else { format!("{}: ", fault.name) };
     Mark {
         kind: MarkKind::Fault,
         at: micros_of(fault.from),

@@ -2,14 +2,16 @@
 
 use super::lanes::{Mark, MarkKind, fault_mark, micros_of};
 use super::messages::micros;
-use crate::focus::Focus;
-use crate::format::{clock, pluralize};
-use crate::timeline::{describe_interruptions, entries, interruptions};
+use crate::focus::{Focus, longest_wait};
+use crate::format::{clock, duration, pluralize};
+use crate::timeline::{describe_interruptions, entries};
 use serde::Serialize;
+use std::cmp::Reverse;
 use ts_rs::TS;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::distribution::Period;
-use winstorm_scenario::metrics::{FaultSpan, LaneTone, RunResult};
+use winstorm_scenario::metrics::{FaultSpan, LaneTone, LostName, RunResult, TimeLane, Violation};
+use winstorm_scenario::{PerformsLookups, Plan};
 
 /// What a page shows first. Times are in microseconds.
 #[derive(Serialize, TS)]
@@ -22,97 +24,225 @@ pub struct Opening {
     pub until: u64,
     /// The fault, storm or step that the period is about, if the run has one there.
     pub cause: Option<Mark>,
-    /// Sentences about the services that were interrupted and the changes that were lost.
+    /// The index of the cause among the run's faults, if it is a fault.
+    #[serde(skip)]
+    pub fault: Option<usize>,
+    /// Sentences about the services that were interrupted, and the records that differed or were lost.
     losses: Vec<String>,
 }
 
-/// Returns the opening of the pages of `result`. `change_at` is the time of the change that the scenario's
-/// impact analysis is about, if it has one.
-pub(super) fn opening(result: &RunResult, change_at: Option<SimTime>) -> Opening {
+/// Returns the opening of the pages of `result`.
+pub(super) fn opening(result: &RunResult, plan: &Plan) -> Opening {
     let end = micros(SimTime::ZERO + result.sim_time);
     // A failure at the very end, such as that of a metric, says nothing about when things went wrong.
     let violations = result.expectations.iter().filter_map(|one| one.violation.as_ref());
-    let first = violations
-        .filter(|violation| micros(violation.at) < end)
-        .min_by_key(|violation| violation.at);
-    let failure = first.map(|violation| violation.at);
-    let focus = match failure {
-        Some(at) => focus_before(result, at.as_secs_f64()),
-        None => Focus::of(result),
-    };
-    let failure = failure.map(micros);
-    let Some(focus) = focus.filter(|focus| !focus.cause.name.is_empty()) else {
+    let failure = violations.filter(|one| micros(one.at) < end).min_by_key(|one| one.at);
+    let chooser = Chooser { result, plan };
+    let Some(focus) = failure.map_or_else(|| chooser.damage(), |one| Some(chooser.failure(one)))
+    else {
         // By a third of a run, the network has usually started.
         let calm = micros_of((result.sim_time.as_secs_f64() / 3.0).floor());
-        let (from, until) =
-            failure.map_or((0, end), |at| (at / 2, (at + at / 2 + end / 50).min(end)));
-        let at = failure.or(change_at.map(micros)).unwrap_or(calm);
-        return Opening { at, from, until, cause: None, losses: losses(result, None, from, until) };
+        let at = plan.impact_since.map_or(calm, micros);
+        return Opening { at, from: 0, until: end, cause: None, fault: None, losses: Vec::new() };
     };
+    let (start, stop) = (micros_of(focus.cause.from), micros_of(focus.cause.until));
     let cause = match focus.fault {
-        Some(index) => fault_mark(&result.faults[index]),
-        None => Mark {
-            kind: MarkKind::Step,
-            at: micros_of(focus.cause.from),
-            until: micros_of(focus.cause.until),
-            title: focus.cause.name.clone(),
-            fault: None,
-        },
-    };
-    let (from, until) = (micros_of(focus.from).min(cause.at), micros_of(focus.until));
-    let last = if cause.until > cause.at { cause.until.min(until) } else { until };
-    let at = match failure {
-        None => worst_moment(result, cause.at, last),
-        // The first lookup that fails is usually that of one victim among many.
-        Some(at) if at < last && first.is_some_and(|violation| violation.lookup.is_some()) => {
-            worst_moment(result, at, last)
+        Some(index) => Some(fault_mark(&result.faults[index])),
+        None if focus.cause.name.is_empty() => None,
+        None => {
+            let title = focus.cause.name.clone();
+            Some(Mark { kind: MarkKind::Step, at: start, until: stop, title, fault: None })
         }
-        Some(at) => at,
     };
-    let until = until.max(at + (at - from) / 5).min(end);
-    let losses = losses(result, Some(&focus.cause), from, until);
-    Opening { at, from, until, cause: Some(cause), losses }
+    let (from, until) = (micros_of(focus.from).min(start), micros_of(focus.until));
+    let last = if stop > start { stop.min(until) } else { until };
+    let at = match failure {
+        None => worst_moment(result, start, last),
+        // The first lookup that fails is usually that of one victim among many.
+        Some(one) if one.lookup.is_some() => worst_moment(result, micros(one.at), last),
+        Some(one) => micros(one.at),
+    };
+    let until = until.max(at + (at - from) / 5 + 1).min(end);
+    Opening {
+        at,
+        from,
+        until,
+        cause,
+        fault: focus.fault,
+        losses: losses(result, &focus, from, until),
+    }
 }
 
-/// Describes the services that `cause` interrupted or, if there are none, all that were interrupted between
-/// `from` and `until`. Changes that were lost in that period follow the first service.
-fn losses(result: &RunResult, cause: Option<&FaultSpan>, from: u64, until: u64) -> Vec<String> {
-    let mut sentences = cause.map_or(Vec::new(), |cause| interruptions(result, cause));
-    if sentences.is_empty() {
-        let is_shown = |&(start, end): &Period| {
-            micros(start) <= until && end.is_none_or(|end| micros(end) >= from)
-        };
-        sentences = describe_interruptions(result, &|service| {
-            service.periods.iter().map(|&(period, _)| period).filter(is_shown).collect()
-        });
+/// Finds the event that a page is about. A focus whose cause has no name is on harm without a known cause.
+struct Chooser<'a> {
+    result: &'a RunResult,
+    plan: &'a Plan,
+}
+
+impl Chooser<'_> {
+    fn failure(&self, failure: &Violation) -> Focus {
+        let at = failure.at.as_secs_f64();
+        if let Some(lookup) = &failure.lookup {
+            let contains_lookup = |loss: &&LostName| {
+                (loss.client, loss.name) == (lookup.client, lookup.name)
+                    && (loss.from..loss.until.unwrap_or(SimTime::MAX)).contains(&lookup.started)
+            };
+            if let Some(loss) = self.result.activity.lost_names.iter().find(contains_lookup) {
+                return self.loss(loss);
+            }
+        }
+        let is_on_failure = |focus: &Focus| (focus.cause.from..=focus.until).contains(&at);
+        let main_fault = Focus::of(self.result).filter(|focus| focus.fault.is_some());
+        main_fault
+            .filter(is_on_failure)
+            .unwrap_or_else(|| self.last_event((failure.at, Some(failure.at))))
     }
+
+    /// Returns the focus for a run without a failure, unless nothing happened in it.
+    fn damage(&self) -> Option<Focus> {
+        let result = self.result;
+        let main_fault = match Focus::of(result) {
+            Some(storm) if longest_wait(result).is_some() && !result.storms.is_empty() => {
+                return Some(storm);
+            }
+            // Hosts that merely boot are no storm.
+            _ if longest_wait(result).is_some() && !result.faults.is_empty() => {
+                Some(Focus::on_fault(result, result.main_fault()))
+            }
+            usual => usual.filter(|focus| focus.fault.is_some()),
+        };
+        let is_harmful = |focus: &Focus| {
+            let mut services = result.interruptions.iter();
+            focus.cause.harmed_lookups > 0
+                || disagreement(result, focus).is_some()
+                || services
+                    .any(|service| !service.caused_by(&focus.cause, &result.faults).is_empty())
+        };
+        if main_fault.as_ref().is_some_and(is_harmful) {
+            return main_fault;
+        }
+        let losses = result.activity.lost_names.iter();
+        if let Some(loss) =
+            losses.min_by_key(|loss| Reverse(result.length_of(&(loss.from, loss.until))))
+        {
+            return Some(self.loss(loss));
+        }
+        let periods = result.interruptions.iter().flat_map(|service| &service.periods);
+        let longest =
+            periods.map(|&(period, _)| period).min_by_key(|one| Reverse(result.length_of(one)));
+        let interruption = longest.filter(|period| !result.length_of(period).is_zero());
+        let first_step = || Some(self.steps_at(*self.step_times().first()?));
+        interruption.map(|period| self.last_event(period)).or(main_fault).or_else(first_step)
+    }
+
+    /// Returns the focus on the fault that is charged with `loss`, or else on the last step before it.
+    fn loss(&self, loss: &LostName) -> Focus {
+        match loss.faults.first() {
+            Some(&index) => Focus::on_fault(self.result, index),
+            None => self.last_step((loss.from, loss.until)),
+        }
+    }
+
+    /// Returns the focus on the last fault or step before `harm` began.
+    fn last_event(&self, harm: Period) -> Focus {
+        let (step, start) = (self.last_step(harm), harm.0.as_secs_f64());
+        let is_earlier = |fault: &FaultSpan| fault.from <= start && !fault.had_no_effect;
+        let fault = self.result.faults.iter().rposition(is_earlier);
+        let is_last = |&index: &usize| {
+            step.cause.name.is_empty() || self.result.faults[index].from >= step.cause.from
+        };
+        fault.filter(is_last).map_or(step, |index| Focus::on_fault(self.result, index))
+    }
+
+    /// Returns the focus on `harm` and on the last step before it, if there is one.
+    fn last_step(&self, harm: Period) -> Focus {
+        let end = self.result.sim_time.as_secs_f64();
+        let step = self.step_times().range(..=harm.0).next_back().copied();
+        let focus = match step {
+            Some(at) => self.steps_at(at),
+            None => Focus::on_step(self.result, harm.0.as_secs_f64(), String::new()),
+        };
+        let settled = harm.1.map_or(end, SimTime::as_secs_f64);
+        let margin = ((settled - focus.cause.from) / 3.0).max(end / 100.0);
+        let (from, until) = (focus.cause.from - margin / 2.0, settled + margin);
+        Focus { from: from.max(0.0), until: until.min(end), ..focus }
+    }
+
+    /// Returns the times of the steps that change something, which a lookup does not.
+    fn step_times(&self) -> SortedSet<SimTime> {
+        let mut times = SortedSet::new();
+        for (step, &time) in self.plan.steps.iter().zip(&self.result.step_times) {
+            if !step.action.facts.has::<PerformsLookups>() {
+                times.extend(time.filter(|&time| time <= SimTime::ZERO + self.result.sim_time));
+            }
+        }
+        times
+    }
+
+    /// Returns the focus on all steps at the time `at`, since any of them may be the cause.
+    fn steps_at(&self, at: SimTime) -> Focus {
+        let at = at.as_secs_f64();
+        let steps = entries(self.result).into_iter().filter(|entry| entry.step && entry.at == at);
+        let title = match &Vec::from_iter(steps.map(|entry| entry.what))[..] {
+            [first, _, _, rest @ ..] => format!("{first}, and {} other steps", rest.len() + 2),
+            few => few.join("; "),
+        };
+        Focus::on_step(self.result, at, title)
+    }
+}
+
+/// Describes the interruptions in which the fault of `focus` had a share. Without a fault, describes all
+/// interruptions between `from` and `until`. Changes that were lost in that period follow the first of them.
+fn losses(result: &RunResult, focus: &Focus, from: u64, until: u64) -> Vec<String> {
+    let overlap = |(start, end): Period, other: Period| {
+        other.1.is_none_or(|last| start <= last) && end.is_none_or(|end| other.0 < end)
+    };
+    let mut sentences = describe_interruptions(result, &|service| {
+        let relevant = match focus.fault {
+            Some(_) => service.caused_by(&focus.cause, &result.faults),
+            None => vec![(SimTime(from * 1000), Some(SimTime(until * 1000)))],
+        };
+        let periods = service.periods.iter().map(|&(period, _)| period);
+        periods.filter(|&period| relevant.iter().any(|&part| overlap(period, part))).collect()
+    });
+    sentences.extend(disagreement(result, focus));
+    let start = micros_of(focus.cause.from);
     if let Some(value) = &result.activity.tracked_value
         && let Some(loss) =
-            value.loss.as_ref().filter(|loss| (from..=until).contains(&micros(loss.at)))
+            value.loss.as_ref().filter(|loss| (start..=until).contains(&micros(loss.at)))
     {
         let (changes, at) = (pluralize(loss.count, "change"), clock(loss.at.as_secs_f64()));
         let sentence = format!("{changes} to {} on {} lost at {at}", value.name, loss.host);
         sentences.insert(sentences.len().min(1), sentence);
     }
+    if let Some((since, found)) = longest_wait(result).filter(|_| !result.storms.is_empty()) {
+        sentences.push(format!(
+            "Hosts could not be found for up to {} after booting",
+            duration(found - since)
+        ));
+    }
     sentences
 }
 
-/// Returns the focus for a failure at the time `failure`, in seconds: the usual one if its period contains
-/// the failure, or else that on the last fault or step before it.
-fn focus_before(result: &RunResult, failure: f64) -> Option<Focus> {
-    let usual =
-        Focus::of(result).filter(|focus| (focus.cause.from..=focus.until).contains(&failure));
-    if usual.is_some() {
-        return usual;
-    }
-    match result.faults.iter().rposition(|fault| fault.from <= failure && !fault.had_no_effect) {
-        Some(index) => Some(Focus::on_fault(result, index)),
-        None => {
-            let step =
-                entries(result).into_iter().rfind(|entry| entry.step && entry.at <= failure)?;
-            Some(Focus::on_step(result, step))
+/// Says until when the servers disagreed that the fault of `focus` had separated, if they did.
+fn disagreement(result: &RunResult, focus: &Focus) -> Option<String> {
+    let healed = Some(focus.cause.until).filter(|_| focus.cause.separates_servers)?;
+    let disagrees = |lane: &&TimeLane| {
+        let span = lane.spans.iter().rfind(|(at, ..)| at.as_secs_f64() < healed);
+        lane.host.is_some() && span.is_some_and(|&(_, tone, _)| tone == LaneTone::Diverged)
+    };
+    let lanes = result.lanes.iter().chain(&result.activity.other_lanes);
+    let servers = match &Vec::from_iter(lanes.filter(disagrees))[..] {
+        [] | [_] => return None,
+        [one, other] => format!("Servers {} and {}", one.name, other.name),
+        many => pluralize(many.len() as u64, "server"),
+    };
+    Some(match focus.convergence_time {
+        Some(time) => {
+            format!("{servers} had different records until {}", clock((healed + time).floor()))
         }
-    }
+        None => format!("{servers} had different records"),
+    })
 }
 
 /// Returns a moment from `from` to `until` at which the lanes show the most damage.
@@ -124,11 +254,13 @@ fn worst_moment(result: &RunResult, from: u64, until: u64) -> u64 {
         let mut previous = 0;
         for (at, tone, _) in lane.spans.iter().take_while(|(at, ..)| micros(*at) < until) {
             let damage: i64 = match tone {
-                LaneTone::Troubled => 4,
+                LaneTone::Troubled => 400,
                 // Without its owner, a resource is out of service. A host may be off on purpose.
-                LaneTone::Off if lane.host.is_none() => 4,
-                LaneTone::Off | LaneTone::FailedOver => 1,
-                LaneTone::On | LaneTone::Serving | LaneTone::Diverged | LaneTone::Booting => 0,
+                LaneTone::Off if lane.host.is_none() => 400,
+                LaneTone::Off | LaneTone::FailedOver => 100,
+                // Servers also disagree for a while in a healthy network.
+                LaneTone::Diverged => 1,
+                LaneTone::On | LaneTone::Serving | LaneTone::Booting => 0,
             };
             if damage != previous {
                 *changes.entry(micros(*at).max(from)).or_default() += damage - previous;

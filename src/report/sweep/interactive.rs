@@ -7,7 +7,6 @@ use crate::format::capitalize;
 use crate::ticks::{self, Tick};
 use serde::Serialize;
 use ts_rs::TS;
-use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::sweep::Sweep;
 
@@ -25,10 +24,8 @@ pub struct SweepChart {
     /// A curve for each combination of the other varied settings.
     curves: Vec<Curve>,
     runs: Vec<RunPoint>,
-    /// The number of runs that have a value but no point.
+    /// The number of runs that have no point.
     omitted_runs: usize,
-    /// The number of runs in which the metric was not measured.
-    unmeasured_runs: usize,
 }
 
 /// An axis of a chart. A position on it is a share of its length, from 0 to 1.
@@ -51,7 +48,8 @@ struct Curve {
 #[derive(Serialize, TS)]
 struct RunPoint {
     x: f64,
-    y: f64,
+    /// Null if the metric was not measured in this run.
+    y: Option<f64>,
     /// The formatted value.
     value: String,
     /// Whether the true value may be higher, because the run ended first.
@@ -83,20 +81,13 @@ pub fn sweep_charts(sweep: &Sweep) -> Vec<SweepChart> {
     }
     // A flat line answers the question too, but a curve is what the reader is looking for.
     chosen.sort_by_key(ComparedMetric::is_constant);
-    let rows = sweep.rows.iter();
-    let verdicts = rows.map(|row| ((row.combination as usize, row.seed), row.verdict)).collect();
-    chosen.iter().take(CHARTS_MAX).map(|metric| chart(sweep, metric, &verdicts)).collect()
+    chosen.iter().take(CHARTS_MAX).map(|metric| chart(sweep, metric)).collect()
 }
 
-/// Returns the chart of `metric`. `verdicts` has the verdict of each combination and seed.
-fn chart(
-    sweep: &Sweep,
-    metric: &ComparedMetric,
-    verdicts: &SortedMap<(usize, u64), Verdict>,
-) -> SweepChart {
+fn chart(sweep: &Sweep, metric: &ComparedMetric) -> SweepChart {
     let settings = sweep.combinations.len();
-    let values = || (0..settings).flat_map(|combination| metric.values(combination));
-    let highest = values().map(|value| value.low).fold(0.0, f64::max);
+    let values = (0..settings).flat_map(|combination| metric.values(combination));
+    let highest = values.map(|value| value.low).fold(0.0, f64::max);
     let (top, y_ticks) = ticks::value(highest, &metric.unit, highest.fract() == 0.0);
     let Columns { axis, is_numeric, curves } = columns(sweep, metric);
     let (mut lines, mut runs) = (Vec::new(), Vec::new());
@@ -107,17 +98,18 @@ fn chart(
             medians.push(spread.map(|spread| spread.median.low / top));
             let Some(combination) = combination else { continue };
             let mut own = Vec::new();
-            for (&seed, &value) in metric.seeds(combination).iter().zip(metric.values(combination))
-            {
+            for row in sweep.rows.iter().filter(|row| row.combination as usize == combination) {
+                let position = metric.seeds(combination).binary_search(&row.seed).ok();
+                let value = position.map(|position| metric.values(combination)[position]);
                 own.push(RunPoint {
-                    x: if settings == 1 { seed_position(sweep, seed) } else { x },
-                    y: value.low / top,
-                    value: metric.describe(value),
-                    is_lower_bound: !value.is_exact(),
+                    x: if settings == 1 { seed_position(sweep, row.seed) } else { x },
+                    y: value.map(|value| value.low / top),
+                    value: value.map_or("not measured".into(), |value| metric.describe(value)),
+                    is_lower_bound: value.is_some_and(|value| !value.is_exact()),
                     curve,
                     combination,
-                    seed: seed.to_string(),
-                    verdict: verdicts[&(combination, seed)],
+                    seed: row.seed.to_string(),
+                    verdict: row.verdict,
                 });
             }
             own.sort_by_key(|run| run.verdict != Verdict::Fail);
@@ -133,8 +125,7 @@ fn chart(
         x: if is_over_seeds { seed_axis(sweep) } else { axis },
         y: Axis { title: String::new(), ticks: y_ticks },
         curves: if is_over_seeds { Vec::new() } else { lines },
-        omitted_runs: values().count() - runs.len(),
-        unmeasured_runs: sweep.rows.len() - values().count(),
+        omitted_runs: sweep.rows.len() - runs.len(),
         runs,
     }
 }

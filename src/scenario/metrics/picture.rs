@@ -2,7 +2,7 @@
 //! and message excerpts.
 
 use super::incident::Incident;
-use super::lookups::FailedLookup;
+use super::lookups::{FailedLookup, Harm};
 use serde::{Deserialize, Serialize};
 use winstorm_base::{ActorId, SimDuration, SimTime};
 use winstorm_sim::HostId;
@@ -96,18 +96,23 @@ pub struct Activity {
 }
 
 /// A period in which a host could not resolve a name, or got a wrong address for it.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LostName {
     /// The host that looked the name up.
     pub client: HostId,
     /// The name that was queried.
     pub name: NetbiosName,
+    /// The harm of the last lookup that failed: [`Harm::Failed`] or [`Harm::WrongAddress`].
+    pub harm: Harm,
+    /// The indices of the run's faults that are charged with the failures, the earliest cause first.
+    pub faults: Vec<usize>,
     /// The start of the first lookup that failed.
     pub from: SimTime,
     /// The end of the next lookup of the name that did not fail, or `None` if the run ended first.
     ///
     /// A host may not ask again for hours. If faults caused the failures, the period therefore ends
     /// with the host's first correct answer after those faults, unless the name fails again later.
+    /// If the host is down when the run ends, the period ends with its last lookup of the name.
     pub until: Option<SimTime>,
 }
 

@@ -418,7 +418,7 @@ until: number,
  */
 cause: Mark | null,
 /**
- * Sentences about the services that were interrupted and the changes that were lost.
+ * Sentences about the services that were interrupted, and the records that differed or were lost.
  */
 losses: Array<string>, };
 
@@ -501,7 +501,11 @@ export type Request = { "start": Record<symbol, never> } | { "examples": Record<
 
 export type RowKind = "gap" | "lookup" | IncidentKind;
 
-export type RunPoint = { x: number, y: number,
+export type RunPoint = { x: number,
+/**
+ * Null if the metric was not measured in this run.
+ */
+y: number | null,
 /**
  * The formatted value.
  */
@@ -588,13 +592,9 @@ export type SweepChart = { title: string, x: Axis, y: Axis,
  */
 curves: Array<Curve>, runs: Array<RunPoint>,
 /**
- * The number of runs that have a value but no point.
+ * The number of runs that have no point.
  */
-omitted_runs: number,
-/**
- * The number of runs in which the metric was not measured.
- */
-unmeasured_runs: number, };
+omitted_runs: number, };
 
 /**
  * The answer to a sweep.
@@ -674,13 +674,9 @@ export type VariedSetting = { name: string, variants: Array<Variant>, };
 export type Verdict = "pass" | "inconclusive" | "fail";
 
 /**
- * The hosts whose lookups went wrong in one way.
+ * The hosts whose lookups went wrong in one way. Times are in microseconds.
  */
-export type Victims = {
-/**
- * `failed` also stands for a wrong address.
- */
-harm: Harm,
+export type Victims = { harm: Harm,
 /**
  * The hosts, as in `12 hosts in subnet branch-31`.
  */
@@ -690,14 +686,18 @@ who: string,
  */
 names: string,
 /**
- * The start of the first affected lookup, in microseconds.
+ * The start of the first affected lookup.
  */
 from: number,
 /**
- * The end of the harm in microseconds, or null if some names were still lost when the run ended.
+ * The time at which the last host recovered, or else the end of the run.
  */
-until: number | null,
+until: number,
 /**
- * The duration of the slowest lookup in microseconds, if the harm is that lookups were slow.
+ * The longest time for which one host lacked one name. For other harm, that of the slowest lookup.
  */
-longest_wait: number | null, };
+longest: number, hosts: number,
+/**
+ * The number of hosts that still lacked a name when the run ended.
+ */
+unrecovered: number, };

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import type { MapLayout, Place } from "../generated/types";
 import { followDrag, wheelZoom } from "./drag";
-import { clamp } from "./format";
+import { clamp, elide } from "./format";
 import { arrow, bounds, center, outermost, overlaps, type Point, polyline, type Rect } from "./geometry";
 import { fitLines, isDamaged, type NodeState, nodeStates, siteState, titleOf } from "./nodeState";
 import { type MapNode, type Picture, sizeOf, TONES } from "./picture";
@@ -23,6 +23,8 @@ const SCALE = {
 /** The size of text at full scale, and the size on screen below which it never shrinks, in pixels. */
 const FONT = { full: 12, min: 11 };
 const LINE_HEIGHT = 1.25;
+/** The average width of a bold character, as a share of the size of the text. */
+const CHARACTER_WIDTH = 0.63;
 /** The free space around a fitted part of the map, in pixels on screen. */
 const MARGIN = 10;
 /** The largest number of replication arrows that are all drawn across the network. */
@@ -170,7 +172,7 @@ function MapWindow(props: Props & { layout: MapLayout; children: ComponentChildr
             item={item}
             isTitle={item.place.form === "site" && isDetailed}
             isSelected={item.node === selected}
-            lineCount={Math.floor(item.place.height / (fontSize * LINE_HEIGHT) - 1.1)}
+            fontSize={fontSize}
             onClick={() => handlers.current.onClick(item)}
             onFocus={() => handlers.current.onFocus(item)}
           />
@@ -272,16 +274,19 @@ interface ButtonProps {
   /** Whether the button is only the title of a site whose members are drawn too. */
   isTitle: boolean;
   isSelected: boolean;
-  /** The number of lines that fit below the name. */
-  lineCount: number;
+  fontSize: number;
   onClick(): void;
   onFocus(): void;
 }
 
-function NodeButton({ item: { node, place, state }, isTitle, isSelected, lineCount, onClick, onFocus }: ButtonProps) {
+function NodeButton({ item: { node, place, state }, isTitle, isSelected, fontSize, onClick, onFocus }: ButtonProps) {
   const { tone, lines, faults } = state;
   const texts = [titleOf(node), ...lines.map((line) => line.text), ...faults.map((fault) => fault.title)];
   const label = texts.filter(Boolean);
+  const lineCount = Math.floor(place.height / (fontSize * LINE_HEIGHT) - 1.1);
+  const room = Math.floor((place.width - 10) / (fontSize * CHARACTER_WIDTH));
+  const namesKind = !["link", "router", "subnet"].includes(node.kind) && titleOf(node).length <= room;
+  const name = elide(namesKind ? titleOf(node) : node.name, Math.max(room, 5));
   const shownLines = fitLines(lines, place.form === "dot" ? 0 : isTitle ? 1 : lineCount);
   // The most alarming state may use a spare line.
   const wrapped = shownLines.length < lineCount ? shownLines.findIndex((line) => !line.isDetail) : -1;
@@ -306,8 +311,8 @@ function NodeButton({ item: { node, place, state }, isTitle, isSelected, lineCou
         faults.length > 0 && "↯"
       ) : (
         <b>
-          {faults.length > 0 && "↯ "}
-          {["link", "router", "subnet"].includes(node.kind) ? node.name : titleOf(node)}
+          {faults.length > 0 && name.length < room && "↯ "}
+          {name}
         </b>
       )}
       {shownLines.map(({ text, tone, isDetail }, index) => (

@@ -32,8 +32,19 @@ export interface NodeState {
   lines: Line[];
   /** The faults that act on the node at this moment. */
   faults: Mark[];
-  /** The most alarming state in the node, and the hosts that are in it. */
-  worst?: { tone: LaneTone; text: string; rank: number };
+  worst?: WorstState;
+}
+
+/** The most alarming state in a node. */
+interface WorstState {
+  tone: LaneTone;
+  /** The first clause of the state's description. */
+  text: string;
+  /** The position in `RANKS`. */
+  rank: number;
+  /** The number of hosts in this state, and the node's name if the node is a single host or a group. */
+  count: number;
+  name?: string;
 }
 
 /** The tones from the most to the least alarming. A host that a fault has switched off counts as `troubled`. */
@@ -67,7 +78,7 @@ export function nodeStates(picture: Picture, at: number): NodeState[] {
     const owned = node.kind === "hosts" && groupsByOwner.get(node.name);
     if (owned) lines.push({ text: `◆ ${owned.map((group) => group.name).join(", ")}` });
     const isDown = faults.length > 0 || node.kind === "group";
-    return { tone: state[0], lines: [...details, ...lines], faults, worst: ranked(state, node.name, isDown) };
+    return { tone: state[0], lines: [...details, ...lines], faults, worst: ranked(state, isDown, 1, node.name) };
   });
 }
 
@@ -76,11 +87,16 @@ export function siteState(own: NodeState, members: NodeState[]): NodeState {
   const all = members.flatMap((member) => member.worst ?? []).sort((a, b) => a.rank - b.rank);
   const [worst] = all;
   const abnormal = all.filter(({ rank }) => rank < RANKS.indexOf("serving"));
+  const lines = [...Map.groupBy(abnormal, ({ text }) => text)].map(([text, alike]) => {
+    const count = alike.reduce((sum, state) => sum + state.count, 0);
+    const who = (count === 1 && alike[0]?.name) || grouped(count);
+    return { text: `${symbolOf([alike[0]?.tone ?? null, text])} ${who} ${text}` };
+  });
   // A site is not switched off because one of its hosts is.
   const isPartlyOff = worst?.rank === 0 && all.some(({ tone }) => tone !== "off");
   return {
     tone: isPartlyOff ? "troubled" : (worst?.tone ?? null),
-    lines: [...new Set(abnormal.map(({ text }) => text))].map((text) => ({ text })),
+    lines,
     faults: [...new Set([own, ...members].flatMap((state) => state.faults))],
     worst,
   };
@@ -100,11 +116,11 @@ export function fitLines(lines: Line[], count: number): Line[] {
 
 const symbol = (state: State) => (state[1].includes("master browser") ? "★" : symbolOf(state));
 
-function ranked(state: State, who: string, isOffHarmful: boolean): NodeState["worst"] {
+function ranked(state: State, isOffHarmful: boolean, count: number, name?: string): WorstState | undefined {
   const [tone] = state;
   if (!tone) return undefined;
   const rank = tone === "off" && isOffHarmful ? 0 : RANKS.indexOf(tone);
-  return { tone, text: `${symbolOf(state)} ${who} ${clausesOf(state)[0]}`, rank };
+  return { tone, text: clausesOf(state)[0] ?? "", rank, count, name };
 }
 
 /** Returns the state of a box of several hosts, with a line that counts the hosts in each state. */
@@ -116,6 +132,6 @@ function foldedState(node: MapNode, states: State[], faults: Mark[]): NodeState 
   for (const [state, hosts] of counts)
     lines.push({ text: `${symbol(state)} ${grouped(hosts.length)} ${state[1]}`, tone: state[0] });
   if (states.length < size) lines.push({ text: `? ${grouped(size - states.length)} not recorded` });
-  const all = counts.flatMap(([state, hosts]) => ranked(state, grouped(hosts.length), faults.length > 0) ?? []);
+  const all = counts.flatMap(([state, hosts]) => ranked(state, faults.length > 0, hosts.length) ?? []);
   return { tone: null, lines, faults, worst: all.sort((a, b) => a.rank - b.rank)[0] };
 }

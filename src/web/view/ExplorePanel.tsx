@@ -24,6 +24,9 @@ interface Job {
 /** The interval at which a running job is redrawn, in milliseconds. */
 const REDRAW = 200;
 
+const SINGLE_RANGE =
+  "A range without `step` is one value, from which each run draws at random. Add a `step` for a curve.";
+
 const job = signal<Job>();
 const seeds = signal("10");
 /** The path of the setting to vary, and its values, as `--vary` accepts them. */
@@ -169,6 +172,7 @@ function Results({ job }: { job: Job }) {
       ) : (
         summary && (
           <>
+            <Notes lines={[summary.picks.length === 1 && !!summary.picks[0]?.[0]?.includes("..") && SINGLE_RANGE]} />
             <SweepChart
               summary={summary}
               onOpen={(title, seed, picks) =>

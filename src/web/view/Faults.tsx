@@ -2,11 +2,12 @@
 import { computed } from "@preact/signals";
 import { clock, exactClock, parseClock, timeRange } from "../shared/format";
 import type { FaultEditor } from "../shared/Marks";
+import { framing } from "../shared/period";
 import { isActive, type Mark, type Picture } from "../shared/picture";
 import { ask, type FaultChange } from "./api";
 import { showLine } from "./EditPanel";
 import { nextRun, notice, rewrite, run, showError, version } from "./scenario";
-import { selectedFault, show, time } from "./state";
+import { selectedFault, show, showPeriod, time } from "./state";
 import { Field, Link } from "./widgets";
 
 /** Returns the scenario's entry of which `mark` is an occurrence. */
@@ -32,8 +33,12 @@ async function changeFault(mark: Mark, change: FaultChange, hasHitEnd = false) {
     // Labels without a name of their own are numbered, so they may mean another fault in a newer text.
     if (version.value?.text !== run.value?.source.text) throw new Error("the timeline does not show the latest text");
     await rewrite(summary, (source) => ask("change_fault", { source, label, change }));
-    if ("delete" in change) selectedFault.value = undefined;
-    if (hasHitEnd) notice.value = { text: `The run ends at ${exactClock(end)}, so the fault stops there.` };
+    if ("delete" in change) {
+      selectedFault.value = undefined;
+      // The bar that has the focus is about to disappear.
+      if (document.activeElement?.closest(".lanes")) document.querySelector<HTMLElement>("[type=range]")?.focus();
+    }
+    if (hasHitEnd) notice.value = { text: `The run ends at ${exactClock(end)}, so the fault cannot last beyond that.` };
     await nextRun();
   } catch (error) {
     showError(error as Error);
@@ -45,6 +50,16 @@ export function FaultControls({ picture, mark }: { picture: Picture; mark: Mark 
   const entry = entryOf(mark);
   if (!entry) return null;
   const apply = (change: FaultChange) => changeFault(mark, change).then(() => notice.value || show("Result"));
+  // A typed time may be far from those on the timeline.
+  const enter = async (change: FaultChange) => {
+    const moved = "move" in change ? { at: change.move.at, until: change.move.at + mark.until - mark.at } : undefined;
+    const times = "resize" in change ? change.resize : moved;
+    const isOpen = moved && mark.until === picture.end;
+    await changeFault(mark, change, !!times && times.until > picture.end && !isOpen);
+    if (times && times.at < picture.end)
+      showPeriod(framing({ at: times.at, until: Math.min(times.until, picture.end) }, picture.end));
+  };
+  const isRepeated = picture.marks.some((other) => other !== mark && other.fault === mark.fault);
   const timeField = (label: string, value: number, change: (at: number) => FaultChange) => (
     <Field
       aria-label={label}
@@ -53,7 +68,7 @@ export function FaultControls({ picture, mark }: { picture: Picture; mark: Mark 
       onCommit={(text) => {
         const at = parseClock(text);
         if (at === undefined) showError(new Error(`enter a time from 00:00 to ${exactClock(picture.end)}`));
-        else changeFault(mark, change(at), at > picture.end);
+        else enter(change(at));
       }}
     />
   );
@@ -86,7 +101,7 @@ export function FaultControls({ picture, mark }: { picture: Picture; mark: Mark 
       )}
       {entry.is_deletable && (
         <button type="button" onClick={() => apply({ delete: {} })}>
-          Delete
+          {isRepeated ? "Delete all occurrences" : "Delete"}
         </button>
       )}
       {line !== null && <Link onClick={() => showLine(line)}>line {line}</Link>}

@@ -52,7 +52,7 @@ export function SweepChart({ summary: { charts, picks }, onOpen }: Props) {
         {hasLines && " The line is the median."}
         {chart.runs.some((run) => run.verdict === "fail") && " Red points failed."}
         {chart.runs.some((run) => run.is_lower_bound) && " A triangle is a lower bound."}
-        {chart.unmeasured_runs > 0 && ` Not measured in ${plural(chart.unmeasured_runs, "run")}.`}
+        {chart.runs.some((run) => run.y === null) && " The median leaves out the runs without a value."}
         {chart.omitted_runs > 0 && ` Not drawn: ${plural(chart.omitted_runs, "run")}.`}
       </figcaption>
     </figure>
@@ -70,7 +70,10 @@ interface PlotProps {
 function Plot({ chart, opened, nameOf, onOpen }: PlotProps) {
   const { ref, width } = useSize();
   const x = (share: number) => MARGIN.left + share * (width - MARGIN.left - MARGIN.right);
-  const y = (share: number) => HEIGHT - MARGIN.bottom - share * (HEIGHT - MARGIN.top - MARGIN.bottom);
+  // The runs in which the metric was not measured have a row of their own above the scale.
+  const hasUnmeasured = chart.runs.some((run) => run.y === null);
+  const [top, bottom] = [MARGIN.top + (hasUnmeasured ? 26 : 0), HEIGHT - MARGIN.bottom];
+  const y = (share: number | null) => (share === null ? MARGIN.top : bottom - share * (bottom - top));
   // A label is left out if it would touch the previous one.
   let freeFrom = -Infinity;
   const xLabels = chart.x.ticks.filter(([share, label]) => {
@@ -95,6 +98,11 @@ function Plot({ chart, opened, nameOf, onOpen }: PlotProps) {
             </text>
           </g>
         ))}
+        {hasUnmeasured && (
+          <text x={x(0) - 12} y={y(null) + 4} text-anchor="end">
+            no value
+          </text>
+        )}
         {xLabels.map(([share, label]) => (
           <text key={label} x={x(share)} y={y(0) + 20} text-anchor="middle">
             {label}

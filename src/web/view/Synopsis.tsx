@@ -1,5 +1,5 @@
 // The answer at the top of the page: what happened, who was hurt and for how long, and the headline figures.
-import { duration, plural, shortClock, timeRange } from "../shared/format";
+import { duration, grouped, plural, shortClock, timeRange } from "../shared/format";
 import type { Figure, Victims } from "./api";
 import type { ShownRun } from "./scenario";
 import { seek, showOpening } from "./state";
@@ -29,18 +29,20 @@ function Cause({ run }: { run: ShownRun }) {
   const { opening, marks, end } = run.picture;
   const { cause } = opening;
   const faults = marks.filter((mark) => mark.kind === "fault").length;
-  const others = faults - (cause?.kind === "fault" ? 1 : 0);
+  const isFault = cause?.kind === "fault";
+  const others = isFault ? faults - 1 : faults;
   const failures = run.outcome.expectations.filter((expectation) => expectation.verdict === "fail");
   const [failure] = failures.sort((a, b) => (a.at ?? end) - (b.at ?? end));
+  const isCalm = !cause && !faults && !failure && !run.victims.length && !opening.losses.length;
   const failedAt = failure?.at ?? end;
   return (
     <div>
       <small>What happened</small>
-      <b>{cause?.title ?? (faults ? "No fault before the failure" : "No fault in this run")}</b>
+      <b>{cause?.title ?? (faults ? "No fault or step explains this" : "No fault in this run")}</b>
       <p>
         {cause && <Link onClick={() => showOpening(run)}>{timeRange(cause.at, cause.until, end)}</Link>}
-        {others > 0 && <span class="soft"> · {plural(others, cause?.kind === "fault" ? "other fault" : "fault")}</span>}
-        {!cause && !faults && !failure && <span class="soft">Click anything on the map to break it.</span>}
+        {others > 0 && <span class="soft"> (the run has {plural(others, isFault ? "other fault" : "fault")})</span>}
+        {isCalm && <span class="soft">Click anything on the map to break it.</span>}
       </p>
       {failure && (
         <p class="fail" title={failure.detail}>
@@ -59,19 +61,16 @@ function Cause({ run }: { run: ShownRun }) {
 }
 
 function Hurt({ run }: { run: ShownRun }) {
-  const { opening, end } = run.picture;
+  const { opening } = run.picture;
   const harms = [
     ...run.victims.map((victims) => ({
       isSevere: victims.harm !== "slow",
       what: sentence(victims),
-      when:
-        timeRange(victims.from, victims.until ?? end, end) +
-        (isRegained(victims) ? ", when the last one got an answer again" : ""),
+      when: period(victims),
     })),
     ...opening.losses.map((what) => ({ isSevere: true, what, when: "" })),
   ];
   const [first, ...rest] = harms.sort((a, b) => +b.isSevere - +a.isSevere).slice(0, HARMS_MAX);
-  const period = `from ${shortClock(opening.cause?.at ?? opening.from)} to ${shortClock(opening.until)}`;
   return (
     <div>
       <small>Who was hurt{run.are_lookups_estimated && " (the scenario estimates who looks up which name)"}</small>
@@ -82,8 +81,12 @@ function Hurt({ run }: { run: ShownRun }) {
         </>
       ) : (
         <>
-          <b>{run.has_lookups ? "No lookup failed or was slow" : "Not measured"}</b>
-          <p class="soft">{run.has_lookups ? period : "No lookups were recorded in this run."}</p>
+          <b>{run.has_lookups ? "Nobody" : "No service was interrupted"}</b>
+          <p class="soft">
+            {run.has_lookups
+              ? `No lookup failed or was slow${opening.cause ? " because of this" : ""}.`
+              : "Lookups were not measured."}
+          </p>
         </>
       )}
       {rest.map(({ what, when }) => (
@@ -95,24 +98,35 @@ function Hurt({ run }: { run: ShownRun }) {
   );
 }
 
-const isRegained = ({ harm, until }: Victims) => harm === "failed" && until !== null;
+/** States when the victims were hurt, and for how long. */
+function period({ harm, from, until, longest, hosts, unrecovered }: Victims) {
+  const between = `between ${shortClock(from)} and ${shortClock(until)}`;
+  if (harm !== "failed" && harm !== "wrong-address") return between;
+  if (!unrecovered)
+    return `for ${hosts > 1 ? "up to " : ""}${duration(longest)} until the next good answer, ${between}`;
+  const who = unrecovered < hosts ? `; ${grouped(unrecovered)} had not recovered at` : " to";
+  return `from ${shortClock(from)}${who} the end of the run (at least ${duration(longest)})`;
+}
 
-function sentence({ harm, who, names, longest_wait }: Victims) {
+function sentence({ harm, who, names, longest }: Victims) {
   switch (harm) {
     case "slow":
-      return `${who} waited up to ${duration(longest_wait ?? 0)} for an answer`;
+      return `${who} waited up to ${duration(longest)} for an answer`;
     case "owner-down":
       return `${who} looked up a host that was down (${names})`;
     case "client-down":
       return `${who} went down and missed lookups`;
-    default:
+    case "wrong-address":
+      return `${who} got a stale or wrong address for ${names}`;
+    case "failed":
       return `${who} could not resolve ${names}`;
   }
 }
 
-/** Returns the headline figures or, if the run has none, the share of lookups that succeeded. */
+/** Returns the headline figures, followed by the share of correct lookups if it is telling. */
 function figuresOf({ outcome: { figures, metrics } }: ShownRun): Figure[] {
-  if (figures.length) return figures.slice(0, FIGURES_MAX);
-  const metric = metrics.find(({ name }) => name === "lookup.success");
-  return metric?.text ? [{ title: metric.title, value: metric.text, remark: "in the whole run" }] : [];
+  const success = metrics.find(({ name }) => name === "lookup.success");
+  const isTelling = success?.text && (success.max < 99 || !figures.length);
+  const further = isTelling ? [{ title: success.title, value: success.text ?? "", remark: "in the whole run" }] : [];
+  return [...figures, ...further].slice(0, FIGURES_MAX);
 }

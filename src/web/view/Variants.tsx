@@ -13,7 +13,13 @@ interface Props {
 
 export function Variants({ run: { version, varied, outcome } }: { run: ShownRun }) {
   const { variant } = version;
-  if (variant) return <MenusOfBase {...variant} seed={outcome.seed} />;
+  if (variant)
+    return (
+      <>
+        <MenusOfBase base={variant.base} picks={variant.picks} seed={outcome.seed} />
+        {variant.text !== version.text && <span class="soft">with your edits</span>}
+      </>
+    );
   return <Menus base={version} picks={[]} seed={outcome.seed} varied={varied} />;
 }
 

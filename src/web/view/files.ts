@@ -44,8 +44,10 @@ let variants = 0;
 export async function start(example: string | null, picks: string[]) {
   const options = await ask("start", {});
   launch.value = options;
-  const name = example ?? options.file;
-  if (name !== null) await open(name, example !== null, { picks }).catch(showError);
+  const failure = example !== null && (await open(example, true, { picks }).catch((error: Error) => error));
+  if (options.file !== null && !version.value)
+    await open(options.file, false, { picks: failure ? [] : picks }).catch(showError);
+  if (failure) showError(failure);
   if (options.file === null) return;
   for (;;) {
     await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL));
@@ -93,13 +95,16 @@ function variantName(file: string, kind: string) {
 function commitVariant(base: Version, picks: string[], text: string) {
   // The flattened text has no comments or variants, so Save must not write it over the user's file.
   const file = variantName(base.file, "set");
-  commit({ ...base, text, file, variant: { base, picks }, change: `Set ${picks.join(", ")}` });
+  commit({ ...base, text, file, variant: { base, picks, text }, change: `Set ${picks.join(", ")}` });
 }
 
 /** Opens `base` with the overrides `picks` and with `seed`, or unchanged if there are no overrides. */
 export async function chooseVariant(base: Version, picks: string[], seed: string) {
+  const left = version.value;
   if (picks.length) commitVariant(base, picks, await ask("variant", { source: sourceOf(base), seed, picks }));
   else commit({ ...base, change: `Open ${base.file}` });
+  if (left?.variant && left.text !== left.variant.text)
+    notice.value = { text: `Your edits apply only to ${left.file}. Undo returns to it.` };
 }
 
 /** Opens a variation of the scenario of `origin`. `kind` becomes part of the name of a new file. */
@@ -116,7 +121,7 @@ export async function openVariant(
     withoutSeed(versions.slice(0, index + 1).findLast((it) => it.file === file)?.text) === withoutSeed(text);
   const name = isLatest ? file : variantName(file, kind);
   const picks = "picks" in open ? [...(origin.variant?.picks ?? []), ...open.picks] : [];
-  const variant = picks.length ? { base: origin.variant?.base ?? origin, picks } : undefined;
+  const variant = picks.length ? { base: origin.variant?.base ?? origin, picks, text } : undefined;
   commit({ ...source, text, file: name, variant, change: `Open ${title}` });
 }
 

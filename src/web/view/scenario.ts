@@ -15,8 +15,8 @@ export interface Version {
   text: string;
   /** The name under which the text is saved. */
   file: string;
-  /** The scenario from which the text was derived, and the overrides that did so. */
-  variant?: { base: Version; picks: string[] };
+  /** The scenario from which the text was derived, the overrides that did so, and their result before any edits. */
+  variant?: { base: Version; picks: string[]; text: string };
   /** The change that led to this version. */
   change: string;
   /** For a version that an action has made, the times to show after undoing and after doing it. */
