@@ -66,7 +66,7 @@ struct Episode {
     repair: Repair,
 }
 
-/// What is known about whether the end of its causes has repaired an episode.
+/// The evidence on whether an episode was repaired by the end of its causes.
 #[derive(Copy, Clone)]
 enum Repair {
     Unknown,

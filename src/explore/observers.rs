@@ -167,6 +167,9 @@ impl RunObservers {
             if self.evaluator.may_be_concerned_by(&event.kind) {
                 self.with_evaluator(world, |evaluator, view| evaluator.on_event(&event, view));
             }
+            if self.probes.watch_events() {
+                self.probes.on_event(&event, &self.histories.view(&self.plan, world));
+            }
         }
         self.for_each_history(now, driver, world, |history, run| history.settle(worked, run));
         self.lanes.settle(now, world);

@@ -1,19 +1,22 @@
 //! Samples probes: the chart series that a scenario requests, with a point at each interval.
 
 use super::subscribers::Subscribers;
+use super::tracking::Members;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::Series;
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::{CompletedLookup, Plan, ProbePlan, ProbeSource};
-use winstorm_sim::{HostId, World};
+use winstorm_scenario::serving::is_silent_change;
+use winstorm_scenario::{CompletedLookup, Plan, ProbePlan, ProbeSource, View};
+use winstorm_sim::{HostEvent, HostId, World};
 
 /// The series of one probe, and its lookup counts since the last sample.
-#[derive(Clone, Debug)]
 struct ProbeState {
     lines: Vec<(String, Vec<(f64, f64)>)>,
     right: u64,
     evaluated: u64,
+    /// The value on each host, for a [`ProbeSource::Share`].
+    members: Members,
 }
 
 impl ProbeState {
@@ -21,7 +24,7 @@ impl ProbeState {
         let lines = &probe.probe.lines[..];
         let lines = if lines.is_empty() { std::slice::from_ref(&probe.name) } else { lines };
         let lines = lines.iter().map(|line| (line.clone(), Vec::new())).collect();
-        ProbeState { lines, right: 0, evaluated: 0 }
+        ProbeState { lines, right: 0, evaluated: 0, members: Members::default() }
     }
 }
 
@@ -31,6 +34,8 @@ pub(super) struct Probes {
     probes: Vec<ProbeState>,
     /// The probes that count or time lookups.
     on_lookups: Subscribers,
+    /// The indices of the probes that are a [`ProbeSource::Share`].
+    shares: Vec<usize>,
     /// The time of the next sample of each probe, with the index of the probe.
     due: SortedSet<(SimTime, usize)>,
     /// The earliest time at which a sample can be due.
@@ -41,15 +46,42 @@ impl Probes {
     pub(super) fn new(plan: Arc<Plan>) -> Probes {
         let probes = plan.probes.iter().map(ProbeState::new).collect();
         let (mut on_lookups, mut due) = (Subscribers::default(), SortedSet::new());
+        let mut shares = Vec::new();
         for (index, probe) in plan.probes.iter().enumerate() {
             due.insert((SimTime::ZERO + probe.every, index));
             match &probe.probe.source {
                 ProbeSource::Successes(hosts) => on_lookups.add(index, Some(hosts)),
                 ProbeSource::Lookup(host, ..) => on_lookups.add(index, Some(&[*host])),
+                ProbeSource::Share(_) => shares.push(index),
                 ProbeSource::World(_) => {}
             }
         }
-        Probes { plan, probes, on_lookups, due, next: SimTime::ZERO }
+        Probes { plan, probes, on_lookups, shares, due, next: SimTime::ZERO }
+    }
+
+    /// Returns whether any probe needs [`Probes::on_event`].
+    #[inline]
+    pub(super) fn watch_events(&self) -> bool {
+        !self.shares.is_empty()
+    }
+
+    /// Records the state at the start of the run.
+    pub(super) fn begin(&mut self, view: &View<'_>) {
+        for (state, probe) in self.probes.iter_mut().zip(&self.plan.probes) {
+            if let ProbeSource::Share(each) = &probe.probe.source {
+                state.members = Members::new(each, view);
+            }
+        }
+    }
+
+    pub(super) fn on_event(&mut self, event: &HostEvent<'_>, view: &View<'_>) {
+        for &index in &self.shares {
+            if let ProbeSource::Share(each) = &self.plan.probes[index].probe.source
+                && ((each.concerns)(&event.kind) || is_silent_change(&event.kind))
+            {
+                self.probes[index].members.on_event(event, each, view);
+            }
+        }
     }
 
     #[inline]
@@ -70,7 +102,7 @@ impl Probes {
                     let took = lookup.duration().as_secs_f64();
                     state.lines[0].1.push((lookup.ended.as_secs_f64(), took));
                 }
-                ProbeSource::Successes(_) | ProbeSource::Lookup(..) | ProbeSource::World(_) => {}
+                _ => {}
             }
         });
     }
@@ -99,6 +131,9 @@ impl Probes {
             self.due.insert((at + probe.every.max(SimDuration(1)), index));
             let values = match &probe.probe.source {
                 ProbeSource::World(read) => read(&self.plan, world),
+                ProbeSource::Share(each) => {
+                    vec![state.members.good() as f64 * 100.0 / each.hosts.len() as f64]
+                }
                 ProbeSource::Successes(_) => {
                     let right = std::mem::take(&mut state.right) as f64;
                     let all = std::mem::take(&mut state.evaluated);

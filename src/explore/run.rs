@@ -305,6 +305,7 @@ fn execute(
     driver.schedule(&step_times, &mut kernel);
     monitor.iter_mut().for_each(|it| it.begin(&mut world, &mut observers));
     observers.with_evaluator(&world, |evaluator, view| evaluator.begin(view));
+    observers.probes.begin(&observers.histories.view(plan, &world));
     if options.name_history.is_some() {
         world.called_hosts.get_or_insert_default();
     }

@@ -175,6 +175,11 @@ impl Members {
         true
     }
 
+    /// Returns the number of hosts for which the condition holds.
+    pub(super) fn good(&self) -> usize {
+        self.good
+    }
+
     pub(super) fn are_enough(&self, each: &PerHostCondition) -> bool {
         each.at_least.is_reached(self.good as u64, each.hosts.len() as u64)
     }

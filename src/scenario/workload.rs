@@ -124,6 +124,9 @@ pub enum ProbeSource {
     /// A function that inspects the world and returns one value per series, or NaN where no value
     /// is available.
     World(Box<dyn Fn(&WorldPlan, &World) -> Vec<f64> + Send + Sync>),
+    /// Samples the percentage of the hosts for which the predicate holds. Unlike a function of the
+    /// world, this examines only the hosts that have changed.
+    Share(crate::PerHostCondition),
     /// Samples the success rate of the lookups that these hosts have made since the previous
     /// sample.
     Successes(Vec<HostId>),

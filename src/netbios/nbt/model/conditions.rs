@@ -407,6 +407,13 @@ fn registered(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition>
     let at_least = table.parse("at_least", values::odds).unwrap_or(ALL);
     let (share, who) = (amounts::odds(at_least), builder.describer().hosts(&hosts));
     let description = format!("at least {share} of {who} are running with all names registered");
+    let each = PerHostCondition { at_least, ..registration_of(builder, hosts.clone()) };
+    let question = NameCondition::Registered(hosts.clone());
+    Some(Condition::new(description, hosts, ConditionEvaluation::Each(each)).with_fact(question))
+}
+
+/// Returns the predicate that one of `hosts` holds all its names, and can be found under them.
+pub(super) fn registration_of(builder: &PlanBuilder<'_>, hosts: Vec<HostId>) -> PerHostCondition {
     let all = hosts.clone();
     let found = move |view: &View<'_>| {
         let is_registered = |host| is_registered(host, view.plan, view.world);
@@ -423,9 +430,9 @@ fn registered(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition>
         let identities = hosts.iter().filter_map(|&host| builder.plan.identity(host).ok());
         (identities.map(|identity| identity.computer).collect(), affected_computer as NameFilter)
     });
-    let each = PerHostCondition {
-        hosts: hosts.clone(),
-        at_least,
+    PerHostCondition {
+        hosts,
+        at_least: ALL,
         concerns: affects_registrations,
         holds: Box::new(|host, view| has_all_names(host, view.world)),
         found: Box::new(found),
@@ -435,9 +442,7 @@ fn registered(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition>
             is_confirmed: |host, view| unfindable_name(host, view.plan, view.world).is_none(),
             affected: hosts_affected_by_server,
         }),
-    };
-    let question = NameCondition::Registered(hosts.clone());
-    Some(Condition::new(description, hosts, ConditionEvaluation::Each(each)).with_fact(question))
+    }
 }
 
 fn affects_registrations(event: &HostEventKind) -> bool {

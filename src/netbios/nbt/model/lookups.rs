@@ -1,8 +1,8 @@
 //! Name lookups as a workload, as a single step and as probes.
 
 use super::NbtProtocolEvent;
+use super::conditions::registration_of;
 use super::explain::describe_targets;
-use super::findable::is_registered;
 use super::keywords::QUERIED_NAME;
 use super::plan::NbtPlanExt;
 use super::possible_holders::{LookedUpNames, LookupTarget};
@@ -82,10 +82,7 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
         |builder, entry| {
             let hosts = builder.host_set(&entry.node);
             let who = builder.describer().hosts(&hosts);
-            let look = ProbeSource::World(Box::new(move |plan, world| {
-                let ready = hosts.iter().filter(|&&host| is_registered(host, plan, world)).count();
-                vec![ready as f64 * 100.0 / hosts.len() as f64]
-            }));
+            let look = ProbeSource::Share(registration_of(builder, hosts));
             Some(Probe::new(format!("share of {who} with all names registered"), "%", look))
         },
     ),
