@@ -66,7 +66,7 @@ pub(crate) struct RunSummary {
     pub picture: data::Picture,
     /// The lines of the scenario's opening comment.
     pub about: Vec<String>,
-    /// Those who were hurt in the period at which the page opens.
+    /// The hosts that were hurt in the period at which the page opens.
     pub victims: Vec<Victims>,
     pub faults: Vec<FaultEntry>,
     pub protocols: Vec<&'static str>,

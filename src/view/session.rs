@@ -13,7 +13,7 @@ use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime, unique_in_order};
 use winstorm_explore::{RunOptions, catch_panic, flattened};
 use winstorm_report::data;
-use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::metrics::{Note, RunResult};
 use winstorm_scenario::{Diagnostics, FileSource, Loader, Plan, Plugins, SweepPlan};
 use winstorm_sim::HostId;
 
@@ -158,10 +158,13 @@ impl Session {
             Request::ChangeFault { source, label, change } => {
                 let text = faults::change(&self.load(&source, &[])?.plan, &label, &change)?;
                 let source = Source { text, ..source };
-                match self.load(&source, &[]) {
-                    Ok(_) => Ok(Reply::ChangeFault(source.text)),
-                    Err(error) => Err(format!("this change would cause an error: {error}").into()),
-                }
+                let Err(errors) = self.try_load(&source, &[])? else {
+                    return Ok(Reply::ChangeFault(source.text));
+                };
+                let Note { line, message, .. } = errors.errors().swap_remove(0);
+                let line = source.text.lines().nth(line as usize - 1).unwrap_or_default().trim();
+                Err(format!("first change the line `{line}`, which would be wrong: {message}")
+                    .into())
             }
             Request::Variants { source } => {
                 Ok(Reply::Variants(settings::varied(&self.load(&source, &[])?.plan)))

@@ -31,10 +31,10 @@ def digest_of(file, *options):
     return json.loads(subprocess.run(command, capture_output=True).stdout)["digest"]
 
 
-def factory(folder):
+def factory(folder, program=WINSTORM):
     """Imports the factory of docs/retire, and returns the scenario's path."""
     file, exports = pathlib.Path(folder, "factory.toml"), sorted(pathlib.Path("docs/retire").glob("*.txt"))
-    subprocess.run([WINSTORM, "import", *exports, "--out", file], check=True, capture_output=True)
+    subprocess.run([program, "import", *exports, "--out", file], check=True, capture_output=True)
     return file
 
 

@@ -48,7 +48,8 @@ def hub(branches, failed):
     numbers = range(1, branches + 1)
     text = f'title = "a head office with {branches} branches"\nduration = "4h"\n' + site("office", 0, numbers, 5)
     for number in numbers:
-        text += site(f"branch-{number}", number, [0], 5) + link(f"line-{number}", "office", f"branch-{number}")
+        text += site(f"branch-{number}", number, [0], 5) + f'\n[router.gate-{number}]\non = "branch-{number}"\n'
+        text += link(f"line-{number}", "office", f"gate-{number}")
     fault = f'\n[[fault]]\nat = "02:00"\nlasts = "40min"\npower_cut = "wins-{failed}"\n'
     return text + file_server("office", "wins-0") + fault
 

@@ -21,9 +21,10 @@ host."pc-{1..6}" = { on = "south", boot = "1min", nbt.servers = ["wins"] }
 workload.day.lookups = { hosts = "pc-*", names = "files", every = "1min", from = "5min" }
 """
 
-# Returns the labels that are cut off, or less than 11 pixels high on screen.
+# Returns the labels that are shortened or cut off, or less than 11 pixels high on screen.
 ILLEGIBLE = """(labels) => labels
-  .filter((label) => label.scrollWidth > label.clientWidth || label.getBoundingClientRect().height < 11)
+  .filter((label) => label.textContent.includes("…") || label.scrollWidth > label.clientWidth
+    || label.getBoundingClientRect().height < 11)
   .map((label) => label.textContent)"""
 
 
@@ -418,8 +419,9 @@ class Tests(unittest.TestCase):
         expect(view.time()).to_have_value("09:00:00.000")
         self.assertGreater(outage.bounding_box()["width"], 400)
 
-        view.enter("Time", "09:12")
         view.node("wins-b").click()
+        outage.click()
+        view.enter("Time", "09:12")
         expect(view.page).to_have_url(re.compile("time=09:12&.*wins-b"))
         framed = outage.bounding_box()
         view.page.reload()
@@ -486,7 +488,12 @@ class Tests(unittest.TestCase):
         expect(view.page.locator(".synopsis")).to_contain_text("from 00:20:00 to 00:35:00")
         expect(view.page.locator("header")).to_contain_text("fault.1.lasts=15min")
         photograph(view, "curve")
-        self.assertEqual(view.digest(), digest_of(self.file, "--seed", "2", "--set", "fault.1.lasts=15min"))
+        digest = digest_of(self.file, "--seed", "2", "--set", "fault.1.lasts=15min")
+        self.assertEqual(view.digest(), digest)
+        expect(view.page).to_have_url(re.compile("seed=2"))
+        view.page.on("dialog", lambda dialog: dialog.accept())
+        view.page.reload()
+        self.assertEqual(view.digest(), digest)
 
     def test_an_error_never_hides_its_own_line(self):
         long = TWO_HOSTS + "# a comment\n" * 200 + '[[fault]]\nat = "4min"\n'
@@ -503,6 +510,17 @@ class Tests(unittest.TestCase):
         photograph(view, "error")
         self.file.write_text(long + 'crash = "nobody"\n' + "# a comment\n" * 200)
         expect(self.view(self.file).page.locator(".cm-lintRange-error")).to_be_in_viewport(ratio=1)
+
+    def test_inserting_several_lines_at_once_changes_no_other_line(self):
+        long = TWO_HOSTS + "".join(f"# comment {number}\n" for number in range(400))
+        self.file.write_text(long)
+        view = self.view(self.file)
+        view.text()
+        view.page.keyboard.insert_text("# one\n# two\n")
+        view.page.keyboard.type("# three")
+        view.button("Save").click()
+        expect(view.status).to_contain_text("Saved")
+        self.assertEqual(self.file.read_text(), long + "# one\n# two\n# three")
 
 
 unittest.main(verbosity=2, warnings="ignore")

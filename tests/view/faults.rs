@@ -57,7 +57,9 @@ fn an_impossible_change_is_refused_with_its_reason() {
     // An expectation of this scenario refers to the fault.
     let main = page.example("wins/primary-failover.toml");
     let request = json!({ "source": main, "label": "outage", "change": deleted });
-    assert!(page.try_ask("change_fault", request).unwrap_err().contains("would cause an error"));
+    assert!(
+        page.try_ask("change_fault", request).unwrap_err().contains("after = \"heal of outage\"")
+    );
 }
 
 #[test]

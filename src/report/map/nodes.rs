@@ -17,8 +17,10 @@ pub(crate) const SUBNETS_MAX: usize = 250;
 const BOXES_MAX: usize = 12;
 /// The largest number of servers on a subnet where each has its own box.
 const UNFOLDED_SERVERS_MAX: usize = 64;
-/// The same limit for the other hosts.
+/// The same limit for the other hosts, in a network of up to [`SMALL_NETWORK_MAX`] subnets.
 const UNFOLDED_CLIENTS_MAX: usize = 4;
+/// The number of subnets above which similar clients always share a box, to keep the sites small.
+const SMALL_NETWORK_MAX: usize = 8;
 
 /// A subnet, router, link, box of hosts, cluster, shared disk, disk cable or cluster group.
 #[derive(Default, Serialize, TS)]
@@ -268,7 +270,12 @@ fn fold<'a>(plan: &'a Plan, hosts: &[HostId], is_client: bool) -> Vec<(&'a str, 
         hosts.iter().for_each(|&host| boxes.entry(name(host)).or_default().push(host));
         sorted_by_key(boxes, |it| it.1[0])
     };
-    if hosts.len() <= if is_client { UNFOLDED_CLIENTS_MAX } else { UNFOLDED_SERVERS_MAX } {
+    let unfolded_max = match is_client {
+        true if plan.subnets.len() > SMALL_NETWORK_MAX => 1,
+        true => UNFOLDED_CLIENTS_MAX,
+        false => UNFOLDED_SERVERS_MAX,
+    };
+    if hosts.len() <= unfolded_max {
         return by(&|host| plan.name_of(host));
     }
     let entries = by(&|host| &plan.group_of(host).template);

@@ -31,7 +31,7 @@ const DOT_POSITIONS: u32 = 40;
 /// The number of dots after which further ones may cover others. This bounds the work for a large mesh.
 const SEPARATE_DOTS_MAX: usize = 500;
 
-/// One way to draw the nodes of a map. Lengths are in pixels at full size.
+/// An arrangement of the nodes of a map. Lengths are in pixels at full size.
 #[derive(Serialize, TS)]
 pub(crate) struct MapLayout {
     pub title: &'static str,
@@ -274,9 +274,9 @@ struct Grid {
 }
 
 impl Grid {
-    /// Returns a grid for `count` members that is about as wide as it is high.
+    /// Returns a grid for `count` members that is wider than high, as a name is when the map is zoomed out.
     fn of(count: usize) -> Grid {
-        let columns = if count < 2 { 1 } else { (count * 2 / 3).isqrt().max(2) };
+        let columns = if count <= 3 { count.max(1) } else { (count * 2 - 1).isqrt() };
         Grid { columns, rows: count.div_ceil(columns) }
     }
 

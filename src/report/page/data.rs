@@ -30,7 +30,7 @@ pub struct Picture {
     nodes: Vec<Node>,
     /// The layout of the network, followed by those of the replication partners.
     layouts: Vec<MapLayout>,
-    /// What a page shows first.
+    /// The moment and period that a page shows first.
     pub opening: Opening,
     lanes: Vec<Lane>,
     states: Vec<State>,

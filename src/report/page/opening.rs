@@ -13,7 +13,7 @@ use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::{FaultSpan, LaneTone, LostName, RunResult, TimeLane, Violation};
 use winstorm_scenario::{PerformsLookups, Plan};
 
-/// What a page shows first. Times are in microseconds.
+/// The moment and period that a page shows first. Times are in microseconds.
 #[derive(Serialize, TS)]
 pub struct Opening {
     /// The moment that the map shows.
@@ -137,7 +137,10 @@ impl Chooser<'_> {
 
     /// Returns the focus on the fault that is charged with `loss`, or else on the last step before it.
     fn loss(&self, loss: &LostName) -> Focus {
-        match loss.faults.first() {
+        // Of several faults that caused the loss together, the last one set it off.
+        let had_begun =
+            |&&index: &&usize| self.result.faults[index].from <= loss.from.as_secs_f64();
+        match loss.faults.iter().filter(had_begun).max().or(loss.faults.first()) {
             Some(&index) => Focus::on_fault(self.result, index),
             None => self.last_step((loss.from, loss.until)),
         }

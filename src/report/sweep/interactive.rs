@@ -15,7 +15,7 @@ const CHARTS_MAX: usize = 12;
 /// The maximum number of runs that a chart shows as points. The medians cover all runs.
 const RUNS_MAX: usize = 600;
 
-/// One metric of a sweep over a varied setting, or over the seeds if nothing varies.
+/// A chart of one metric over a varied setting, or over the seeds if nothing varies.
 #[derive(Serialize, TS)]
 pub struct SweepChart {
     title: String,

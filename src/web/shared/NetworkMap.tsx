@@ -3,15 +3,16 @@ import type { ComponentChildren } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import type { MapLayout, Place } from "../generated/types";
 import { followDrag, wheelZoom } from "./drag";
-import { clamp, elide } from "./format";
+import { clamp } from "./format";
 import { arrow, bounds, center, outermost, overlaps, type Point, polyline, type Rect } from "./geometry";
+import { elide, widthOf } from "./label";
 import { fitLines, isDamaged, type NodeState, nodeStates, siteState, titleOf } from "./nodeState";
 import { type MapNode, type Picture, sizeOf, TONES } from "./picture";
 import { useSize } from "./size";
 
 const SCALE = {
   /** The scale below which the names of sites do not fit into their shapes. */
-  named: 0.17,
+  named: 0.14,
   /** The scale below which a site is drawn as one shape. */
   detailed: 0.45,
   /** The largest scale at which a part of the map is fitted into the window. */
@@ -23,8 +24,6 @@ const SCALE = {
 /** The size of text at full scale, and the size on screen below which it never shrinks, in pixels. */
 const FONT = { full: 12, min: 11 };
 const LINE_HEIGHT = 1.25;
-/** The average width of a bold character, as a share of the size of the text. */
-const CHARACTER_WIDTH = 0.63;
 /** The free space around a fitted part of the map, in pixels on screen. */
 const MARGIN = 10;
 /** The largest number of replication arrows that are all drawn across the network. */
@@ -284,9 +283,10 @@ function NodeButton({ item: { node, place, state }, isTitle, isSelected, fontSiz
   const texts = [titleOf(node), ...lines.map((line) => line.text), ...faults.map((fault) => fault.title)];
   const label = texts.filter(Boolean);
   const lineCount = Math.floor(place.height / (fontSize * LINE_HEIGHT) - 1.1);
-  const room = Math.floor((place.width - 10) / (fontSize * CHARACTER_WIDTH));
-  const namesKind = !["link", "router", "subnet"].includes(node.kind) && titleOf(node).length <= room;
-  const name = elide(namesKind ? titleOf(node) : node.name, Math.max(room, 5));
+  // A site has no padding, so its borders and the padding of its name take less than a character.
+  const room = place.width / fontSize - (place.form === "site" && !isTitle ? 0.5 : 1.2);
+  const namesKind = !["link", "router", "subnet"].includes(node.kind) && widthOf(titleOf(node)) <= room;
+  const name = elide(namesKind ? titleOf(node) : node.name, room);
   const shownLines = fitLines(lines, place.form === "dot" ? 0 : isTitle ? 1 : lineCount);
   // The most alarming state may use a spare line.
   const wrapped = shownLines.length < lineCount ? shownLines.findIndex((line) => !line.isDetail) : -1;
@@ -311,7 +311,7 @@ function NodeButton({ item: { node, place, state }, isTitle, isSelected, fontSiz
         faults.length > 0 && "↯"
       ) : (
         <b>
-          {faults.length > 0 && name.length < room && "↯ "}
+          {faults.length > 0 && widthOf(`↯ ${name}`) <= room && "↯ "}
           {name}
         </b>
       )}

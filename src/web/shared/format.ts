@@ -54,12 +54,3 @@ export const grouped = (count: number) => count.toLocaleString("en-US");
 export const plural = (count: number, noun: string) => `${grouped(count)} ${noun}${count === 1 ? "" : "s"}`;
 
 export const clamp = (value: number, low: number, high: number) => Math.max(low, Math.min(value, high));
-
-/** Shortens `text` to `length` characters. The end is kept, because similar names differ there. */
-export function elide(text: string, length: number) {
-  // The range of a group of hosts, as in `pc-7-{1..30}`, is the part that says least.
-  const characters = [...(text.length > length ? text.replace(/\{\d+\.\.\d+\}$/, "*") : text)];
-  if (characters.length <= length) return characters.join("");
-  const tail = Math.floor((length - 1) / 2);
-  return `${characters.slice(0, length - 1 - tail).join("")}…${characters.slice(characters.length - tail).join("")}`;
-}

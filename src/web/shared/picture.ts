@@ -29,14 +29,20 @@ export const sizeOf = (ranges: HostRanges) => ranges.reduce((sum, [first, end]) 
 export const boxOf = (picture: Picture, host: number) =>
   picture.nodes.findIndex((it) => it.kind === "hosts" && contains(it.hosts, host));
 
-const knownLanes = new WeakMap<Picture, Map<number | string, Lane>>();
+/** The lanes of each picture by host or by name, and those of each node. Every move in time needs the latter. */
+const lanesByOwner = new WeakMap<Picture, Map<number | string, Lane>>();
+const lanesByNode = new WeakMap<MapNode, Lane[]>();
 
 /** Returns the lanes of the hosts in a box, or the lane of a disk or group. */
 export function lanesOf(picture: Picture, node: MapNode): Lane[] {
-  const known = knownLanes.get(picture) ?? new Map(picture.lanes.map((lane) => [lane.host ?? lane.name, lane]));
-  knownLanes.set(picture, known);
+  const known = lanesByNode.get(node);
+  if (known) return known;
+  const byOwner = lanesByOwner.get(picture) ?? new Map(picture.lanes.map((lane) => [lane.host ?? lane.name, lane]));
+  lanesByOwner.set(picture, byOwner);
   const hosts = node.hosts.flatMap(([first, end]) => Array.from({ length: end - first }, (_, index) => first + index));
-  return (node.lane === null ? hosts : [node.lane]).flatMap((key: number | string) => known.get(key) ?? []);
+  const lanes = (node.lane === null ? hosts : [node.lane]).flatMap((key: number | string) => byOwner.get(key) ?? []);
+  lanesByNode.set(node, lanes);
+  return lanes;
 }
 
 /** Returns the markers of the faults that act on `node` at any time. */

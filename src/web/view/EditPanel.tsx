@@ -22,6 +22,14 @@ const editor = new EditorView({
     syntaxHighlighting(classHighlighter),
     EditorView.lineWrapping,
     EditorView.contentAttributes.of({ "aria-label": "Scenario text" }),
+    // If Chromium inserts several lines itself, as for dictation, two distant lines of a long text can merge.
+    EditorView.domEventHandlers({
+      beforeinput({ inputType, data }, view) {
+        if (inputType !== "insertText" || !data?.includes("\n")) return false;
+        view.dispatch(view.state.replaceSelection(data), { scrollIntoView: true });
+        return true;
+      },
+    }),
     EditorView.updateListener.of(
       (update) => update.docChanged && !isReplacing && typeText(update.state.doc.toString()),
     ),

@@ -8,6 +8,8 @@ import { Link } from "./widgets";
 /** The number of kinds of harm, and the number of figures, for which there is room. */
 const HARMS_MAX = 2;
 const FIGURES_MAX = 3;
+/** The number of characters above which a figure is set smaller, to stay on one line. */
+const SHORT_FIGURE = 12;
 
 export function Synopsis({ run }: { run: ShownRun }) {
   return (
@@ -17,7 +19,7 @@ export function Synopsis({ run }: { run: ShownRun }) {
       {figuresOf(run).map(({ title, value, remark }) => (
         <div key={title} class="figure">
           <small>{title}</small>
-          <strong>{value}</strong>
+          <strong class={value.length > SHORT_FIGURE ? "long" : ""}>{value}</strong>
           <p class="soft">{remark}</p>
         </div>
       ))}
@@ -38,7 +40,7 @@ function Cause({ run }: { run: ShownRun }) {
   return (
     <div>
       <small>What happened</small>
-      <b>{cause?.title ?? (faults ? "No fault or step explains this" : "No fault in this run")}</b>
+      <b title={cause?.title}>{cause?.title ?? (faults ? "No fault or step explains this" : "No fault in this run")}</b>
       <p>
         {cause && <Link onClick={() => showOpening(run)}>{timeRange(cause.at, cause.until, end)}</Link>}
         {others > 0 && <span class="soft"> (the run has {plural(others, isFault ? "other fault" : "fault")})</span>}
@@ -76,7 +78,7 @@ function Hurt({ run }: { run: ShownRun }) {
       <small>Who was hurt{run.are_lookups_estimated && " (the scenario estimates who looks up which name)"}</small>
       {first ? (
         <>
-          <b>{first.what}</b>
+          <b title={first.what}>{first.what}</b>
           <p>{first.when}</p>
         </>
       ) : (

@@ -22,8 +22,8 @@ const DELAY = 150;
 const current = () => new URLSearchParams(location.hash.slice(1));
 const initial = current();
 
-/** The example and the overrides that the address had when the page was loaded. */
-export const requested = { example: initial.get("example"), picks: initial.getAll("set") };
+/** The example, overrides and seed that the address had when the page was loaded. */
+export const requested = { example: initial.get("example"), picks: initial.getAll("set"), seed: initial.get("seed") };
 
 /** Shows what `fields` describe. Fields that are missing or do not fit the run change nothing. */
 function restore(fields: URLSearchParams) {
@@ -44,6 +44,7 @@ function describe() {
   const version = run.value?.version;
   const fields = {
     example: version?.is_example && version.name,
+    seed: version?.variant && run.value?.outcome.seed,
     time: exactClock(settledTime.value),
     from: exactClock(period.value.from),
     until: exactClock(period.value.until),

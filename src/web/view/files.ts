@@ -40,13 +40,18 @@ let isSaving = false;
 /** The number of variations that have been given a file name of their own. */
 let variants = 0;
 
-/** Opens the `example`, or else the file of the command line, with the overrides `picks` if there are any. */
-export async function start(example: string | null, picks: string[]) {
+/** The overrides and the seed of a variant. */
+interface Choice {
+  picks: string[];
+  seed: string | null;
+}
+
+/** Opens the `example`, or else the file of the command line, as the variant that `choice` describes. */
+export async function start({ example, ...choice }: Choice & { example: string | null }) {
   const options = await ask("start", {});
   launch.value = options;
-  const failure = example !== null && (await open(example, true, { picks }).catch((error: Error) => error));
-  if (options.file !== null && !version.value)
-    await open(options.file, false, { picks: failure ? [] : picks }).catch(showError);
+  const failure = example !== null && (await open(example, true, choice).catch((error: Error) => error));
+  if (options.file !== null && !version.value) await open(options.file, false, failure ? {} : choice).catch(showError);
   if (failure) showError(failure);
   if (options.file === null) return;
   for (;;) {
@@ -62,7 +67,7 @@ export async function start(example: string | null, picks: string[]) {
 export async function open(
   name: string,
   is_example: boolean,
-  { change = `Open ${name}`, picks = [] as string[] } = {},
+  { change = `Open ${name}`, picks = [], seed: variantSeed }: Partial<Choice & { change: string }> = {},
 ) {
   const file = await ask("open", { name, is_example });
   const source = { name, is_example, ...file };
@@ -70,7 +75,9 @@ export async function open(
   const seed = options?.seed ?? null;
   if (!picks.length && !is_example && name === options?.file) picks = options.overrides;
   const text = seed ? await ask("variant", { source, seed, picks: [] }) : file.text;
-  const flattened = picks.length ? await ask("variant", { source, seed, picks }).catch((error: Error) => error) : null;
+  const flattened = picks.length
+    ? await ask("variant", { source, seed: variantSeed ?? seed, picks }).catch((error: Error) => error)
+    : null;
   batch(() => {
     stored.value = { ...stored.value, [name]: { text, revision: file.revision } };
     generation.value = file.generation;
@@ -120,7 +127,9 @@ export async function openVariant(
   const isLatest =
     withoutSeed(versions.slice(0, index + 1).findLast((it) => it.file === file)?.text) === withoutSeed(text);
   const name = isLatest ? file : variantName(file, kind);
-  const picks = "picks" in open ? [...(origin.variant?.picks ?? []), ...open.picks] : [];
+  // A new value of a setting replaces the old one.
+  const all = "picks" in open ? [...(origin.variant?.picks ?? []), ...open.picks] : [];
+  const picks = [...new Map(all.map((pick) => [pick.split("=")[0], pick])).values()];
   const variant = picks.length ? { base: origin.variant?.base ?? origin, picks, text } : undefined;
   commit({ ...source, text, file: name, variant, change: `Open ${title}` });
 }

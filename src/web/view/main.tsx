@@ -171,4 +171,4 @@ effect(() => {
 });
 
 render(<App />, document.getElementById("app") as HTMLElement);
-start(requested.example, requested.picks).catch(showError);
+start(requested).catch(showError);

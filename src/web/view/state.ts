@@ -64,6 +64,8 @@ export function showMessages() {
 
 export function select(node?: MapNode, host?: string) {
   selected.value = node && { node: keyOf(node), host };
+  // The node has the controls of its own faults, which those of another fault would be mistaken for.
+  if (node) selectedFault.value = undefined;
   if (!node || (tab.value === "Inspect" && showsMessages.value)) return;
   historyName.value = filterName.value = "";
   showsMessages.value = false;
@@ -93,7 +95,9 @@ export function seek(at: number, isFinal = true) {
 }
 
 export function showPeriod(next: Period) {
-  period.value = within(next.from, lengthOf(next), run.peek()?.picture.end ?? 1);
+  const { from, until } = within(next.from, lengthOf(next), run.peek()?.picture.end ?? 1);
+  // An equal period would still draw all lanes again.
+  if (from !== period.peek().from || until !== period.peek().until) period.value = { from, until };
 }
 
 // The timeline follows the moment, but can be moved away from it.

@@ -139,7 +139,7 @@ export function Disclosure({ summary, children }: { summary: string; children: C
   );
 }
 
-/** A text field that reports its text on Enter or on leaving it, and otherwise shows `value`. */
+/** A text field that reports its text on Enter or on leaving it other than by Escape, and otherwise shows `value`. */
 export function Field({
   value,
   onCommit,
@@ -158,6 +158,12 @@ export function Field({
       value={draft ?? value}
       onInput={(event) => setDraft(event.currentTarget.value)}
       onBlur={() => setDraft(undefined)}
+      onKeyDown={(event) => {
+        if (event.key !== "Escape") return;
+        // Leaving the field with its old text reports nothing, and lets the page's shortcuts work again.
+        event.currentTarget.value = value;
+        event.currentTarget.blur();
+      }}
       onChange={(event) => {
         onCommit(event.currentTarget.value.trim());
         setDraft(undefined);
