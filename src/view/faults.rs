@@ -128,7 +128,7 @@ pub(crate) fn change(plan: &Plan, label: &str, change: &FaultChange) -> Answer<S
     edit::with_entry_key(&text, "fault", start, "lasts", &quoted(&lasts.to_exact_string()))
 }
 
-/// Returns a path, such as a key of the `vary` table, that names the fault at position `first` or a later one.
+/// Returns a path, such as a key of `vary`, that names the fault at position `first` or a later one.
 fn path_from(plan: &Plan, first: usize) -> Option<String> {
     let is_affected = |path: &&str| {
         let rest = path.strip_prefix("fault.").and_then(|rest| rest.split(['.', '=']).next());

@@ -44,9 +44,9 @@ struct Case {
 
 /// Returns the victims for each kind of harm that occurred, the worst kind first.
 ///
-/// A lost name counts if it is charged to the fault of the opening. If the opening has no fault, a lost name
-/// counts if it is charged to none and was lost in the opening's period. Other harm counts only while the cause
-/// lasted, because a few lookups are slow by chance in most runs.
+/// A lost name counts if it is charged to the fault of the opening. If the opening has no fault, a lost
+/// name counts if it is charged to none and was lost in the opening's period. Other harm counts only while
+/// the cause lasted, because a few lookups are slow by chance in most runs.
 pub(crate) fn victims(plan: &Plan, result: &RunResult, opening: &Opening) -> Vec<Victims> {
     let during = match &opening.cause {
         Some(cause) if cause.until > cause.at => cause.at..=cause.until,

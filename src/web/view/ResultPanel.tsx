@@ -14,19 +14,36 @@ const HELP = [
 ];
 
 export function ResultPanel({ run }: { run: ShownRun }) {
-  const { expectations, metrics, events, omitted_events, warnings, digest } = run.outcome;
+  return (
+    <>
+      {run.before ? (
+        <>
+          <Changes run={run} before={run.before} />
+          <Disclosure summary="The result of the whole run">
+            <WholeRun run={run} />
+          </Disclosure>
+        </>
+      ) : (
+        <WholeRun run={run} />
+      )}
+      <Disclosure summary="Mouse and keyboard">
+        <Notes lines={HELP} />
+      </Disclosure>
+      <p class="soft">
+        Digest of this run: <code id="digest">{run.outcome.digest}</code>
+      </p>
+    </>
+  );
+}
+
+function WholeRun({ run }: { run: ShownRun }) {
+  const { expectations, metrics, events, omitted_events, warnings } = run.outcome;
   const failedFirst = [...expectations.entries()].sort(
     ([, a], [, b]) => +(a.verdict === "pass") - +(b.verdict === "pass"),
   );
   const metric = (it: Metric) => [it.title, metricText(it)];
   return (
     <>
-      {run.before && (
-        <>
-          <Changes run={run} before={run.before} />
-          <h3 class="divider">The whole run</h3>
-        </>
-      )}
       <Introduction run={run} />
       <Notes lines={warnings} />
       <h3>Expectations</h3>
@@ -45,12 +62,6 @@ export function ResultPanel({ run }: { run: ShownRun }) {
       <h3>Timeline</h3>
       <Events events={events} />
       <Notes lines={[omitted_events > 0 && `Messages has ${plural(omitted_events, "more event")}.`]} />
-      <Disclosure summary="Mouse and keyboard">
-        <Notes lines={HELP} />
-      </Disclosure>
-      <p class="soft">
-        Digest of this run: <code id="digest">{digest}</code>
-      </p>
     </>
   );
 }
