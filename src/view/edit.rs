@@ -116,8 +116,6 @@ pub(crate) fn without_entry(text: &str, list: &str, start: u32) -> Answer<String
         // The empty line before the entry would otherwise double the one after it.
         let first = &mut removed[0];
         first.start -= usize::from(text[..first.start].ends_with("\n\n"));
-    } else if root.get(list).is_some_and(|whole| whole.span == entry.span) {
-        removed.push(lines_of(&text, range_of(entry)));
     } else {
         let mut own = range_of(entry);
         removed.extend(following_comma(&text, own.end).map(|comma| comma..comma + 1));
@@ -263,7 +261,6 @@ mod tests {
             ("fault = [{ y = 1 }, { x = 1 }] # c", "fault = [{ y = 1 }, ] # c"),
             ("fault = [\n  { x = 1 },\n  { y = 1 },\n]", "fault = [\n  { y = 1 },\n]"),
             ("fault = [{ x = 1 } # a, b\n, { y = 1 }]", "fault = [ # a, b\n { y = 1 }]"),
-            ("a = 1\nfault = { x = 1 }\nb = 1", "a = 1\nb = 1"),
         ] {
             assert_eq!(without_entry(before, "fault", marked(before)).unwrap(), after);
         }

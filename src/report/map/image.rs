@@ -8,7 +8,6 @@ use crate::chart::{Chart, Placement, SIZE};
 use crate::draw::{AXIS, INK, MARGIN, PALETTE, SOFT, TEXT, shorten, text};
 use crate::format::pluralize;
 use plotters::style::RGBColor;
-use winstorm_base::unique_in_order;
 use winstorm_scenario::Plan;
 
 /// The size above which a layout is drawn smaller, in pixels.
@@ -19,6 +18,8 @@ const SCALE_MAX: f64 = 1.3;
 const DETAILED_FROM: f64 = 0.9;
 /// The size of the text in a box at a scale of 1.
 const LABEL: f64 = 12.0;
+/// The largest size of the name of a site that is drawn as one box.
+const NAME_MAX: f64 = 24.0;
 /// The height reserved for the title and the legend.
 const TOP: f64 = 112.0;
 const FLOW: Colour = PALETTE[1];
@@ -82,7 +83,10 @@ fn draw(nodes: &[Node], layout: &MapLayout, arrows: &[[usize; 2]]) -> (Vec<Shape
         let Some(place) = place_of(index) else { continue };
         frame(&mut out, &place, style_of(node));
         labels(&mut out, node, &place, LABEL * scale.max(1.0), is_detailed);
-        styles.push(style_of(node));
+        // The parts of a composite have its colors, and need no entry of their own in the legend.
+        if styles.iter().all(|known: &Style| known.fill != style_of(node).fill) {
+            styles.push(style_of(node));
+        }
     }
     legend(&mut out, &styles, !arrows.is_empty());
     (out, (width as u32, (TOP + layout.height * scale + MARGIN) as u32))
@@ -103,7 +107,7 @@ fn style_of(node: &Node) -> Style {
 }
 
 /// Writes the name of `node` into its place and, if `is_detailed` is set, its details.
-fn labels(out: &mut Vec<Shape>, node: &Node, place: &Place, size: f64, is_detailed: bool) {
+fn labels(out: &mut Vec<Shape>, node: &Node, place: &Place, mut size: f64, is_detailed: bool) {
     let mut lines = vec![match node.kind {
         "subnet" | "hosts" | "router" | "link" => node.name.clone(),
         kind => format!("{kind} {}", node.name),
@@ -112,7 +116,10 @@ fn labels(out: &mut Vec<Shape>, node: &Node, place: &Place, size: f64, is_detail
     let (x, mut y) = place.center();
     match place.form {
         Form::Dot => return,
-        _ if !is_detailed => {}
+        _ if !is_detailed => {
+            let fitting = size * (place.width - 12.0) / text_width(&lines[0], size);
+            size = fitting.min(place.height / 2.0).clamp(size, NAME_MAX).floor();
+        }
         Form::Site => {
             lines = vec![[&lines[..], &node.details].concat().join("  ")];
             y = place.y + size * 1.1;
@@ -132,8 +139,8 @@ fn labels(out: &mut Vec<Shape>, node: &Node, place: &Place, size: f64, is_detail
 
 fn legend(out: &mut Vec<Shape>, styles: &[Style], has_arrows: bool) {
     let (mut x, y) = (MARGIN, 84.0);
-    for name in unique_in_order(styles.iter().map(|style| style.name)) {
-        let style = styles.iter().find(|style| style.name == name).expect("the name is in use");
+    for style in styles {
+        let name = style.name;
         frame(out, &Place { x, y: y - 7.0, width: 22.0, height: 14.0, form: Form::Free }, *style);
         text(out, (x + 30.0, y), name, TEXT, Anchor::Start, INK);
         x += 56.0 + text_width(name, TEXT);

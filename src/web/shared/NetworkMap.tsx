@@ -183,7 +183,13 @@ function MapWindow(props: Props & { layout: MapLayout; children: ComponentChildr
   const level = isDetailed ? "" : scale < SCALE.named ? "is-far is-nameless" : "is-far";
   const transform = `scale(${scale}) translate(${-visible.x}px,${-visible.y}px)`;
   return (
-    <div class="map" role="application" aria-label="Map" onKeyDown={onKeyDown}>
+    <div
+      class="map"
+      style={`--natural-height:${layout.height * SCALE.fittedMax}px`}
+      role="application"
+      aria-label="Map"
+      onKeyDown={onKeyDown}
+    >
       <div ref={ref} class="viewport" onWheel={onWheel} onPointerDown={(event) => followDrag(event, { onMove: pan })}>
         {width > 0 && (
           <div class={`world ${level}`} style={`transform:${transform};--pixel:${1 / scale}px;font-size:${fontSize}px`}>

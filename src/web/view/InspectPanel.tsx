@@ -108,7 +108,9 @@ type ActionsProps = Requests["actions"][0] & {
 function Actions({ source, target, title, end, active }: ActionsProps) {
   const { answer: all, error } = useAnswer("actions", { source, target });
   if (!all) return <Pending error={error} />;
-  const answer = all.filter(({ keys }) => !active.some((mark) => entryOf(mark)?.keys === keys));
+  // The keys of an inline table may or may not be quoted.
+  const unquoted = (keys = "") => keys.replaceAll('"', "");
+  const answer = all.filter(({ keys }) => !active.some((mark) => unquoted(entryOf(mark)?.keys) === unquoted(keys)));
   if (!answer.length) return null;
   // A fault that would outlast the run needs no duration.
   const seconds = time.value + Number(lasts.value) * SECOND < end ? Number(lasts.value) : 0;
