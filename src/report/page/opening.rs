@@ -62,6 +62,8 @@ pub(super) fn opening(result: &RunResult, plan: &Plan) -> Opening {
         Some(one) if one.lookup.is_some() => worst_moment(result, micros(one.at), last),
         Some(one) => micros(one.at),
     };
+    // A failure may be dated before the lookup that revealed it, or long after the recovery.
+    let from = from.min(at);
     let until = until.max(at + (at - from) / 5 + 1).min(end);
     Opening {
         at,
