@@ -239,7 +239,7 @@ unrecovered: number, lookups: number,
 from: number, last: Lookup, };
 
 /**
- * One way to draw the nodes of a map. Lengths are in pixels at full size.
+ * An arrangement of the nodes of a map. Lengths are in pixels at full size.
  */
 export type MapLayout = { title: string, width: number, height: number,
 /**
@@ -398,7 +398,7 @@ kind: EntryKind,
 keys: string, };
 
 /**
- * What a page shows first. Times are in microseconds.
+ * The moment and period that a page shows first. Times are in microseconds.
  */
 export type Opening = {
 /**
@@ -480,7 +480,7 @@ end: number, nodes: Array<MapNode>,
  */
 layouts: Array<MapLayout>,
 /**
- * What a page shows first.
+ * The moment and period that a page shows first.
  */
 opening: Opening, lanes: Array<Lane>, states: Array<State>, marks: Array<Mark>, chart: LeadChart, omissions: Array<string>, };
 
@@ -532,7 +532,7 @@ export type RunSummary = { outcome: Outcome, picture: Picture,
  */
 about: Array<string>,
 /**
- * Those who were hurt in the period at which the page opens.
+ * The hosts that were hurt in the period at which the page opens.
  */
 victims: Array<Victims>, faults: Array<FaultEntry>, protocols: Array<string>, registry_keys: Array<string>,
 /**
@@ -584,7 +584,7 @@ path: string,
 values: string, };
 
 /**
- * One metric of a sweep over a varied setting, or over the seeds if nothing varies.
+ * A chart of one metric over a varied setting, or over the seeds if nothing varies.
  */
 export type SweepChart = { title: string, x: Axis, y: Axis,
 /**
