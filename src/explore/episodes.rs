@@ -79,7 +79,7 @@ enum Repair {
 impl Episode {
     /// Returns the period in which `client` lacked `name`, unless the episode has no failures. `ended`
     /// is the time at which the episode ended, if it has.
-    fn loss(&self, client: u32, name: NetbiosName, ended: Option<SimTime>) -> Option<LostName> {
+    fn into_loss(self, client: u32, name: NetbiosName, ended: Option<SimTime>) -> Option<LostName> {
         if !self.harm.is_failure() {
             return None;
         }
@@ -87,8 +87,11 @@ impl Episode {
             Repair::Presumed(at) => Some(at),
             Repair::Unknown | Repair::Disproved => ended,
         };
-        let mut faults = Vec::from_iter(self.first_cause);
-        faults.extend(self.causes.iter().filter(|&&cause| Some(cause) != self.first_cause));
+        // Reusing the list saves an allocation for every episode, also in runs that record no lanes.
+        let mut faults = self.causes;
+        if let Some(first) = self.first_cause.filter(|first| !faults.contains(first)) {
+            faults.insert(0, first);
+        }
         Some(LostName {
             client: HostId(client),
             name,
@@ -126,7 +129,7 @@ impl Episodes {
         for (client, episodes) in (0..).zip(&self.current) {
             for (&name, episode) in episodes {
                 let ended = (!hosts.is_up(HostId(client))).then_some(episode.last);
-                losses.extend(episode.loss(client, name, ended));
+                losses.extend(episode.clone().into_loss(client, name, ended));
             }
         }
         losses
@@ -164,7 +167,7 @@ impl Episodes {
                 if has_episodes { self.end_episode(completed, is_local) } else { None }
             }
         };
-        ended?.loss(lookup.client, completed.name, Some(lookup.ended))
+        ended?.into_loss(lookup.client, completed.name, Some(lookup.ended))
     }
 
     /// Charges the episodes of failed lookups that are still open when the run ends at `end`.
