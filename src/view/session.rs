@@ -161,10 +161,13 @@ impl Session {
                 let Err(errors) = self.try_load(&source, &[])? else {
                     return Ok(Reply::ChangeFault(source.text));
                 };
-                let Note { line, message, .. } = errors.errors().swap_remove(0);
-                let line = source.text.lines().nth(line as usize - 1).unwrap_or_default().trim();
-                Err(format!("first change the line `{line}`, which would be wrong: {message}")
-                    .into())
+                let Note { file, line, message, .. } = errors.errors().swap_remove(0);
+                let is_own = file == self.loader(&source)?.path.display().to_string();
+                let place = match source.text.lines().nth(line as usize - 1).filter(|_| is_own) {
+                    Some(text) => format!("the line `{}`", text.trim()),
+                    None => format!("line {line} of {file}"),
+                };
+                Err(format!("first change {place}, which would be wrong: {message}").into())
             }
             Request::Variants { source } => {
                 Ok(Reply::Variants(settings::varied(&self.load(&source, &[])?.plan)))

@@ -63,6 +63,22 @@ fn an_impossible_change_is_refused_with_its_reason() {
 }
 
 #[test]
+fn a_refusal_names_the_included_file_that_needs_the_fault() {
+    let folder = tempfile::tempdir().unwrap();
+    let needs = "[[expect]]\ngoal = 'back'\nregistered = { hosts = 'near' }\nafter = 'cut'\nwithin = '9min'";
+    std::fs::write(folder.path().join("more.toml"), needs).unwrap();
+    let own = format!(
+        "include = ['more.toml']\n{SITES}[[fault]]\nlabel = 'cut'\nat = '9min'\nlink_down = 'wan'"
+    );
+    let file = folder.path().join("main.toml");
+    std::fs::write(&file, &own).unwrap();
+    let source = json!({ "name": "main.toml", "is_example": false, "text": own, "generation": 0 });
+    let error =
+        change_first(&Page::new(Some(&file)), &source, &json!({ "delete": {} })).unwrap_err();
+    assert!(error.contains("line 4 of") && error.contains("more.toml"), "{error}");
+}
+
+#[test]
 fn every_fault_of_the_shipped_scenarios_that_can_be_dragged_gets_its_new_start() {
     let moved = on_two_threads(&quick_examples(), |name| {
         let (page, mut moved) = (Page::new(None), 0);
