@@ -152,8 +152,7 @@ fn cabled_nodes(cluster: &ClusterPlan) -> &[HostId] {
 }
 
 fn cable(plan: &Plan, host: HostId) -> CompositePart {
-    let pulls_cables =
-        |&index: &usize| plan.faults[index].what.facts.of::<PullsCables>().next().is_some();
+    let pulls_cables = |&index: &usize| plan.faults[index].what.facts.has::<PullsCables>();
     CompositePart {
         kind: "cable",
         name: plan.name_of(host).into(),

@@ -201,7 +201,7 @@ pub struct HostComposite {
 /// A shared disk, a group or a disk cable of a cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CompositePart {
-    /// One of `disk`, `group` and `cable`.
+    /// The kind of part: `disk`, `group` or `cable`.
     pub kind: &'static str,
     /// The part's name in the scenario, without that of its cluster.
     pub name: String,
