@@ -36,3 +36,15 @@ pub fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, String> {
         read => read.map(|_| bytes).map_err(|e| e.to_string()),
     }
 }
+
+/// Returns the permission bits of a file, or `None` if it is missing or the system has no such bits.
+/// The set-user-ID, set-group-ID and sticky bits are left out.
+#[cfg(unix)]
+pub fn file_mode(path: &Path) -> Option<u32> {
+    Some(std::os::unix::fs::MetadataExt::mode(&path.metadata().ok()?) & 0o777)
+}
+
+#[cfg(not(unix))]
+pub fn file_mode(_: &Path) -> Option<u32> {
+    None
+}

@@ -52,7 +52,7 @@ pub use csv::csv_row;
 pub use digest::{Digest, hash_bytes, hash_path};
 pub use enum_names::{EnumNames, keyword_of};
 pub use escape::{EscapingWriter, escape_controls, escape_json_controls};
-pub use files::{NAMED_BYTES_MAX, read_bytes};
+pub use files::{NAMED_BYTES_MAX, file_mode, read_bytes};
 pub use fork::{Fork, ForkGuard};
 pub use hash_index::{HashIndex, NameHash, NameInterner};
 pub use large_pages::reserve_in_large_pages;

@@ -466,7 +466,7 @@ fn evaluate(
     RunResult {
         catalogue: plan.plugins.catalogue().clone(),
         title: plan.title.clone(),
-        programs: plan.program_identities(),
+        programs: plan.program_identities(Some(world)),
         epoch_unix_s: plan.epoch_unix_s,
         sim_time: end.since(SimTime::ZERO),
         expectations,

@@ -208,7 +208,7 @@ pub fn begin(
             changes: named.flat_map(|value| value.changes.iter().cloned()).collect(),
             scenario: options.scenario.to_string(),
             version: VERSION.to_string(),
-            programs: combined.program_identities(),
+            programs: combined.program_identities(None),
             values: values.map(|(&i, axis)| axis.values[i].name.clone()).collect(),
             overrides: [options.overrides, &plan.picks(index)].concat(),
             duration: combined.duration,

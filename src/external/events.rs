@@ -1,7 +1,8 @@
 //! The events and the log of programs.
 
 use std::net::SocketAddrV4;
-use winstorm_base::{SimTime, SortedMap};
+use std::path::PathBuf;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_sim::{HostId, ProtocolEvent, World};
 
 #[derive(Debug)]
@@ -13,13 +14,33 @@ pub(crate) enum ProgramEvent {
     Logged(String),
     /// All processes of the program have ended, in a way that does not fail the run.
     Ended,
-    /// The program has ended the run. The text is a sentence without its subject.
-    Failed(String),
+    /// The program has ended the run.
+    Failed(Incident),
+    /// winstorm has refused a request, and the program continues.
+    Refused(Incident),
     /// A datagram from or to a program has reached no receiver at this address, for this reason.
     Undelivered(SocketAddrV4, &'static str),
 }
 
 impl ProtocolEvent for ProgramEvent {}
+
+/// Something that one of a program's processes has done.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Incident {
+    /// The file name of the process's executable, or `None` for the scenario's own `command`.
+    pub executable: Option<String>,
+    /// A sentence without its subject, such as "started a thread".
+    pub text: String,
+}
+
+/// The executables and scripts that programs have started. The world shares one value.
+#[derive(Default)]
+pub(crate) struct Executables {
+    /// The file name for each SHA-256 hash.
+    pub names: SortedMap<String, String>,
+    /// The paths of the real machine that need not be hashed again.
+    pub installed: SortedSet<PathBuf>,
+}
 
 /// The lines that each program has printed, with their simulated times. The world shares one value.
 #[derive(Default)]

@@ -1,15 +1,15 @@
 //! The history and the metrics of external programs.
 
-use crate::events::ProgramEvent;
+use crate::events::{Incident, ProgramEvent};
 use crate::invariants::PROGRAM_RUNS;
 use crate::investigator::Evidence;
-use crate::plan::{describe, is_broadcast, program_of};
+use crate::plan::{is_broadcast, program_of};
 use std::any::Any;
 use std::cmp::Reverse;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SimTime, SortedMap, sorted_by_key};
+use winstorm_base::{SimTime, SortedMap, SortedSet, sorted_by_key};
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::{Heading, Readings, Violation};
 use winstorm_scenario::{Detail, FaultPlan, History, Inquiry, Plan, Recording, View, host_at};
@@ -17,6 +17,8 @@ use winstorm_sim::{HostEvent, HostId, ObservedPacket, PacketStage};
 
 /// The number of destinations of undelivered packets that get a warning.
 const WARNINGS_MAX: usize = 5;
+/// The number of refused requests that get a warning of their own.
+const REFUSALS_MAX: usize = 20;
 
 metrics! {
     FAILURES = "program.failures", "Program failures", "1", Less, has_programs, Cost,
@@ -40,6 +42,8 @@ struct ProgramHistory {
     sent: u64,
     /// The number of datagrams without a receiver, by destination and reason.
     undelivered: SortedMap<(SocketAddrV4, &'static str), u64>,
+    /// The warnings about refused requests. Each appears once, however many hosts have caused it.
+    refusals: SortedSet<String>,
     /// `None` unless the run has [`Detail::Answers`].
     evidence: Option<Evidence>,
 }
@@ -72,6 +76,11 @@ impl History for ProgramHistory {
             (&UNDELIVERED, self.undelivered.values().sum()),
         ] {
             out.under(Heading::NETWORK).push(metric.count(&[], count as f64));
+        }
+        out.warnings.extend(self.refusals.iter().take(REFUSALS_MAX).cloned());
+        if self.refusals.len() > REFUSALS_MAX {
+            let others = pluralize((self.refusals.len() - REFUSALS_MAX) as u64, "other request");
+            out.warnings.push(format!("winstorm refused {others} of programs"));
         }
         let worst = sorted_by_key(&self.undelivered, |&(_, &count)| Reverse(count));
         for ((to, reason), &count) in worst.into_iter().take(WARNINGS_MAX) {
@@ -125,9 +134,13 @@ impl ProgramHistory {
             // Samba frames some messages with lines of asterisks.
             ProgramEvent::Logged(line) if line.chars().all(|character| character == '*') => {}
             ProgramEvent::Logged(line) => run.note(host, format!("{title} prints: {line}")),
-            ProgramEvent::Failed(cause) => {
-                run.note(host, format!("{title} {cause}"));
-                let text = format!("{} {cause}", describe(run.plan, host));
+            ProgramEvent::Refused(Incident { executable, text }) => {
+                self.refusals.insert(format!("{} {text}", executable.as_ref().unwrap_or(title)));
+            }
+            ProgramEvent::Failed(Incident { executable, text: cause }) => {
+                let name = executable.as_ref().unwrap_or(title);
+                run.note(host, format!("{name} {cause}"));
+                let text = format!("{name} on {} {cause}", run.plan.name_of(host));
                 let violation = Violation::of(PROGRAM_RUNS, run.now, text);
                 run.violated(violation.with_hosts([host]).with_object(title));
             }

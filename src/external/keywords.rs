@@ -41,7 +41,7 @@ static PROGRAM: Spec = spec(
         ),
         key(
             "args",
-            List(&Text),
+            List(&Kind::Verbatim),
             "The arguments, after those of the preset. `{dir}`, `{run}`, `{host}`, `{computer}` and \
              `{address}` are replaced. Default: none.",
         ),
@@ -58,12 +58,12 @@ static PROGRAM: Spec = spec(
         ),
         key(
             "config",
-            List(&Text),
+            List(&Kind::Verbatim),
             "Lines to add to the configuration of the preset, after `config_file`. Default: none.",
         ),
         key(
             "env",
-            Named("variable", &Text),
+            Named("variable", &Kind::Verbatim),
             "The environment variables to set for the program. Default: none.",
         ),
         key(

@@ -17,7 +17,10 @@ pub(crate) fn lane(event: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn
         ProgramEvent::Ended if program.every.is_some() => return out.set_host_state(SERVICE, None),
         ProgramEvent::Ended => (LaneTone::Troubled, "not running"),
         ProgramEvent::Failed(_) => (LaneTone::Troubled, "failed"),
-        ProgramEvent::Bound(_) | ProgramEvent::Logged(_) | ProgramEvent::Undelivered(..) => return,
+        ProgramEvent::Bound(_)
+        | ProgramEvent::Refused(_)
+        | ProgramEvent::Logged(_)
+        | ProgramEvent::Undelivered(..) => return,
     };
     out.set_host_state(SERVICE, Some((tone, format!("{} {state}", program.title))));
 }

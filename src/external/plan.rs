@@ -19,13 +19,15 @@ pub(crate) struct ProgramPlan {
     pub environment: Vec<(String, String)>,
     /// A command that prepares a new disk before the first start, with its arguments.
     pub preparation: Option<(Executable, Vec<String>)>,
-    /// The initial files on the host's disk, by relative path.
-    pub files: Vec<(String, Vec<u8>)>,
+    pub files: Vec<InitialFile>,
     /// A folder of the real machine of which the host's disk initially has a copy.
     pub copied_folder: Option<PathBuf>,
     /// The files that are written to `{run}` before each start. Their texts have placeholders.
     pub generated: Vec<(&'static str, String)>,
     pub uses_json_lines: bool,
+    /// Whether record locks succeed without the kernel. Only one process runs at a time, so this is
+    /// safe if, and only if, no process waits while it holds a lock that another one needs.
+    pub skips_locks: bool,
     /// The time after which the program is started again once it has exited.
     pub every: Option<SimDuration>,
     /// The exit codes other than 0 that do not fail the run.
@@ -45,6 +47,16 @@ pub(crate) struct Executable {
     /// The path, which is absolute or relative to the host's disk.
     pub path: PathBuf,
     pub sha256: String,
+}
+
+/// A file that a host's disk has before the first boot.
+#[derive(Debug)]
+pub(crate) struct InitialFile {
+    /// The path relative to the disk.
+    pub path: String,
+    pub bytes: Vec<u8>,
+    /// The Unix permission bits.
+    pub mode: u32,
 }
 
 /// The version of a program, which is determined only when results need it.

@@ -205,6 +205,8 @@ fn nmbd(config: &mut Configuration<'_, '_>) {
     lines.extend(browser.count("os_level").map(|it| format!("os level = {it}")));
     lines.extend(browser.switch("preferred_master").map(|it| format!("preferred master = {it}")));
     lines.extend(matches!(role, Some("pdc" | "bdc")).then(|| "domain logons = yes".into()));
+    // nmbd locks every record whenever it saves its database, and nothing else uses its files.
+    config.program.skips_locks = true;
     config.write_smb_conf(lines, "private dir = {run}");
 }
 
@@ -249,7 +251,7 @@ fn dnsmasq(config: &mut Configuration<'_, '_>) {
     if config.own[0].is_empty() && !config.own[1].contains("domain=") {
         lines.push("domain=lan\nlocal=/lan/".into());
     }
-    let has_upstream = config.program.files.iter().any(|it| it.0 == "etc/resolv.conf")
+    let has_upstream = config.program.files.iter().any(|file| file.path == "etc/resolv.conf")
         || config.own.concat().contains("resolv-file");
     lines.extend((!has_upstream).then(|| "no-resolv".into()));
     config.program.arguments.extend(DNSMASQ_FIXED.map(|(name, value)| format!("--{name}={value}")));

@@ -1,11 +1,12 @@
 //! Reads the `program` of each host, and puts it in the place of the host's simulated services.
 
+use crate::events::Executables;
 use crate::keywords::KEYS;
 use crate::linux;
-use crate::plan::{ProgramPlan, SERVICE, program_of, programs, pull_partners};
+use crate::plan::{InitialFile, ProgramPlan, SERVICE, program_of, programs, pull_partners};
 use crate::presets::{Configuration, PRESETS, Preset};
 use std::sync::Arc;
-use winstorm_base::{ActorId, SimDuration};
+use winstorm_base::{ActorId, SimDuration, sorted_by_key};
 use winstorm_netbios::nbt::NameUse;
 use winstorm_netbios::nbt::model::plan::{NbtPlan, NbtPlanExt};
 use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment};
@@ -14,10 +15,10 @@ use winstorm_scenario::document::{Item, Table, Toml};
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::{ProgramIdentity, Topology};
 use winstorm_scenario::{
-    Assumption, Diagnostic, ExplainSections, MemoryUse, Plan, PlanBuilder, ReadPass, RunsProgram,
-    ServiceDescription, Setup, WorldBuilder, WorldPlan, values,
+    Assumption, Diagnostic, ExplainSections, InputFile, MemoryUse, Plan, PlanBuilder, ReadPass,
+    RunsProgram, ServiceDescription, Setup, WorldBuilder, WorldPlan, values,
 };
-use winstorm_sim::HostId;
+use winstorm_sim::{HostId, World};
 use winstorm_wire::NameError;
 
 /// The maximum number of hosts with programs. Each needs several processes and descriptors.
@@ -128,7 +129,7 @@ pub(crate) fn assumptions(plan: &Plan) -> Vec<Assumption> {
     }))
 }
 
-pub(crate) fn identities(plan: &Plan) -> Vec<ProgramIdentity> {
+pub(crate) fn identities(plan: &Plan, world: Option<&World>) -> Vec<ProgramIdentity> {
     let mut all: Vec<ProgramIdentity> = Vec::new();
     for (_, program) in programs(plan) {
         let (name, sha256) = (program.title.clone(), program.executable.sha256.clone());
@@ -144,11 +145,22 @@ pub(crate) fn identities(plan: &Plan) -> Vec<ProgramIdentity> {
         let script = program
             .files
             .iter()
-            .any(|it| it.0 == name)
+            .any(|file| file.path == name)
             .then(|| linux::find_executable(&name, &program.files));
         let script =
             script.flatten().filter(|script| all.iter().all(|it| it.sha256 != script.sha256));
         all.extend(script.map(|it| ProgramIdentity { name, version: None, sha256: it.sha256 }));
+    }
+    if let Some(started) = world.and_then(World::shared::<Executables>) {
+        for (sha256, name) in sorted_by_key(&started.names, |&(_, name)| name) {
+            if all.iter().all(|known| known.sha256 != *sha256) {
+                all.push(ProgramIdentity {
+                    name: name.clone(),
+                    version: None,
+                    sha256: sha256.clone(),
+                });
+            }
+        }
     }
     all
 }
@@ -163,7 +175,7 @@ fn explanation(program: &ProgramPlan) -> Vec<String> {
     lines.extend(
         program.environment.iter().map(|(name, value)| format!("has the variable {name}={value}")),
     );
-    lines.extend(program.files.iter().map(|it| format!("has the file {}", it.0)));
+    lines.extend(program.files.iter().map(|file| format!("has the file {}", file.path)));
     for (name, text) in &program.generated {
         let settings =
             text.lines().map(str::trim).filter(|it| !it.is_empty() && !it.starts_with(['#', ';']));
@@ -205,9 +217,20 @@ fn read_program(builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table) -> O
     };
     check_keys(builder, host, entry, preset);
     let copies = copies(builder, table);
-    let files =
-        copies.iter().map(|(path, node)| Some((path.to_string(), builder.read_file(node, "")?)));
-    let files: Vec<_> = Vec::from_iter(files).into_iter().collect::<Option<_>>()?;
+    let mut files = Vec::new();
+    for &(path, node) in &copies {
+        let Some(InputFile { bytes, mut mode }) = builder.read_file_with_mode(node) else {
+            continue;
+        };
+        // Archives and editors lose modes, and the scenario has said that this file is a program.
+        if node.text() == Some(command) || path == command.trim_start_matches("./") {
+            mode |= 0o111;
+        }
+        files.push(InitialFile { path: path.into(), bytes, mode });
+    }
+    if files.len() < copies.len() {
+        return None;
+    }
     // A word that names one of the files stands for its copy.
     let copy_of = |word: &str| copies.iter().find(|it| it.1.text() == Some(word)).map(|it| it.0);
     let Some(executable) = linux::find_executable(copy_of(command).unwrap_or(command), &files)

@@ -1,13 +1,13 @@
 //! Stands in for the module `linux` on other platforms, where the loader rejects every program.
 
-use crate::plan::{Executable, ProgramPlan};
+use crate::plan::{Executable, InitialFile, ProgramPlan};
 use std::path::PathBuf;
 use winstorm_scenario::WorldBuilder;
 use winstorm_sim::{Host, HostId};
 
 pub(crate) const IS_SUPPORTED: bool = false;
 
-pub(crate) fn find_executable(_: &str, _: &[(String, Vec<u8>)]) -> Option<Executable> {
+pub(crate) fn find_executable(_: &str, _: &[InitialFile]) -> Option<Executable> {
     None
 }
 

@@ -378,6 +378,7 @@ pub fn check_scalar(
         Kind::Switch | Kind::Number(..) | Kind::Table(_) | Kind::List(_) | Kind::Named(..) => {
             wrong_type
         }
+        Kind::Verbatim => Ok(()),
         Kind::Duration => values::duration(text).map(drop),
         Kind::Interval => values::interval(text).map(drop),
         Kind::Range => values::range(text).map(drop),
@@ -435,7 +436,7 @@ fn describe_any(kinds: &[Kind]) -> String {
 /// Describes the values that `kind` accepts, for use in messages.
 pub(crate) fn describe(kind: &Kind) -> String {
     match kind {
-        Kind::Text => "a string".into(),
+        Kind::Text | Kind::Verbatim => "a string".into(),
         Kind::Switch => "a boolean".into(),
         Kind::Number(low, high) => format!("an integer from {low} to {high}"),
         Kind::Duration | Kind::Interval => "a duration such as \"30min\", \"1h 5min\" or \

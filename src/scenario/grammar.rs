@@ -5,8 +5,10 @@
 /// The type of value that a key accepts.
 #[derive(Copy, Clone)]
 pub enum Kind {
-    /// Any text.
+    /// Any text that is not blank.
     Text,
+    /// A text that is passed on as it is, and may be empty.
+    Verbatim,
     /// A boolean.
     Switch,
     /// An integer between two inclusive bounds.

@@ -164,8 +164,9 @@ pub struct Reporting {
     pub topology: fn(&Plan) -> Topology,
     /// Returns the guesses that the plugin makes about the hosts of a plan.
     pub assumptions: fn(&Plan) -> Vec<Assumption>,
-    /// Identifies the external programs that the plugin runs for a plan.
-    pub programs: fn(&Plan) -> Vec<ProgramIdentity>,
+    /// Identifies the external programs that the plugin runs for a plan. Given the world after a run,
+    /// includes those that they have started.
+    pub programs: fn(&Plan, Option<&World>) -> Vec<ProgramIdentity>,
     /// Returns the files that the plugin adds to the output folder, given the world after a run.
     pub exports: fn(&Plan, &World) -> Vec<ExportedFile>,
 }
@@ -185,7 +186,7 @@ impl Reporting {
         lane: |_, _, _| (),
         topology: |_| Topology::default(),
         assumptions: |_| Vec::new(),
-        programs: |_| Vec::new(),
+        programs: |_, _| Vec::new(),
         exports: |_, _| Vec::new(),
     };
 }

@@ -153,8 +153,8 @@ pub use setup::{
     Cells, DiskImpairment, EntityKind, EntryDescription, ExplainSections, IdleService,
     KeywordMatch, ReadPass, Reported, Setup, WorldBuilder,
 };
-pub use source::FileSource;
 pub use source::ScenarioSource;
+pub use source::{FileSource, InputFile};
 pub use source_paths::{is_replaced, keys_of, path_of};
 pub use step::{EffectCheck, Step, StepPlan};
 pub use world_plan::{

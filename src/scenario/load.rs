@@ -10,7 +10,7 @@ use super::lower::ReadFile;
 use super::overrides::apply_options;
 use super::plan::Plan;
 use super::required_plugins::check_required_plugins;
-use super::source::{FileSource, ScenarioSource};
+use super::source::{FileSource, InputFile, ScenarioSource};
 use super::source_paths::is_replaced;
 use super::variants::VariantChecker;
 use super::vary::{Axis, apply, axes, base, combinations, combined, guess_axes, without_guesses};
@@ -18,7 +18,7 @@ use crate::plugins::Plugins;
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_base::{NAMED_BYTES_MAX, SortedMap, read_bytes};
+use winstorm_base::{NAMED_BYTES_MAX, SortedMap, file_mode, read_bytes};
 use winstorm_base::{SimDuration, SimTime};
 
 /// The maximum size of a scenario file in bytes. Scenarios are written by hand, so a real one is
@@ -40,7 +40,7 @@ pub fn load(
     overrides: &[String],
     read_file: &dyn Fn(&str) -> Result<String, String>,
 ) -> Result<Plan, Diagnostics> {
-    let read_bytes = |file: &str| read_file(file).map(String::into_bytes);
+    let read_bytes = |file: &str| read_file(file).map(|text| text.into_bytes().into());
     let read_included = |file: &str| Ok((file.into(), read_file(file)?));
     let loaded = load_checked(plugins, path, text, overrides, &[], &read_bytes, &read_included);
     loaded.map(|(plan, ..)| plan)
@@ -59,7 +59,7 @@ fn load_checked(
 ) -> Result<(Plan, Table, Diagnostics), Diagnostics> {
     let files = RefCell::new(SortedMap::new());
     let read_file = &|file: &str| {
-        read_file(file).inspect(|bytes| drop(files.borrow_mut().insert(file.into(), bytes.clone())))
+        read_file(file).inspect(|read| drop(files.borrow_mut().insert(file.into(), read.clone())))
     };
     let text = with_unix_lines(text);
     let mut diagnostics = Diagnostics::new(path, &text, overrides, varied);
@@ -119,7 +119,7 @@ impl Plan {
         for (path, file) in &sources.included {
             files.insert(path.clone(), file.text.clone().into_bytes());
         }
-        for (path, bytes) in &self.source.files {
+        for (path, InputFile { bytes, .. }) in &self.source.files {
             // The scenario would not find a copy of a file that it names by an absolute path.
             files.extend(confined("", path).map(|path| (path, bytes.clone())));
         }
@@ -360,7 +360,7 @@ impl Loader {
         let read_file = |file: &str| self.read(&recorded(file)?);
         let read_included = |file: &str| match (self.files, recorded(file)?) {
             (FileSource::Disk, path) => read_included(&path),
-            (FileSource::Embedded(_), path) => Ok((path.clone(), decode(self.read(&path)?)?)),
+            (FileSource::Embedded(_), path) => Ok((path.clone(), decode(self.read(&path)?.bytes)?)),
         };
         let loaded =
             load_checked(plugins, &name, text, overrides, varied, &read_file, &read_included);
@@ -386,10 +386,10 @@ impl Loader {
         }
     }
 
-    fn read(&self, path: &Path) -> Result<Vec<u8>, String> {
+    fn read(&self, path: &Path) -> Result<InputFile, String> {
         let FileSource::Embedded(all) = self.files else { return read_named(path) };
         let found = all.iter().find(|(name, _)| Path::new(name) == path);
-        Ok(found.ok_or("a built-in example can read only built-in files")?.1.to_vec())
+        Ok(found.ok_or("a built-in example can read only built-in files")?.1.to_vec().into())
     }
 }
 
@@ -513,15 +513,16 @@ fn refuse_special_file(path: &Path) -> Result<(), String> {
 }
 
 /// Reads a file that a scenario refers to. Detecting its encoding is left to the caller.
-fn read_named(path: &Path) -> Result<Vec<u8>, String> {
+fn read_named(path: &Path) -> Result<InputFile, String> {
     refuse_special_file(path)?;
     let is_too_large = || path.metadata().is_ok_and(|file| file.len() > NAMED_BYTES_MAX);
-    read_bytes(path, NAMED_BYTES_MAX).map_err(|error| match path.extension() {
+    let bytes = read_bytes(path, NAMED_BYTES_MAX).map_err(|error| match path.extension() {
         Some(kind) if kind.eq_ignore_ascii_case("reg") && is_too_large() => {
             format!("{error}; export only the relevant keys")
         }
         _ => error,
-    })
+    })?;
+    Ok(InputFile { bytes, mode: file_mode(path).unwrap_or(InputFile::DEFAULT_MODE) })
 }
 
 /// Returns the lines of the file's opening comment, which describes the scenario.

@@ -111,7 +111,8 @@ impl std::fmt::Debug for Plugins {
 
 impl Plan {
     /// Identifies the external programs of this plan. The first call runs them to get their versions.
-    pub fn program_identities(&self) -> Vec<ProgramIdentity> {
-        self.plugins.iter().flat_map(|it| (it.reporting.programs)(self)).collect()
+    /// Given the `world` after a run, includes the programs that they have started.
+    pub fn program_identities(&self, world: Option<&winstorm_sim::World>) -> Vec<ProgramIdentity> {
+        self.plugins.iter().flat_map(|plugin| (plugin.reporting.programs)(self, world)).collect()
     }
 }

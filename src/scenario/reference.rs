@@ -298,7 +298,7 @@ impl ReferencePage<'_> {
 /// Names the type of a value, in the terms of the section "Values".
 fn type_name(kind: &Kind) -> String {
     let name = match kind {
-        Kind::Text => "string",
+        Kind::Text | Kind::Verbatim => "string",
         Kind::Switch => "boolean",
         Kind::Number(low, high) if *high >= u32::MAX.into() => {
             return format!("integer, at least {low}");
@@ -332,7 +332,7 @@ fn type_name(kind: &Kind) -> String {
             return format!("{}{}", if words.len() > 1 { "one of " } else { "" }, words.join(", "));
         }
         Kind::List(Kind::Table(_)) => "array of tables",
-        Kind::List(Kind::Text) => "array of strings",
+        Kind::List(Kind::Text | Kind::Verbatim) => "array of strings",
         Kind::Any => "any value",
         Kind::List(item) => return format!("array, each item: {}", type_name(item)),
         Kind::Named(what, item @ (Kind::Keyword(_) | Kind::Either(_))) => {

@@ -110,6 +110,7 @@ impl SchemaTables<'_> {
             // Strict editors, such as tombi, warn about every key that a schema does not allow explicitly.
             Kind::Any => json!({ "additionalProperties": true }),
             Kind::Vary => vary(),
+            Kind::Verbatim => json!({ "type": "string" }),
             Kind::Switch => json!({ "type": "boolean" }),
             Kind::Number(low, high) => {
                 json!({ "type": "integer", "minimum": low, "maximum": high })

@@ -16,6 +16,24 @@ pub enum FileSource {
     Embedded(&'static [(&'static str, &'static [u8])]),
 }
 
+/// A file that a scenario refers to.
+#[derive(Clone)]
+pub struct InputFile {
+    pub bytes: Vec<u8>,
+    /// The Unix permission bits, or `0o644` if the file has none.
+    pub mode: u32,
+}
+
+impl InputFile {
+    pub(crate) const DEFAULT_MODE: u32 = 0o644;
+}
+
+impl From<Vec<u8>> for InputFile {
+    fn from(bytes: Vec<u8>) -> InputFile {
+        InputFile { bytes, mode: InputFile::DEFAULT_MODE }
+    }
+}
+
 /// The document, texts and files from which a plan was built.
 #[derive(Clone, Default)]
 pub struct ScenarioSource {
@@ -26,7 +44,7 @@ pub struct ScenarioSource {
     /// The overrides that select a combination of a sweep.
     pub(crate) picks: Vec<String>,
     /// The contents of the files that the scenario refers to.
-    pub(crate) files: SortedMap<String, Vec<u8>>,
+    pub(crate) files: SortedMap<String, InputFile>,
     /// The place from which `files` were read.
     pub(crate) file_source: FileSource,
     /// The index of the `host` table in `root`, which is built when it is first needed.

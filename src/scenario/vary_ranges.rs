@@ -106,7 +106,7 @@ fn values_of(text: &str, kinds: &[Kind]) -> Option<Result<Vec<Toml>, String>> {
     let (first, last) = range.split_once("..")?;
     let is_count = |kind: &Kind| matches!(kind, Kind::Number(..) | Kind::Amount | Kind::Limit);
     let scales: &[Scale] = match step {
-        _ if matches!(kinds, [Kind::Text]) => return None,
+        _ if matches!(kinds, [Kind::Text | Kind::Verbatim]) => return None,
         Some(_) => &SCALES,
         None if kinds.iter().any(is_count) => &[INTEGERS],
         None => return None,

@@ -79,7 +79,9 @@ fn a_crash_is_a_verdict_that_repeats_and_that_sweeps_count() {
 #[test]
 #[ignore = "needs ptrace"]
 fn output_that_does_not_repeat_is_detected() {
-    let folder = Workspace::new(&host("a", &shell("cat /proc/sys/kernel/random/uuid")));
+    let outside = tempfile::NamedTempFile::new().unwrap();
+    let script = format!("echo run >>{0}; cat {0}", outside.path().display());
+    let folder = Workspace::new(&host("a", &shell(&script)));
     output(3, &mut folder.command("run test.toml --twice --allow-programs"));
 }
 

@@ -2,6 +2,7 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
+mod as_on_linux;
 mod failures;
 mod faults;
 mod invariants;

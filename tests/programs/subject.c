@@ -6,11 +6,11 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
-#include <semaphore.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/syscall.h>
@@ -35,7 +35,8 @@ int main(int argc, char **argv) {
     MODE("spin") for (time_t start = time(NULL); time(NULL) == start;) {}
     MODE("poll") for (;;) poll(NULL, 0, 0);
     MODE("nap") for (;;) usleep(0);
-    MODE("hang") sem_wait(&(sem_t){0});
+    // A write to a counter that is full waits in the kernel.
+    MODE("hang") eventfd_write(eventfd(1, 0), -2);
     MODE("crash") sleep(60), puts("giving up"), abort();
     MODE("rubbish") fwrite(data, 1, 10, stdout);
     MODE("thread") pthread_create(&(pthread_t){0}, NULL, idle, NULL);

@@ -113,7 +113,7 @@ impl Search {
         let Plan { title, duration, files, expects, .. } = &loaded.plan;
         let seed = options.seed.unwrap_or(loaded.plan.seed);
         let mut notes =
-            Vec::from_iter(loaded.plan.program_identities().iter().map(ToString::to_string));
+            Vec::from_iter(loaded.plan.program_identities(None).iter().map(ToString::to_string));
         if loaded.plan.triggers().count() + 1 + usize::from(options.tries_pairs)
             > Trigger::COUNT_MAX
         {

@@ -4,23 +4,26 @@
 //! | --- | --- |
 //! | `disk` | the files that survive a reboot; the program's working directory |
 //! | `run` | the generated configuration, sockets and caches; emptied at every boot |
+//! | `kernel` | the simulated files of `/proc` and `/sys` |
 //! | `output` | what the program has printed |
 //!
 //! Writes cannot be followed, because Samba maps its databases into memory. Instead, a flush copies
 //! files into an image, and a power cut replaces the folder `disk` with that image.
 
+use super::file_times::{FileTimes, wall_time};
 use super::supervision::{Cleanup, Failure};
+use crate::plan::InitialFile;
 use nix::sys::statvfs::{FsFlags, statvfs};
+use std::ffi::OsStr;
 use std::fs::{self, File, Metadata, Permissions};
 use std::io::{self, Read};
-use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, lchown, symlink};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
-use std::time::{Duration, SystemTime};
-use winstorm_base::SortedMap;
+use winstorm_base::{SortedMap, WallTime};
 
-/// The modification time, in seconds since 1970, that marks an initial file as unchanged.
-const UNCHANGED: i64 = 1;
+/// The modification time that marks an initial file as unchanged: one second after 1970 began.
+const UNCHANGED: WallTime = WallTime(1_000_000_000);
 /// The maximum total size of a program's output.
 const OUTPUT_BYTES_MAX: u64 = 32 << 20;
 const LINE_CHARS_MAX: usize = 1000;
@@ -36,10 +39,26 @@ pub(super) type Image = SortedMap<PathBuf, Entry>;
 type Contents = Rc<Vec<u8>>;
 
 #[derive(Clone)]
-pub(super) enum Entry {
-    Folder(Permissions),
-    File(Permissions, Contents),
+pub(super) struct Entry {
+    kind: EntryKind,
+    mode: u32,
+    /// The user and group IDs, or `None` for those of winstorm.
+    user: Option<u32>,
+    group: Option<u32>,
+    modified: WallTime,
+}
+
+#[derive(Clone)]
+enum EntryKind {
+    Folder,
+    File(Contents),
     Link(PathBuf),
+}
+
+impl Entry {
+    fn initial(kind: EntryKind, mode: u32) -> Entry {
+        Entry { kind, mode, user: None, group: None, modified: UNCHANGED }
+    }
 }
 
 pub(super) struct Folder {
@@ -54,14 +73,20 @@ pub(super) struct Folder {
     by_inode: SortedMap<u64, (File, Contents)>,
     /// The files that were opened with `O_SYNC` or `O_DSYNC`, by inode.
     synchronous: SortedMap<u64, File>,
+    pub times: FileTimes,
+    /// The inode numbers that programs see, by real device and inode.
+    simulated_inodes: SortedMap<(u64, u64), u64>,
+    admits_other_users: bool,
     output: io::Take<File>,
+    output_inode: u64,
     unfinished_line: Vec<u8>,
     _removal: Cleanup,
 }
 
 impl Folder {
     /// Creates a folder whose disk has `files`, and a copy of the folder `copied`.
-    pub(super) fn create(files: &[(String, Vec<u8>)], copied: Option<&Path>) -> io::Result<Folder> {
+    pub(super) fn create(files: &[InitialFile], copied: Option<&Path>) -> io::Result<Folder> {
+        let times = FileTimes::new();
         let root = nix::unistd::mkdtemp(&temporary_folder().canonicalize()?.join(NAME))?;
         let _removal = Cleanup::new(
             r#"rm -rf "$1" || { chmod -R u+rwx "$1"; rm -rf "$1"; }"#,
@@ -76,13 +101,16 @@ impl Folder {
                 Ok(fs::read(parent.join(path))?.into())
             })?;
         }
-        let executable = Permissions::from_mode(0o755);
-        initial.extend(
-            files.iter().map(|it| {
-                (it.0.clone().into(), Entry::File(executable.clone(), it.1.clone().into()))
-            }),
-        );
+        for entry in initial.values_mut() {
+            *entry = Entry::initial(entry.kind.clone(), entry.mode);
+        }
+        for file in files {
+            let kind = EntryKind::File(file.bytes.clone().into());
+            initial.insert(file.path.clone().into(), Entry::initial(kind, file.mode));
+        }
+        empty(&root.join("kernel"))?;
         let output = File::create_new(root.join("output"))?.take(OUTPUT_BYTES_MAX);
+        fs::set_permissions(root.join("output"), Permissions::from_mode(0o600))?;
         let (placeholders, durable, by_inode, synchronous, unfinished_line) = Default::default();
         let mut folder = Folder {
             root,
@@ -91,6 +119,10 @@ impl Folder {
             durable,
             by_inode,
             synchronous,
+            times,
+            simulated_inodes: SortedMap::new(),
+            admits_other_users: false,
+            output_inode: output.get_ref().metadata()?.ino(),
             output,
             unfinished_line,
             _removal,
@@ -118,6 +150,48 @@ impl Folder {
             .fold(text.into(), |text, (name, value)| text.replace(name, value))
     }
 
+    /// Replaces the paths of the folder in `text`, because the folder has another name in each run.
+    pub(super) fn with_placeholders(&self, text: &str) -> String {
+        let mut text = text.to_string();
+        for (name, path) in self.paths() {
+            text = text.replace(&path, name);
+        }
+        text.replace(&*self.root.file_name().unwrap_or_default().to_string_lossy(), NAME)
+    }
+
+    /// Lets other users reach the files in the folder, as far as the modes of those files permit.
+    ///
+    /// # Errors
+    ///
+    /// Fails if they cannot enter a folder above this one.
+    pub(super) fn admit_other_users(&mut self) -> io::Result<()> {
+        if std::mem::replace(&mut self.admits_other_users, true) {
+            return Ok(());
+        }
+        for parent in self.root.ancestors().skip(1) {
+            if parent.metadata()?.mode() & libc::S_IXOTH == 0 {
+                return Err(io::Error::other(format!(
+                    "the program gives up root, but other users cannot enter {}; set TMPDIR to /tmp",
+                    parent.display()
+                )));
+            }
+        }
+        fs::set_permissions(&self.root, Permissions::from_mode(0o711))
+    }
+
+    /// Numbers files in the order in which programs first look at them.
+    pub(super) fn simulated_inode(&mut self, device: u64, inode: u64) -> u64 {
+        let next = self.simulated_inodes.len() as u64 + 1;
+        *self.simulated_inodes.entry((device, inode)).or_insert(next)
+    }
+
+    /// Stores the current text of a file in `/proc` or `/sys`, and returns the path of the copy.
+    pub(super) fn write_kernel_file(&self, name: &OsStr, text: &str) -> io::Result<PathBuf> {
+        let path = self.root.join("kernel").join(name);
+        write_readable(&path, text)?;
+        Ok(path)
+    }
+
     /// Returns the host's own version of `path`, if that is a file in `/etc` which the host has.
     pub(super) fn replacement(&self, path: &Path) -> Option<PathBuf> {
         let name = path.strip_prefix("/etc").ok()?;
@@ -133,7 +207,8 @@ impl Folder {
         let (disk, mut image, mut before) =
             (self.disk(), Image::new(), std::mem::take(&mut self.by_inode));
         scan(&disk, Path::new(""), &mut image, &mut |path, file| {
-            if let Some(bytes) = contents(&self.initial, path).filter(|_| file.mtime() == UNCHANGED)
+            if wall_time(file.modified()?) == UNCHANGED
+                && let Some(bytes) = contents(&self.initial, path)
             {
                 return Ok(bytes);
             }
@@ -189,39 +264,43 @@ impl Folder {
         for (name, entry) in image {
             let path = self.disk().join(name);
             fs::create_dir_all(path.parent().expect("the path is on the disk"))?;
-            match entry {
-                Entry::Link(target) => symlink(target, path)?,
-                Entry::Folder(permissions) => {
-                    fs::create_dir_all(&path)?;
-                    fs::set_permissions(path, Permissions::from_mode(permissions.mode() | 0o700))?;
-                }
-                Entry::File(permissions, bytes) => {
-                    if let Some(other) = written.insert(Rc::as_ptr(bytes), path.clone()) {
-                        fs::hard_link(other, path)?;
-                        continue;
-                    }
-                    fs::write(&path, &**bytes)?;
-                    if self.is_initial(name, bytes) {
-                        File::open(&path)?.set_modified(
-                            SystemTime::UNIX_EPOCH + Duration::from_secs(UNCHANGED as u64),
-                        )?;
-                    }
-                    fs::set_permissions(path, permissions.clone())?;
-                }
+            match &entry.kind {
+                EntryKind::Link(target) => symlink(target, &path)?,
+                EntryKind::Folder => fs::create_dir_all(&path)?,
+                EntryKind::File(bytes) => match written.insert(Rc::as_ptr(bytes), path.clone()) {
+                    Some(other) => fs::hard_link(other, &path)?,
+                    None => fs::write(&path, &**bytes)?,
+                },
             }
+            lchown(&path, entry.user, entry.group)?;
+            let mode = match entry.kind {
+                EntryKind::Link(_) => continue,
+                // winstorm has yet to fill the folder.
+                EntryKind::Folder => entry.mode | 0o700,
+                EntryKind::File(_) => entry.mode,
+            };
+            fs::set_permissions(path, Permissions::from_mode(mode))?;
+        }
+        // The times come last, because a new entry changes the time of its folder.
+        for (name, entry) in image {
+            self.times.set(&self.disk().join(name), entry.modified)?;
         }
         self.flush(None)
     }
 
     /// Returns the files of the disk that the program has created or changed.
     pub(super) fn written_files(&self) -> io::Result<Vec<(PathBuf, Vec<u8>)>> {
-        let written = |(path, entry): (PathBuf, _)| match entry {
-            Entry::File(_, bytes) if !self.is_initial(&path, &bytes) => {
+        let written = |(path, entry): (PathBuf, Entry)| match entry.kind {
+            EntryKind::File(bytes) if !self.is_initial(&path, &bytes) => {
                 Some((Path::new("disk").join(path), bytes.to_vec()))
             }
             _ => None,
         };
         Ok(self.image()?.into_iter().filter_map(written).collect())
+    }
+
+    pub(super) fn is_output(&self, file: &Metadata) -> bool {
+        file.ino() == self.output_inode
     }
 
     pub(super) fn open_output(&self) -> io::Result<File> {
@@ -241,10 +320,7 @@ impl Folder {
         }
         let end = bytes.iter().rposition(|&it| has_ended || it == b'\n').map_or(0, |it| it + 1);
         let text = String::from_utf8_lossy(bytes.drain(..end).as_slice()).into_owned();
-        // The folder has another name in each run.
-        let text = self.paths().iter().fold(text, |text, (name, path)| text.replace(path, name));
-        let text =
-            text.replace(&*self.root.file_name().unwrap_or_default().to_string_lossy(), NAME);
+        let text = self.with_placeholders(&text);
         Ok(text.lines().map(printable).filter(|it| !it.is_empty()).collect())
     }
 
@@ -289,8 +365,14 @@ pub(super) fn empty(path: &Path) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(0o755))
 }
 
+/// Writes a file that a program can read after it has changed its user, whatever winstorm's umask is.
+pub(super) fn write_readable(path: &Path, text: &str) -> io::Result<()> {
+    fs::write(path, text)?;
+    fs::set_permissions(path, Permissions::from_mode(0o644))
+}
+
 fn contents(image: &Image, path: &Path) -> Option<Contents> {
-    if let Entry::File(_, bytes) = image.get(path)? { Some(bytes.clone()) } else { None }
+    if let EntryKind::File(bytes) = &image.get(path)?.kind { Some(bytes.clone()) } else { None }
 }
 
 /// Adds what is below `base/folder` to `image`, with paths relative to `base`. `read` supplies the
@@ -304,15 +386,22 @@ fn scan(
     for found in fs::read_dir(base.join(folder))? {
         let found = found?;
         let (path, metadata) = (folder.join(found.file_name()), found.metadata()?);
-        let entry = if metadata.is_dir() {
+        let kind = if metadata.is_dir() {
             scan(base, &path, image, read)?;
-            Entry::Folder(metadata.permissions())
+            EntryKind::Folder
         } else if metadata.is_file() {
-            Entry::File(metadata.permissions(), read(&path, &metadata)?)
+            EntryKind::File(read(&path, &metadata)?)
         } else if metadata.is_symlink() {
-            Entry::Link(fs::read_link(found.path())?)
+            EntryKind::Link(fs::read_link(found.path())?)
         } else {
             continue;
+        };
+        let entry = Entry {
+            kind,
+            mode: metadata.mode(),
+            user: Some(metadata.uid()),
+            group: Some(metadata.gid()),
+            modified: wall_time(metadata.modified()?),
         };
         image.insert(path, entry);
     }

@@ -3,7 +3,7 @@
 use super::folder::Folder;
 use super::supervision::Failure;
 use super::trace::{Interface, System};
-use crate::plan::{Executable, ProgramPlan};
+use crate::plan::{Executable, InitialFile, ProgramPlan};
 use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 use std::os::unix::fs::MetadataExt;
@@ -17,12 +17,10 @@ use winstorm_scenario::EPOCH_UNIX_S;
 const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// Finds `command` among the `files` of a host, at its absolute path, or in `PATH`.
-pub(crate) fn find_executable(command: &str, files: &[(String, Vec<u8>)]) -> Option<Executable> {
-    let found = |path, bytes: &[u8]| {
-        Some(Executable { path, sha256: HEXLOWER.encode(&Sha256::digest(bytes)) })
-    };
-    if let Some((path, bytes)) = files.iter().find(|it| it.0 == command.trim_start_matches("./")) {
-        return found(path.into(), bytes);
+pub(crate) fn find_executable(command: &str, files: &[InitialFile]) -> Option<Executable> {
+    let found = |path, bytes: &[u8]| Some(Executable { path, sha256: sha256(bytes) });
+    if let Some(file) = files.iter().find(|file| file.path == command.trim_start_matches("./")) {
+        return found(PathBuf::from(&file.path), &file.bytes);
     }
     let search = env::var_os("PATH").unwrap_or_default();
     let folders = env::split_paths(&search).chain(env::split_paths(SYSTEM_PATH));
@@ -32,6 +30,10 @@ pub(crate) fn find_executable(command: &str, files: &[(String, Vec<u8>)]) -> Opt
         folders.map(|it| it.join(command)).find(|it| it.is_absolute() && is_executable(it))?;
     let bytes = fs::read(&path).ok()?;
     found(path, &bytes)
+}
+
+pub(super) fn sha256(bytes: &[u8]) -> String {
+    HEXLOWER.encode(&Sha256::digest(bytes))
 }
 
 /// Returns the `private` folder of the provisioned Samba domain, or else the place for a new domain.
@@ -79,8 +81,7 @@ pub(super) fn run_to_end(
 ) -> Result<(), Failure> {
     let name = command.get_program().display().to_string();
     let (interfaces, rng) = (vec![Interface::LOOPBACK], RngFactory::new(0).stream("command"));
-    let mut system =
-        System::start(command, "localhost", interfaces, folder, rng, program.turn_limit)?;
+    let mut system = System::start(command, "localhost", interfaces, rng, program)?;
     let wall = WallTime(SimDuration::from_secs(EPOCH_UNIX_S).0);
     system.run(Now { time: SimTime::ZERO, wall }, folder)?;
     match system.status.is_some_and(|it| it.success()) {

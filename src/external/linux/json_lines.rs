@@ -5,7 +5,7 @@
 
 use super::folder::{Folder, printable};
 use super::network::send_datagram;
-use super::seccomp::intercept;
+use super::seccomp::{Action, Filter};
 use super::supervision::{Cleanup, Failure, Watchdog, spawn};
 use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 use nix::poll::{PollFd, PollFlags, poll};
@@ -67,8 +67,9 @@ impl LineProgram {
         let (killer, watchdog) =
             (Cleanup::new("kill -KILL 0", "".as_ref())?, Watchdog::new(turn_limit)?);
         // These calls return 0 and have no effect, so `killer` finds every descendant in its group.
-        let leave_group = [libc::SYS_setsid, libc::SYS_setpgid];
-        intercept(&mut command, &leave_group, u32::MAX, libc::SECCOMP_RET_ERRNO);
+        let mut filter = Filter::new();
+        filter.add_calls(&[libc::SYS_setsid, libc::SYS_setpgid], Action::Skip);
+        filter.install(&mut command, Action::Allow);
         let mut child = spawn(
             command
                 .process_group(killer.process_group())

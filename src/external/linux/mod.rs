@@ -7,6 +7,7 @@
     reason = "this is the edge of the program"
 )]
 
+mod file_times;
 mod folder;
 mod installation;
 mod json_lines;

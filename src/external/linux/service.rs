@@ -1,18 +1,19 @@
 //! The service that runs a program on a simulated host, and applies the host's faults to it.
 
-use super::folder::{Folder, Image, empty};
-use super::installation::{command, run_to_end};
+use super::folder::{Folder, Image, empty, write_readable};
+use super::installation::{command, run_to_end, sha256};
 use super::json_lines::LineProgram;
 use super::supervision::Failure;
 use super::trace::{Datagram, Interface, System};
-use crate::events::{Logs, ProgramEvent, likely_complaint};
+use crate::events::{Executables, Incident, Logs, ProgramEvent, likely_complaint};
 use crate::plan::{ProgramPlan, SERVICE, program_of};
 use serde_json::json;
 use std::any::Any;
+use std::io::Read;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::{fmt, fs, io};
+use std::{fmt, io};
 use winstorm_base::{ActorId, CpuWork, Now, SimDuration, SimTime, SortedSet, WallTime, hash_bytes};
 use winstorm_scenario::WorldBuilder;
 use winstorm_sim::net::{Station, StreamEvent, SubnetId, TcpConfig, TcpStreamId};
@@ -257,7 +258,7 @@ impl ProgramService {
             Some(folder) => folder,
             none => none.insert(Folder::create(&program.files, program.copied_folder.as_deref())?),
         };
-        let has_dns = program.files.iter().any(|it| it.0 == "etc/resolv.conf");
+        let has_dns = program.files.iter().any(|file| file.path == "etc/resolv.conf");
         folder.placeholders = vec![
             ("{host}", self.name.clone()),
             ("{computer}", self.computer.clone()),
@@ -268,7 +269,7 @@ impl ProgramService {
         let resolver = RESOLVER_FILES
             .map(|it| (it.0, it.1.replace("{dns}", if has_dns { "dns" } else { "" })));
         for (name, text) in resolver.iter().chain(&program.generated) {
-            fs::write(folder.run().join(name), folder.expand(text))?;
+            write_readable(&folder.run().join(name), &folder.expand(text))?;
         }
         if let Some(image) = self.restored.take() {
             folder.restore(&image.map_err(io::Error::other)?)?;
@@ -297,9 +298,8 @@ impl ProgramService {
                 command,
                 &self.name,
                 interfaces(cx),
-                folder,
                 rng,
-                program.turn_limit,
+                program,
             )?))
         });
         cx.emit_event(ProgramEvent::Started);
@@ -346,7 +346,9 @@ impl ProgramService {
                     break program.run(now, folder, cx).map(|()| is_stopping)?;
                 }
                 Running::Traced(system) => {
-                    system.run(now, folder)?;
+                    let result = system.run(now, folder);
+                    report_turn(system, folder, cx)?;
+                    result?;
                     let is_allowed = |code| code == 0 || self.program.exit_codes.contains(&code);
                     let has_more = system.sockets.perform(cx);
                     match system
@@ -390,12 +392,16 @@ impl ProgramService {
             cx.emit_event(ProgramEvent::Logged(line));
         }
         let Err(failure) = result else { return };
-        self.running = None;
+        let executable = match self.running.take() {
+            Some(Running::Traced(system)) => system.culprit,
+            _ => None,
+        };
         match failure {
             Failure::Program(cause) => {
                 let quoted = likely_complaint(&cx.shared::<Logs>().0[&host][earlier..])
                     .map(|it| format!(" after printing `{}`", it.1));
-                cx.emit_event(ProgramEvent::Failed(cause + &quoted.unwrap_or_default()));
+                let text = cause + &quoted.unwrap_or_default();
+                cx.emit_event(ProgramEvent::Failed(Incident { executable, text }));
                 cx.halt(Halt::Failed);
             }
             Failure::System(error) => cx.halt(Halt::Error(format!("cannot run {self:?}: {error}"))),
@@ -439,6 +445,25 @@ impl ProgramService {
         }
         self.ports = ports;
     }
+}
+
+/// Reports the executables that were loaded in a turn, and the requests that were refused.
+fn report_turn(system: &mut System, folder: &Folder, cx: &mut HostContext<'_>) -> io::Result<()> {
+    for refusal in std::mem::take(&mut system.refusals) {
+        cx.emit_event(ProgramEvent::Refused(refusal));
+    }
+    for (path, mut file) in std::mem::take(&mut system.loaded) {
+        // Hosts can have different files at the same place on their disks.
+        let is_installed = path.is_absolute() && !path.starts_with(folder.root());
+        let known = cx.shared::<Executables>();
+        let name = path.file_name().unwrap_or_default().display().to_string();
+        if !is_installed || known.installed.insert(path) {
+            let mut bytes = Vec::new();
+            file.read_to_end(&mut bytes)?;
+            known.names.entry(sha256(&bytes)).or_insert(name);
+        }
+    }
+    Ok(())
 }
 
 /// Counts an occurrence in `period`, and returns the number of occurrences since the period changed.

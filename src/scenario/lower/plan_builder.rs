@@ -6,6 +6,7 @@ use crate::document::{Entry, Item, Span, Table, Toml};
 use crate::explain::Describer;
 use crate::plan::Plan;
 use crate::plugins::Plugins;
+use crate::source::InputFile;
 use crate::types::{FaultRef, KbPlan, StepRef};
 use crate::values::{self, is_article};
 use std::cell::OnceCell;
@@ -17,7 +18,7 @@ use winstorm_sim::HostId;
 const READ_BYTES_MAX: usize = 256 << 20;
 
 /// Reads a file named by a scenario, returning its contents or an error message.
-pub(crate) type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
+pub(crate) type ReadFile<'a> = dyn Fn(&str) -> Result<InputFile, String> + 'a;
 
 /// The message and hint of a warning that a fault or step has no effect. `None` means that no
 /// warning is needed.
@@ -137,6 +138,11 @@ impl<'a> PlanBuilder<'a> {
         self.read_undigested(node, more).inspect(|bytes| self.source_digest.fold_bytes(bytes))
     }
 
+    /// Like [`Self::read_file`], for a file whose permissions matter.
+    pub fn read_file_with_mode(&mut self, node: &Item) -> Option<InputFile> {
+        self.read_input(node, "").inspect(|file| self.source_digest.fold_bytes(&file.bytes))
+    }
+
     /// Like [`Self::read_file`], for a text file whose line endings have no meaning. CRLF is
     /// converted to LF, so that a Windows and a Linux copy of the file give the same plan.
     pub fn read_lines(&mut self, node: &Item) -> Option<Vec<u8>> {
@@ -156,13 +162,17 @@ impl<'a> PlanBuilder<'a> {
 
     /// Reads a file, and leaves it to the caller to add the contents to the plan's digest.
     pub(super) fn read_undigested(&mut self, node: &Item, more: &str) -> Option<Vec<u8>> {
+        self.read_input(node, more).map(|file| file.bytes)
+    }
+
+    fn read_input(&mut self, node: &Item, more: &str) -> Option<InputFile> {
         let path = self.out.sources.resolve(node.span, node.text()?);
         let read = match self.bytes_read > READ_BYTES_MAX {
             true => Err(format!(
                 "a scenario can read at most {} MiB, counting each use of a file",
                 READ_BYTES_MAX >> 20
             )),
-            false => (self.files)(&path).inspect(|bytes| self.bytes_read += bytes.len()),
+            false => (self.files)(&path).inspect(|file| self.bytes_read += file.bytes.len()),
         };
         let read = read.map_err(|why| {
             let diagnostic = Diagnostic::new(node.span, format!("cannot read `{path}`")).hint(why);

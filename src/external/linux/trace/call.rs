@@ -1,6 +1,8 @@
 //! An intercepted system call, and the helpers with which its handler accesses the process.
 
 use super::system::{Process, State, System, Wait};
+use super::tracee::SCRATCH_BYTES;
+use crate::events::Incident;
 use crate::linux::folder::Folder;
 use crate::linux::supervision::Failure;
 use libc::c_long;
@@ -91,6 +93,12 @@ impl Call<'_> {
         Ok(words.map(u64::from_le_bytes))
     }
 
+    pub(super) fn read_int(&self, address: u64) -> Answer<i32> {
+        let mut bytes = [0; 4];
+        self.process.tracee.read(address, &mut bytes)?;
+        Ok(i32::from_le_bytes(bytes))
+    }
+
     pub(super) fn read_buffers(&self, address: u64, count: u64) -> Answer<Vec<Buffer>> {
         let count = count.min(libc::UIO_MAXIOV as u64);
         (0..count).map(|it| self.read_words(address.wrapping_add(16 * it))).collect()
@@ -114,6 +122,10 @@ impl Call<'_> {
 
     /// Writes `bytes` to temporary memory of the process, and returns their address.
     pub(super) fn stage(&self, bytes: &[u8]) -> Answer<u64> {
+        if bytes.len() > SCRATCH_BYTES {
+            // Only a path can be this long.
+            return Err(Errno::ENAMETOOLONG.into());
+        }
         let address = self.process.tracee.scratch();
         self.write(address, bytes).map(|_| address)
     }
@@ -124,6 +136,32 @@ impl Call<'_> {
             error @ ..0 => Err(Errno::from_raw(-error as i32).into()),
             result => Ok(result as u64),
         }
+    }
+
+    /// Executes the intercepted call, so that the handler can correct its results.
+    pub(super) fn execute_unchanged(&mut self) -> Answer<u64> {
+        let arguments = self.arguments;
+        self.execute(self.number, &arguments)
+    }
+
+    /// Lets the kernel execute the intercepted call with `arguments`.
+    pub(super) fn pass_on_with(&mut self, arguments: [u64; 6]) -> Answer {
+        if arguments == self.arguments {
+            return Ok(Outcome::PassOn);
+        }
+        Ok(Outcome::Return(self.process.tracee.execute(self.number, &arguments)?))
+    }
+
+    /// Fails the call with `error`, and warns that the program has done `what`, such as "called mount".
+    pub(super) fn deny<T>(&mut self, what: &str, error: Errno) -> Answer<T> {
+        self.warn(format!("{what}; winstorm does not simulate that, and answered {error:?}"));
+        Err(error.into())
+    }
+
+    /// Adds a warning to the run. `text` is a sentence without its subject.
+    pub(super) fn warn(&mut self, text: String) {
+        let text = self.folder.with_placeholders(&text);
+        self.system.refusals.insert(Incident { executable: self.process.name.clone(), text });
     }
 
     /// Executes the intercepted call with one argument replaced, and returns its raw result.
@@ -139,7 +177,25 @@ impl Call<'_> {
     }
 
     pub(super) fn metadata(&self, descriptor: u64) -> Answer<Metadata> {
-        Ok(std::fs::metadata(self.path_of(descriptor)).or(Err(Errno::EBADF))?)
+        std::fs::metadata(self.path_of(descriptor)).map_err(|error| match error.kind() {
+            std::io::ErrorKind::PermissionDenied => std::io::Error::other(
+                "the program has changed its user, so winstorm needs the capability SYS_PTRACE \
+                 (in Docker, add `--cap-add SYS_PTRACE`)",
+            )
+            .into(),
+            _ => Errno::EBADF.into(),
+        })
+    }
+
+    /// Returns whether `poll` reports one of `events`, or an error, for a descriptor of the process.
+    pub(super) fn is_ready(&mut self, descriptor: u64, events: i16) -> Answer<bool> {
+        let request = u64::from(descriptor as u32) | (events as u64) << 32;
+        Ok(self.execute(libc::SYS_poll, &[self.stage(&to_bytes(&[request]))?, 1, 0])? > 0)
+    }
+
+    pub(super) fn set_blocking(&mut self, descriptor: u64, blocks: bool) -> Answer<()> {
+        let value = self.stage(&i32::from(!blocks).to_le_bytes())?;
+        self.execute(libc::SYS_ioctl, &[descriptor, libc::FIONBIO, value]).map(drop)
     }
 
     /// Returns whether the call may wait for the descriptor in its first argument. `flags` are the
@@ -158,6 +214,11 @@ impl Call<'_> {
             None if timeout? == 0 => Some(now),
             None => (now.0 + SLACK_NANOS).checked_add(timeout?).map(SimTime),
         }
+    }
+
+    /// Returns a wait of at most `timeout` nanoseconds. A signal handler ends it if it has a timeout.
+    pub(super) fn wait_with_timeout(&self, timeout: Option<u64>) -> Wait {
+        Wait { deadline: self.deadline(timeout), restarts: timeout.is_none(), ..Wait::INDEFINITE }
     }
 
     /// Suspends the process, or returns `result` if the deadline of `wait` has been reached.

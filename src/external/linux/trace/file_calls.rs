@@ -1,11 +1,12 @@
 //! The system calls that open, read and flush files, and those that supply random bytes.
 
-use super::call::{Answer, Buffer, COPY_BYTES_MAX, Call, Outcome, SUCCESS, to_bytes, total_length};
+use super::call::{Answer, Buffer, COPY_BYTES_MAX, Call, Outcome, SUCCESS, total_length};
+use super::paths::is_alias;
 use super::system::Wait;
-use std::ffi::OsStr;
-use std::fs::{self, File};
+use super::time_calls::Timeout;
+use nix::errno::Errno;
+use std::fs::{self, File, Metadata};
 use std::ops::Range;
-use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::Path;
 
@@ -21,60 +22,116 @@ const OUTPUT_PATHS: [[&str; 3]; 2] = [
 impl Call<'_> {
     /// Handles `open` and `openat`, whose path is the argument at `index`.
     pub(super) fn open(&mut self, index: usize) -> Answer {
-        let (address, flags) = (self.arguments[index], self.arguments[index + 1] as i32);
-        let path = self.process.tracee.read_string(address);
-        let is_synchronous = flags & libc::O_DSYNC != 0;
-        if let Some(descriptor) =
-            OUTPUT_PATHS.iter().position(|all| all.iter().any(|it| it.as_bytes() == path))
+        let (path, flags) = (self.path_argument(index), self.arguments[index + 1] as i32);
+        for (descriptor, names) in (1..).zip(OUTPUT_PATHS) {
+            if names.iter().any(|name| path == Path::new(name)) {
+                // Opening the output file again could truncate it.
+                return Ok(Outcome::Return(self.execute(libc::SYS_dup, &[descriptor])? as i64));
+            }
+        }
+        let base = if index == 0 { libc::AT_FDCWD } else { self.arguments[0] as i32 };
+        let never_waits = libc::O_NONBLOCK | libc::O_RDWR | libc::O_PATH | libc::O_DIRECTORY;
+        if flags & never_waits == 0
+            && !is_alias(&path)
+            && let Ok(file) = fs::metadata(self.process.tracee.locate(base, &path))
+            && file.file_type().is_fifo()
         {
-            // Opening the output file again could truncate it.
-            return Ok(Outcome::Return(
-                self.execute(libc::SYS_dup, &[descriptor as u64 + 1])? as i64
-            ));
+            return self.open_named_pipe(index + 1, &file);
         }
-        let address = match self.folder.replacement(Path::new(OsStr::from_bytes(&path))) {
-            Some(own) => self.stage(&[own.as_os_str().as_bytes(), &[0]].concat())?,
-            None if is_synchronous => address,
-            None => return Ok(Outcome::PassOn),
+        self.system.has_modified_files |= flags & (libc::O_CREAT | libc::O_TRUNC) != 0;
+        let arguments = self.with_own_path(index, &path)?;
+        if flags & libc::O_DSYNC == 0 {
+            return self.pass_on_with(arguments);
+        }
+        let descriptor = self.execute(self.number, &arguments)?;
+        if self.metadata(descriptor)?.is_file() {
+            self.folder.write_through(File::open(self.path_of(descriptor))?)?;
+        }
+        Ok(Outcome::Return(descriptor as i64))
+    }
+
+    /// Opens one end of `pipe`, and waits until the other end is open too; see fifo(7). The flags
+    /// are the argument at `index`.
+    fn open_named_pipe(&mut self, index: usize, pipe: &Metadata) -> Answer {
+        let flags = self.arguments[index];
+        let is_reader = flags as i32 & libc::O_WRONLY == 0;
+        // A signal may have interrupted the wait for another pipe.
+        let unfinished = self.process.unfinished_open.take().filter(|&descriptor| {
+            is_reader && self.metadata(descriptor).is_ok_and(|file| file.ino() == pipe.ino())
+        });
+        let descriptor = match unfinished {
+            Some(descriptor) => descriptor,
+            None => match self.execute_with(index, flags | libc::O_NONBLOCK as u64)? {
+                error if error == i64::from(-libc::ENXIO) => return self.wait(Wait::INDEFINITE, 0),
+                error @ ..0 => return Err(Errno::from_raw(-error as i32).into()),
+                descriptor => descriptor as u64,
+            },
         };
-        let result = self.execute_with(index, address)?;
-        if is_synchronous && result >= 0 && self.metadata(result as u64)?.is_file() {
-            self.folder.write_through(File::open(self.path_of(result as u64))?)?;
+        if is_reader && !self.is_ready(descriptor, libc::POLLIN)? {
+            // An empty pipe reads as ended if it has no writer.
+            let arguments = [descriptor, self.process.tracee.scratch(), 1];
+            if self.process.tracee.execute(libc::SYS_read, &arguments)? == 0 {
+                self.process.unfinished_open = Some(descriptor);
+                return self.wait(Wait::INDEFINITE, 0);
+            }
         }
-        Ok(Outcome::Return(result))
+        self.set_blocking(descriptor, true)?;
+        Ok(Outcome::Return(descriptor as i64))
+    }
+
+    /// Passes on a call that changes the modification time of a file or folder.
+    pub(super) fn modify_file(&mut self) -> Answer {
+        self.system.has_modified_files = true;
+        Ok(Outcome::PassOn)
     }
 
     pub(super) fn read_into(&mut self, buffers: Vec<Buffer>) -> Answer {
         let file = self.metadata(self.arguments[0])?;
-        if file.file_type().is_char_device() && RANDOM_DEVICES.contains(&file.rdev()) {
+        if is_random_device(&file) {
             self.fill_randomly(&buffers)
         } else if file.is_file() && file.len() > 0 {
             // Some kernels describe event descriptors, which can block, as empty files.
             Ok(Outcome::PassOn)
+        } else if self.is_signal_descriptor() {
+            self.read_signals(buffers.first().copied().unwrap_or_default())
         } else {
             self.receive(&buffers, 0, &|_, _| SUCCESS)
         }
     }
 
+    /// Handles `pread` and `preadv`, which never wait.
+    pub(super) fn read_at_offset(&mut self, buffers: &[Buffer]) -> Answer {
+        match is_random_device(&self.metadata(self.arguments[0])?) {
+            true => self.fill_randomly(buffers),
+            false => Ok(Outcome::PassOn),
+        }
+    }
+
     /// Passes the call on once the descriptor in its first argument is readable, so that the kernel
     /// does not block. `flags` are the `MSG_` flags of the call.
-    pub(super) fn pass_on_when_readable(&mut self, flags: u64, timeout: Option<u64>) -> Answer {
-        if self.may_block(flags) {
-            let request = u64::from(self.arguments[0] as u32) | (libc::POLLIN as u64) << 32;
-            if self.execute(libc::SYS_poll, &[self.stage(&to_bytes(&[request]))?, 1, 0])? == 0 {
-                return self.wait_for_input(timeout);
-            }
+    pub(super) fn pass_on_when_readable(&mut self, flags: u64) -> Answer {
+        if self.may_block(flags) && !self.is_ready(self.arguments[0], libc::POLLIN)? {
+            return self.wait_for_input();
         }
         Ok(Outcome::PassOn)
     }
 
-    pub(super) fn wait_for_input(&mut self, timeout: Option<u64>) -> Answer {
-        let wait = Wait {
-            deadline: self.deadline(timeout),
-            restarts: timeout.is_none(),
-            ..Wait::INDEFINITE
-        };
+    pub(super) fn wait_for_input(&mut self) -> Answer {
+        let wait = self.wait_on_descriptor(libc::SO_RCVTIMEO)?;
         self.wait(wait, (-libc::EAGAIN).into())
+    }
+
+    /// Returns a wait for the descriptor in the first argument. For a socket, the wait ends after the
+    /// time in `option`, which is `SO_RCVTIMEO` or `SO_SNDTIMEO`.
+    pub(super) fn wait_on_descriptor(&mut self, option: i32) -> Answer<Wait> {
+        if let Some(wait) = self.repeated {
+            return Ok(wait);
+        }
+        let timeout = match self.kernel_option(option)? {
+            Some(address) => self.read_timeout(address, Timeout::Timeval)?,
+            None => None,
+        };
+        Ok(self.wait_with_timeout(timeout.filter(|&nanos| nanos > 0)))
     }
 
     pub(super) fn fill_randomly(&mut self, buffers: &[Buffer]) -> Answer {
@@ -85,8 +142,7 @@ impl Call<'_> {
 
     /// Handles `fsync`. The real file is temporary, so only the simulated disk is updated.
     pub(super) fn flush_file(&mut self) -> Answer {
-        self.folder.flush(Some(self.metadata(self.arguments[0])?.ino()))?;
-        SUCCESS
+        self.flush(Some(self.metadata(self.arguments[0])?.ino()))
     }
 
     /// Handles `msync`.
@@ -98,24 +154,28 @@ impl Call<'_> {
                 .then(|| format!("/proc/{pid}/map_files/{:x}-{:x}", range.start, range.end))?;
             Some((range.clone(), fs::read_link(link).and_then(fs::metadata).ok()?.ino()))
         };
-        let search = || {
-            fs::read_to_string(format!("/proc/{pid}/maps")).ok()?.lines().find_map(|line| {
-                let mut bounds =
-                    line.split(['-', ' ']).map_while(|it| u64::from_str_radix(it, 16).ok());
-                file_of(&(bounds.next()?..bounds.next()?))
-            })
-        };
+        let search = || file_of(&self.process.tracee.mapping_at(address)?.addresses);
         if flags as i32 & libc::MS_SYNC != 0
             && let Some((range, inode)) = file_of(&self.process.flushed_mapping).or_else(search)
         {
             self.process.flushed_mapping = range;
-            self.folder.flush(Some(inode))?;
+            self.flush(Some(inode))?;
         }
         SUCCESS
     }
 
     pub(super) fn flush_all(&mut self) -> Answer {
-        self.folder.flush(None)?;
+        self.flush(None)
+    }
+
+    fn flush(&mut self, only: Option<u64>) -> Answer {
+        // The modification times become durable too.
+        self.system.update_file_times(self.folder)?;
+        self.folder.flush(only)?;
         SUCCESS
     }
+}
+
+fn is_random_device(file: &Metadata) -> bool {
+    file.file_type().is_char_device() && RANDOM_DEVICES.contains(&file.rdev())
 }

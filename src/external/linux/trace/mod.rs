@@ -1,8 +1,8 @@
 //! Runs an unmodified program on simulated time and simulated sockets.
 //!
-//! A seccomp filter stops the program at each system call that involves time, randomness, process
-//! IDs, waiting or the network, and winstorm answers the call through `ptrace`. All other calls go
-//! to the kernel. Only one process runs at a time, and simulated time is stopped while it runs.
+//! A seccomp filter stops the program at every system call that is not known to be harmless, and
+//! winstorm answers or refuses the call through `ptrace`; `dispatch` lists them all. Only one process
+//! runs at a time, and simulated time is stopped while it runs.
 //!
 //! A call that would block is tried without blocking. If it cannot complete, the process stays
 //! stopped until its deadline, or until something else happens on its host; it then repeats the call.
@@ -13,14 +13,20 @@ mod dispatch;
 mod file_calls;
 mod interfaces;
 mod launch;
+mod lock_calls;
+mod paths;
 mod process_calls;
 mod scheduler;
+mod signal_calls;
 mod socket_calls;
 mod sockets;
+mod status_calls;
 mod system;
 mod time_calls;
 mod tracee;
+mod unix_calls;
 mod vdso;
+mod write_calls;
 
 pub(super) use interfaces::Interface;
 pub(super) use sockets::Datagram;

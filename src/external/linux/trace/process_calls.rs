@@ -1,4 +1,4 @@
-//! The system calls that create, identify, signal and wait for processes.
+//! The system calls that create, identify and wait for processes.
 //!
 //! Programs see only simulated process IDs, because they derive random numbers from their IDs.
 
@@ -16,10 +16,11 @@ impl Call<'_> {
         if flags & CLONE_THREAD != 0 || flags & (CLONE_VM | CLONE_VFORK) == CLONE_VM {
             return unsupported("started a thread");
         } else if flags & (CLONE_UNTRACED | CLONE_PARENT) != 0 {
-            return Err(Errno::EPERM.into());
+            return self.deny("called clone with CLONE_UNTRACED or CLONE_PARENT", Errno::EPERM);
         } else if self.system.processes.len() + 1 >= PROCESSES_MAX {
             return unsupported(&format!("started more than {PROCESSES_MAX} processes"));
         }
+        self.deny_namespaces(flags & !libc::CSIGNAL)?;
         let Stop::Forked(pid) = self.process.tracee.step()? else {
             return Err(std::io::Error::other("the system refused to create a process").into());
         };
@@ -34,7 +35,7 @@ impl Call<'_> {
         let [child, status, options, usage, ..] = self.arguments;
         let real = match child as i32 {
             ..=0 => -1,
-            id => *self.system.ids.iter().find(|it| *it.1 == id).ok_or(Errno::ECHILD)?.0,
+            id => self.system.real_id(id).ok_or(Errno::ECHILD)?,
         };
         self.write(usage, &[0; size_of::<libc::rusage>()])?;
         // Processes are never stopped by signals, so only their end is reported.
@@ -50,23 +51,66 @@ impl Call<'_> {
         }
     }
 
-    /// Handles `kill`, which reaches only processes of the same host.
-    pub(super) fn kill(&mut self, target: i32, signal: i32) -> Answer {
-        if signal == libc::SIGSTOP {
-            return unsupported("sent SIGSTOP");
+    /// Passes the call on, unless the `CLONE_` flags ask for a new namespace.
+    pub(super) fn deny_namespaces(&mut self, flags: i32) -> Answer {
+        const NAMESPACES: i32 = libc::CLONE_NEWCGROUP
+            | libc::CLONE_NEWIPC
+            | libc::CLONE_NEWNET
+            | libc::CLONE_NEWNS
+            | libc::CLONE_NEWPID
+            | libc::CLONE_NEWTIME
+            | libc::CLONE_NEWUSER
+            | libc::CLONE_NEWUTS;
+        match flags & NAMESPACES {
+            0 => Ok(Outcome::PassOn),
+            _ => self.deny("asked for a new namespace", Errno::EPERM),
         }
-        let (own, group) = (self.process.id, self.process.group);
-        let targets = self.processes().filter(|it| match target {
-            0 => it.group == group,
-            -1 => it.id != own,
-            _ => it.id == target || -it.group == target,
-        });
-        let mut result = Err(Errno::ESRCH.into());
-        for process in targets {
-            process.tracee.signal(signal);
-            result = SUCCESS;
+    }
+
+    /// Passes on a call whose first argument is a process ID, or 0 for the caller.
+    pub(super) fn pass_on_with_real_id(&mut self) -> Answer {
+        let mut arguments = self.arguments;
+        if arguments[0] as i32 != 0 {
+            arguments[0] = self.find_process(arguments[0] as i32)?.tracee.pid as u64;
         }
-        result
+        self.pass_on_with(arguments)
+    }
+
+    /// Replaces the real process ID that the kernel has stored at `address`.
+    pub(super) fn translate_id(&self, address: u64) -> Answer {
+        self.write(address, &self.system.simulated_id(self.read_int(address)?).to_le_bytes())
+    }
+
+    /// Handles `getpriority` and `setpriority`.
+    pub(super) fn priority(&mut self) -> Answer {
+        let [kind, id, niceness, ..] = self.arguments;
+        if kind as u32 != libc::PRIO_PROCESS {
+            return self.deny("used the priority of a group or user", Errno::EPERM);
+        } else if self.number == libc::SYS_setpriority {
+            self.find_process(id as i32)?.niceness = (niceness as i32).clamp(-20, 19);
+            return SUCCESS;
+        }
+        // The kernel avoids negative results in this way; see getpriority(2).
+        Ok(Outcome::Return((20 - self.find_process(id as i32)?.niceness).into()))
+    }
+
+    pub(super) fn prctl(&mut self) -> Answer {
+        match self.arguments[0] as i32 {
+            // The descriptors of a process that is not dumpable are hidden from an ordinary user.
+            libc::PR_SET_DUMPABLE => SUCCESS,
+            libc::PR_SET_SECCOMP => self.deny("called prctl with PR_SET_SECCOMP", Errno::EINVAL),
+            _ => Ok(Outcome::PassOn),
+        }
+    }
+
+    /// Handles a call that changes the user IDs of the process to `users`.
+    pub(super) fn change_user(&mut self, users: &[u64]) -> Answer {
+        // -1 leaves an ID as it is.
+        let gives_up_root = users.iter().any(|&user| !matches!(user as i32, 0 | -1));
+        if gives_up_root && nix::unistd::geteuid().is_root() {
+            self.folder.admit_other_users()?;
+        }
+        Ok(Outcome::PassOn)
     }
 
     /// Handles `getpid`. Samba calls it several times for each event, so the call is also replaced by
@@ -91,10 +135,15 @@ impl Call<'_> {
     }
 
     pub(super) fn set_group(&mut self, id: i32, group: i32) -> Answer {
-        let id = if id == 0 { self.process.id } else { id };
-        let process = self.processes().find(|it| it.id == id).ok_or(Errno::ESRCH)?;
-        process.group = if group <= 0 { id } else { group };
+        let process = self.find_process(id)?;
+        process.group = if group <= 0 { process.id } else { group };
         SUCCESS
+    }
+
+    pub(super) fn new_session(&mut self) -> Answer {
+        self.process.group = self.process.id;
+        self.process.session = self.process.id;
+        Ok(Outcome::Return(self.process.id.into()))
     }
 
     pub(super) fn uname(&mut self) -> Answer {
@@ -118,7 +167,13 @@ impl Call<'_> {
         self.write(data, [NETWORKING.to_le_bytes(); 2].as_flattened())
     }
 
-    fn processes(&mut self) -> impl Iterator<Item = &mut Process> {
+    /// Returns the process with the simulated ID `id`, or the caller if `id` is 0.
+    pub(super) fn find_process(&mut self, id: i32) -> Answer<&mut Process> {
+        let id = if id == 0 { self.process.id } else { id };
+        Ok(self.processes().find(|process| process.id == id).ok_or(Errno::ESRCH)?)
+    }
+
+    pub(super) fn processes(&mut self) -> impl Iterator<Item = &mut Process> {
         self.system.processes.values_mut().chain([&mut *self.process])
     }
 }

@@ -2,53 +2,63 @@
 
 use super::affinity::{Pinned, pin};
 use super::call::{Call, CallError, Outcome, to_bytes};
-use super::dispatch::{INTERCEPTED, dispatch};
+use super::dispatch::{dispatch, filter};
 use super::interfaces::Interface;
-use super::launch::launch;
+use super::launch::{confine, launch};
+use super::paths::is_alias;
+use super::signal_calls::SIGINFO;
 use super::sockets::Sockets;
-use super::system::{INIT, Process, State, System, Wait};
-use super::tracee::Stop;
+use super::system::{ID_MIN, Process, Progress, State, System, Wait};
+use super::tracee::{Stop, Tracee};
 use super::vdso;
 use crate::linux::folder::Folder;
 use crate::linux::supervision::{Failure, Watchdog, is_crash};
+use crate::plan::ProgramPlan;
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::os::unix::ffi::OsStringExt;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
 use std::process::Command;
-use winstorm_base::{Now, RngStream, SimDuration, SortedMap};
+use winstorm_base::{Now, RngStream, SortedMap, SortedSet};
 
-/// The lowest simulated process ID. Linux has no IDs this high, so one that reaches the kernel in a
-/// call that is not intercepted cannot affect another process.
-const ID_MIN: u64 = 5_000_000;
 /// The result with which the kernel restarts a call, or fails it with `EINTR`, as `SA_RESTART` says.
 const ERESTARTSYS: i64 = 512;
 /// The interval between turns that run unpinned. They let the kernel move the thread to an idle processor.
 const UNPINNED_EVERY: u64 = 128;
 
 impl System {
-    /// Starts `command`. The process executes nothing before [`System::run`].
+    /// Starts `command`. The process makes no call before [`System::run`].
     pub(in crate::linux) fn start(
         command: Command,
         host_name: &str,
         interfaces: Vec<Interface>,
-        folder: &Folder,
         mut rng: RngStream,
-        turn_limit: SimDuration,
+        program: &ProgramPlan,
     ) -> Result<System, Failure> {
-        let first_id = rng.between(ID_MIN, ID_MIN + 1_000_000) as i32;
+        let first_id = ID_MIN + rng.between(0, 1_000_000) as i32;
         let mut system = System {
             processes: SortedMap::new(),
             ids: SortedMap::new(),
             first_id,
             next_id: first_id,
-            sockets: Sockets::new(folder.root().join("socket"), interfaces),
+            sockets: Sockets::new(interfaces),
             status: None,
+            loaded: SortedMap::new(),
+            refusals: SortedSet::new(),
+            culprit: None,
+            // The host has just written the generated files.
+            has_modified_files: true,
             host_name: host_name.into(),
             now: Now { time: Default::default(), wall: Default::default() },
             rng,
             has_signal_descriptor: false,
             turns: 0,
-            watchdog: Watchdog::new(turn_limit)?,
+            watchdog: Watchdog::new(program.turn_limit)?,
         };
-        let mut first = system.new_process(launch(command, INTERCEPTED)?, None);
+        let mut first = system.new_process(launch(command)?, None);
         system.prepare_image(&mut first)?;
+        confine(&mut first.tracee, filter(program.skips_locks))?;
         system.processes.insert(first_id, first);
         Ok(system)
     }
@@ -59,7 +69,7 @@ impl System {
         for process in self.processes.values_mut() {
             if let Some((_, interval)) = process.alarm.take_if(|it| it.0 <= now.time) {
                 process.alarm = (!interval.is_zero()).then(|| (now.time + interval, interval));
-                process.tracee.signal(libc::SIGALRM);
+                process.signal(libc::SIGALRM, 0);
                 process.is_woken = true;
             }
         }
@@ -72,7 +82,7 @@ impl System {
             let mut order = self.processes.range(last + 1..).chain(&self.processes);
             let Some((&id, _)) = order.find(|(_, it)| self.can_continue(it)) else {
                 self.watchdog.end_turn();
-                return Ok(());
+                return self.update_file_times(folder);
             };
             let mut process = self.processes.remove(&id).expect("the process was just found");
             if let Some(own) = pinned.as_ref().filter(|it| process.processor != Some(it.processor))
@@ -81,13 +91,24 @@ impl System {
             }
             self.watchdog.watch(process.tracee.pid);
             let state = self.run_process(&mut process, folder);
-            self.watchdog.check()?;
+            let state = self.watchdog.check().and(state);
+            if state.is_err() {
+                self.culprit = process.name.take();
+            }
             if let Some(state) = state? {
                 self.processes.insert(id, Process { state, is_woken: false, ..process });
             }
             self.sockets.exchange()?;
             last = id;
         }
+    }
+
+    /// Gives the files that have been modified in this turn the time of the turn.
+    pub(super) fn update_file_times(&mut self, folder: &mut Folder) -> Result<(), Failure> {
+        if std::mem::take(&mut self.has_modified_files) {
+            folder.times.replace_real(vec![folder.disk(), folder.run()], self.now.wall)?;
+        }
+        Ok(())
     }
 
     fn can_continue(&self, process: &Process) -> bool {
@@ -143,7 +164,7 @@ impl System {
                         return Ok(Some(state));
                     }
                 }
-                Stop::Executed => self.prepare_image(process)?,
+                Stop::Executed => process.name = Some(self.prepare_image(process)?),
                 Stop::Signal(number) => {
                     signal = number;
                     self.prepare_signal(process, number, &mut repeated)?;
@@ -187,11 +208,12 @@ impl System {
     /// Interrupts the call that `process` was about to repeat, if it has a handler for `signal`.
     fn prepare_signal(
         &self,
-        Process { tracee, .. }: &mut Process,
+        process: &mut Process,
         signal: i32,
         repeated: &mut Option<Wait>,
     ) -> Result<(), Failure> {
-        tracee.translate_sender(|real| self.ids.get(&real).copied().unwrap_or(INIT));
+        process.tracee.edit_signal(|info| SIGINFO.translate(info, process, self));
+        let tracee = &mut process.tracee;
         let handled = || tracee.proc_field("status", "SigCgt:", 16).unwrap_or(0);
         let Some(wait) = repeated.take_if(|_| handled() >> (signal - 1) & 1 == 1) else {
             return Ok(());
@@ -200,18 +222,25 @@ impl System {
             let left = vdso::timespec(deadline.0.saturating_sub(self.now.time.0));
             _ = tracee.write(wait.remaining, &to_bytes(&left));
         }
-        Ok(tracee.complete(if wait.restarts { -ERESTARTSYS } else { (-libc::EINTR).into() })?)
+        let result = match wait.progress {
+            Progress::Written(count) => count as i64,
+            Progress::FutexWoken => 0,
+            _ if wait.restarts => -ERESTARTSYS,
+            _ => (-libc::EINTR).into(),
+        };
+        Ok(tracee.complete(result)?)
     }
 
     /// Replaces the clocks and the initial random bytes of a process that has just loaded an executable.
-    fn prepare_image(&mut self, process: &mut Process) -> Result<(), Failure> {
+    /// Returns the file name under which the executable or script was started.
+    fn prepare_image(&mut self, process: &mut Process) -> Result<String, Failure> {
         let tracee = &process.tracee;
-        let vector = std::fs::read(format!("/proc/{}/auxv", tracee.pid))?;
+        let vector = fs::read(format!("/proc/{}/auxv", tracee.pid))?;
         let words = Vec::from_iter(vector.as_chunks().0.iter().copied().map(u64::from_le_bytes));
         let entry =
             |key| words.chunks_exact(2).find(|it| it[0] == key && it[1] != 0).map(|it| it[1]);
         if entry(libc::AT_BASE).is_none() {
-            let file = std::fs::read_link(format!("/proc/{}/exe", tracee.pid))?;
+            let file = fs::read_link(format!("/proc/{}/exe", tracee.pid))?;
             let name = file.file_name().unwrap_or_default().display();
             return Err(Failure::Program(format!(
                 "cannot run, because `{name}` is linked statically"
@@ -224,6 +253,27 @@ impl System {
         process.clock_table =
             entry(libc::AT_SYSINFO_EHDR).map(|it| vdso::patch(tracee, it)).transpose()?;
         process.clock_table.inspect(|&table| vdso::set_time(tracee, table, self.now));
+        let path = tracee.read_string(entry(libc::AT_EXECFN).unwrap_or_default());
+        let path = PathBuf::from(OsString::from_vec(path));
+        let name = path.file_name().unwrap_or_default().display().to_string();
+        self.record_loaded(tracee, path)?;
+        Ok(name)
+    }
+
+    /// Records the file that `tracee` has started as `path`, and its interpreter if it is a script.
+    fn record_loaded(&mut self, tracee: &Tracee, path: PathBuf) -> std::io::Result<()> {
+        let link = format!("/proc/{}/exe", tracee.pid);
+        let executable = File::open(&link)?;
+        let started = tracee.locate(libc::AT_FDCWD, &path);
+        let started = if is_alias(&path) { None } else { File::open(started).ok() };
+        if let Some(started) = started {
+            let is_script = started.metadata()?.ino() != executable.metadata()?.ino();
+            self.loaded.insert(path, started);
+            if !is_script {
+                return Ok(());
+            }
+        }
+        self.loaded.insert(fs::read_link(link)?, executable);
         Ok(())
     }
 }

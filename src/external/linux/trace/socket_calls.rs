@@ -1,7 +1,6 @@
 //! The system calls on sockets.
 //!
-//! IPv4 and netlink sockets are simulated. Unix sockets are real, but reach only paths in the host's
-//! folder, because a service of the real machine could send packets on the program's behalf.
+//! IPv4 and netlink sockets are simulated. Calls on Unix sockets go to `unix_calls`.
 
 use super::call::{Answer, Buffer, Call, Outcome, SUCCESS, to_bytes, total_length, unsupported};
 use super::interfaces::{
@@ -9,20 +8,16 @@ use super::interfaces::{
 };
 use super::sockets::{Datagram, Output, Protocol, Socket, SocketId, TcpState, UNBOUND};
 use super::system::Wait;
-use super::time_calls::Timeout;
 use etherparse::{Icmpv4Header, Icmpv4Type, PacketBuilder};
 use libc::{
     AF_INET, AF_UNIX, IP_PKTINFO, MSG_DONTWAIT, SOCK_DGRAM, SOCK_RAW, SOCK_STREAM, SOL_IP,
     SOL_SOCKET, msghdr,
 };
 use nix::errno::Errno;
-use std::ffi::OsStr;
 use std::fs;
 use std::mem::offset_of;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
-use std::path::Path;
 use winstorm_base::SortedSet;
 
 const CREATION_FLAGS: i32 = libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
@@ -73,7 +68,10 @@ impl Call<'_> {
 
     pub(super) fn bind(&mut self) -> Answer {
         let address = self.read(self.arguments[1], (self.arguments[2] as u32).into())?;
-        let Some(id) = self.simulated()? else { return self.pass_on_if_local(&address) };
+        let Some(id) = self.simulated()? else {
+            self.check_unix_address(&address)?;
+            return self.modify_file();
+        };
         if matches!(self.get(id).protocol, Protocol::Udp | Protocol::Tcp) {
             // The program may just have closed another socket that had the port.
             self.system.sockets.exchange()?;
@@ -94,12 +92,12 @@ impl Call<'_> {
     }
 
     pub(super) fn accept(&mut self, flags: u64) -> Answer {
-        let Some(listener) = self.simulated()? else { return self.pass_on_when_readable(0, None) };
+        let Some(listener) = self.simulated()? else { return self.pass_on_when_readable(0) };
         if self.get(listener).state != TcpState::Listening {
             return Err(Errno::EINVAL.into());
         }
         let Some(&id) = self.get(listener).backlog.front() else {
-            return self.await_input(listener, 0);
+            return self.await_input(0);
         };
         let descriptor = self.open_descriptor(id, flags as i32)?;
         self.get(listener).backlog.pop_front();
@@ -113,7 +111,7 @@ impl Call<'_> {
 
     pub(super) fn connect(&mut self) -> Answer {
         let address = self.read(self.arguments[1], (self.arguments[2] as u32).into())?;
-        let Some(id) = self.simulated()? else { return self.pass_on_if_local(&address) };
+        let Some(id) = self.simulated()? else { return self.connect_unix(&address) };
         let is_tcp = self.get(id).protocol == Protocol::Tcp;
         let pending = match self.get(id).state {
             TcpState::Unused => {
@@ -147,6 +145,14 @@ impl Call<'_> {
         if self.may_block(0) { self.wait(Wait::INDEFINITE, 0) } else { Err(pending.into()) }
     }
 
+    pub(super) fn shut_down(&mut self, id: SocketId) -> Answer {
+        let is_open = matches!(self.get(id).state, TcpState::Open(_));
+        if is_open && self.arguments[1] as i32 == libc::SHUT_WR {
+            self.warn("called shutdown for one direction of TCP; winstorm closed both".into());
+        }
+        Ok(Outcome::PassOn)
+    }
+
     /// Creates the Unix socket that stands for the socket `id` in the process.
     fn open_descriptor(&mut self, id: SocketId, flags: i32) -> Answer<u64> {
         if id.is_multiple_of(CLEANUP_EVERY) {
@@ -173,19 +179,23 @@ impl Call<'_> {
 
     /// Connects the process's Unix socket to winstorm.
     fn attach(&mut self, id: SocketId, descriptor: u64) -> Answer<()> {
-        let (path, kind) = (self.system.sockets.path.clone(), unix_type(self.get(id).protocol));
+        let kind = unix_type(self.get(id).protocol);
         let listener = socket2::Socket::new(
             socket2::Domain::UNIX,
             socket2::Type::from(kind).nonblocking(),
             None,
         )?;
-        listener.bind(&socket2::SockAddr::unix(&path)?)?;
-        listener.listen(1)?;
-        let address = [&[AF_UNIX as u8, 0], path.as_os_str().as_bytes()].concat();
-        let connected = self
-            .execute(libc::SYS_connect, &[descriptor, self.stage(&address)?, address.len() as u64]);
-        fs::remove_file(path)?;
-        connected?;
+        // The kernel picks an abstract address, which the process reaches whatever its user and root
+        // directory are. Only one connection can wait, so no stranger can take the place of the process.
+        listener.bind(&socket2::SockAddr::unix("")?)?;
+        listener.listen(0)?;
+        let local = listener.local_addr()?;
+        let name = local.as_abstract_namespace().expect("an automatic address is abstract");
+        let address = [&[AF_UNIX as u8, 0, 0], name].concat();
+        self.execute(
+            libc::SYS_connect,
+            &[descriptor, self.stage(&address)?, address.len() as u64],
+        )?;
         self.get(id).end = Some(listener.accept4(CREATION_FLAGS)?.0);
         Ok(())
     }
@@ -212,22 +222,6 @@ impl Call<'_> {
         while self.process.tracee.execute(libc::SYS_sendmsg, &arguments)? > 0 {}
         Ok(())
     }
-
-    /// Passes on a call on a real socket, unless `address` is outside the host's folder.
-    fn pass_on_if_local(&self, address: &[u8]) -> Answer {
-        let Some(path) = address.get(2..) else { return Ok(Outcome::PassOn) };
-        let path = OsStr::from_bytes(path.split(|&it| it == 0).next().unwrap_or_default());
-        let full = Path::new(&format!("/proc/{}/cwd", self.process.tracee.pid)).join(path);
-        // A socket that is being bound does not exist yet.
-        let resolved = full
-            .ancestors()
-            .nth((self.number == libc::SYS_bind).into())
-            .and_then(|it| it.canonicalize().ok());
-        match !path.is_empty() && resolved.is_some_and(|it| it.starts_with(self.folder.root())) {
-            true => Ok(Outcome::PassOn),
-            false => Err(Errno::ENOENT.into()),
-        }
-    }
 }
 
 /// Sending and receiving.
@@ -237,7 +231,11 @@ impl Call<'_> {
             self.read(address[0], if address[0] == 0 { 0 } else { (address[1] as u32).into() })?;
         let Some(id) = self.simulated()?.filter(|&id| self.get(id).protocol != Protocol::Tcp)
         else {
-            return self.pass_on_if_local(&address);
+            self.check_unix_address(&address)?;
+            return match self.number {
+                libc::SYS_sendmmsg => Ok(Outcome::PassOn),
+                _ => self.write_to_socket(buffers),
+            };
         };
         let length = total_length(buffers);
         if length > DATAGRAM_BYTES_MAX {
@@ -319,26 +317,19 @@ impl Call<'_> {
         flags: u64,
         describe: &dyn Fn(&Self, &Envelope) -> Answer,
     ) -> Answer {
-        let Some(id) = self.simulated()? else { return self.pass_on_when_readable(flags, None) };
+        let Some(id) = self.simulated()? else { return self.receive_from_kernel(buffers, flags) };
         let (socket, has) = (self.get(id), |flag| flags as i32 & flag != 0);
-        let Socket { protocol, timeout, .. } = *socket;
+        let protocol = socket.protocol;
         if let Some(error) = socket.error.take() {
             return Err(error.into());
         } else if protocol == Protocol::Tcp {
-            if has(libc::MSG_WAITALL) && socket.state != TcpState::Closed && self.may_block(flags) {
-                let count = self.stage(&[0; 8])?;
-                self.execute(libc::SYS_ioctl, &[self.arguments[0], libc::FIONREAD, count])?;
-                if self.read_words::<1>(count)?[0] < total_length(buffers) {
-                    return self.wait_for_input(timeout);
-                }
-            }
-            return self.pass_on_when_readable(flags, timeout);
+            return self.receive_from_kernel(buffers, flags);
         } else if has(libc::MSG_ERRQUEUE) {
             return Err(Errno::EAGAIN.into());
         }
         let Some(Datagram { from, to, interface, payload }) = socket.datagrams.front().cloned()
         else {
-            return self.await_input(id, flags);
+            return self.await_input(flags);
         };
         let sender = if protocol == Protocol::Netlink {
             encode_netlink_address(0)
@@ -419,9 +410,8 @@ impl Call<'_> {
         Ok(())
     }
 
-    fn await_input(&mut self, id: SocketId, flags: u64) -> Answer {
-        let timeout = self.get(id).timeout;
-        if self.may_block(flags) { self.wait_for_input(timeout) } else { Err(Errno::EAGAIN.into()) }
+    fn await_input(&mut self, flags: u64) -> Answer {
+        if self.may_block(flags) { self.wait_for_input() } else { Err(Errno::EAGAIN.into()) }
     }
 
     /// Removes the byte that makes the socket readable, if its queues have become empty.
@@ -451,8 +441,9 @@ impl Call<'_> {
         let [_, level, name, value, length, _] = self.arguments;
         let (option, bytes) =
             ((level as i32, name as i32), self.read(value, (length as u32).into())?);
-        if option == (SOL_SOCKET, libc::SO_RCVTIMEO) {
-            self.get(id).timeout = self.read_timeout(value, Timeout::Timeval)?.filter(|&it| it > 0);
+        if matches!(option, (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO)) {
+            // Waits take their timeouts from the kernel's socket, whatever its kind.
+            self.execute_unchanged()?;
         } else if option == (SOL_IP, libc::IP_ADD_MEMBERSHIP) {
             return unsupported("joined a multicast group");
         }
@@ -527,7 +518,7 @@ impl Call<'_> {
     }
 
     /// Returns the simulated socket that the first argument refers to, if it refers to one.
-    fn simulated(&self) -> Answer<Option<SocketId>> {
+    pub(super) fn simulated(&self) -> Answer<Option<SocketId>> {
         let file = self.metadata(self.arguments[0])?;
         let mut all = self.system.sockets.all.iter().filter(|_| file.file_type().is_socket());
         Ok(all.find(|(_, it)| it.inode == Some(file.ino())).map(|it| *it.0))
@@ -542,9 +533,7 @@ impl Call<'_> {
         if address == 0 {
             return SUCCESS;
         }
-        let mut room = [0; 4];
-        self.process.tracee.read(length, &mut room)?;
-        self.scatter(&[[address, u32::from_le_bytes(room).into()]], bytes)?;
+        self.scatter(&[[address, (self.read_int(length)? as u32).into()]], bytes)?;
         self.write(length, &(bytes.len() as u32).to_le_bytes())
     }
 }

@@ -14,7 +14,6 @@ use std::collections::VecDeque;
 use std::io::{self, Read};
 use std::net::{Ipv4Addr, Shutdown, SocketAddrV4};
 use std::os::fd::AsFd;
-use std::path::PathBuf;
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_sim::HostContext;
 use winstorm_sim::net::{StreamEvent, TcpStreamId};
@@ -68,8 +67,6 @@ pub(super) struct Socket {
     pub peer: Option<SocketAddrV4>,
     /// The options that the program has set, by level and name.
     pub options: SortedMap<(i32, i32), Vec<u8>>,
-    /// `SO_RCVTIMEO` in nanoseconds.
-    pub timeout: Option<u64>,
     pub error: Option<Errno>,
     pub datagrams: VecDeque<Datagram>,
     pub state: TcpState,
@@ -98,8 +95,6 @@ pub(super) enum Output {
 pub(in crate::linux) struct Sockets {
     /// The interfaces in order of their indices.
     pub interfaces: Vec<Interface>,
-    /// The path at which winstorm accepts the other end of a Unix socket.
-    pub(super) path: PathBuf,
     pub(super) all: SortedMap<SocketId, Socket>,
     pub(super) outputs: Vec<Output>,
     /// The address for which the program has just added an ARP entry.
@@ -111,20 +106,10 @@ pub(in crate::linux) struct Sockets {
 }
 
 impl Sockets {
-    pub(super) fn new(path: PathBuf, interfaces: Vec<Interface>) -> Sockets {
+    pub(super) fn new(interfaces: Vec<Interface>) -> Sockets {
         let (all, outputs, neighbor, streams, next_id, has_activity) = Default::default();
         let last_port = EPHEMERAL_PORTS.start;
-        Sockets {
-            interfaces,
-            path,
-            all,
-            outputs,
-            neighbor,
-            streams,
-            next_id,
-            last_port,
-            has_activity,
-        }
+        Sockets { interfaces, all, outputs, neighbor, streams, next_id, last_port, has_activity }
     }
 
     pub(in crate::linux) fn udp_ports(&self) -> SortedSet<u16> {
@@ -235,8 +220,7 @@ impl Sockets {
     }
 
     pub(super) fn add(&mut self, protocol: Protocol) -> SocketId {
-        let (inode, end, peer, options, timeout, error, datagrams, backlog, unwritten) =
-            Default::default();
+        let (inode, end, peer, options, error, datagrams, backlog, unwritten) = Default::default();
         let (local, state) = (UNBOUND, TcpState::Unused);
         self.next_id += 1;
         self.all.insert(
@@ -248,7 +232,6 @@ impl Sockets {
                 local,
                 peer,
                 options,
-                timeout,
                 error,
                 datagrams,
                 state,

@@ -1,13 +1,19 @@
 //! The state of the simulated operating system of one host: its processes, sockets and clock.
 
+use super::lock_calls::SharedFutex;
 use super::sockets::Sockets;
 use super::tracee::Tracee;
+use crate::events::Incident;
 use crate::linux::supervision::Watchdog;
+use std::fs::File;
+use std::path::PathBuf;
 use std::process::ExitStatus;
-use winstorm_base::{Now, RngStream, SimDuration, SimTime, SortedMap};
+use winstorm_base::{Now, RngStream, SimDuration, SimTime, SortedMap, SortedSet};
 
 /// The simulated ID of `init`, which is the parent of the first process and of all orphans.
 pub(super) const INIT: i32 = 1;
+/// The lowest simulated process ID. Linux has no IDs this high, so the two kinds cannot be confused.
+pub(super) const ID_MIN: i32 = 5_000_000;
 
 /// The processes of one start of a program. Dropping the value kills them.
 pub(in crate::linux) struct System {
@@ -21,6 +27,14 @@ pub(in crate::linux) struct System {
     /// The exit status of the first process, once it has ended. If that process succeeds before the
     /// others, as that of a daemon does, the status of the last process replaces it.
     pub status: Option<ExitStatus>,
+    /// The executables and scripts that processes have loaded, by path. The service empties the map.
+    pub loaded: SortedMap<PathBuf, File>,
+    /// The requests that were refused without ending the run. The service empties the set.
+    pub refusals: SortedSet<Incident>,
+    /// The [name](Process::name) of the process that has ended the run.
+    pub culprit: Option<String>,
+    /// Whether a file may have been modified in this turn.
+    pub(super) has_modified_files: bool,
     pub(super) host_name: String,
     pub(super) now: Now,
     pub(super) rng: RngStream,
@@ -32,10 +46,18 @@ pub(in crate::linux) struct System {
 
 pub(super) struct Process {
     pub tracee: Tracee,
-    /// The simulated IDs of the process, its parent and its process group.
+    /// The file name of the executable, or `None` while that is the scenario's own `command`.
+    pub name: Option<String>,
+    /// The simulated IDs of the process, its parent, its process group and its session.
     pub id: i32,
     pub parent: i32,
     pub group: i32,
+    pub session: i32,
+    pub niceness: i32,
+    /// The simulated ID of the latest sender of each signal.
+    pub signal_senders: SortedMap<i32, i32>,
+    /// The descriptor of a named pipe that `open` will return once the pipe has a writer.
+    pub unfinished_open: Option<u64>,
     pub state: State,
     /// Whether anything has happened on the host since the process last ran.
     pub is_woken: bool,
@@ -70,12 +92,30 @@ pub(super) struct Wait {
     pub restarts: bool,
     /// The address of a `timespec` for the time that remains when a signal arrives, or 0.
     pub remaining: u64,
+    pub progress: Progress,
+}
+
+/// What a waiting call has to remember.
+#[derive(Copy, Clone, PartialEq)]
+pub(super) enum Progress {
+    None,
+    /// The call has written this many bytes.
+    Written(u64),
+    /// The call waits for a record lock of the process with this simulated ID.
+    OnLockOf(i32),
+    OnFutex(SharedFutex),
+    FutexWoken,
 }
 
 impl Wait {
     /// The wait of a call without a timeout, such as `read`.
-    pub(super) const INDEFINITE: Wait =
-        Wait { deadline: None, times_out_with_zero: false, restarts: true, remaining: 0 };
+    pub(super) const INDEFINITE: Wait = Wait {
+        deadline: None,
+        times_out_with_zero: false,
+        restarts: true,
+        remaining: 0,
+        progress: Progress::None,
+    };
 }
 
 impl System {
@@ -95,12 +135,25 @@ impl System {
 
     /// Sends `SIGTERM` to every process.
     pub(in crate::linux) fn terminate(&mut self) {
-        self.processes.values_mut().for_each(|it| it.tracee.signal(libc::SIGTERM));
+        self.processes.values_mut().for_each(|process| process.signal(libc::SIGTERM, INIT));
         self.wake_all();
     }
 
     pub(super) fn wake_all(&mut self) {
         self.processes.values_mut().for_each(|it| it.is_woken = true);
+    }
+
+    /// Translates a process ID that the kernel has reported. Values that stand for no process, and IDs
+    /// that are simulated already, stay as they are. A process outside the host appears as `init`.
+    pub(super) fn simulated_id(&self, real: i32) -> i32 {
+        match real {
+            1..ID_MIN => self.ids.get(&real).copied().unwrap_or(INIT),
+            _ => real,
+        }
+    }
+
+    pub(super) fn real_id(&self, simulated: i32) -> Option<i32> {
+        self.ids.iter().find(|(_, id)| **id == simulated).map(|(&real, _)| real)
     }
 
     /// Assigns the next simulated ID to `tracee`.
@@ -113,6 +166,11 @@ impl System {
             id,
             parent: parent.map_or(INIT, |it| it.id),
             group: parent.map_or(id, |it| it.group),
+            name: parent.and_then(|parent| parent.name.clone()),
+            session: parent.map_or(id, |parent| parent.session),
+            niceness: parent.map_or(0, |parent| parent.niceness),
+            signal_senders: SortedMap::new(),
+            unfinished_open: None,
             state: State::Ready,
             is_woken: false,
             alarm: None,
@@ -130,6 +188,12 @@ impl System {
 }
 
 impl Process {
+    /// Sends `signal` on behalf of the process with the simulated ID `sender`, or 0 for the kernel.
+    pub(super) fn signal(&mut self, signal: i32, sender: i32) {
+        self.signal_senders.insert(signal, sender);
+        self.tracee.signal(signal);
+    }
+
     pub(super) fn deadline(&self) -> Option<SimTime> {
         if let State::Waiting(wait) = self.state { wait.deadline } else { None }
     }

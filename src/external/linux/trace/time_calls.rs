@@ -69,7 +69,16 @@ impl Call<'_> {
             _ => (time.saturating_sub(reading(clock, self.system.now)), 0),
         };
         let deadline = self.deadline(Some(timeout.max(1)));
-        self.wait(Wait { deadline, times_out_with_zero: true, restarts: false, remaining }, 0)
+        self.wait(
+            Wait {
+                deadline,
+                times_out_with_zero: true,
+                restarts: false,
+                remaining,
+                ..Wait::INDEFINITE
+            },
+            0,
+        )
     }
 
     /// Waits for a signal. `mask` points to the signals to block meanwhile, or is null.
@@ -89,7 +98,12 @@ impl Call<'_> {
             return Ok(Outcome::Return(result));
         }
         self.wait(
-            Wait { deadline, times_out_with_zero: result == 0, restarts: false, remaining: 0 },
+            Wait {
+                deadline,
+                times_out_with_zero: result == 0,
+                restarts: false,
+                ..Wait::INDEFINITE
+            },
             result,
         )
     }
@@ -105,15 +119,10 @@ impl Call<'_> {
             None => self.poll(3, Timeout::Millis, 0),
             Some(true) => Ok(Outcome::PassOn),
             Some(false) => self.wait(
-                Wait { deadline, times_out_with_zero: true, restarts: false, remaining: 0 },
+                Wait { deadline, times_out_with_zero: true, restarts: false, ..Wait::INDEFINITE },
                 0,
             ),
         }
-    }
-
-    pub(super) fn signal_descriptor(&mut self) -> Answer {
-        self.system.has_signal_descriptor = true;
-        Ok(Outcome::PassOn)
     }
 
     /// Handles `epoll_pwait`, which does not check for signals if its timeout is zero.

@@ -2,13 +2,16 @@
 
 #![expect(unsafe_code, reason = "the safe wrappers of `nix` cannot represent real-time signals")]
 
+use super::signal_calls::SignalInfo;
 use libc::{c_int, c_long, c_uint, pid_t, user_regs_struct};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::os::fd::{AsFd, AsRawFd, FromRawFd, OwnedFd};
 use std::os::unix::fs::FileExt;
 use std::os::unix::process::ExitStatusExt;
+use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 
 /// The length of the `syscall` instruction.
@@ -17,6 +20,8 @@ const SYSCALL_BYTES: u64 = 2;
 const NO_CALL: u64 = u64::MAX;
 /// The distance of [`Tracee::scratch`] from the stack pointer. The top 128 bytes are the red zone.
 const SCRATCH_OFFSET: u64 = 2048;
+/// The size of the memory at [`Tracee::scratch`].
+pub(super) const SCRATCH_BYTES: usize = SCRATCH_OFFSET as usize - 128;
 
 /// The reason why a process has stopped running.
 #[derive(Copy, Clone, PartialEq, Debug)]
@@ -32,6 +37,15 @@ pub(super) enum Stop {
     /// The process is about to receive this signal.
     Signal(c_int),
     Ended(ExitStatus),
+}
+
+/// A line of `/proc/PID/maps`.
+pub(super) struct Mapping {
+    pub addresses: Range<u64>,
+    pub is_shared: bool,
+    /// The position in the file at which the mapping begins.
+    pub offset: u64,
+    pub inode: u64,
 }
 
 /// A process that is stopped between the methods of this type. Dropping it kills the process.
@@ -87,6 +101,16 @@ impl Tracee {
         self.is_entering = false;
         self.control(libc::PTRACE_SYSCALL, 0)?;
         self.wait()
+    }
+
+    /// Runs a process that has no filter yet until it enters a call, which then counts as intercepted.
+    pub(super) fn run_to_first_call(&mut self) -> io::Result<()> {
+        match self.step()? {
+            Stop::CallBoundary => self.is_entering = true,
+            other => return Err(io::Error::other(format!("unexpected stop: {other:?}"))),
+        }
+        self.registers = self.current_registers()?;
+        Ok(())
     }
 
     /// Returns the number and the arguments of the intercepted call.
@@ -147,19 +171,44 @@ impl Tracee {
         while signal == libc::SIGKILL && self.status.is_none() && self.wait().is_ok() {}
     }
 
-    /// Replaces the real ID of the sender in the signal that the process is about to receive.
-    pub(super) fn translate_sender(&self, translate: impl FnOnce(pid_t) -> pid_t) {
-        let mut info: [c_int; 32] = [0; 32];
+    /// Lets `edit` change the description of the signal that the process is about to receive.
+    pub(super) fn edit_signal(&self, edit: impl FnOnce(&mut SignalInfo)) {
+        let mut info = SignalInfo::default();
         // SAFETY: The array has the size of `siginfo_t`. The requests fail if a signal has stopped the
-        // process; there is nothing to translate in that case.
+        // process; there is nothing to change in that case.
         unsafe {
             _ = self.request(libc::PTRACE_GETSIGINFO, &raw mut info as usize);
-            let [signal, _, code, _, sender, ..] = &mut info;
-            if *signal == libc::SIGCHLD || *code <= 0 {
-                *sender = translate(*sender);
-                _ = self.request(libc::PTRACE_SETSIGINFO, &raw mut info as usize);
+            edit(&mut info);
+            _ = self.request(libc::PTRACE_SETSIGINFO, &raw mut info as usize);
+        }
+    }
+
+    /// Returns the path by which winstorm reaches what the process calls `path`. A relative path
+    /// starts at the descriptor `base`.
+    pub(super) fn locate(&self, base: c_int, path: &Path) -> PathBuf {
+        let process = PathBuf::from(format!("/proc/{}", self.pid));
+        match path.strip_prefix("/") {
+            Ok(below_root) => process.join("root").join(below_root),
+            Err(_) if base == libc::AT_FDCWD => process.join("cwd").join(path),
+            Err(_) => process.join(format!("fd/{base}")).join(path),
+        }
+    }
+
+    pub(super) fn mapping_at(&self, address: u64) -> Option<Mapping> {
+        let hexadecimal = |text| u64::from_str_radix(text, 16).ok();
+        let text = std::fs::read_to_string(format!("/proc/{}/maps", self.pid)).ok()?;
+        for line in text.lines() {
+            let mut fields = line.split(' ');
+            let (start, end) = fields.next()?.split_once('-')?;
+            let addresses = hexadecimal(start)?..hexadecimal(end)?;
+            if addresses.contains(&address) {
+                let is_shared = fields.next()?.ends_with('s');
+                let offset = hexadecimal(fields.next()?)?;
+                let inode = fields.nth(1)?.parse().ok()?;
+                return Some(Mapping { addresses, is_shared, offset, inode });
             }
         }
+        None
     }
 
     /// Returns the number in the line `name` of one of the process's files in `/proc`.

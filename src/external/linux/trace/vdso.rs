@@ -16,7 +16,7 @@ const TABLE_BYTES: u64 = 17 * 16;
 const STUB_BYTES: u64 = 48;
 
 /// The machine code of each replaced function. On entry, `rax` points to the table.
-const STUBS: [(&str, &[&[u8]]); 4] = [
+const STUBS: [(&str, &[&[u8]]); 5] = [
     (
         "__vdso_clock_gettime",
         &[
@@ -46,6 +46,7 @@ const STUBS: [(&str, &[&[u8]]); 4] = [
             b"\x48\x89\x07\xc3",     // mov [rdi], rax; ret
         ],
     ),
+    ("__vdso_getcpu", &[b"\xb8\x35\x01\x00\x00\x0f\x05\xc3"]), // mov eax, SYS_getcpu; syscall; ret
     // The C library falls back to the system call.
     ("__vdso_getrandom", &[b"\x48\xc7\xc0\xda\xff\xff\xff\xc3"]), // mov rax, -ENOSYS; ret
 ];

@@ -1,0 +1,209 @@
+"""Checks what a program can observe. The argument selects a check, which ends by printing "ok".
+
+The checks up to `simulated_only` also pass outside winstorm, which shows that they describe Linux.
+There, the variable PAUSE shortens their waits.
+"""
+
+import contextlib
+import ctypes
+import errno
+import fcntl
+import mmap
+import os
+import resource
+import signal
+import socket
+import struct
+import sys
+import threading
+import time
+
+PAUSE = float(os.environ.get("PAUSE", 60))
+IS_SIMULATED = "PAUSE" not in os.environ
+NOBODY = 65534
+LIBC = ctypes.CDLL(None, use_errno=True)
+
+
+@contextlib.contextmanager
+def pause():
+    """Checks that the block takes one pause of simulated time."""
+    start = time.monotonic()
+    yield
+    assert not IS_SIMULATED or round(time.monotonic() - start) == PAUSE, time.monotonic() - start
+
+
+@contextlib.contextmanager
+def fails(number):
+    try:
+        yield
+    except OSError as error:
+        assert error.errno == number, error
+    else:
+        raise AssertionError("no error")
+
+
+def child(action, delay=PAUSE):
+    pid = os.fork()
+    if pid == 0:
+        time.sleep(delay)
+        action()
+        os._exit(0)
+    return pid
+
+
+def join():
+    assert os.wait()[1] == 0
+
+
+def holder(lock):
+    """Starts a child that calls `lock`, and ends one pause later."""
+    reader, writer = os.pipe()
+    pid = child(lambda: (lock(), os.write(writer, b"x"), time.sleep(PAUSE)), 0)
+    os.read(reader, 1)
+    return pid
+
+
+def timed_wait():
+    with pause():
+        assert not threading.Event().wait(PAUSE)
+
+
+def shared_semaphore():
+    semaphore = (ctypes.c_char * 32).from_buffer(mmap.mmap(-1, 32))
+    LIBC.sem_init(semaphore, 1, 0)
+    with pause():
+        until = struct.pack("2q", *divmod(time.time_ns() + int(PAUSE * 1e9), 10**9))
+        assert LIBC.sem_timedwait(semaphore, until) == -1
+    child(lambda: LIBC.sem_post(semaphore))
+    with pause():
+        assert LIBC.sem_wait(semaphore) == 0
+
+
+def file_locks():
+    for lock in fcntl.lockf, fcntl.flock:
+        holder(lambda: lock(os.open("lock", os.O_CREAT | os.O_RDWR), fcntl.LOCK_EX))
+        with open("lock", "w") as file, pause():
+            lock(file, fcntl.LOCK_EX)
+
+
+def full_pipes_and_sockets():
+    data = os.urandom(1_000_000)
+    for reader, writer in os.pipe(), [end.detach() for end in socket.socketpair()]:
+        child(lambda: os._exit(open(reader, "rb").read(2 * len(data)) != 2 * data))
+        with pause():
+            assert os.write(writer, data) == len(data)
+            assert os.writev(writer, [data[:5], data[5:]]) == len(data)
+        join()
+
+
+def named_pipe():
+    os.mkfifo("pipe")
+    for own, other in (os.O_RDONLY, os.O_WRONLY), (os.O_WRONLY, os.O_RDONLY):
+        child(lambda: os.open("pipe", other))
+        with pause():
+            os.close(os.open("pipe", own))
+        join()
+
+
+def socket_timeouts():
+    one, _other = socket.socketpair()
+    for option in socket.SO_RCVTIMEO, socket.SO_SNDTIMEO:
+        one.setsockopt(socket.SOL_SOCKET, option, struct.pack("2q", *divmod(int(PAUSE * 1e6), 10**6)))
+    with pause(), fails(errno.EAGAIN):
+        one.recv(1)
+    with pause():
+        assert 0 < one.send(bytes(10_000_000)) < 10_000_000
+
+
+def full_backlog():
+    listener, first, second = (socket.socket(socket.AF_UNIX) for _ in range(3))
+    listener.bind("socket")
+    listener.listen(0)
+    first.connect("socket")
+    child(listener.accept)
+    with pause():
+        second.connect("socket")
+
+
+def process_ids():
+    one, _other = socket.socketpair()
+    assert struct.unpack("3i", one.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[0] == os.getpid()
+    assert os.readlink("/proc/self") == str(os.getpid())
+    file = open("lock", "w")
+    pid = holder(lambda: (os.setsid(), fcntl.lockf(file, fcntl.LOCK_EX)))
+    query = struct.pack("hhqqq", fcntl.F_WRLCK, 0, 0, 0, 0)
+    lock = struct.unpack("hhqqq", fcntl.fcntl(file, fcntl.F_GETLK, query))
+    assert lock[4] == pid or not IS_SIMULATED and lock[0] == fcntl.F_UNLCK
+    assert os.getsid(pid) == os.getpgid(pid) == pid
+    assert os.path.exists(f"/proc/{pid}/cmdline")
+    assert os.getpriority(os.PRIO_PROCESS, pid) == os.nice(0)
+    assert resource.prlimit(pid, resource.RLIMIT_NOFILE) == resource.getrlimit(resource.RLIMIT_NOFILE)
+
+
+def signal_senders():
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1, signal.SIGCHLD])
+    pid = child(lambda: os.kill(os.getppid(), signal.SIGUSR1))
+    assert signal.sigwaitinfo([signal.SIGUSR1]).si_pid == pid
+    descriptor = LIBC.signalfd(-1, struct.pack("Q120x", 1 << signal.SIGCHLD - 1), 0)
+    assert struct.unpack_from("4i", os.read(descriptor, 128))[3] == pid
+
+
+def use_sockets():
+    own = socket.socket(type=socket.SOCK_DGRAM)
+    own.bind((b"127.0.0.1", 0))
+    own.sendto(b"x", own.getsockname())
+    assert own.recv(9) == b"x"
+
+
+def giving_up_root():
+    open("data", "w").close()
+    os.close(os.open("secret", os.O_CREAT, 0o600))
+    if os.getuid() != 0:
+        with fails(errno.EPERM):
+            os.setuid(os.getuid() + 1)
+        return
+    os.setuid(NOBODY)
+    use_sockets()
+    open(os.path.abspath("data")).close()
+    open("/etc/hosts").close()
+    with fails(errno.EACCES):
+        open("secret")
+
+
+def changing_root():
+    os.makedirs("jail/etc")
+    with open("jail/etc/hosts", "w") as file:
+        file.write("inside")
+    if os.getuid() != 0:
+        with fails(errno.EPERM):
+            os.chroot("jail")
+        return
+    os.chroot("jail")
+    socket.socket(socket.AF_UNIX).bind("/socket")
+    os.setuid(NOBODY)
+    use_sockets()
+    assert open("/etc/hosts").read() == "inside"
+
+
+def simulated_only():
+    """These checks depend on exact times."""
+    with open("file", "w") as file:
+        time.sleep(PAUSE)
+        file.write("x")
+    written = time.time_ns()
+    time.sleep(PAUSE)
+    assert os.stat("file").st_mtime_ns == written
+    assert round(os.stat(".").st_mtime + 2 * PAUSE) == round(time.time())
+    assert round(float(open("/proc/uptime").read().split()[0])) == round(time.monotonic())
+    assert all(entry.inode() == os.stat(entry.path).st_ino for entry in os.scandir())
+
+    file = open("file", "w")
+    fcntl.lockf(file, fcntl.LOCK_EX, 1, 0)
+    child(lambda: [fcntl.lockf(file, fcntl.LOCK_EX, 1, offset) for offset in (1, 0)], 0)
+    time.sleep(PAUSE)
+    with fails(errno.EDEADLK):
+        fcntl.lockf(file, fcntl.LOCK_EX, 1, 1)
+
+
+globals()[sys.argv[1]]()
+print("ok", flush=True)

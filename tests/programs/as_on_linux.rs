@@ -1,0 +1,125 @@
+//! What a program can observe is as on Linux, or is refused by name.
+
+use crate::support::{Workspace, host, output, printed, shell};
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+
+const PYTHON: &str = "/usr/bin/python3";
+
+/// Runs one check of `as_on_linux.py` in the simulation.
+fn simulate(check: &str) -> Workspace {
+    let keys =
+        format!("command = '{PYTHON}', args = ['checks.py', '{check}'], files = ['checks.py']");
+    let folder = Workspace::new(&host("a", &keys));
+    folder.write("checks.py", include_str!("as_on_linux.py"));
+    let lines = printed(&folder.run(1));
+    assert!(lines.len() == 1 && lines[0].ends_with(" ok"), "{lines:?}");
+    folder
+}
+
+/// Defines a test for each check, which must pass both in the simulation and on the real kernel.
+macro_rules! checks {
+    ($($check:ident)*) => {$(
+        #[test]
+        #[ignore = "needs ptrace and Python"]
+        fn $check() {
+            let folder = simulate(stringify!($check));
+            let mut real = Command::new(PYTHON);
+            real.args(["checks.py", stringify!($check)]).env("PAUSE", "0.1").current_dir(&folder.0);
+            assert_eq!(output(0, &mut real), "ok");
+        }
+    )*};
+}
+
+checks! {
+    timed_wait shared_semaphore file_locks full_pipes_and_sockets named_pipe socket_timeouts
+    full_backlog process_ids signal_senders giving_up_root changing_root
+}
+
+#[test]
+#[ignore = "needs ptrace and Python"]
+fn file_times_uptime_and_deadlocks_are_simulated() {
+    simulate("simulated_only");
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn descriptions_of_files_and_of_the_machine_repeat() {
+    let script =
+        "date >new; ls -li --full-time . /etc/hosts; stat -f .; cat /proc/sys/kernel/random/uuid";
+    let folder = Workspace::new(&host("a", &shell(script)));
+    assert_eq!(printed(&folder.run(1)), printed(&folder.run(1)));
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn owners_and_times_of_files_survive_a_power_cut() {
+    let script = "[ -e f ] || { touch f; chown 65534 f 2>/dev/null; sync; }; stat -c '%u %Y' f";
+    let fault = "fault = [{ at = '2min', power_cut = 'a', lasts = '1min' }]";
+    let lines = printed(&Workspace::new(&(host("a", &shell(script)) + fault)).run(1));
+    let [before, after] = [0, 1].map(|index| lines[index].split_once(' ').unwrap().1);
+    assert_eq!(before, after);
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn requests_that_concern_the_real_machine_are_refused_by_name() {
+    let script = "cat /proc/net/dev /proc/$$/stat || dmesg --syslog || echo refused";
+    let result = Workspace::new(&host("a", &shell(script))).run(1);
+    assert_eq!(printed(&result).last().unwrap(), "30 refused");
+    for start in ["cat opened /proc/net/dev;", "cat opened /proc/PID/stat;", "dmesg called syslog;"]
+    {
+        let count = result.warnings.iter().filter(|text| text.starts_with(start)).count();
+        assert_eq!(count, 1, "{start} {:?}", result.warnings);
+    }
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn the_results_name_the_programs_that_a_shell_starts() {
+    for (command, name, call) in
+        [("timeout 1 sleep 5", "timeout", "timer_create"), ("ipcmk -Q", "ipcmk", "msgget")]
+    {
+        let result = Workspace::new(&host("a", &shell(command))).run(1);
+        let detail = &result.first_failure().unwrap().detail;
+        assert!(detail.contains(&format!("{name} on a called {call}")), "{detail}");
+        let program = result.programs.iter().find(|program| program.name == name).expect(name);
+        let hash = output(0, Command::new("sha256sum").arg(format!("/usr/bin/{name}")));
+        assert!(hash.starts_with(&program.sha256));
+    }
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn files_keep_their_modes_also_in_a_saved_run() {
+    let keys = shell("stat -c %a key tool") + ", files = ['key', 'tool']";
+    let folder = Workspace::new(&host("a", &keys));
+    for (name, mode) in [("key", 0o600), ("tool", 0o750)] {
+        folder.write(name, "x");
+        fs::set_permissions(folder.0.path().join(name), Permissions::from_mode(mode)).unwrap();
+    }
+    assert_eq!(printed(&folder.run(1)), ["30 600", "30 750"]);
+    for command in ["run", "sweep"] {
+        let line = format!("{command} test.toml --allow-programs --out {command}");
+        output(0, &mut folder.command(&line));
+        let copy = fs::metadata(folder.0.path().join(command).join("inputs/tool")).unwrap();
+        assert_eq!(copy.permissions().mode() & 0o777, 0o750);
+    }
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn arguments_and_variables_may_be_empty() {
+    let keys = "command = 'sh', args = ['-c', 'echo $# ${A+set}', 'sh', '', ' '], env.A = ''";
+    assert_eq!(printed(&Workspace::new(&host("a", keys)).run(1)), ["30 2 set"]);
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn a_script_without_its_interpreter_is_an_error() {
+    let folder = Workspace::new(&host("a", "command = 'script', files = ['script']"));
+    folder.write("script", "#!/no/such/shell\n");
+    let text = output(4, &mut folder.command("run test.toml --allow-programs"));
+    assert!(text.contains("cannot run script on a: No such file"), "{text}");
+}
