@@ -8,7 +8,7 @@ use super::files::{PathArgument, ensure_distinct};
 use super::metrics::{MetricSelection, known_name};
 use super::output::{ReportFormat, ReportOptions, SummaryFormat};
 use super::share::share_failure;
-use super::stored::StoredInputs;
+use super::stored::{InputCopies, StoredInputs};
 use super::suite::{ListedRun, runs_in};
 use super::sweep::write_and_show;
 use clap::Args;
@@ -220,7 +220,7 @@ fn merge(
         parts.push(SweepPart::of(folder, &sweep, share.is_some()));
         sweeps.push((name_of(folder), sweep));
     }
-    let mut inputs = Vec::new();
+    let mut inputs = InputCopies::default();
     if are_parts(&Vec::from_iter(sweeps.iter().map(|(_, sweep)| sweep))) {
         inputs = StoredInputs::copy(&arguments.folders[0])?;
     } else {

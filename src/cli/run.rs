@@ -7,7 +7,7 @@ use super::files::open_output;
 use super::output::{ReportFormat, ReportOptions};
 use super::run_selection::{RunSelection, parse_time_option};
 use super::signals::Signals;
-use super::stored::{StoredRun, input_files};
+use super::stored::{StoredRun, input_files, keep_modes};
 use super::trace::TraceFiles;
 use clap::Args;
 
@@ -147,9 +147,11 @@ pub(super) fn execute(
             let mut pending = pending.lock().expect("the results are written once");
             let pending = pending.drain(..).collect::<Result<_, _>>()?;
             let mut files = render_all(result, Some(&plan), wall_s, arguments.report.file_set());
-            files.extend(input_files(&plan, &result.overrides, &[], Some(StoredRun::of(result))));
+            files.extend(
+                input_files(&plan, &result.overrides, &[], Some(StoredRun::of(result))).files,
+            );
             files.extend_from_slice(&exported);
-            folder.replace(&files, pending)
+            folder.replace(&files, pending).inspect(|written| keep_modes(&plan.files, written))
         });
         // Print the result even if the output files could not be written.
         if is_alone {

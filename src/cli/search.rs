@@ -13,6 +13,7 @@ use super::output::SummaryFormat;
 use super::run_selection::RunSelection;
 use super::share::{ROUNDS_MAX, faulty_disk, remove_damaged, run_blocks, share_failure};
 use super::signals::Signals;
+use super::stored::keep_modes;
 use super::sweep::abandon_runs;
 use clap::builder::RangedU64ValueParser;
 use clap::{Args, value_parser};
@@ -366,7 +367,8 @@ impl SearchWorker<'_> {
             });
             let mut files = search_files(report);
             files.extend(with_inputs(scenarios.collect(), home, self.search.files())?);
-            guard.folder()?.replace(&files, Vec::new())
+            let written = guard.folder()?.replace(&files, Vec::new());
+            written.inspect(|written| keep_modes(self.search.files(), written))
         });
         let has_stopped = arguments.until_failure && !report.results.findings.is_empty();
         let stop_reason = match self.signals.received() {
@@ -426,6 +428,7 @@ fn fails_already(
         let files = with_inputs(vec![(BASELINE_FILE.into(), text)], home, &files[1..])?;
         Ok(Folder::open_finished(&dir)?.replace(&files, Vec::new())?)
     });
+    let written = written.inspect(|written| keep_modes(files, written));
     // The failure matters more than a folder that cannot be used.
     let (file, options) = match written {
         Ok(_) => (dir.join(BASELINE_FILE).components().collect(), Vec::new()),

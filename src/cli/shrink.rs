@@ -4,6 +4,7 @@ use super::exit::{Exit, cannot_write, print_data, progress_bar, report_fatal};
 use super::failure_selection::{CODES, FailureSelection};
 use super::files::{PathArgument, ensure_distinct, path_below};
 use super::memory::jobs;
+use super::stored::keep_modes;
 use clap::{Args, value_parser};
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -157,6 +158,7 @@ fn relocate_scenario(
             let copied = fs::create_dir_all(folder_of(&copy))
                 .and_then(|()| io::copy(&mut File::open(&file)?, &mut File::create_new(&copy)?));
             copied.map_err(cannot_write(&copy))?;
+            keep_modes(&[file], std::slice::from_ref(&copy));
             noteln!("written: {}", copy.display());
         } else if !is_copy(folder, &name, &file) {
             let (file, name) = (file.display(), name.display());

@@ -5,7 +5,7 @@ use super::files::path_below;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
-use winstorm_base::{NAMED_BYTES_MAX, hash_bytes, read_bytes};
+use winstorm_base::{NAMED_BYTES_MAX, file_mode, hash_bytes, read_bytes};
 use winstorm_report::is_results_folder;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::metrics::sweep::VERSION;
@@ -125,13 +125,21 @@ impl StoredRun {
     }
 }
 
+/// The files that store the inputs in an output folder.
+#[derive(Default)]
+pub(super) struct InputCopies {
+    pub files: Files,
+    /// The files of which they are copies.
+    pub originals: Vec<PathBuf>,
+}
+
 /// Returns the files that store the inputs of `plan` in an output folder.
 pub(super) fn input_files(
     plan: &Plan,
     overrides: &[String],
     varied: &[String],
     run: Option<StoredRun>,
-) -> Files {
+) -> InputCopies {
     let inputs = plan.input_files();
     let (scenario, _) = inputs.first().expect("the scenario comes first");
     let record = StoredInputs {
@@ -145,7 +153,20 @@ pub(super) fn input_files(
             .map(|(name, bytes)| StoredFile { name: name.clone(), checksum: checksum(bytes) })
             .collect(),
     };
-    record.with_files(inputs)
+    InputCopies { files: record.with_files(inputs), originals: plan.files.clone() }
+}
+
+/// Gives each of the `written` files that is a copy of one of `originals` the mode of that file.
+/// External programs see the modes, so a run would not repeat without them.
+pub(super) fn keep_modes(originals: &[PathBuf], written: &[PathBuf]) {
+    for original in originals {
+        let Some(mode) = file_mode(original) else { continue };
+        for copy in written.iter().filter(|copy| copy.file_name() == original.file_name()) {
+            if fs::read(copy).ok() == fs::read(original).ok() {
+                set_mode(copy, mode);
+            }
+        }
+    }
 }
 
 impl StoredInputs {
@@ -226,15 +247,21 @@ impl StoredInputs {
     }
 
     /// Returns the stored inputs of `folder`, if it has any, as the files of another output folder.
-    pub(super) fn copy(folder: &Path) -> Result<Files, Exit> {
+    pub(super) fn copy(folder: &Path) -> Result<InputCopies, Exit> {
         if !StoredInputs::is_in(folder) {
-            return Ok(Vec::new());
+            return Ok(InputCopies::default());
         }
         let record = StoredInputs::read(folder)?;
-        // A file that is gone keeps its checksum, so that its loss is reported when it is needed.
-        let read =
-            |name: &String| Some((name.clone(), fs::read(folder.join(INPUTS).join(name)).ok()?));
-        Ok(record.with_files(record.files.iter().map(|file| &file.name).filter_map(read).collect()))
+        let (mut inputs, mut originals) = (Vec::new(), Vec::new());
+        for StoredFile { name, .. } in &record.files {
+            let path = folder.join(INPUTS).join(name);
+            // A file that is gone keeps its checksum, so that its loss is reported when it is needed.
+            if let Ok(bytes) = fs::read(&path) {
+                inputs.push((name.clone(), bytes));
+                originals.push(path);
+            }
+        }
+        Ok(InputCopies { files: record.with_files(inputs), originals })
     }
 
     fn with_files(&self, inputs: Files) -> Files {
@@ -247,3 +274,12 @@ impl StoredInputs {
 fn checksum(bytes: &[u8]) -> String {
     format!("{:016x}", hash_bytes(bytes))
 }
+
+#[cfg(unix)]
+fn set_mode(path: &Path, mode: u32) {
+    // Some file systems have no modes, which must not cost the results.
+    _ = fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(mode));
+}
+
+#[cfg(not(unix))]
+fn set_mode(_: &Path, _: u32) {}

@@ -12,7 +12,7 @@ use super::run::SEED_HELP;
 use super::run_selection::seed_override;
 use super::share::SharedSweepWorker;
 use super::signals::Signals;
-use super::stored::{Files, ScenarioInput, StoredInputs, input_files};
+use super::stored::{InputCopies, ScenarioInput, StoredInputs, input_files, keep_modes};
 use clap::Args;
 use clap::builder::RangedU64ValueParser;
 use std::fs::File;
@@ -316,7 +316,7 @@ impl RowLog {
 /// Writes a sweep's output files and its `inputs`, and prints its summary.
 pub(super) fn write_and_show(
     sweep: &Sweep,
-    inputs: Files,
+    inputs: InputCopies,
     folder: &Folder,
     options: ReportOptions,
     extras: SummaryExtras,
@@ -329,9 +329,11 @@ pub(super) fn write_and_show(
         );
     }
     let mut files = winstorm_report::sweep_files(sweep, &extras, options.file_set());
-    files.extend(inputs);
+    files.extend(inputs.files);
     // Print the summary even if the files could not be written.
-    let written = folder.replace(&files, Vec::new());
+    let written = folder
+        .replace(&files, Vec::new())
+        .inspect(|written| keep_modes(&inputs.originals, written));
     let extras = SummaryExtras { files: written.as_ref().cloned().unwrap_or_default(), ..extras };
     match options.format {
         ReportFormat::Json => print_json(&winstorm_report::sweep_json(sweep, extras.wall_s))?,
