@@ -25,7 +25,7 @@ pub(crate) struct ProgramPlan {
     /// The files that are written to `{run}` before each start. Their texts have placeholders.
     pub generated: Vec<(&'static str, String)>,
     pub uses_json_lines: bool,
-    /// Whether record locks succeed without the kernel. Only one process runs at a time, so this is
+    /// Whether TDB's locks succeed without the kernel. Only one process runs at a time, so this is
     /// safe if, and only if, no process waits while it holds a lock that another one needs.
     pub skips_locks: bool,
     /// The time after which the program is started again once it has exited.

@@ -1,10 +1,12 @@
 """Prints the tables of results/programs/README.md: the cost of external programs, and whether they repeat.
 
 With the argument `twice`, runs 20 seeds twice each, four at a time so that the machine is overloaded.
+With `against OLD`, compares the cost of nmbd as a WINS server with that under the winstorm executable OLD.
 """
 
 import json
 import os
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -26,9 +28,8 @@ CASES = [
 ]
 
 
-def processor_time(file):
-    """Returns the processor seconds that winstorm and its programs use for a run."""
-    run = subprocess.Popen([*RUN, file], stdout=subprocess.DEVNULL)
+def processor_time(run):
+    """Waits for a run, and returns the processor seconds of winstorm and of its programs."""
     os.waitid(os.P_PID, run.pid, os.WEXITED | os.WNOWAIT)
     with open(f"/proc/{run.pid}/stat") as status:
         times = [int(it) / os.sysconf("SC_CLK_TCK") for it in status.read().split()[13:17]]
@@ -41,6 +42,24 @@ def twice(seed):
     return b"both runs had the same" in done.stderr, json.loads(done.stdout)
 
 
+def compare(old):
+    """Runs both builds at once on one processor. Equal digests show that the packets are the same."""
+    os.sched_setaffinity(0, [max(os.sched_getaffinity(0))])
+    ratios = []
+    with tempfile.NamedTemporaryFile("w", suffix=".toml") as file:
+        print(HEAD.format("2h") + CASES[1][3], file=file, flush=True)
+        for _ in range(7):
+            runs = [subprocess.Popen([build, *RUN[1:], file.name], stdout=subprocess.PIPE) for build in (old, RUN[0])]
+            assert len({json.load(run.stdout)["digest"] for run in runs}) == 1
+            before, after = map(processor_time, runs)
+            print("winstorm + nmbd: {:.2f} + {:.2f} s before, {:.2f} + {:.2f} s now".format(*before, *after))
+            ratios.append(sum(before) / sum(after))
+    print(f"{statistics.median(ratios):.2f} times as fast ({min(ratios):.2f} to {max(ratios):.2f})")
+
+
+if sys.argv[1:2] == ["against"]:
+    compare(sys.argv[2])
+    sys.exit()
 if sys.argv[1:] == ["twice"]:
     equal, runs = zip(*ThreadPoolExecutor(4).map(twice, range(1, 21)))
     faults = [len(it["faults"]) for it in runs]
@@ -51,5 +70,5 @@ print("| run | winstorm, s | programs, s | total, s | target, s |\n|---|---|---|
 for title, target, duration, hosts in CASES:
     with tempfile.NamedTemporaryFile("w", suffix=".toml") as file:
         print(HEAD.format(duration) + hosts, file=file, flush=True)
-        own, programs = processor_time(file.name)
+        own, programs = processor_time(subprocess.Popen([*RUN, file.name], stdout=subprocess.DEVNULL))
         print(f"| {title} | {own:.2f} | {programs:.2f} | {own + programs:.2f} | {target} |", flush=True)

@@ -26,6 +26,7 @@ topics (see results/README.md):
   kernel | net | wins [ARG..]  the benchmark of that name
   models                       the models of Samba against the real programs
   programs [twice]             the cost of external programs, or whether 20 seeds repeat
+  programs against OLD         the cost of nmbd, relative to the winstorm executable OLD
   page                         what --out costs, and how soon the page opens
   injected-bugs [BUG..]        how well injected bugs are found, shrunk and explained
   real-traffic FOLDER          our codecs and profiles against a folder of captures

@@ -24,13 +24,9 @@ const PASSED_FCNTL: &[c_int] = &[
     libc::F_DUPFD_CLOEXEC,
 ];
 
-/// Returns the rules for the calls at which a process need not stop. If `skips_locks`, every request
-/// for a record lock succeeds without locking anything.
-pub(super) fn filter(skips_locks: bool) -> Filter {
+/// Returns the rules for the calls at which a process need not stop.
+pub(super) fn filter() -> Filter {
     let mut filter = Filter::new();
-    if skips_locks {
-        filter.add_operations(libc::SYS_fcntl, &[libc::F_SETLKW, libc::F_SETLK], Action::Skip);
-    }
     filter.add_operations(libc::SYS_fcntl, PASSED_FCNTL, Action::Allow);
     filter.add_calls(PASSED, Action::Allow);
     filter

@@ -2,6 +2,7 @@
 
 use super::call::{Answer, Call, Outcome, SUCCESS, unsupported};
 use super::system::{Progress, State, Wait};
+use super::tdb_locks;
 use super::time_calls::Timeout;
 use super::vdso::reading;
 use nix::errno::Errno;
@@ -112,6 +113,11 @@ impl Call<'_> {
     /// Takes a record lock with `attempt`, the operation of `fcntl` that does not wait.
     fn wait_for_record_lock(&mut self, attempt: i32) -> Answer {
         let [descriptor, _, request, ..] = self.arguments;
+        if std::mem::take(&mut self.system.will_skip_locks)
+            && tdb_locks::skip(&self.process.tracee).is_some()
+        {
+            return SUCCESS;
+        }
         // Unlocking never waits, and passing it on saves a stop.
         if self.read_int(request)? as i16 == libc::F_UNLCK as i16 {
             return Ok(Outcome::PassOn);

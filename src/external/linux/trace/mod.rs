@@ -22,6 +22,7 @@ mod socket_calls;
 mod sockets;
 mod status_calls;
 mod system;
+mod tdb_locks;
 mod time_calls;
 mod tracee;
 mod unix_calls;

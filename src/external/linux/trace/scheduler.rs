@@ -47,6 +47,7 @@ impl System {
             loaded: SortedMap::new(),
             refusals: SortedSet::new(),
             culprit: None,
+            will_skip_locks: program.skips_locks,
             // The host has just written the generated files.
             has_modified_files: true,
             host_name: host_name.into(),
@@ -58,7 +59,7 @@ impl System {
         };
         let mut first = system.new_process(launch(command)?, None);
         system.prepare_image(&mut first)?;
-        confine(&mut first.tracee, filter(program.skips_locks))?;
+        confine(&mut first.tracee, filter())?;
         system.processes.insert(first_id, first);
         Ok(system)
     }

@@ -35,6 +35,8 @@ pub(in crate::linux) struct System {
     pub culprit: Option<String>,
     /// Whether a file may have been modified in this turn.
     pub(super) has_modified_files: bool,
+    /// Whether the next record lock makes TDB skip that lock and all later ones.
+    pub(super) will_skip_locks: bool,
     pub(super) host_name: String,
     pub(super) now: Now,
     pub(super) rng: RngStream,

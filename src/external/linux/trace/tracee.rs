@@ -46,6 +46,23 @@ pub(super) struct Mapping {
     /// The position in the file at which the mapping begins.
     pub offset: u64,
     pub inode: u64,
+    /// The path of the file, or an empty string.
+    pub path: String,
+}
+
+impl Mapping {
+    fn parse(line: &str) -> Option<Mapping> {
+        let hexadecimal = |text| u64::from_str_radix(text, 16).ok();
+        let mut fields = line.splitn(6, ' ');
+        let (start, end) = fields.next()?.split_once('-')?;
+        Some(Mapping {
+            addresses: hexadecimal(start)?..hexadecimal(end)?,
+            is_shared: fields.next()?.ends_with('s'),
+            offset: hexadecimal(fields.next()?)?,
+            inode: fields.nth(1)?.parse().ok()?,
+            path: fields.next().unwrap_or_default().trim().into(),
+        })
+    }
 }
 
 /// A process that is stopped between the methods of this type. Dropping it kills the process.
@@ -194,21 +211,14 @@ impl Tracee {
         }
     }
 
+    /// Returns the mappings of the process in the order of their addresses.
+    pub(super) fn mappings(&self) -> Vec<Mapping> {
+        let text = std::fs::read_to_string(format!("/proc/{}/maps", self.pid)).unwrap_or_default();
+        text.lines().filter_map(Mapping::parse).collect()
+    }
+
     pub(super) fn mapping_at(&self, address: u64) -> Option<Mapping> {
-        let hexadecimal = |text| u64::from_str_radix(text, 16).ok();
-        let text = std::fs::read_to_string(format!("/proc/{}/maps", self.pid)).ok()?;
-        for line in text.lines() {
-            let mut fields = line.split(' ');
-            let (start, end) = fields.next()?.split_once('-')?;
-            let addresses = hexadecimal(start)?..hexadecimal(end)?;
-            if addresses.contains(&address) {
-                let is_shared = fields.next()?.ends_with('s');
-                let offset = hexadecimal(fields.next()?)?;
-                let inode = fields.nth(1)?.parse().ok()?;
-                return Some(Mapping { addresses, is_shared, offset, inode });
-            }
-        }
-        None
+        self.mappings().into_iter().find(|mapping| mapping.addresses.contains(&address))
     }
 
     /// Returns the number in the line `name` of one of the process's files in `/proc`.
