@@ -96,6 +96,30 @@ def full_pipes_and_sockets():
         join()
 
 
+def nearly_full_pipe():
+    reader, writer = os.pipe()
+    for _ in range(64):
+        os.write(writer, bytes(1024))
+    os.close(reader)
+    with fails(errno.EPIPE):
+        os.write(writer, bytes(100_000))
+
+
+def waiting_for_all_bytes():
+    one, other = socket.socketpair()
+    child(lambda: [other.send(bytes(500)) for _ in range(1000)])
+    with pause():
+        assert len(one.recv(500_000, socket.MSG_WAITALL)) == 500_000
+
+
+def process_groups():
+    other = holder(os.setsid)
+    own = child(lambda: None, 2 * PAUSE)
+    assert os.waitpid(0, 0)[0] == own
+    os.kill(other, 0)
+    assert os.waitpid(-other, 0)[0] == other
+
+
 def named_pipe():
     os.mkfifo("pipe")
     for own, other in (os.O_RDONLY, os.O_WRONLY), (os.O_WRONLY, os.O_RDONLY):
@@ -162,6 +186,7 @@ def giving_up_root():
         with fails(errno.EPERM):
             os.setuid(os.getuid() + 1)
         return
+    assert os.system(f"setpriv --reuid {NOBODY} --regid {NOBODY} --clear-groups true") == 0
     os.setuid(NOBODY)
     use_sockets()
     open(os.path.abspath("data")).close()
@@ -179,7 +204,8 @@ def changing_root():
             os.chroot("jail")
         return
     os.chroot("jail")
-    socket.socket(socket.AF_UNIX).bind("/socket")
+    os.symlink("/etc", "/link")
+    socket.socket(socket.AF_UNIX).bind("/link/socket")
     os.setuid(NOBODY)
     use_sockets()
     assert open("/etc/hosts").read() == "inside"
@@ -190,9 +216,11 @@ def simulated_only():
     with open("file", "w") as file:
         time.sleep(PAUSE)
         file.write("x")
+    outside = os.memfd_create("outside")
+    os.write(outside, b"x")
     written = time.time_ns()
     time.sleep(PAUSE)
-    assert os.stat("file").st_mtime_ns == written
+    assert os.stat("file").st_mtime_ns == os.stat(outside).st_mtime_ns == written
     assert round(os.stat(".").st_mtime + 2 * PAUSE) == round(time.time())
     assert round(float(open("/proc/uptime").read().split()[0])) == round(time.monotonic())
     assert all(entry.inode() == os.stat(entry.path).st_ino for entry in os.scandir())

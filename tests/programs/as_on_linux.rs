@@ -34,7 +34,8 @@ macro_rules! checks {
 
 checks! {
     timed_wait shared_semaphore file_locks full_pipes_and_sockets named_pipe socket_timeouts
-    full_backlog process_ids signal_senders giving_up_root changing_root
+    full_backlog process_ids signal_senders giving_up_root changing_root nearly_full_pipe
+    waiting_for_all_bytes process_groups
 }
 
 #[test]
@@ -46,8 +47,7 @@ fn file_times_uptime_and_deadlocks_are_simulated() {
 #[test]
 #[ignore = "needs ptrace"]
 fn descriptions_of_files_and_of_the_machine_repeat() {
-    let script =
-        "date >new; ls -li --full-time . /etc/hosts; stat -f .; cat /proc/sys/kernel/random/uuid";
+    let script = "date >new; ls -li --full-time . /etc/hosts; stat -f .; cd /proc; cat sys/kernel/random/uuid";
     let folder = Workspace::new(&host("a", &shell(script)));
     assert_eq!(printed(&folder.run(1)), printed(&folder.run(1)));
 }
@@ -60,6 +60,18 @@ fn owners_and_times_of_files_survive_a_power_cut() {
     let lines = printed(&Workspace::new(&(host("a", &shell(script)) + fault)).run(1));
     let [before, after] = [0, 1].map(|index| lines[index].split_once(' ').unwrap().1);
     assert_eq!(before, after);
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn an_initial_file_that_replaces_another_one_survives_a_power_cut() {
+    let keys = shell("[ -e new ] && mv new old; sync; cat old") + ", files = ['old', 'new']";
+    let fault = "fault = [{ at = '2min', power_cut = 'a', lasts = '1min' }]";
+    let folder = Workspace::new(&(host("a", &keys) + fault));
+    for name in ["old", "new"] {
+        folder.write(name, name);
+    }
+    assert_eq!(printed(&folder.run(1)), ["30 new", "210 new"]);
 }
 
 #[test]

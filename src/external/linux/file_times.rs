@@ -19,17 +19,34 @@ pub(super) struct FileTimes {
     created: WallTime,
     /// The simulated times by inode. They are needed only if a scenario takes place today.
     assigned: SortedMap<u64, WallTime>,
+    /// The times that programs see in place of real ones, by inode. Files outside the host's folder
+    /// stay here, because their real times must not be changed.
+    substitutes: SortedMap<u64, WallTime>,
 }
 
 impl FileTimes {
     pub(super) fn new() -> FileTimes {
-        FileTimes { created: wall_time(SystemTime::now() - LAG_MAX), assigned: SortedMap::new() }
+        FileTimes {
+            created: wall_time(SystemTime::now() - LAG_MAX),
+            assigned: SortedMap::new(),
+            substitutes: SortedMap::new(),
+        }
     }
 
     /// Returns whether the kernel has given `time` to the file `inode` during this run.
     pub(super) fn is_real(&self, inode: u64, time: WallTime) -> bool {
         (self.created..=wall_time(SystemTime::now())).contains(&time)
             && self.assigned.get(&inode) != Some(&time)
+    }
+
+    pub(super) fn note_write(&mut self, inode: u64, now: WallTime) {
+        self.substitutes.insert(inode, now);
+    }
+
+    /// Returns the time to report for a file that has a real one: that of its last write, or else
+    /// the time at which a program first looked at it.
+    pub(super) fn substitute(&mut self, inode: u64, now: WallTime) -> WallTime {
+        *self.substitutes.entry(inode).or_insert(now)
     }
 
     /// Sets the modification time of `path`, without following a symbolic link.
@@ -56,6 +73,7 @@ impl FileTimes {
             {
                 paths.extend(entries.flatten().map(|entry| entry.path()));
             }
+            self.substitutes.remove(&file.ino());
             if self.is_real(file.ino(), wall_time(file.modified()?)) {
                 self.set(&path, now)?;
             }

@@ -22,8 +22,8 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use winstorm_base::{SortedMap, WallTime};
 
-/// The modification time that marks an initial file as unchanged: one second after 1970 began.
-const UNCHANGED: WallTime = WallTime(1_000_000_000);
+/// The modification time of the first initial file: one second after 1970 began.
+const INITIAL_TIME: WallTime = WallTime(1_000_000_000);
 /// The maximum total size of a program's output.
 const OUTPUT_BYTES_MAX: u64 = 32 << 20;
 const LINE_CHARS_MAX: usize = 1000;
@@ -57,7 +57,7 @@ enum EntryKind {
 
 impl Entry {
     fn initial(kind: EntryKind, mode: u32) -> Entry {
-        Entry { kind, mode, user: None, group: None, modified: UNCHANGED }
+        Entry { kind, mode, user: None, group: None, modified: INITIAL_TIME }
     }
 }
 
@@ -107,6 +107,17 @@ impl Folder {
         for file in files {
             let kind = EntryKind::File(file.bytes.clone().into());
             initial.insert(file.path.clone().into(), Entry::initial(kind, file.mode));
+            for parent in Path::new(&file.path).ancestors().skip(1) {
+                if parent.file_name().is_some() {
+                    initial
+                        .entry(parent.into())
+                        .or_insert(Entry::initial(EntryKind::Folder, 0o755));
+                }
+            }
+        }
+        // A file that still has its own time is unchanged, and is not another one that was renamed.
+        for (seconds, entry) in (0..).zip(initial.values_mut()) {
+            entry.modified.0 += seconds * 1_000_000_000;
         }
         empty(&root.join("kernel"))?;
         let output = File::create_new(root.join("output"))?.take(OUTPUT_BYTES_MAX);
@@ -188,6 +199,8 @@ impl Folder {
     /// Stores the current text of a file in `/proc` or `/sys`, and returns the path of the copy.
     pub(super) fn write_kernel_file(&self, name: &OsStr, text: &str) -> io::Result<PathBuf> {
         let path = self.root.join("kernel").join(name);
+        // A process may still have the previous copy open.
+        _ = fs::remove_file(&path);
         write_readable(&path, text)?;
         Ok(path)
     }
@@ -207,10 +220,11 @@ impl Folder {
         let (disk, mut image, mut before) =
             (self.disk(), Image::new(), std::mem::take(&mut self.by_inode));
         scan(&disk, Path::new(""), &mut image, &mut |path, file| {
-            if wall_time(file.modified()?) == UNCHANGED
-                && let Some(bytes) = contents(&self.initial, path)
+            if let Some(Entry { kind: EntryKind::File(bytes), modified, .. }) =
+                self.initial.get(path)
+                && *modified == wall_time(file.modified()?)
             {
-                return Ok(bytes);
+                return Ok(bytes.clone());
             }
             let (handle, mut bytes) =
                 match before.remove(&file.ino()).or_else(|| self.by_inode.remove(&file.ino())) {
@@ -383,14 +397,17 @@ fn scan(
     image: &mut Image,
     read: &mut dyn FnMut(&Path, &Metadata) -> io::Result<Contents>,
 ) -> io::Result<()> {
-    for found in fs::read_dir(base.join(folder))? {
+    let unreadable = |path: &Path, error| {
+        io::Error::other(format!("cannot read `{}` on the host's disk: {error}", path.display()))
+    };
+    for found in fs::read_dir(base.join(folder)).map_err(|error| unreadable(folder, error))? {
         let found = found?;
         let (path, metadata) = (folder.join(found.file_name()), found.metadata()?);
         let kind = if metadata.is_dir() {
             scan(base, &path, image, read)?;
             EntryKind::Folder
         } else if metadata.is_file() {
-            EntryKind::File(read(&path, &metadata)?)
+            EntryKind::File(read(&path, &metadata).map_err(|error| unreadable(&path, error))?)
         } else if metadata.is_symlink() {
             EntryKind::Link(fs::read_link(found.path())?)
         } else {

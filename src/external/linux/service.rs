@@ -46,7 +46,8 @@ const TCP: TcpConfig = TcpConfig {
 };
 
 /// The files that keep the real machine's resolver settings from a program.
-const RESOLVER_FILES: [(&str, &str); 3] = [
+const RESOLVER_FILES: [(&str, &str); 4] = [
+    ("etc/hostname", "{host}\n"),
     ("etc/hosts", "127.0.0.1 localhost\n{address} {host}\n"),
     ("etc/resolv.conf", ""),
     ("etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files {dns}\n"),

@@ -193,6 +193,18 @@ impl Call<'_> {
         Ok(self.execute(libc::SYS_poll, &[self.stage(&to_bytes(&[request]))?, 1, 0])? > 0)
     }
 
+    /// Executes a call on a blocking descriptor as if it had `O_NONBLOCK`, and returns the raw result.
+    pub(super) fn execute_without_blocking(
+        &mut self,
+        number: c_long,
+        arguments: [u64; 6],
+    ) -> Answer<i64> {
+        self.set_blocking(arguments[0], false)?;
+        let result = self.process.tracee.execute(number, &arguments)?;
+        self.set_blocking(arguments[0], true)?;
+        Ok(result)
+    }
+
     pub(super) fn set_blocking(&mut self, descriptor: u64, blocks: bool) -> Answer<()> {
         let value = self.stage(&i32::from(!blocks).to_le_bytes())?;
         self.execute(libc::SYS_ioctl, &[descriptor, libc::FIONBIO, value]).map(drop)

@@ -127,7 +127,7 @@ system_calls! {
 
         // Users. The simulated network needs no privileges, but dnsmasq checks that it has them.
         SYS_capget => call.capabilities(),
-        SYS_capset => SUCCESS,
+        SYS_capset => call.set_capabilities(),
         SYS_setuid | SYS_setfsuid => call.change_user(&[a]),
         SYS_setreuid => call.change_user(&[a, b]),
         SYS_setresuid => call.change_user(&[a, b, c]),

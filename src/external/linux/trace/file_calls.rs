@@ -29,6 +29,10 @@ impl Call<'_> {
                 return Ok(Outcome::Return(self.execute(libc::SYS_dup, &[descriptor])? as i64));
             }
         }
+        if path == Path::new("/dev/ptmx") {
+            // Terminals have timers of their own, and the kernel moves their data in the background.
+            return self.deny("opened a pseudoterminal", Errno::ENOENT);
+        }
         let base = if index == 0 { libc::AT_FDCWD } else { self.arguments[0] as i32 };
         let never_waits = libc::O_NONBLOCK | libc::O_RDWR | libc::O_PATH | libc::O_DIRECTORY;
         if flags & never_waits == 0
@@ -39,7 +43,7 @@ impl Call<'_> {
             return self.open_named_pipe(index + 1, &file);
         }
         self.system.has_modified_files |= flags & (libc::O_CREAT | libc::O_TRUNC) != 0;
-        let arguments = self.with_own_path(index, &path)?;
+        let arguments = self.with_own_path(index, &self.absolute(base, &path))?;
         if flags & libc::O_DSYNC == 0 {
             return self.pass_on_with(arguments);
         }

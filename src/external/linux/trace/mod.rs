@@ -25,9 +25,9 @@ mod system;
 mod tdb_locks;
 mod time_calls;
 mod tracee;
+mod transfer_calls;
 mod unix_calls;
 mod vdso;
-mod write_calls;
 
 pub(super) use interfaces::Interface;
 pub(super) use sockets::Datagram;

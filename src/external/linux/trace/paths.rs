@@ -54,7 +54,7 @@ impl Call<'_> {
     pub(super) fn with_own_path(&mut self, index: usize, path: &Path) -> Answer<[u64; 6]> {
         let mut arguments = self.arguments;
         if let Some(own) = self.own_path(path)? {
-            arguments[index] = self.stage(&[own.as_os_str().as_bytes(), &[0]].concat())?;
+            arguments[index] = self.stage_path(&own)?;
         }
         Ok(arguments)
     }
@@ -74,6 +74,30 @@ impl Call<'_> {
         Ok(Outcome::Return(length as i64))
     }
 
+    /// Returns the real path of the file that the process calls `path`, or `None` if there is none.
+    /// The process looks it up itself, because symbolic links depend on its root directory.
+    pub(super) fn resolve(&mut self, path: &Path) -> Answer<Option<PathBuf>> {
+        let arguments = [self.stage_path(path)?, libc::O_PATH as u64];
+        let opened = self.process.tracee.execute(libc::SYS_open, &arguments)?;
+        let Ok(descriptor) = u64::try_from(opened) else { return Ok(None) };
+        let real = fs::read_link(self.path_of(descriptor))?;
+        self.execute(libc::SYS_close, &[descriptor])?;
+        Ok(Some(real))
+    }
+
+    /// Returns `path` as an absolute one. A relative path starts at the descriptor `base`.
+    pub(super) fn absolute(&self, base: i32, path: &Path) -> PathBuf {
+        if path.is_absolute() {
+            return path.into();
+        }
+        let link = self.process.tracee.locate(base, Path::new(""));
+        fs::read_link(link.components().as_path()).unwrap_or_default().join(path)
+    }
+
+    fn stage_path(&self, path: &Path) -> Answer<u64> {
+        self.stage(&[path.as_os_str().as_bytes(), &[0]].concat())
+    }
+
     fn own_path(&mut self, path: &Path) -> Answer<Option<PathBuf>> {
         let is_special = ["/etc", "/proc", "/sys"].iter().any(|top| path.starts_with(top));
         if !is_special || self.has_changed_root() {
@@ -89,7 +113,8 @@ impl Call<'_> {
         let mut parts = path.strip_prefix("/proc").unwrap_or(path).iter();
         let first = parts.next().and_then(|part| part.to_str()).unwrap_or_default();
         if let Ok(id) = first.parse() {
-            let real = self.system.real_id(id).ok_or(Errno::ENOENT)?;
+            // A path that began at a descriptor has the real ID.
+            let real = self.system.real_id(self.system.simulated_id(id)).ok_or(Errno::ENOENT)?;
             own = Some(Path::new("/proc").join(real.to_string()).join(parts.as_path()));
         }
         if own.is_some() || ["self", "thread-self"].contains(&first) {

@@ -3,13 +3,15 @@
 //! Programs see only simulated process IDs, because they derive random numbers from their IDs.
 
 use super::call::{Answer, Call, Outcome, SUCCESS, unsupported};
-use super::system::{INIT, Process, State, Wait};
+use super::system::{INIT, Process, State, System, Wait};
 use super::tracee::{Stop, Tracee};
 use libc::{CLONE_PARENT, CLONE_THREAD, CLONE_UNTRACED, CLONE_VFORK, CLONE_VM, WNOHANG};
 use nix::errno::Errno;
 
 /// The maximum number of processes on a host.
 const PROCESSES_MAX: usize = 128;
+/// `CAP_NET_BIND_SERVICE`, `CAP_NET_BROADCAST`, `CAP_NET_ADMIN` and `CAP_NET_RAW`.
+const NETWORKING: i32 = 0b1111 << 10;
 
 impl Call<'_> {
     pub(super) fn fork(&mut self, flags: i32) -> Answer {
@@ -22,7 +24,10 @@ impl Call<'_> {
         }
         self.deny_namespaces(flags & !libc::CSIGNAL)?;
         let Stop::Forked(pid) = self.process.tracee.step()? else {
-            return Err(std::io::Error::other("the system refused to create a process").into());
+            self.warn(
+                "could not create a process, because of its own limit or the machine's".into(),
+            );
+            return Err(Errno::EAGAIN.into());
         };
         let child = self.system.new_process(Tracee::new(pid)?, Some(self.process));
         let (id, suspends_parent) = (child.id, flags & CLONE_VFORK != 0);
@@ -30,11 +35,13 @@ impl Call<'_> {
         Ok(Outcome::Suspend(State::Forking(id)))
     }
 
-    /// Handles `wait4`. Waiting for a process group is the same as waiting for any child.
+    /// Handles `wait4`.
     pub(super) fn wait_for_child(&mut self) -> Answer {
         let [child, status, options, usage, ..] = self.arguments;
         let real = match child as i32 {
-            ..=0 => -1,
+            -1 => -1,
+            0 => self.child_in_group(self.process.group)?,
+            group @ ..0 => self.child_in_group(group.wrapping_neg())?,
             id => self.system.real_id(id).ok_or(Errno::ECHILD)?,
         };
         self.write(usage, &[0; size_of::<libc::rusage>()])?;
@@ -46,9 +53,19 @@ impl Call<'_> {
             0 => self.wait(Wait::INDEFINITE, 0),
             real => {
                 let id = self.system.ids.remove(&(real as i32)).expect("every child has an ID");
+                self.system.zombies.remove(&id);
                 Ok(Outcome::Return(id.into()))
             }
         }
+    }
+
+    /// Returns the real ID of a child in `group`, preferably of one that has ended.
+    fn child_in_group(&self, group: i32) -> Answer<i32> {
+        let (System { zombies, processes, .. }, own) = (&*self.system, self.process.id);
+        let ended = zombies.iter().find(|(_, child)| child.parent == own && child.group == group);
+        let running = processes.values().find(|child| child.parent == own && child.group == group);
+        let id = ended.map(|(&id, _)| id).or(running.map(|child| child.id));
+        Ok(id.and_then(|id| self.system.real_id(id)).ok_or(Errno::ECHILD)?)
     }
 
     /// Passes the call on, unless the `CLONE_` flags ask for a new namespace.
@@ -158,13 +175,30 @@ impl Call<'_> {
 
     /// Handles `capget`, and reports the capabilities for networking as effective and permitted.
     pub(super) fn capabilities(&mut self) -> Answer {
-        /// `CAP_NET_BIND_SERVICE`, `CAP_NET_BROADCAST`, `CAP_NET_ADMIN` and `CAP_NET_RAW`.
-        const NETWORKING: u32 = 0b1111 << 10;
         let [header, data, ..] = self.arguments;
         // The header may hold a simulated process ID.
         self.write(header.wrapping_add(4), &[0; 4])?;
         self.execute(libc::SYS_capget, &[header, data])?;
-        self.write(data, [NETWORKING.to_le_bytes(); 2].as_flattened())
+        if data != 0 {
+            for set in [data, data + 4] {
+                self.write(set, &(self.read_int(set)? | NETWORKING).to_le_bytes())?;
+            }
+        }
+        SUCCESS
+    }
+
+    /// Handles `capset`. The process need not really have the capabilities for networking.
+    pub(super) fn set_capabilities(&mut self) -> Answer {
+        let [header, data, ..] = self.arguments;
+        self.write(header.wrapping_add(4), &[0; 4])?;
+        let permitted = self.process.tracee.proc_field("status", "CapPrm:", 16).unwrap_or(0);
+        let pretended = NETWORKING & !(permitted as i32);
+        // The lower halves of the effective, permitted and inheritable sets precede the upper ones.
+        let copy = self.stage(&self.read(data, 24)?)?;
+        for set in [copy, copy + 4, copy + 8] {
+            self.write(set, &(self.read_int(set)? & !pretended).to_le_bytes())?;
+        }
+        Ok(Outcome::Return(self.execute_with(1, copy)?))
     }
 
     /// Returns the process with the simulated ID `id`, or the caller if `id` is 0.

@@ -8,7 +8,7 @@ use super::launch::{confine, launch};
 use super::paths::is_alias;
 use super::signal_calls::SIGINFO;
 use super::sockets::Sockets;
-use super::system::{ID_MIN, Process, Progress, State, System, Wait};
+use super::system::{ID_MIN, Process, Progress, State, System, Wait, Zombie};
 use super::tracee::{Stop, Tracee};
 use super::vdso;
 use crate::linux::folder::Folder;
@@ -40,6 +40,7 @@ impl System {
         let mut system = System {
             processes: SortedMap::new(),
             ids: SortedMap::new(),
+            zombies: SortedMap::new(),
             first_id,
             next_id: first_id,
             sockets: Sockets::new(interfaces),
@@ -178,6 +179,7 @@ impl System {
                     {
                         self.status = Some(status);
                     }
+                    self.record_end(process);
                     self.wake_all();
                     return Ok(None);
                 }
@@ -185,6 +187,17 @@ impl System {
                     unreachable!("{stop:?} needs a step")
                 }
             }
+        }
+    }
+
+    fn record_end(&mut self, process: &Process) {
+        // `init` reaps orphans at once, and the kernel reaps for a parent that ignores `SIGCHLD`.
+        self.zombies.retain(|_, zombie| zombie.parent != process.id);
+        let Process { id, parent, group, ref tracee, .. } = *process;
+        if self.processes.contains_key(&parent)
+            && fs::metadata(format!("/proc/{}", tracee.pid)).is_ok()
+        {
+            self.zombies.insert(id, Zombie { parent, group });
         }
     }
 
@@ -224,7 +237,7 @@ impl System {
             _ = tracee.write(wait.remaining, &to_bytes(&left));
         }
         let result = match wait.progress {
-            Progress::Written(count) => count as i64,
+            Progress::Transferred(count) => count as i64,
             Progress::FutexWoken => 0,
             _ if wait.restarts => -ERESTARTSYS,
             _ => (-libc::EINTR).into(),

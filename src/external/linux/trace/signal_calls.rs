@@ -41,8 +41,16 @@ impl Layout {
 impl Call<'_> {
     /// Handles `kill`, which reaches only processes of the same host.
     pub(super) fn kill(&mut self, target: i32, signal: i32) -> Answer {
-        if signal == libc::SIGSTOP {
-            return unsupported("sent SIGSTOP");
+        match signal {
+            libc::SIGSTOP => return unsupported("sent SIGSTOP"),
+            libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU => {
+                self.warn("sent a job control signal, for which winstorm stops no process".into())
+            }
+            0..=64 => {}
+            _ => return Err(Errno::EINVAL.into()),
+        }
+        if self.system.zombies.contains_key(&target) {
+            return SUCCESS;
         }
         let (own, group) = (self.process.id, self.process.group);
         let targets = self.processes().filter(|process| match target {

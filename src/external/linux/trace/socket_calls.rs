@@ -317,13 +317,13 @@ impl Call<'_> {
         flags: u64,
         describe: &dyn Fn(&Self, &Envelope) -> Answer,
     ) -> Answer {
-        let Some(id) = self.simulated()? else { return self.receive_from_kernel(buffers, flags) };
+        let Some(id) = self.simulated()? else { return self.receive_from_kernel(buffers) };
         let (socket, has) = (self.get(id), |flag| flags as i32 & flag != 0);
         let protocol = socket.protocol;
         if let Some(error) = socket.error.take() {
             return Err(error.into());
         } else if protocol == Protocol::Tcp {
-            return self.receive_from_kernel(buffers, flags);
+            return self.receive_from_kernel(buffers);
         } else if has(libc::MSG_ERRQUEUE) {
             return Err(Errno::EAGAIN.into());
         }

@@ -32,7 +32,8 @@ impl Call<'_> {
         let nanos = time[0].saturating_mul(1_000_000_000).saturating_add(time[1]);
         if self.folder.times.is_real(words[INODE], WallTime(nanos)) {
             // A file in the host's folder gets this time at the end of the turn.
-            time = timespec(self.system.now.wall.0);
+            self.system.has_modified_files = true;
+            time = timespec(self.folder.times.substitute(words[INODE], self.system.now.wall).0);
         }
         for field in [ACCESSED, MODIFIED, CHANGED] {
             words[field..field + 2].copy_from_slice(&time);

@@ -21,6 +21,8 @@ pub(in crate::linux) struct System {
     pub(super) processes: SortedMap<i32, Process>,
     /// The simulated ID for each real ID, until the process has been reaped.
     pub(super) ids: SortedMap<i32, i32>,
+    /// The processes that have ended, and that their parents have yet to reap, by simulated ID.
+    pub(super) zombies: SortedMap<i32, Zombie>,
     pub(super) first_id: i32,
     pub(super) next_id: i32,
     pub sockets: Sockets,
@@ -44,6 +46,12 @@ pub(in crate::linux) struct System {
     pub(super) has_signal_descriptor: bool,
     pub(super) turns: u64,
     pub(super) watchdog: Watchdog,
+}
+
+/// The simulated IDs that remain of a process after its end.
+pub(super) struct Zombie {
+    pub parent: i32,
+    pub group: i32,
 }
 
 pub(super) struct Process {
@@ -101,8 +109,8 @@ pub(super) struct Wait {
 #[derive(Copy, Clone, PartialEq)]
 pub(super) enum Progress {
     None,
-    /// The call has written this many bytes.
-    Written(u64),
+    /// The call has transferred this many bytes.
+    Transferred(u64),
     /// The call waits for a record lock of the process with this simulated ID.
     OnLockOf(i32),
     OnFutex(SharedFutex),

@@ -3,13 +3,11 @@
 //! Unix sockets are real, but reach only paths in the host's folder, because a service of the real
 //! machine could send packets on the program's behalf.
 
-use super::call::{Answer, Buffer, Call, Outcome, to_bytes, total_length, unsupported};
+use super::call::{Answer, Call, Outcome, to_bytes, unsupported};
 use nix::errno::Errno;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
-
-/// The most that a call can wait for with `MSG_WAITALL`. The bytes must fit into the socket at once.
-const WAITALL_BYTES_MAX: u64 = 128 << 10;
+use std::path::Path;
 
 impl Call<'_> {
     /// Fails if `address`, a `sockaddr_un` or empty, is outside the host's folder.
@@ -19,13 +17,13 @@ impl Call<'_> {
         if path.is_empty() {
             return self.deny("used an abstract Unix socket", Errno::ENOENT);
         }
-        let mut full = self.process.tracee.locate(libc::AT_FDCWD, path.as_ref());
+        let mut full = Path::new(".").join(path);
         let is_binding = self.number == libc::SYS_bind;
         if is_binding {
             // The socket does not exist yet.
             full.pop();
         }
-        if full.canonicalize().is_ok_and(|path| path.starts_with(self.folder.root())) {
+        if self.resolve(&full)?.is_some_and(|path| path.starts_with(self.folder.root())) {
             Ok(())
         } else if is_binding {
             let what = format!("bound {}, which is not in the host's folder", path.display());
@@ -42,35 +40,11 @@ impl Call<'_> {
         if !self.may_block(0) {
             return Ok(Outcome::PassOn);
         }
-        self.set_blocking(self.arguments[0], false)?;
-        let result = self.process.tracee.execute(self.number, &self.arguments)?;
-        self.set_blocking(self.arguments[0], true)?;
+        let result = self.execute_without_blocking(self.number, self.arguments)?;
         match result == i64::from(-libc::EAGAIN) {
-            true => self.wait_for_room(0),
+            true => self.wait_for_peer(0),
             false => Ok(Outcome::Return(result)),
         }
-    }
-
-    /// Receives from a descriptor whose data the kernel holds. `flags` are the call's `MSG_` flags.
-    pub(super) fn receive_from_kernel(&mut self, buffers: &[Buffer], flags: u64) -> Answer {
-        let descriptor = self.arguments[0];
-        if flags as i32 & libc::MSG_WAITALL != 0
-            && self.may_block(flags)
-            && let Some(kind) = self.kernel_option(libc::SO_TYPE)?
-            && self.read_int(kind)? == libc::SOCK_STREAM
-            && !self.is_ready(descriptor, libc::POLLRDHUP)?
-        {
-            if total_length(buffers) > WAITALL_BYTES_MAX {
-                let what = format!("waited for over {WAITALL_BYTES_MAX} bytes with MSG_WAITALL");
-                return unsupported(&what);
-            }
-            let count = self.stage(&[0; 4])?;
-            self.execute(libc::SYS_ioctl, &[descriptor, libc::FIONREAD, count])?;
-            if (self.read_int(count)? as u64) < total_length(buffers) {
-                return self.wait_for_input();
-            }
-        }
-        self.pass_on_when_readable(flags)
     }
 
     /// Asks the kernel for an option of the socket in the first argument. Returns the address of the
@@ -86,6 +60,7 @@ impl Call<'_> {
     pub(super) fn set_unix_option(&mut self) -> Answer {
         match self.arguments[2] as i32 {
             libc::SO_PASSCRED => unsupported("asked for the credentials of senders (SO_PASSCRED)"),
+            libc::SO_RCVLOWAT => self.deny("set SO_RCVLOWAT", Errno::ENOPROTOOPT),
             libc::SO_TIMESTAMP | libc::SO_TIMESTAMPNS | libc::SO_TIMESTAMPING => {
                 self.deny("asked for time stamps (SO_TIMESTAMP)", Errno::ENOPROTOOPT)
             }
