@@ -69,8 +69,10 @@ impl_anonymize! {
     RecordFact { at name scope addresses owner; kind state is_static node_type version expires }
     WinsServerFact { at name address settings partners persona_non_grata; is_samba software is_silent }
     PartnerFact { at partner; pull push }
-    DhcpServerFact { at server options scopes reservations stand_ins; software }
-    ScopeFact { at subnet name ranges excluded options; kind active }
+    DhcpServerFact { at server options scopes reservations statements stand_ins; software }
+    ScopeFact { at subnet name origin ranges excluded options; kind active }
+    StatementFact { at origin options; syntax }
+    Origin { name vdom network address; level vpn }
     ReservationFact { at address name options; }
     OptionFacts { wins netbios_scope router dns domain alternatives; node_type netbios lease }
     AlternativeOptions { at options; unknown settled_by }

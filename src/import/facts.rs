@@ -4,8 +4,11 @@
 //! value.
 
 mod host_file;
+mod origin;
 
 pub use host_file::{HostFile, HostFileKind, HostSettings};
+pub use origin::{Origin, StatementFact};
+pub use winstorm_dhcp::model::{OptionSyntax, OriginLevel, VpnKind};
 
 use std::fmt;
 use std::net::Ipv4Addr;
@@ -173,6 +176,8 @@ pub struct DhcpServerFact {
     pub scopes: Vec<ScopeFact>,
     /// The reservations, which may lie outside all scopes.
     pub reservations: Vec<ReservationFact>,
+    /// The statements from which the options come, including those that others override.
+    pub statements: Vec<StatementFact>,
     /// The hosts that the file refers to without an address. Each has a stand-in address in
     /// 0.0.0.0/8, which the options and reservations use, and a DNS name, or `None` for the DHCP
     /// server itself.
@@ -187,6 +192,8 @@ pub struct ScopeFact {
     pub subnet: Prefix,
     /// The scope's display name.
     pub name: Option<String>,
+    /// The place that defines the scope. `None` if the source does not show where options are set.
+    pub origin: Option<Origin>,
     /// How the scope's clients are attached to the network.
     pub kind: ScopeKind,
     /// Whether the scope leases addresses.
@@ -477,8 +484,8 @@ impl RecordFact {
 impl ScopeFact {
     /// Creates an active scope without ranges or options.
     pub fn new(at: Citation, subnet: Prefix) -> ScopeFact {
-        let (kind, ranges, excluded, options) = Default::default();
-        ScopeFact { at, subnet, name: None, kind, active: true, ranges, excluded, options }
+        let (origin, kind, ranges, excluded, options) = Default::default();
+        ScopeFact { at, subnet, name: None, origin, kind, active: true, ranges, excluded, options }
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::checks::{ClientFact, OptionChange, RelayFact, ServerFact, diagnose};
 use super::client::install_client;
+use super::origins;
 use super::relay::relay;
 use super::server::{ServerService, install_server};
 use crate::{
@@ -283,6 +284,13 @@ static SERVER: Spec = Spec {
                  prints, and does not affect the simulation. Default: `other`.",
             ),
             key(
+                "origins",
+                List(&Table(&origins::ORIGIN)),
+                "The places in the real server's configuration that set options, including \
+                 overridden ones. `winstorm retire` addresses its commands to them; they do not \
+                 affect the simulation. Default: unknown.",
+            ),
+            key(
                 "lease",
                 Interval,
                 "The duration of a lease. Default: 3 or 8 days, depending on the Windows version.",
@@ -376,6 +384,7 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
             false => drop(config.scopes.pop()),
         }
     }
+    origins::check(builder, table);
     let clustered = table.is_on("clustered").then(|| table.span_or("clustered", entry.key_span));
     let scopes = spans.into_iter().zip(config.scopes.clone()).collect();
     let mut description = format!("DHCP server for {}", description.join(" and "));

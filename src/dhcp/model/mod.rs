@@ -11,10 +11,13 @@ mod invariants;
 mod investigator;
 mod keywords;
 mod metrics;
+mod origins;
 mod packets;
 mod relay;
 mod server;
 mod state;
+
+pub use origins::{OptionSyntax, OriginLevel, VpnKind};
 
 use super::{CLIENT_PORT, SERVER_PORT};
 use winstorm_scenario::metrics::{Heading, Rank};

@@ -5,8 +5,8 @@ use super::fields;
 use super::fields::number;
 use super::lines::{ExportLine, LineIssue, LineResult, find_or_insert};
 use crate::facts::{
-    AlternativeOptions, Citation, DhcpServerFact, Export, MachineRef, OptionFacts, ReservationFact,
-    ScopeFact,
+    AlternativeOptions, Citation, DhcpServerFact, Export, MachineRef, OptionFacts, Origin,
+    ReservationFact, ScopeFact,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
@@ -200,7 +200,8 @@ impl DhcpServerFact {
         if place == SCOPES_MAX {
             return Err("too many scopes".into());
         }
-        self.scopes.push(ScopeFact::new(at, subnet));
+        self.scopes
+            .push(ScopeFact { origin: Some(Origin::scope(subnet)), ..ScopeFact::new(at, subnet) });
         Ok(&mut self.scopes[place])
     }
 
@@ -214,6 +215,22 @@ impl DhcpServerFact {
     pub(super) fn scope_index(&self, address: Ipv4Addr) -> LineResult<usize> {
         let index = self.scopes.iter().rposition(|scope| scope.subnet.contains(address));
         index.ok_or("no scope in the file contains this address".into())
+    }
+
+    /// Records an option of a Windows server. The last three arguments are those of
+    /// [`OptionFacts::set`], whose errors the caller reports.
+    pub(super) fn record_value(
+        &mut self,
+        at: Citation,
+        origin: &Origin,
+        vendor: &str,
+        code: u16,
+        values: &[&str],
+    ) {
+        let mut options = OptionFacts::default();
+        if options.set(vendor, code, values).is_ok() {
+            self.record(at, origin, &options);
+        }
     }
 
     /// Adds a reservation, and returns its options.

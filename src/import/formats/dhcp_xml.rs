@@ -4,7 +4,7 @@ use super::dhcp_options::LEASE;
 use super::fields;
 use super::fields::{address, number};
 use super::lines::{ExportLine, LineIssue, LineResult};
-use crate::facts::{DhcpServerFact, Export, OptionFacts};
+use crate::facts::{DhcpServerFact, Export, OptionFacts, Origin, OriginLevel};
 use roxmltree::{Document, Node};
 
 /// The maximum nesting depth of elements, which bounds the parser's recursion. A real export has 10
@@ -104,6 +104,26 @@ fn field<'a>(node: Node<'a, 'a>, name: &'static str) -> &'a str {
     texts(node, name).next().unwrap_or_default()
 }
 
+/// Returns the place of an `OptionValue` element.
+fn origin_of(value: Node) -> LineResult<Origin> {
+    let enclosing = |name: &str| value.ancestors().find(|outer| outer.tag_name().name() == name);
+    let place = if let Some(host) = enclosing("Reservation") {
+        Origin::reservation("", Some(address(field(host, "IPAddress"))?))
+    } else if let Some(scope) = enclosing("Scope") {
+        Origin::scope(fields::subnet(
+            address(field(scope, "ScopeId"))?,
+            field(scope, "SubnetMask"),
+        )?)
+    } else {
+        Origin::new(OriginLevel::Server)
+    };
+    Ok(match (enclosing("Policy"), field(value, "UserClass")) {
+        (Some(policy), _) => place.nested(OriginLevel::Policy, field(policy, "Name")),
+        (None, "") => place,
+        (None, class) => place.nested(OriginLevel::Class, class),
+    })
+}
+
 impl DhcpXml<'_> {
     fn children(&mut self, node: Node, options: &mut OptionFacts) {
         for child in node.children().filter(Node::is_element) {
@@ -122,6 +142,7 @@ impl DhcpXml<'_> {
             "OptionValue" => {
                 let (code, vendor) = (number(field(node, "OptionId"))?, field(node, "VendorClass"));
                 let values: Vec<&str> = texts(node, "Value").collect();
+                self.server.record_value(at.clone(), &origin_of(node)?, vendor, code, &values);
                 let is_policy = node.ancestors().any(|outer| outer.tag_name().name() == "Policy");
                 match is_policy || !field(node, "UserClass").is_empty() {
                     true => options.set_for_class(at, vendor, code, &values)?,

@@ -10,7 +10,7 @@ use super::dhcp_policy::{ALWAYS, Condition, ConditionId, Policy, Pool, Rule, Set
 use super::fields::{address, before_comment, is_among, starts_with_any};
 use super::lines::{ExportLine, LineIssue, LineResult, lines};
 use super::{dhcp_leases, dhcp_options as code, fields};
-use crate::facts::{DhcpServerFact, Export, MachineRef};
+use crate::facts::{DhcpServerFact, Export, MachineRef, Origin, OriginLevel};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
 
@@ -333,9 +333,29 @@ impl<'a> DhcpdConf<'a, '_> {
             }
             _ => return Err("unknown dhcpd.conf statement".into()),
         }
+        if let Some(Setting::Option(_, options)) = &setting {
+            self.server.record(self.export.cite(line), &self.origin(context), options);
+        }
         let rule = setting.map(|it| self.policy.rule(line, context.when, it));
         self.blocks[context.block].rules.extend(rule);
         Ok(())
+    }
+
+    /// Returns the place of a statement.
+    fn origin(&self, context: Context) -> Origin {
+        let block = &self.blocks[context.block];
+        let origin = match block.kind.as_str() {
+            "host" => Origin::reservation(&block.name, None),
+            "class" | "subclass" => Origin::named(OriginLevel::Class, &block.name),
+            _ if context.when != ALWAYS => Origin::new(OriginLevel::Class),
+            "shared-network" | "group" => Origin::named(OriginLevel::Parent, &block.name),
+            "subnet" => Origin::new(OriginLevel::Scope),
+            "pool" => Origin::new(OriginLevel::Pool),
+            _ => Origin::new(OriginLevel::Server),
+        };
+        let scope = ancestors(&self.blocks, context.block)
+            .find_map(|outer| self.subnets.binary_search(&outer).ok());
+        Origin { network: scope.map(|index| self.server.scopes[index].subnet), ..origin }
     }
 
     fn option(&mut self, name: &str, values: &[&str]) -> LineResult<Setting> {

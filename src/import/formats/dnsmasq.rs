@@ -10,7 +10,9 @@ use super::dnsmasq_dns::LocalNames;
 use super::fields::{address, before_comment, is_among, starts_with_any};
 use super::lines::{ExportLine, LineIssue, LineResult};
 use super::{dhcp_options as code, fields};
-use crate::facts::{ClientFact, DhcpServerFact, Export, MachineRef, OptionFacts};
+use crate::facts::{
+    ClientFact, DhcpServerFact, Export, MachineRef, OptionFacts, Origin, OriginLevel,
+};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use winstorm_base::{SortedMap, SortedSet};
@@ -54,6 +56,8 @@ struct DnsmasqConf<'a> {
     /// The tags that the file defines, each with the tests of the client that set it.
     setters: SortedMap<&'a str, SortedSet<ConditionId>>,
     tags: SortedMap<&'a str, TagConditions>,
+    /// The tags that select exactly one scope, each with that scope.
+    scope_tags: SortedMap<String, Origin>,
     /// The DNS domains in file order, each with the addresses to which it is limited.
     domains: Vec<(Option<RangeInclusive<Ipv4Addr>>, String, Rule)>,
     listen_addresses: Vec<(ExportLine<'a>, Ipv4Addr)>,
@@ -84,6 +88,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         Ok(())
     });
     conf.assign_interfaces(export);
+    conf.name_scopes();
     let own = conf.own_address(export);
     // The rules of each level of precedence, weakest first.
     let mut levels: [Vec<Rule>; 3] = Default::default();
@@ -97,7 +102,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         match key {
             "tag-if" => conf.tag_if(&parts),
             "dhcp-ignore" => ignored.push(conf.all_tags(&parts)[0]),
-            _ => _ = export.ok_or_warn(line, conf.option(line, &parts, own, &mut levels)),
+            _ => _ = export.ok_or_warn(line, conf.option(line, &parts, own, &mut levels, export)),
         }
     }
     conf.evaluate(&levels, ignored, export);
@@ -300,6 +305,39 @@ impl<'a> DnsmasqConf<'a> {
         }
     }
 
+    /// Gives each scope the tag by which an option can select it: one that all its ranges set, and
+    /// that nothing else sets.
+    fn name_scopes(&mut self) {
+        let mut scopes_of_tag: SortedMap<&str, SortedSet<usize>> = SortedMap::new();
+        let mut tags_of_scope: SortedMap<usize, SortedSet<&str>> = SortedMap::new();
+        for range in &self.ranges {
+            scopes_of_tag.entry(range.sets.trim()).or_default().insert(range.scope);
+            tags_of_scope.entry(range.scope).or_default().insert(range.sets.trim());
+        }
+        let of_hosts = SortedSet::from_iter(self.hosts.iter().flat_map(|host| host.tags.clone()));
+        for (index, tags) in tags_of_scope {
+            let [name] = Vec::from_iter(tags)[..] else { continue };
+            let is_only_of_ranges = self.setters.get(name).is_some_and(SortedSet::is_empty)
+                && !of_hosts.contains(&name);
+            if is_only_of_ranges && scopes_of_tag[&name].len() == 1 {
+                let scope = &mut self.server.scopes[index];
+                let origin = Origin { name: Some(name.into()), ..Origin::scope(scope.subnet) };
+                scope.origin = Some(origin.clone());
+                self.scope_tags.insert(name.into(), origin);
+            }
+        }
+    }
+
+    /// Returns the place of an option that requires `tags`.
+    fn origin(&self, tags: &[&str]) -> Origin {
+        let name = Vec::from_iter(tags.iter().map(|part| tag(part))).join(",");
+        match self.scope_tags.get(&name) {
+            _ if tags.is_empty() => Origin::new(OriginLevel::Server),
+            Some(scope) => scope.clone(),
+            None => Origin::named(OriginLevel::Class, &name),
+        }
+    }
+
     /// Returns the address of the host that runs dnsmasq, or a stand-in if the file has none.
     fn own_address(&mut self, export: &mut Export) -> Ipv4Addr {
         let Some(&(line, first)) = self.listen_addresses.first() else {
@@ -366,6 +404,7 @@ impl<'a> DnsmasqConf<'a> {
         parts: &[&'a str],
         own: Ipv4Addr,
         levels: &mut [Vec<Rule>; 3],
+        export: &Export,
     ) -> LineResult {
         let is_option = |part: &&str| part.parse::<u16>().is_ok() || part.starts_with("option");
         let place = parts.iter().position(is_option).ok_or("no option is specified")?;
@@ -396,6 +435,7 @@ impl<'a> DnsmasqConf<'a> {
             let values = Vec::from_iter(values.iter().map(String::as_str));
             parsed.set(vendors.first().unwrap_or(&""), code, &values)?;
         }
+        self.server.record(export.cite(line), &self.origin(&tags), &parsed);
         let [without_range, mut when] = self.all_tags(&tags);
         if let Some(class) = vendors.first().and_then(|it| it.strip_prefix("vendor:")) {
             let vendor = self.policy.add(Condition::VendorContains(class.into()));

@@ -10,7 +10,7 @@ use super::dhcp_policy::{ALWAYS, Condition, ConditionId, Policy, Pool, Rule, Set
 use super::fields::address;
 use super::lines::{ExportLine, LineIssue, LineResult};
 use super::{dhcp_options as code, fields};
-use crate::facts::{DhcpServerFact, Export};
+use crate::facts::{DhcpServerFact, Export, Origin, OriginLevel};
 use serde_json::Value;
 use std::io::Read;
 use std::net::Ipv4Addr;
@@ -102,11 +102,12 @@ pub(super) fn read(text: &str, export: &mut Export) {
     }
     let mut conf = KeaConf { server: DhcpServerFact::of_file(export, "kea"), ..Default::default() };
     conf.add_classes(root, export);
-    let global = conf.rules(root, export);
+    let global = conf.rules(root, &Origin::new(OriginLevel::Server), export);
     conf.networks.push(Level::default());
     conf.add_subnets(root, export);
     for network in list(root, "shared-networks") {
-        let (first, level) = (conf.server.scopes.len(), conf.level(network, export));
+        let origin = Origin::named(OriginLevel::Parent, string(network, "name"));
+        let (first, level) = (conf.server.scopes.len(), conf.level(network, &origin, export));
         conf.networks.push(level);
         conf.add_subnets(network, export);
         match &mut conf.server.scopes[first..] {
@@ -255,7 +256,7 @@ impl<'j> KeaConf<'j> {
                 let tested = if late.contains(name) { Phase::TestedLate } else { Phase::Tested };
                 self.automatic.push((if is_built_in { Phase::BuiltIn } else { tested }, name));
             }
-            let rules = self.rules(class, export);
+            let rules = self.rules(class, &Origin::named(OriginLevel::Class, name), export);
             self.classes.insert(name, Class { test, rules });
         }
     }
@@ -271,16 +272,19 @@ impl<'j> KeaConf<'j> {
                 continue;
             }
             let (index, mut pools) = (self.subnets.len(), Vec::new());
+            let origin = Origin::scope(self.server.scopes[index].subnet);
             for pool in list(subnet, "pools") {
                 let range = pool_ends(string(pool, "pool")).and_then(|(first, last)| {
                     self.server.scopes[index].range(&first.to_string(), &last.to_string())
                 });
                 if let Some(range) = export.ok_or_warn(line_of(pool), range) {
                     self.server.scopes[index].ranges.push(range);
-                    pools.push((range, self.level(pool, export)));
+                    let origin =
+                        Origin { address: Some(range.0), ..origin.nested(OriginLevel::Pool, "") };
+                    pools.push((range, self.level(pool, &origin, export)));
                 }
             }
-            let (network, own) = (self.networks.len() - 1, self.level(subnet, export));
+            let (network, own) = (self.networks.len() - 1, self.level(subnet, &origin, export));
             let pools = winstorm_base::sorted_by_key(pools, |it| it.0);
             self.subnets.push(Subnet { network, own, pools });
             self.add_reservations(subnet, Some(index), export);
@@ -290,7 +294,11 @@ impl<'j> KeaConf<'j> {
     /// Adds the reservations of `parent`, which is the scope with the given index or the server.
     fn add_reservations(&mut self, parent: &'j Value, scope: Option<usize>, export: &mut Export) {
         for host in list(parent, "reservations") {
-            let rules = self.rules(host, export);
+            let origin = Origin::reservation(
+                string(host, "hostname"),
+                address(string(host, "ip-address")).ok(),
+            );
+            let rules = self.rules(host, &origin, export);
             let Some(reserved) = host["ip-address"].as_str() else {
                 if !rules.is_empty() {
                     let when = self.policy.unknown_if_dynamic(&format!(" {}", self.dynamic.len()));
@@ -305,10 +313,10 @@ impl<'j> KeaConf<'j> {
         }
     }
 
-    fn level(&mut self, object: &'j Value, export: &mut Export) -> Level<'j> {
+    fn level(&mut self, object: &'j Value, origin: &Origin, export: &mut Export) -> Level<'j> {
         let required = ["require-client-classes", "evaluate-additional-classes"];
         let required = required.iter().flat_map(|key| strings(object, key)).collect();
-        Level { admits: self.guard(object), rules: self.rules(object, export), required }
+        Level { admits: self.guard(object), rules: self.rules(object, origin, export), required }
     }
 
     /// Returns the condition that a client is in one of the classes to which `object` is limited.
@@ -320,12 +328,15 @@ impl<'j> KeaConf<'j> {
     }
 
     /// Parses the lease time and the `option-data` of `object`.
-    fn rules(&mut self, object: &Value, export: &mut Export) -> Vec<Rule> {
+    fn rules(&mut self, object: &Value, origin: &Origin, export: &mut Export) -> Vec<Rule> {
         let lease = object["valid-lifetime"].as_u64();
         let lease = lease.and_then(|it| Setting::option(code::LEASE, &[&it.to_string()]).ok());
         let mut rules = Vec::from_iter(lease.map(|it| self.policy.rule(line(0), ALWAYS, it)));
         for option in list(object, "option-data") {
             if let Some(setting) = export.ok_or_warn(line_of(option), self.option(option)) {
+                if let Setting::Option(_, options) = &setting {
+                    self.server.record(export.cite(line_of(option)), origin, options);
+                }
                 let when = self.guard(option);
                 rules.push(self.policy.rule(line_of(option), when, setting));
             }

@@ -3,7 +3,9 @@
 use super::fields;
 use super::fields::{address, is_among, number, starts_with_any};
 use super::lines::{ExportLine, LineIssue, LineResult};
-use crate::facts::{Citation, DhcpServerFact, Export, MachineRef, OptionFacts};
+use crate::facts::{
+    Citation, DhcpServerFact, Export, MachineRef, OptionFacts, Origin, OriginLevel,
+};
 use std::net::Ipv4Addr;
 
 /// The objects of `add` and `set` commands in a `netsh dhcp` dump that are ignored because they do
@@ -50,11 +52,9 @@ pub(super) fn command(
         ("add reservedip", [reserved, _, rest @ ..]) => {
             server.reserve(at, address(reserved)?, rest.first().unwrap_or(&""));
         }
-        ("set optionvalue", _) => option(at, arguments, options_of(server, scope)?)?,
+        ("set optionvalue", _) => option(at, arguments, &origin_of(server, scope)?, server)?,
         ("set reservedoptionvalue", [reserved, rest @ ..]) => {
-            let reserved = address(reserved)?;
-            let known = server.reservations.iter_mut().rfind(|known| known.address == reserved);
-            option(at, rest, &mut known.ok_or("the file has no such reservation")?.options)?;
+            option(at, rest, &Origin::reservation("", Some(address(reserved)?)), server)?;
         }
         ("set superscope", _) => return Err(super::dhcp_options::SHARED_NETWORK_SPLIT),
         _ if command.split(' ').any(|word| is_among(word, OTHER_OBJECTS)) => {
@@ -65,18 +65,35 @@ pub(super) fn command(
     Ok(())
 }
 
-fn options_of(
-    server: &mut DhcpServerFact,
-    scope: Option<Ipv4Addr>,
-) -> LineResult<&mut OptionFacts> {
+/// Returns the scope that contains the address `scope`, or the server if there is no address.
+fn origin_of(server: &mut DhcpServerFact, scope: Option<Ipv4Addr>) -> LineResult<Origin> {
     Ok(match scope {
-        Some(scope) => &mut server.scope_of(scope)?.options,
-        None => &mut server.options,
+        Some(scope) => Origin::scope(server.scope_of(scope)?.subnet),
+        None => Origin::new(OriginLevel::Server),
+    })
+}
+
+fn options_at<'s>(
+    server: &'s mut DhcpServerFact,
+    place: &Origin,
+) -> LineResult<&'s mut OptionFacts> {
+    Ok(match (place.address, place.network) {
+        (Some(reserved), _) => {
+            let known = server.reservations.iter_mut().rfind(|known| known.address == reserved);
+            &mut known.ok_or("the file has no such reservation")?.options
+        }
+        (None, Some(scope)) => &mut server.scope_of(scope.network())?.options,
+        (None, None) => &mut server.options,
     })
 }
 
 /// Parses option arguments such as `44 IPADDRESS [user=..] [vendor=..] value..`.
-fn option(at: Citation, arguments: &[&str], options: &mut OptionFacts) -> LineResult {
+fn option(
+    at: Citation,
+    arguments: &[&str],
+    place: &Origin,
+    server: &mut DhcpServerFact,
+) -> LineResult {
     let (mut vendor, mut user, mut others) = ("", "", Vec::new());
     for &argument in arguments {
         match argument.split_once('=') {
@@ -86,6 +103,9 @@ fn option(at: Citation, arguments: &[&str], options: &mut OptionFacts) -> LineRe
         }
     }
     let [code, _, values @ ..] = &others[..] else { return Err("the option has no value".into()) };
+    let origin = if user.is_empty() { place } else { &place.nested(OriginLevel::Class, user) };
+    server.record_value(at.clone(), origin, vendor, number(code)?, values);
+    let options = options_at(server, place)?;
     match user {
         "" => options.set(vendor, number(code)?, values),
         _ => options.set_for_class(at, vendor, number(code)?, values),
@@ -97,7 +117,7 @@ fn option(at: Citation, arguments: &[&str], options: &mut OptionFacts) -> LineRe
 pub(super) struct OptionOutputParser {
     scope: Option<Ipv4Addr>,
     vendor: String,
-    is_of_users: bool,
+    user_class: Option<String>,
     code: Option<u16>,
     /// The number of the line that gives `code`.
     code_line: u32,
@@ -120,9 +140,10 @@ impl OptionOutputParser {
             *self = Self { scope: fields::addresses_in(&lower).next(), ..Self::default() };
         } else if starts_with_any(&lower, &["dhcp standard option", "for vendor class"]) {
             self.vendor = lower.split_once('[').map_or("", |(_, class)| class).to_string();
-            self.is_of_users = false;
+            self.user_class = None;
         } else if starts_with_any(&lower, &["general option", "for user class"]) {
-            self.is_of_users = lower.starts_with("for");
+            let class = line.text.split(['[', ']']).nth(1).unwrap_or_default();
+            self.user_class = lower.starts_with("for").then(|| class.into());
         } else if lower.starts_with("optionid") {
             (self.code, self.code_line, self.values) =
                 (number(value).ok(), line.number, Vec::new());
@@ -147,16 +168,22 @@ impl OptionOutputParser {
         let (at, server) = (export.cite(line), export.dhcp_server(line, machine)?);
         if let Some(new) = scope.filter(|&scope| server.scope_of(scope).is_err()) {
             let bits = (32 - u32::from(new).trailing_zeros()).max(24);
-            server.add_scope(at.clone(), fields::subnet(new, &bits.to_string())?)?;
+            // The output does not show the server's options, which the scope's may override.
+            server.add_scope(at.clone(), fields::subnet(new, &bits.to_string())?)?.origin = None;
             let why = "the subnet mask of the scope is not shown; assumed /24, or a longer prefix if \
                  the address needs it";
             export.warn(line, LineIssue::guessed(why));
         }
-        let options = options_of(export.dhcp_server(line, machine)?, scope)?;
-        if !self.is_of_users {
-            return options.set(&self.vendor, code, &values);
-        }
+        let server = export.dhcp_server(line, machine)?;
+        let place = origin_of(server, scope)?;
+        let Some(class) = &self.user_class else {
+            return options_at(server, &place)?.set(&self.vendor, code, &values);
+        };
         // Each further value of a list replaces the shorter list.
+        server.statements.pop_if(|last| last.at.line >= self.code_line);
+        let origin = place.nested(OriginLevel::Class, class);
+        server.record_value(at.clone(), &origin, &self.vendor, code, &values);
+        let options = options_at(server, &place)?;
         options.alternatives.pop_if(|it| it.at.line >= self.code_line);
         options.set_for_class(at, &self.vendor, code, &values)
     }

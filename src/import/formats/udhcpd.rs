@@ -3,7 +3,7 @@
 use super::fields::{address, before_comment, is_among};
 use super::lines::{ExportLine, LineIssue, LineResult};
 use super::{dhcp_options as code, fields};
-use crate::facts::{DhcpServerFact, Export, OptionFacts};
+use crate::facts::{DhcpServerFact, Export, OptionFacts, Origin, OriginLevel};
 
 const OPTIONS: [(&str, u16); 6] = [
     ("router", code::ROUTERS),
@@ -46,9 +46,12 @@ pub(super) fn read(text: &str, export: &mut Export) {
         }
         Ok(())
     });
+    let origin = Origin::new(OriginLevel::Server);
+    server.record(export.cite_file(), &origin, &server.options.clone());
     let outcome = address(first).and_then(|within| {
         let subnet = fields::subnet(within, mask.unwrap_or("24"))?;
         let scope = server.add_scope(export.cite(start), subnet)?;
+        scope.origin = Some(origin);
         scope.ranges.push(scope.range(first, last)?);
         mask.map(drop).ok_or(LineIssue::guessed("no subnet mask is given; assumed /24"))
     });

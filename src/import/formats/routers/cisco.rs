@@ -6,12 +6,12 @@ use super::router::{
     Pool, RANGES_MAX, Range, Router, SEPARATE_ROUTING, TRUNCATED, each_device, network,
 };
 use super::sections::{Section, by_name, of_kind};
-use crate::facts::{Export, OptionFacts};
+use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
 use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, NODE_TYPE, ROUTERS, WINS_SERVERS};
 use crate::formats::fields::{address, is_among, number, starts_with_any};
 use crate::formats::lines::{ExportLine, LineIssue, lines};
 use crate::model::merge_ranges;
-use winstorm_base::{Prefix, SortedMap};
+use winstorm_base::{Prefix, SortedMap, SortedSet};
 
 const DHCP_POOL: &str = "ip dhcp pool";
 const CLIENT_GROUP: &str = "crypto isakmp client configuration group";
@@ -162,11 +162,16 @@ fn read_interfaces(router: &mut Router, all: &[Section]) {
             router.export.warn(line, LineIssue::warning(why));
         }
     }
+    let origin_of = |section: &Section| match &*section.name {
+        "" => Origin::new(OriginLevel::Server),
+        interface => Origin::named(OriginLevel::Scope, interface),
+    };
     let mut options_of = |section: &Section| {
         let keys =
             [("wins", WINS_SERVERS), ("dns", DNS_SERVERS), ("domain", DOMAIN), ("lease", LEASE)];
         warn_of_imported_options(router, section, "auto_config");
-        numbered_options(router, section).or(&router.options(section, &keys))
+        let origin = origin_of(section);
+        numbered_options(router, section, &origin).or(&router.options_at(&origin, section, &keys))
     };
     let servers = Vec::from_iter(of_kind(all, "dhcpd").map(|it| (it, options_of(it))));
     let shared = servers.iter().find(|it| it.0.name.is_empty()).map(|it| it.1.clone());
@@ -177,7 +182,8 @@ fn read_interfaces(router: &mut Router, all: &[Section]) {
             router.export.warn(line, LineIssue::guessed(why));
         }
         let interface = named.get(&*section.name);
-        let mut pool = Pool::new(section, options.or(&shared.clone().unwrap_or_default()));
+        let mut pool =
+            Pool::new(section, origin_of(section), options.or(&shared.clone().unwrap_or_default()));
         pool.options.router = pool.options.router.or(interface.map(|it| it.0));
         pool.subnet = interface.map(|it| it.1);
         pool.ranges.extend(router.range(line, values.first().unwrap_or(&""), ""));
@@ -193,9 +199,13 @@ fn warn_of_imported_options(router: &mut Router, section: &Section, key: &str) {
 }
 
 /// Reads the settings `option CODE [instance N] {ip | hex | ascii} VALUE...`.
-fn numbered_options(router: &mut Router, section: &Section) -> OptionFacts {
+fn numbered_options(router: &mut Router, section: &Section, origin: &Origin) -> OptionFacts {
+    let mut syntax = OptionSyntax::Number;
     let mut options = OptionFacts::default();
     for (line, values) in section.all("option") {
+        if values.get(1) == Some(&"instance") {
+            syntax = OptionSyntax::Custom;
+        }
         let ([code, "instance", _, rest @ ..] | [code, rest @ ..]) = &values[..] else { continue };
         match (router.export.ok_or_warn(line, number(code)), rest) {
             (Some(code), ["hex", digits @ ..]) => {
@@ -208,23 +218,26 @@ fn numbered_options(router: &mut Router, section: &Section) -> OptionFacts {
             (None, _) => {}
         }
     }
+    router.record(syntax, section.line, origin, &options);
     options
 }
 
-fn pool_options(router: &mut Router, section: &Section) -> OptionFacts {
+fn pool_options(router: &mut Router, section: &Section, origin: &Origin) -> OptionFacts {
     let keys = [
         ("netbios-name-server", WINS_SERVERS),
         ("dns-server", DNS_SERVERS),
         ("default-router", ROUTERS),
         ("domain-name", DOMAIN),
     ];
-    let mut options = router.options(section, &keys).or(&numbered_options(router, section));
+    let mut options = router.options(section, &keys);
     for (line, values) in section.all("netbios-node-type") {
         let names = [("b-node", "1"), ("p-node", "2"), ("m-node", "4"), ("h-node", "8")];
         let value = values.concat();
         let code = names.iter().find(|it| it.0 == value).map_or(&*value, |it| it.1);
         router.add_option(&mut options, line, NODE_TYPE, &[code]);
     }
+    router.record(OptionSyntax::Keyword, section.line, origin, &options);
+    let mut options = options.or(&numbered_options(router, section, origin));
     for (line, values) in section.all("lease") {
         let parts = values.iter().zip(["d", "h", "m"]).map(|(count, unit)| [count, unit].concat());
         let time = if values == ["infinite"] { values.concat() } else { parts.collect() };
@@ -249,7 +262,9 @@ fn read_dhcp_pools(router: &mut Router, all: &[Section]) {
     excluded.values_mut().for_each(|it| *it = merge_ranges(it.iter().copied()));
     let mut pools = Vec::new();
     for section in of_kind(all, DHCP_POOL) {
-        let (options, realm) = (pool_options(router, section), section.text("vrf"));
+        let level = if section.has("host") { OriginLevel::Reservation } else { OriginLevel::Scope };
+        let origin = Origin::named(level, &section.name);
+        let (options, realm) = (pool_options(router, section, &origin), section.text("vrf"));
         for (line, _) in section.all("vrf") {
             router.export.warn(ExportLine { text: "", ..line }, SEPARATE_ROUTING);
         }
@@ -264,7 +279,8 @@ fn read_dhcp_pools(router: &mut Router, all: &[Section]) {
         if subnets.is_empty() && options.wins.is_some() {
             subnets.push(None);
         }
-        let pool = |subnet| Pool { realm, subnet, ..Pool::new(section, options.clone()) };
+        let pool =
+            |subnet| Pool { realm, subnet, ..Pool::new(section, origin.clone(), options.clone()) };
         pools.extend(subnets.into_iter().take(RANGES_MAX).map(pool));
     }
     let key = |realm, subnet: Prefix| (realm, subnet.network(), subnet.bits());
@@ -284,12 +300,19 @@ fn read_dhcp_pools(router: &mut Router, all: &[Section]) {
         let later = holes[holes.partition_point(|it| it.1 < subnet.network())..].iter().copied();
         pools[index].excluded = later.take_while(|it| it.0 <= subnet.broadcast()).collect();
     }
+    let mut parents = SortedSet::new();
     for (pool, is_parent) in pools.into_iter().zip(is_parent) {
         if is_parent {
+            parents.extend(pool.origin);
             let why = "the pool contains other pools, and is assumed to have no clients of its own";
             router.export.warn(pool.line, LineIssue::guessed(why));
         } else {
             router.add_dhcp_pool(pool, 24);
+        }
+    }
+    for statement in &mut router.server.statements {
+        if parents.contains(&statement.origin) {
+            statement.origin.level = OriginLevel::Parent;
         }
     }
 }
@@ -307,14 +330,18 @@ fn read_remote_access(
             ("domain", DOMAIN),
             ("def-domain", DOMAIN),
         ];
-        let pool = Pool::new(section, router.options(section, &keys));
+        let kind = if section.kind == CLIENT_GROUP { VpnKind::Ipsec } else { VpnKind::Ikev2 };
+        let origin = Origin::vpn(kind, &section.name);
+        let options = router.options_at(&origin, section, &keys);
+        let pool = Pool::new(section, origin, options);
         if section.has("pool") || pool.options.wins.is_some() {
             router.add_vpn_pool(Pool { ranges: ranges(&section.list("pool")), ..pool });
         }
     }
     let global_keys =
         [("async-bootp nbns-server", WINS_SERVERS), ("async-bootp dns-server", DNS_SERVERS)];
-    let (shared, mut is_used) = (router.options(&all[0], &global_keys), false);
+    let global = Origin::vpn(VpnKind::Ppp, "");
+    let (shared, mut is_used) = (router.options_at(&global, &all[0], &global_keys), false);
     for section in of_kind(all, "interface") {
         let mut options = OptionFacts::default();
         for (key, code) in [("ppp ipcp wins", WINS_SERVERS), ("ppp ipcp dns", DNS_SERVERS)] {
@@ -325,14 +352,22 @@ fn read_remote_access(
                 }
             }
         }
+        let origin = Origin::vpn(VpnKind::Ppp, &section.name);
+        router.record(OptionSyntax::Keyword, section.line, &origin, &options);
         if section.has("peer default ip address") || options.wins.is_some() {
             is_used |= options.wins.is_none();
             let ranges = ranges(&section.list("peer default ip address pool"));
-            router.add_vpn_pool(Pool { ranges, ..Pool::new(section, options.or(&shared)) });
+            router.add_vpn_pool(Pool { ranges, ..Pool::new(section, origin, options.or(&shared)) });
         }
     }
     if let Some((line, _)) = all[0].all(global_keys[0].0).pop().filter(|_| !is_used) {
-        router.add_vpn_pool(Pool { line, name: "dial-in", options: shared, ..Pool::default() });
+        router.add_vpn_pool(Pool {
+            line,
+            name: "dial-in",
+            origin: Some(global),
+            options: shared,
+            ..Pool::default()
+        });
     }
 }
 
@@ -368,7 +403,9 @@ fn read_group_policies(
         let of_tunnels = of_tunnels.get(name).map(|it| ranges(it)).unwrap_or_default();
         let sources = [own_ranges(policy), default_ranges.clone(), of_tunnels];
         let ranges = sources.into_iter().find(|it| !it.is_empty()).unwrap_or_default();
-        let pool = Pool { name, ranges, ..Pool::new(policy, options[name].or(&inherited)) };
+        let origin = Origin::vpn(VpnKind::GroupPolicy, name);
+        router.record(OptionSyntax::Keyword, policy.line, &origin, &options[name]);
+        let pool = Pool { name, ranges, ..Pool::new(policy, origin, options[name].or(&inherited)) };
         if !pool.ranges.is_empty() || pool.options.wins.as_ref().is_some_and(|it| !it.is_empty()) {
             router.add_vpn_pool(pool);
         }

@@ -6,7 +6,7 @@ use super::router::{
     Pool, RANGES_MAX, Range, Router, SEPARATE_ROUTING, TRUNCATED, each_device, network, range,
 };
 use super::sections::{Section, of_kind, shell_words};
-use crate::facts::{Export, OptionFacts};
+use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
 use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, ROUTERS, WINS_SERVERS};
 use crate::formats::fields::{address, number, starts_with_any};
 use crate::formats::lines::lines;
@@ -47,18 +47,27 @@ fn read_device(text: &str, export: &mut Export) {
     let system_dns =
         of_kind(&all, "system dns").next().and_then(|it| router.options(it, &keys).dns);
     for (section, realm) in with_domain(&["system dhcp server"]) {
-        let options =
-            custom_options(&mut router, section, &all).or(&options(&mut router, section, ""));
+        let origin = in_domain(realm, Origin::named(OriginLevel::Scope, &section.name));
+        let custom = custom_options(&mut router, section, &all);
+        router.record(OptionSyntax::Custom, section.line, &origin, &custom);
+        let options = custom.or(&options(&mut router, section, &origin, ""));
         if section.settings.is_empty() || section.text("status") == "disable" {
             continue;
         }
         let name = section.text("interface");
-        let (mut pool, interface) =
-            (Pool { name, realm, ..Pool::new(section, options) }, interfaces.get(name));
+        let (mut pool, interface) = (
+            Pool { name, realm, ..Pool::new(section, origin.clone(), options) },
+            interfaces.get(name),
+        );
         match section.text("dns-service") {
             "default" => pool.options.dns = system_dns.clone(),
             "local" => pool.options.dns = interface.map(|it| vec![it.0]),
             _ => {}
+        }
+        if matches!(section.text("dns-service"), "default" | "local") {
+            let dns = Some(pool.options.dns.clone().unwrap_or_default());
+            let service = OptionFacts { dns, ..OptionFacts::default() };
+            router.record(OptionSyntax::Custom, section.line, &origin, &service);
         }
         if section.text("lease-time") == "0" {
             pool.options.lease = Some(SimDuration::MAX);
@@ -89,24 +98,33 @@ fn read_device(text: &str, export: &mut Export) {
     };
     let mut ssl = SortedMap::new();
     for (section, domain) in with_domain(&["vpn ssl settings"]) {
-        let shared = options(&mut router, section, "");
+        let origin = in_domain(domain, Origin::vpn(VpnKind::Ssl, ""));
+        let shared = options(&mut router, section, &origin, "");
         let ranges = ranges((section, domain), "tunnel-ip-pools");
         ssl.insert(domain, (shared.clone(), ranges.clone()));
         if section.text("status") != "disable" && (!ranges.is_empty() || shared.wins.is_some()) {
-            router.add_vpn_pool(Pool { name: "ssl", ranges, ..Pool::new(section, shared) });
+            router.add_vpn_pool(Pool { name: "ssl", ranges, ..Pool::new(section, origin, shared) });
         }
     }
     for (section, domain) in with_domain(&["vpn ssl web portal"]) {
         let (shared, shared_ranges) = ssl.get(domain).cloned().unwrap_or_default();
-        let own = options(&mut router, section, "").or(&shared);
+        let origin = in_domain(domain, Origin::vpn(VpnKind::SslPortal, &section.name));
+        let own = options(&mut router, section, &origin, "").or(&shared);
         let ranges = Some(ranges((section, domain), "ip-pools")).filter(|it| !it.is_empty());
         let ranges = ranges.unwrap_or(shared_ranges.clone());
         if own != shared || ranges != shared_ranges && own.wins.is_some() {
-            router.add_vpn_pool(Pool { ranges, ..Pool::new(section, own) });
+            router.add_vpn_pool(Pool { ranges, ..Pool::new(section, origin, own) });
         }
     }
     for (section, domain) in with_domain(&["vpn ipsec phase1-interface", "vpn ipsec phase1"]) {
-        let mut pool = Pool::new(section, options(&mut router, section, "ipv4-"));
+        let kind = if section.kind == "vpn ipsec phase1" {
+            VpnKind::Ipsec
+        } else {
+            VpnKind::IpsecInterface
+        };
+        let origin = in_domain(domain, Origin::vpn(kind, &section.name));
+        let options = options(&mut router, section, &origin, "ipv4-");
+        let mut pool = Pool::new(section, origin, options);
         let own = range(section.text("ipv4-start-ip"), section.text("ipv4-end-ip"));
         pool.ranges.extend(own.ok().filter(|it| !it.0.is_unspecified()));
         pool.ranges.extend(ranges((section, domain), "ipv4-name"));
@@ -171,7 +189,7 @@ fn sections<'a>(text: &'a str, export: &mut Export) -> (Vec<Section<'a>>, Vec<St
 }
 
 /// Reads the options of a DHCP server or a VPN. `prefix` precedes the keys of the server lists.
-fn options(router: &mut Router, section: &Section, prefix: &str) -> OptionFacts {
+fn options(router: &mut Router, section: &Section, origin: &Origin, prefix: &str) -> OptionFacts {
     let lists = [("wins", WINS_SERVERS), ("dns", DNS_SERVERS)];
     let numbered = |(kind, code)| (1..=4).map(move |n| (format!("{prefix}{kind}-server{n}"), code));
     let lists = Vec::from_iter(lists.into_iter().flat_map(numbered));
@@ -184,7 +202,13 @@ fn options(router: &mut Router, section: &Section, prefix: &str) -> OptionFacts 
             router.add_option(&mut options, line, DOMAIN, &[first]);
         }
     }
+    router.record(OptionSyntax::Keyword, section.line, origin, &options);
     options
+}
+
+/// Moves `origin` into the virtual domain `domain`, which is empty on a device without any.
+fn in_domain(domain: &str, origin: Origin) -> Origin {
+    Origin { vdom: (!domain.is_empty()).then(|| domain.into()), ..origin }
 }
 
 /// Reads the `config options` table of a DHCP server.

@@ -4,7 +4,7 @@
 
 use super::router::{Pool, RANGES_MAX, Range, Router, TRUNCATED, each_device, network, range};
 use super::sections::{Section, by_name, of_kind, shell_words};
-use crate::facts::{Export, OptionFacts};
+use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
 use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, ROUTERS, WINS_SERVERS};
 use crate::formats::fields::{is_among, number, starts_with_any};
 use crate::formats::lines::lines;
@@ -53,7 +53,8 @@ fn read_device(text: &str, export: &mut Export) {
     // The ranges of the DHCP servers by their first address, each with its server's name and options.
     let mut leased = SortedMap::new();
     for server in enabled("ip dhcp-server") {
-        let mut options = custom.read(&mut router, server);
+        let mut options =
+            custom.read(&mut router, server, &Origin::named(OriginLevel::Parent, &server.name));
         for (line, values) in server.all("lease-time") {
             // The time is written as `1d2h` or as `1d02:00:00`.
             let time = values.concat().replacen(':', "h", 1).replacen(':', "m", 1);
@@ -67,12 +68,19 @@ fn read_device(text: &str, export: &mut Export) {
     let is_resolver = dns.is_some_and(|it| it.text("allow-remote-requests") == "yes");
     let upstream = dns.and_then(|it| router.options(it, &[("servers", DNS_SERVERS)]).dns);
     for section in enabled("ip dhcp-server network") {
-        let options = custom.read(&mut router, section).or(&router.options(section, &OPTIONS));
+        let origin = match section.text("address").strip_suffix("/32") {
+            Some(host) => Origin::reservation("", host.parse().ok()),
+            None => network(&section.list("address"))
+                .map_or(Origin::new(OriginLevel::Scope), |(_, subnet)| Origin::scope(subnet)),
+        };
+        let options = custom
+            .read(&mut router, section, &origin)
+            .or(&router.options_at(&origin, section, &OPTIONS));
         if let Some(host) = section.text("address").strip_suffix("/32") {
             router.reserve(section.line, host, "", options);
             continue;
         }
-        let mut pool = Pool::new(section, options);
+        let mut pool = Pool::new(section, origin, options);
         let parsed = router.export.ok_or_warn(section.line, network(&section.list("address")));
         pool.subnet = parsed.map(|it| it.1);
         let within =
@@ -90,11 +98,14 @@ fn read_device(text: &str, export: &mut Export) {
     for lease in
         enabled("ip dhcp-server lease").filter(|it| !pools.contains_key(it.text("address")))
     {
-        let options = custom.read(&mut router, lease);
+        let origin = Origin::reservation("", lease.text("address").parse().ok());
+        let options = custom.read(&mut router, lease, &origin);
         router.reserve(lease.line, lease.text("address"), "", options);
     }
     for profile in enabled("ppp profile") {
-        let mut pool = Pool::new(profile, router.options(profile, &OPTIONS));
+        let origin = Origin::vpn(VpnKind::Ppp, &profile.name);
+        let options = router.options_at(&origin, profile, &OPTIONS);
+        let mut pool = Pool::new(profile, origin, options);
         let remote = profile.text("remote-address");
         pool.ranges = pools.get(remote).cloned().unwrap_or(range(remote, "").into_iter().collect());
         if !pool.ranges.is_empty() || pool.options.wins.is_some() {
@@ -144,7 +155,7 @@ fn sections<'a>(text: &'a str, export: &mut Export) -> Vec<Section<'a>> {
 
 impl CustomOptions<'_> {
     /// Reads the options that `section` refers to, directly or through an option set.
-    fn read(&self, router: &mut Router, section: &Section) -> OptionFacts {
+    fn read(&self, router: &mut Router, section: &Section, origin: &Origin) -> OptionFacts {
         let set = self.sets.get(section.text("dhcp-option-set"));
         let names = [section.list("dhcp-option"), set.map_or(vec![], |it| it.list("options"))];
         let mut options = OptionFacts::default();
@@ -167,6 +178,7 @@ impl CustomOptions<'_> {
                 router.add_option(&mut options, option.line, code, &values);
             }
         }
+        router.record(OptionSyntax::Custom, section.line, origin, &options);
         options
     }
 }

@@ -2,7 +2,7 @@
 
 use super::router::{Pool, Router, TRUNCATED, network};
 use super::sections::{Section, shell_words};
-use crate::facts::{Export, OptionFacts};
+use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, VpnKind};
 use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, NETBIOS_SCOPE, NODE_TYPE, WINS_SERVERS};
 use crate::formats::fields::starts_with_any;
 use crate::formats::lines::{ExportLine, LineIssue, lines};
@@ -52,7 +52,9 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
         router.export.warn(line, LineIssue::INCLUDE);
     }
     if let Some(line) = start {
-        router.add_vpn_pool(Pool { line, ..pool });
+        let origin = Origin { network: pool.subnet, ..Origin::vpn(VpnKind::OpenVpn, "") };
+        router.record(OptionSyntax::Keyword, ExportLine::default(), &origin, &pool.options);
+        router.add_vpn_pool(Pool { line, origin: Some(origin), ..pool });
     }
     router.finish(text, std::slice::from_ref(&section));
 }

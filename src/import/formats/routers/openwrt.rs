@@ -7,13 +7,13 @@
 
 use super::router::{Pool, RANGES_MAX, Router, own_options, unplaced_subnet};
 use super::sections::{Section, by_name, of_kind, shell_words};
-use crate::facts::{Export, OptionFacts, ScopeKind};
+use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, ScopeKind};
 use crate::formats::dhcp_options::{DOMAIN, LEASE, WINS_SERVERS, by_dnsmasq_name};
 use crate::formats::fields::{contains_any, is_among, number, starts_with_any};
 use crate::formats::lines::{LineIssue, lines};
 use crate::formats::mentions::mentions_wins;
 use std::net::Ipv4Addr;
-use winstorm_base::SortedMap;
+use winstorm_base::{SortedMap, SortedSet};
 
 pub(in crate::formats) fn is_typical(line: &str) -> bool {
     let mut words = line.split_whitespace();
@@ -60,7 +60,12 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
         let limit: u32 = number(section.text("limit")).unwrap_or(150);
         let first = subnet.network().to_bits().saturating_add(start);
         let ranges = vec![(first.into(), first.saturating_add(limit.saturating_sub(1)).into())];
-        let pool = Pool { name, subnet: Some(subnet), ranges, ..Pool::new(section, own) };
+        let pool = Pool {
+            name,
+            subnet: Some(subnet),
+            ranges,
+            ..Pool::new(section, origin_of(section), own)
+        };
         match interface {
             Some(_) => router.add_dhcp_pool(pool, 12),
             None => router.add_scope(pool, ScopeKind::Unplaced),
@@ -87,12 +92,18 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
 
 fn sections(text: &str) -> Vec<Section<'_>> {
     let (mut all, mut shown) = (vec![Section::default()], SortedMap::new());
+    let mut counts: SortedMap<String, usize> = SortedMap::new();
     for line in lines(text) {
         let mut words = shell_words(line.text, &['\'', '"']);
         let last = all.len() - 1;
         match &words[..] {
             [config, kind, name @ ..] if config == "config" => {
-                all.push(Section::new(line, kind, &name.concat()));
+                // `uci` addresses a section without a name by its position among those of its kind.
+                let count = counts.entry(kind.clone()).or_default();
+                let name =
+                    if name.is_empty() { format!("@{kind}[{count}]") } else { name.concat() };
+                *count += 1;
+                all.push(Section::new(line, kind, &name));
             }
             [option, ..] if is_among(option, "option list") => {
                 all[last].push(line, words.split_off(1))
@@ -122,11 +133,22 @@ fn sections(text: &str) -> Vec<Section<'_>> {
     all
 }
 
+fn origin_of(section: &Section) -> Origin {
+    let level = match &*section.kind {
+        "dnsmasq" => OriginLevel::Server,
+        "dhcp" => OriginLevel::Scope,
+        "host" => OriginLevel::Reservation,
+        _ => OriginLevel::Class,
+    };
+    Origin::named(level, &section.name)
+}
+
 /// Reads the options of a section, which have dnsmasq's syntax. `own` is the router's address, for
 /// which 0.0.0.0 stands.
 fn options(router: &mut Router, section: &Section, own: Option<Ipv4Addr>) -> OptionFacts {
     let mut options = router.options(section, &[("domain", DOMAIN), ("leasetime", LEASE)]);
     let own = own.map(|it| it.to_string());
+    let listed = SortedSet::from_iter(section.list("dhcp_option"));
     for (line, values) in [section.all("dhcp_option"), section.all("dhcp_option_force")].concat() {
         for option in values.iter().flat_map(|it| it.split_whitespace()).take(RANGES_MAX) {
             let mut parts = option.split(',').filter(|it| !it.is_empty());
@@ -138,6 +160,15 @@ fn options(router: &mut Router, section: &Section, own: Option<Ipv4Addr>) -> Opt
                     // A later line replaces an earlier one.
                     let mut new = OptionFacts::default();
                     router.add_option(&mut new, line, code, &values);
+                    // `uci del_list` removes only a whole item of a list, in its exact spelling.
+                    let is_item = listed.contains(&option) && !line.text.starts_with("option");
+                    let syntax = match is_item && option == format!("{first},{}", values.join(","))
+                    {
+                        true if named.is_some() => OptionSyntax::Keyword,
+                        true => OptionSyntax::Number,
+                        false => OptionSyntax::Custom,
+                    };
+                    router.record(syntax, line, &origin_of(section), &new);
                     options = new.or(&options);
                     continue;
                 }

@@ -4,7 +4,7 @@
 use super::openvpn;
 use super::router::{Interface, Pool, Router, TRUNCATED, network, own_options};
 use super::sections::{Section, of_kind};
-use crate::facts::{Export, OptionFacts};
+use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
 use crate::formats::dhcp_options::{
     DNS_SERVERS, DOMAIN, LEASE, NETBIOS_SCOPE, NODE_TYPE, ROUTERS, WINS_SERVERS,
 };
@@ -77,17 +77,28 @@ fn read(text: &str, export: &mut Export, software: &'static str) {
         }
         let mut options = router.options(section, &VPN_OPTIONS);
         let pushed = openvpn::options(&mut router, &custom);
-        pushed.wins.iter().for_each(|more| options.wins.get_or_insert_default().extend(more));
         let (name, subnet) = match &*section.kind {
             "client" => ("ipsec", [section.text("pool_address"), section.text("pool_netbits")]),
             _ => ("openvpn", [section.text("tunnel_network"), ""]),
         };
         let subnet = network(&subnet).ok().map(|it| it.1);
+        let origin = match &*section.kind {
+            "client" => Origin::vpn(VpnKind::Ipsec, ""),
+            "openvpn-csc" => Origin::vpn(VpnKind::OpenVpnClient, section.text("common_name")),
+            _ => Origin { network: subnet, ..Origin::vpn(VpnKind::OpenVpn, "") },
+        };
+        router.record(OptionSyntax::Keyword, section.line, &origin, &options);
+        router.record(OptionSyntax::Custom, section.line, &origin, &pushed);
+        pushed.wins.iter().for_each(|more| options.wins.get_or_insert_default().extend(more));
         let is_for_clients = subnet.is_some()
             && section.kind != "openvpn-csc"
             && !section.text("mode").starts_with("p2p");
         if !is_on(section, "disable") && (is_for_clients || options.wins.is_some()) {
-            router.add_vpn_pool(Pool { name, subnet, ..Pool::new(section, options.or(&pushed)) });
+            router.add_vpn_pool(Pool {
+                name,
+                subnet,
+                ..Pool::new(section, origin, options.or(&pushed))
+            });
         }
     }
     let resolvers = top("unbound").chain(top("dnsmasq")).filter(|it| is_on(it, "enable"));
@@ -117,8 +128,13 @@ fn read_dhcp(
     shared: &OptionFacts,
 ) {
     let own = interface.map(|it| own_options(it.0)).unwrap_or_default();
-    let options = dhcp_options(router, all, section).or(shared).or(&own);
-    let hosts = section.nested(all, "staticmap").map(|it| (it, dhcp_options(router, all, it)));
+    let subnet = interface.map(|(_, subnet)| subnet);
+    let origin = Origin { network: subnet, ..Origin::named(OriginLevel::Scope, &section.kind) };
+    let options = dhcp_options(router, all, section, &origin).or(shared).or(&own);
+    let hosts = section.nested(all, "staticmap").map(|host| {
+        let origin = Origin::reservation(host.text("hostname"), host.text("ipaddr").parse().ok());
+        (host, dhcp_options(router, all, host, &origin))
+    });
     let hosts = Vec::from_iter(hosts);
     if !is_on(section, "enable") {
         if options.wins.is_some() {
@@ -127,8 +143,7 @@ fn read_dhcp(
         }
         return;
     }
-    let subnet = interface.map(|it| it.1);
-    let mut pool = Pool { name: &section.kind, subnet, ..Pool::new(section, options) };
+    let mut pool = Pool { name: &section.kind, subnet, ..Pool::new(section, origin, options) };
     // The WINS servers of an additional pool stay unread, and are therefore reported.
     for part in [section].into_iter().chain(section.nested(all, "pool")) {
         for range in part.nested(all, "range").filter(|it| !it.text("from").is_empty()) {
@@ -145,7 +160,12 @@ fn read_dhcp(
     }
 }
 
-fn dhcp_options(router: &mut Router, all: &[Section], section: &Section) -> OptionFacts {
+fn dhcp_options(
+    router: &mut Router,
+    all: &[Section],
+    section: &Section,
+    origin: &Origin,
+) -> OptionFacts {
     let mut options = OptionFacts::default();
     for item in section.nested(all, "numberoptions").flat_map(|it| it.nested(all, "item")) {
         let Ok(code) = number(item.text("number")) else { continue };
@@ -161,7 +181,8 @@ fn dhcp_options(router: &mut Router, all: &[Section], section: &Section) -> Opti
         }
     }
     let keys = DHCP_OPTIONS.into_iter().filter(|it| section.text(it.0) != "none");
-    options.or(&router.options(section, &Vec::from_iter(keys)))
+    router.record(OptionSyntax::Custom, section.line, origin, &options);
+    options.or(&router.options_at(origin, section, &Vec::from_iter(keys)))
 }
 
 /// Returns one section for each element that contains elements, starting with the root. The other

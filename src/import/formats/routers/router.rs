@@ -2,7 +2,8 @@
 
 use super::sections::Section;
 use crate::facts::{
-    DhcpServerFact, Export, MachineRef, OptionFacts, ScopeFact, ScopeKind, ZoneFact,
+    DhcpServerFact, Export, MachineRef, OptionFacts, OptionSyntax, Origin, ScopeFact, ScopeKind,
+    ZoneFact,
 };
 use crate::formats::dhcp_options::values_of_hex;
 use crate::formats::fields::{self, address, is_among};
@@ -40,6 +41,8 @@ pub(super) struct Pool<'a> {
     pub name: &'a str,
     /// The VRF or virtual domain, or an empty string.
     pub realm: &'a str,
+    /// The place that defines the pool.
+    pub origin: Option<Origin>,
     pub subnet: Option<Prefix>,
     pub ranges: Vec<Range>,
     pub excluded: Vec<Range>,
@@ -49,7 +52,7 @@ pub(super) struct Pool<'a> {
 /// The facts about one router, collected until [`Router::finish`] adds them to the export.
 pub(super) struct Router<'e> {
     pub export: &'e mut Export,
-    server: DhcpServerFact,
+    pub server: DhcpServerFact,
     interfaces: Vec<ScopeFact>,
     own_addresses: SortedSet<Ipv4Addr>,
     /// The realm of the first DHCP pool of each subnet.
@@ -58,8 +61,14 @@ pub(super) struct Router<'e> {
 }
 
 impl<'a> Pool<'a> {
-    pub(super) fn new(section: &'a Section, options: OptionFacts) -> Pool<'a> {
-        Pool { line: section.line, name: &section.name, options, ..Pool::default() }
+    pub(super) fn new(section: &'a Section, origin: Origin, options: OptionFacts) -> Pool<'a> {
+        Pool {
+            line: section.line,
+            name: &section.name,
+            origin: Some(origin),
+            options,
+            ..Pool::default()
+        }
     }
 }
 
@@ -84,6 +93,29 @@ impl<'e> Router<'e> {
             }
         }
         options
+    }
+
+    /// Like [`Router::options`], and records that the options are set at `origin`.
+    pub(super) fn options_at(
+        &mut self,
+        origin: &Origin,
+        section: &Section,
+        keys: &[(&str, u16)],
+    ) -> OptionFacts {
+        let options = self.options(section, keys);
+        self.record(OptionSyntax::Keyword, section.line, origin, &options);
+        options
+    }
+
+    /// Records that the statement or block on `line` sets `options` at `origin`.
+    pub(super) fn record(
+        &mut self,
+        syntax: OptionSyntax,
+        line: ExportLine,
+        origin: &Origin,
+        options: &OptionFacts,
+    ) {
+        self.server.record_as(syntax, self.export.cite(line), origin, options);
     }
 
     /// Sets the DHCP option `code`, or appends `values` to it if it is a list of servers.
@@ -179,6 +211,7 @@ impl<'e> Router<'e> {
             scope.ranges.push((lowest, highest));
         }
         scope.name = Some(pool.name.to_string()).filter(|it| !it.is_empty());
+        scope.origin = pool.origin;
         (scope.kind, scope.options) = (kind, pool.options);
     }
 
