@@ -2,6 +2,7 @@
 
 mod captures;
 mod checklist;
+mod commands;
 mod dhcp;
 mod dns_servers;
 mod linux;

@@ -13,6 +13,11 @@ use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix, is_host_address};
 /// (RFC 2544).
 const FIRST_PLACEHOLDER_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 10);
 
+/// Returns `true` if `address` stands for an address that no source gives.
+pub(crate) fn is_placeholder_address(address: &Ipv4Addr) -> bool {
+    matches!(address.octets(), [198, 18 | 19, ..])
+}
+
 pub(crate) type ScopedName = (NetbiosName, ScopeId);
 pub(crate) type PartnerSettings = SortedMap<&'static str, SettingValue>;
 

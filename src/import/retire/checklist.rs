@@ -3,6 +3,7 @@
 use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange};
 use super::commands::dns::Record;
 use super::commands::{Script, Shell, dhcp, dns, hosts, join};
+use super::placeholders::manual_step;
 use super::rollout::{by_host, search_list, servers_of};
 use super::site::{Host, Scope, Site, dns_software};
 use serde::Serialize;
@@ -20,7 +21,7 @@ const P_NODE_NOTE: &str = "This step also changes the node type (option 46) from
 
 /// The parts of a checklist, in order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Phase {
+pub(super) enum Phase {
     Records,
     DnsOptions,
     Clients,
@@ -37,7 +38,7 @@ enum Phase {
 #[derive(Debug, Serialize)]
 pub(super) struct Step {
     #[serde(skip)]
-    phase: Phase,
+    pub phase: Phase,
     pub title: String,
     /// The hosts on which to run the commands, by their names in the scenario. A placeholder is
     /// replaced by a phrase that begins with "each".
@@ -56,7 +57,7 @@ pub(super) struct Step {
 }
 
 impl Step {
-    fn new(phase: Phase, title: String, hosts: Vec<String>, script: Script) -> Step {
+    pub(super) fn new(phase: Phase, title: String, hosts: Vec<String>, script: Script) -> Step {
         let (wait_s, notes, guess, variants) = Default::default();
         Step { phase, title, hosts, script, wait_s, notes, guess, variants }
     }
@@ -76,11 +77,26 @@ pub(super) fn steps(
     profiles: &SortedMap<Change, HostProfile>,
     guess_of: &dyn Fn(&Change) -> Option<String>,
 ) -> Vec<Step> {
-    let mut all = record_steps(site, changes, guess_of);
+    let mut by_hand: SortedMap<_, Step> = SortedMap::new();
+    let mut with_commands = Changes::new();
+    for change in changes {
+        let Some(mut step) = manual_step(site, change) else {
+            with_commands.insert(change.clone());
+            continue;
+        };
+        // Hosts that need the same instruction share a step.
+        let (hosts, guess) = (std::mem::take(&mut step.hosts), guess_of(change));
+        let shared = by_hand.entry((guess.clone(), step.title.clone()));
+        shared.or_insert(Step { guess, ..step }).hosts.extend(hosts);
+    }
+    let mut all = record_steps(site, &with_commands, guess_of);
+    for step in by_hand.into_values() {
+        all.push(Step { hosts: unique_in_order(step.hosts.into_iter()), ..step });
+    }
     all.extend(global_names_step(site, changes, guess_of));
     all.extend(scope_steps(site, changes, guess_of));
-    all.extend(host_steps(site, changes, profiles, guess_of));
-    for change in changes {
+    all.extend(host_steps(site, &with_commands, profiles, guess_of));
+    for change in &with_commands {
         match change {
             Change::ZoneWins(name, servers) => {
                 let zone = site.zone(name).expect("the change is for a zone of this site");
@@ -142,19 +158,9 @@ fn record_steps(
     guess_of: &dyn Fn(&Change) -> Option<String>,
 ) -> Vec<Step> {
     let mut by_zone: SortedMap<_, Vec<(&String, &RecordData)>> = SortedMap::new();
-    let mut by_hand = Vec::new();
     for change in changes {
         let Change::Record { zone, label, data } = change else { continue };
-        let Some(real) = site.represented_by(label) else {
-            by_zone.entry((guess_of(change), zone)).or_default().push((label, data));
-            continue;
-        };
-        let action = "Import the WINS database or a capture to get the names and the commands.";
-        let script =
-            Script::new(Shell::Manual, vec![action.into()], vec!["Delete the records.".into()]);
-        let title = format!("Add {real} to the zone {zone}");
-        let step = Step::new(Phase::Records, title, servers_of(site, zone), script);
-        by_hand.push(Step { guess: guess_of(change), ..step });
+        by_zone.entry((guess_of(change), zone)).or_default().push((label, data));
     }
     let step = |((guess, zone), added): ((_, &String), Vec<(&String, &RecordData)>)| {
         let software = site.zone(zone).map_or("windows", |it| &it.software);
@@ -207,7 +213,7 @@ fn record_steps(
         }
         step
     };
-    by_zone.into_iter().map(step).chain(by_hand).collect()
+    by_zone.into_iter().map(step).collect()
 }
 
 /// Returns the step that enables GlobalNames on the Windows DNS servers other than the one on which

@@ -11,6 +11,7 @@ mod baseline;
 mod changes;
 mod checklist;
 mod commands;
+mod placeholders;
 mod remedies;
 mod report;
 mod rollout;

@@ -312,7 +312,8 @@ impl<'a> Advisor<'a> {
             return Some(HostChange::Lmhosts(name, vec![line]));
         }
         let controller = |address: &Ipv4Addr| {
-            let computer = &self.site.plan.hosts[self.site.host_at(*address)?.index()].computer;
+            let owner = &self.site.plan.hosts[self.site.host_at(*address)?.index()];
+            let computer = (!self.site.has_no_name(&owner.name)).then_some(&owner.computer)?;
             Some(format!("{address} {} #PRE #DOM:{}", plain(computer.as_bytes())?, text.as_ref()?))
         };
         let controllers = Vec::from_iter(wanted.iter().filter_map(controller));

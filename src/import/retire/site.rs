@@ -1,6 +1,6 @@
 //! The settings of a scenario that a fix may change, and the goal of a retirement plan.
 
-use crate::model::PLACEHOLDER_SERVER;
+use crate::model::{PLACEHOLDER_SERVER, is_placeholder_address};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -205,11 +205,16 @@ impl Site {
         }
         let host = self.hosts.get(id)?;
         let is_numbered = id.strip_prefix("client-").is_some_and(|it| it.parse::<u32>().is_ok());
-        let has_no_name = self.setting(id, "nbt.suffixes").is_some_and(|it| it.items().is_empty());
-        (is_numbered && has_no_name).then(|| match host.address {
+        (is_numbered && self.has_no_name(id)).then(|| match host.address {
             None => format!("each computer that gets a lease on {}", host.subnet),
             Some(_) => "each computer that the imported files do not identify".into(),
         })
+    }
+
+    /// Returns `true` if the host `id` does not register its computer name. An import writes a
+    /// computer of unknown name in this way.
+    pub(super) fn has_no_name(&self, id: &str) -> bool {
+        self.setting(id, "nbt.suffixes").is_some_and(|suffixes| suffixes.items().is_empty())
     }
 
     /// Returns the names for which a zone has another address than the computer of that name.
@@ -273,8 +278,7 @@ impl Site {
         for (id, host) in self.hosts.iter().filter(|it| with_dhcp && !retired.contains(it.0)) {
             let suffixes = self.setting(id, "nbt.suffixes").map(Item::items);
             let shares = suffixes.is_none_or(|all| all.iter().any(|it| it.text() == Some("20")));
-            // RFC 2544 addresses stand for unknown ones.
-            let address = host.address.filter(|it| !matches!(it.octets(), [198, 18 | 19, ..]));
+            let address = host.address.filter(|address| !is_placeholder_address(address));
             if let Some(address) = address.filter(|_| shares && host.has_netbios) {
                 all.insert(
                     self.plan.hosts[host.index.index()].computer.to_lowercase(),

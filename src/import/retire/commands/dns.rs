@@ -1,6 +1,7 @@
 //! Commands for DNS servers.
 
-use super::{Script, Shell, append, join, ps, sh};
+use super::{RESTORE_WINS_BY_HAND, Script, Shell, append, join, ps, sh};
+use crate::model::is_placeholder_address;
 use crate::retire::changes::{GLOBAL_NAMES, RecordData};
 use std::net::Ipv4Addr;
 use winstorm_dns::WinsLookup;
@@ -167,5 +168,10 @@ pub(in crate::retire) fn set_wins_record(zone: &str, old: &WinsLookup, new: &[Ip
         let all = [(from, remove), (to, add)].into_iter();
         all.filter(|(servers, _)| !servers.is_empty()).map(|it| it.1).collect()
     };
-    Script::new(Shell::Powershell, replace(&old.servers, new), replace(new, &old.servers))
+    let undo = if old.servers.iter().any(is_placeholder_address) {
+        vec![RESTORE_WINS_BY_HAND.into()]
+    } else {
+        replace(new, &old.servers)
+    };
+    Script::new(Shell::Powershell, replace(&old.servers, new), undo)
 }

@@ -1,6 +1,7 @@
 //! Commands for clients and WINS servers.
 
-use super::{Script, Shell, append, append_words, join, ps, sh};
+use super::{RESTORE_WINS_BY_HAND, Script, Shell, append, append_words, join, ps, sh};
+use crate::model::is_placeholder_address;
 use crate::retire::site::Host;
 use std::net::Ipv4Addr;
 use winstorm_scenario::HostProfile;
@@ -157,7 +158,10 @@ pub(in crate::retire) fn set_wins_servers(host: &Host, servers: &[Ipv4Addr]) -> 
         let [first, second] = [0, 1].map(|index| ps(join(all.get(index), "")));
         on_adapters(&format!("SetWINSServer({first}, {second})"))
     });
+    let is_old_unknown = host.wins.iter().any(is_placeholder_address);
+    let undo = if is_old_unknown { RESTORE_WINS_BY_HAND.into() } else { undo };
     let action = match servers {
+        [] if is_old_unknown => "remove the WINS servers".into(),
         [] => format!("remove the WINS servers ({})", join(&host.wins, ", ")),
         _ => format!("set the WINS servers to {}", join(servers, ", ")),
     };

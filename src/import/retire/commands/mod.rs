@@ -11,6 +11,10 @@ mod powershell_tests;
 use serde::Serialize;
 use std::fmt::Display;
 
+/// The undo in PowerShell for a setting whose old value has an address that an import invented.
+const RESTORE_WINS_BY_HAND: &str =
+    "# By hand: enter the previous WINS servers again. The imported files lack their addresses.";
+
 /// Where the commands of a step are entered.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -37,7 +41,7 @@ impl Script {
         Script { shell, commands, undo }
     }
 
-    fn single(shell: Shell, command: impl Display, undo: impl Display) -> Script {
+    pub(super) fn single(shell: Shell, command: impl Display, undo: impl Display) -> Script {
         Script::new(shell, vec![command.to_string()], vec![undo.to_string()])
     }
 

@@ -1,0 +1,80 @@
+//! Keeps the names and addresses that an import invented out of the commands of a checklist.
+//!
+//! A change that needs such a value becomes an instruction, which names the real computers.
+
+use super::changes::{Change, HostChange, RecordData};
+use super::checklist::{Phase, Step};
+use super::commands::{Script, Shell};
+use super::rollout::servers_of;
+use super::site::Site;
+use crate::model::is_placeholder_address;
+use std::net::Ipv4Addr;
+
+const FIND_NAMES: &str = "Import the WINS database or a capture to get the names and the commands.";
+const FIND_ADDRESSES: &str = "The imported files do not give every address for this step. Import a \
+                              zone file or the WINS database to get the addresses and the commands.";
+
+/// Returns the instruction for `change`, if its commands would contain an invented value.
+pub(super) fn manual_step(site: &Site, change: &Change) -> Option<Step> {
+    match change {
+        Change::Record { zone, label, data } => {
+            let addresses = match data {
+                RecordData::Addresses(all) => &all[..],
+                RecordData::Alias(_) => &[],
+            };
+            let step = add_name(site, label, addresses, &format!("the zone {zone}"))?;
+            Some(Step { phase: Phase::Records, hosts: servers_of(site, zone), ..step })
+        }
+        Change::ZoneWins(zone, servers) => {
+            let action = format!("Point the WINS lookup record of {zone} to");
+            let step = set_servers(site, Phase::ManualWins, &action, servers)?;
+            Some(Step { hosts: servers_of(site, zone), ..step })
+        }
+        Change::Host(id, change) => {
+            let host = site.represented_by(id).unwrap_or_else(|| id.clone());
+            Some(Step { hosts: vec![host], ..on_host(site, change)? })
+        }
+        _ => None,
+    }
+}
+
+fn on_host(site: &Site, change: &HostChange) -> Option<Step> {
+    match change {
+        HostChange::Lmhosts(name, lines) => {
+            let addresses = lines.iter().filter_map(|line| line.split(' ').next()?.parse().ok());
+            let name = name.text_in(site.plan.code_page);
+            add_name(site, &name, &Vec::from_iter(addresses), "the LMHOSTS file")
+        }
+        HostChange::HostsLine(name, address) => {
+            add_name(site, name.as_str(), &[*address], "the hosts file")
+        }
+        HostChange::DnsServers(all) => {
+            set_servers(site, Phase::Resolvers, "Set the DNS servers to", all)
+        }
+        HostChange::Wins(all) => set_servers(site, Phase::Clients, "Use only the WINS server", all),
+        _ => None,
+    }
+}
+
+fn add_name(site: &Site, name: &str, addresses: &[Ipv4Addr], place: &str) -> Option<Step> {
+    let (names, advice) = match site.represented_by(name) {
+        Some(computers) => (computers, FIND_NAMES),
+        None if addresses.iter().any(is_placeholder_address) => (name.into(), FIND_ADDRESSES),
+        None => return None,
+    };
+    let script = Script::single(Shell::Manual, advice, "Delete the entries.");
+    Some(Step::new(Phase::Clients, format!("Add {names} to {place}"), Vec::new(), script))
+}
+
+fn set_servers(site: &Site, phase: Phase, action: &str, servers: &[Ipv4Addr]) -> Option<Step> {
+    if !servers.iter().any(is_placeholder_address) {
+        return None;
+    }
+    let mut names = Vec::new();
+    for &server in servers {
+        let name = site.host_at(server).map(|host| site.plan.name_of(host));
+        names.push(name.map_or(server.to_string(), String::from));
+    }
+    let script = Script::single(Shell::Manual, FIND_ADDRESSES, "Restore the previous setting.");
+    Some(Step::new(phase, format!("{action} {}", names.join(" and ")), Vec::new(), script))
+}
