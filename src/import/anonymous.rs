@@ -62,20 +62,21 @@ macro_rules! impl_anonymize {
 impl_anonymize! {
     Export {
         file folder database_of records servers dhcp lmhosts host_file zones clients lookups answers
-        warnings;
+        failover warnings;
         database_software format code_page
     }
     Citation { file; line }
     RecordFact { at name scope addresses owner; kind state is_static node_type version expires }
     WinsServerFact { at name address settings partners persona_non_grata; is_samba software is_silent }
     PartnerFact { at partner; pull push }
-    DhcpServerFact { at server options scopes reservations statements stand_ins; software }
+    DhcpServerFact { at server suggested_servers options scopes reservations statements stand_ins; software }
     ScopeFact { at subnet name origin ranges excluded options; kind active }
     StatementFact { at origin options; syntax }
     Origin { name vdom network address; level vpn }
     ReservationFact { at address name options; }
     OptionFacts { wins netbios_scope router dns domain alternatives; node_type netbios lease }
     AlternativeOptions { at options; unknown settled_by }
+    FailoverFact { at own partners scopes; is_primary }
     ZoneFact { at name servers addresses aliases controller wins; dynamic_update has_apex software }
     WinsLookupFact { at servers; timeout cache is_local }
     ClientFact {

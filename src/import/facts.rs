@@ -40,6 +40,8 @@ pub struct Export {
     pub servers: Vec<WinsServerFact>,
     /// The DHCP servers, without duplicates.
     pub dhcp: Vec<DhcpServerFact>,
+    /// The DHCP failover relationships.
+    pub failover: Vec<FailoverFact>,
     /// The mappings of an LMHOSTS file, in order.
     pub lmhosts: Vec<(Citation, LmhostsMapping)>,
     /// The settings in the file, if it is a configuration file of one host.
@@ -169,6 +171,9 @@ pub struct DhcpServerFact {
     pub at: Citation,
     /// The host that runs the server.
     pub server: Option<MachineRef>,
+    /// The hosts that the name of the file suggests, such as `QUAY1` for `dhcp-quay1.xml`. One of
+    /// them is taken for `server` if a failover relationship has it.
+    pub suggested_servers: Vec<MachineRef>,
     /// The program that serves DHCP, as a value of a scenario's `dhcp_server.software`.
     pub software: Option<&'static str>,
     /// The server-wide options, which apply unless a scope overrides them.
@@ -204,6 +209,21 @@ pub struct ScopeFact {
     pub excluded: Vec<(Ipv4Addr, Ipv4Addr)>,
     /// The scope's options, which override the server's.
     pub options: OptionFacts,
+}
+
+/// A DHCP failover relationship, as one of its servers describes it.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct FailoverFact {
+    /// The line that first mentions the relationship.
+    pub at: Citation,
+    /// The server that the description comes from.
+    pub own: Option<MachineRef>,
+    /// The other servers, as far as the source names them. Only Kea allows more than one.
+    pub partners: Vec<MachineRef>,
+    /// Whether `own` is the primary or active server, as opposed to the secondary or standby.
+    pub is_primary: Option<bool>,
+    /// The network addresses of the scopes that the relationship covers.
+    pub scopes: Vec<Ipv4Addr>,
 }
 
 /// How the clients of a scope are attached to the network.
@@ -435,6 +455,7 @@ impl Export {
     pub fn is_empty(&self) -> bool {
         let has_wins = self.database_of.is_some() || self.records.len() + self.servers.len() > 0;
         !has_wins
+            && self.failover.is_empty()
             && self.host_file.as_ref().is_none_or(|it| it.settings == HostSettings::default())
             && self.dhcp.len() + self.lmhosts.len() + self.zones.len() + self.clients.len() == 0
     }

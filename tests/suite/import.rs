@@ -171,7 +171,7 @@ fn contradictions_name_both_sources() {
             "FILES<20>: 10.1.0.9 in a.txt:4 (used), but 10.1.0.8 in b.txt:1",
             "10.2.0.150 is PC01 in a.txt:6, but TILL in b.txt:2",
             "leased by both dhcpd.conf:3 and branch.conf:3; if two subnets use the same addresses",
-            "10.1.0.3 in dhcpd.conf:3 (used), but 10.1.0.2, 10.9.0.2 in branch.conf:3",
+            "10.1.0.3 in dhcpd.conf:3, but 10.1.0.2, 10.9.0.2 in branch.conf:3",
         ],
     );
     lab::plan(&text);

@@ -4,6 +4,7 @@ mod captures;
 mod checklist;
 mod commands;
 mod dhcp;
+mod dhcp_partners;
 mod dns_servers;
 mod linux;
 mod messy_files;

@@ -167,6 +167,21 @@ function Save-DhcpServer([string] $Server) {
     }
 }
 
+# Export-DhcpServer does not write the failover relationships. Their shared secret is left out.
+function Save-DhcpFailover([string] $Server) {
+    $rows = foreach ($relationship in Get-DhcpServerv4Failover -ComputerName $Server) {
+        [pscustomobject] @{
+            DhcpServer = $Server
+            PartnerServer = $relationship.PartnerServer
+            Mode = $relationship.Mode
+            ServerRole = $relationship.ServerRole
+            ScopeId = $relationship.ScopeId -join ' '
+        }
+    }
+    if (-not $rows) { return }
+    $rows | Export-Csv -LiteralPath (Get-OutputPath 'dhcp-failover.csv') -Append -NoTypeInformation -Encoding UTF8
+}
+
 function Save-DnsZone([string] $Server, [string] $Zone) {
     if ($Zone -eq 'GlobalNames' -and -not (Get-DnsServerGlobalNameZone -ComputerName $Server).Enable) {
         throw 'the zone exists, but this server does not use it for single-label names'
@@ -236,7 +251,8 @@ if (-not $ComputerName) {
 
 foreach ($server in $DhcpServer | Select-Object -Unique) {
     Write-Host "DHCP server $server"
-    try { Save-DhcpServer $server } catch { Add-Failure dhcp $server $_ }
+    try { Save-DhcpServer $server } catch { Add-Failure dhcp $server $_; continue }
+    try { Save-DhcpFailover $server } catch { Add-Failure failover $server $_ }
 }
 foreach ($server in $DnsServer) {
     Write-Host "DNS server $server"

@@ -10,11 +10,12 @@ pub const COLLECTOR: &str = include_str!("collector.ps1");
 pub(super) const FORMAT: &str = "collector log";
 
 /// The values of the first column, each with its warning.
-const KINDS: [(&str, &str); 7] = [
+const KINDS: [(&str, &str); 8] = [
     ("rest", "the collector did not finish"),
     ("adapters", "the collector could not read this computer's settings"),
     ("files", "the collector could not read this computer's LMHOSTS and hosts files"),
     ("dhcp", "the collector could not read this DHCP server"),
+    ("failover", "the collector could not read this DHCP server's failover relationships"),
     ("dns", "the collector could not read this DNS server or zone"),
     ("wins", "the collector could not read this WINS server"),
     ("list", "the collector could not list the domain's computers or servers"),

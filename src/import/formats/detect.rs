@@ -5,9 +5,9 @@ use super::lines::{ExportLine, LineIssue, lines};
 use super::routers::{cisco, fortigate, mikrotik, openvpn, openwrt, pfsense};
 use super::terminal::{plain_text, unify_encoding};
 use super::{
-    adapter_csv, browse_dat, collector, console, dhcp_xml, dhcpd, dns_records, dnsmasq, host_files,
-    ipconfig, kea, ldb, lmhosts, named_conf, nbtstat, netsh, samba_dns, smb_conf, tdb,
-    translations, udhcpd, wins_dat, winsdmp, zone,
+    adapter_csv, browse_dat, collector, console, dhcp_failover, dhcp_xml, dhcpd, dns_records,
+    dnsmasq, host_files, ipconfig, kea, ldb, lmhosts, named_conf, nbtstat, netsh, samba_dns,
+    smb_conf, tdb, translations, udhcpd, wins_dat, winsdmp, zone,
 };
 use crate::facts::Export;
 use flate2::read::MultiGzDecoder;
@@ -151,6 +151,7 @@ const FORMATS: &[TextFormat] = &[
     ("nbtstat output", Writer::Command, nbtstat::is_typical, nbtstat::read),
     ("adapter list", Writer::Command, adapter_csv::is_typical, adapter_csv::read),
     ("DNS record list", Writer::Command, dns_records::is_typical, dns_records::read),
+    ("DHCP failover list", Writer::Command, dhcp_failover::is_typical, dhcp_failover::read),
     (collector::FORMAT, Writer::Command, collector::is_typical, collector::read),
 ];
 

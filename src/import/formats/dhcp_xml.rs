@@ -37,7 +37,8 @@ pub(super) fn read(text: &str, export: &mut Export) {
     match Document::parse(&whole) {
         Ok(document) => {
             let ends = whole.match_indices('\n').map(|(at, _)| at).collect();
-            let server = DhcpServerFact::of_file(export, "windows");
+            let mut server = DhcpServerFact::of_file(export, "windows");
+            server.suggested_servers = super::dhcp_failover::suggested_servers(export);
             let (mut xml, mut options) = (DhcpXml { ends, server, export }, OptionFacts::default());
             xml.children(document.root(), &mut options);
             xml.export.dhcp.push(DhcpServerFact { options, ..xml.server });

@@ -10,7 +10,7 @@ use super::dhcp_policy::{ALWAYS, Condition, ConditionId, Policy, Pool, Rule, Set
 use super::fields::{address, before_comment, is_among, starts_with_any};
 use super::lines::{ExportLine, LineIssue, LineResult, lines};
 use super::{dhcp_leases, dhcp_options as code, fields};
-use crate::facts::{DhcpServerFact, Export, MachineRef, Origin, OriginLevel};
+use crate::facts::{DhcpServerFact, Export, FailoverFact, MachineRef, Origin, OriginLevel};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
 
@@ -47,6 +47,8 @@ struct Block {
     /// The `allow` (`true`) and `deny` statements of a pool, without their first word.
     permits: Vec<(bool, Vec<String>)>,
     has_fixed_address: bool,
+    /// The name of the failover relationship that covers the block's ranges.
+    failover: Option<String>,
 }
 
 /// The position of a statement.
@@ -64,6 +66,8 @@ struct DhcpdConf<'a, 'e> {
     blocks: Vec<Block>,
     /// The block of each class, by name.
     classes: SortedMap<String, usize>,
+    /// The failover relationships, by name.
+    failover: SortedMap<String, FailoverFact>,
     /// The number of each vendor option space.
     spaces: SortedMap<String, usize>,
     /// The codes of the options that the file defines.
@@ -86,6 +90,7 @@ pub(super) fn is_typical(line: &str) -> bool {
         ["option ", "range ", "default-lease-time", "fixed-address", "host ", "shared-network"];
     starts_with_any(line, &first) && line.contains([';', '{'])
         || line.starts_with("subnet ") && line.contains("netmask")
+        || line.starts_with("failover peer ")
         || line.starts_with("lease ") && line.ends_with('{')
         || is_of_ipv6(line) && line.contains([';', '{'])
 }
@@ -111,6 +116,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         policy: Policy::default(),
         blocks: vec![Block::default()],
         classes: SortedMap::new(),
+        failover: SortedMap::new(),
         spaces: SortedMap::new(),
         codes: SortedMap::new(),
         names: SortedMap::new(),
@@ -126,6 +132,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     conf.evaluate();
     conf.policy.report(conf.export);
     conf.export.dhcp.push(conf.server);
+    conf.export.failover.extend(conf.failover.into_values());
 }
 
 /// Splits a file in the syntax of ISC DHCP into statements.
@@ -200,7 +207,7 @@ impl<'a> DhcpdConf<'a, '_> {
         let kind = kind.unwrap_or_default().to_lowercase();
         let mut inner = Context { block: self.blocks.len(), depth: outer.depth + 1, ..outer };
         let (mut parent, scopes) = (outer.block, self.server.scopes.len());
-        let name = head.get(1).unwrap_or(&"").to_string();
+        let name = head.get(if kind == "failover" { 2 } else { 1 }).unwrap_or(&"").to_string();
         let declared = match (kind.as_str(), head) {
             _ if inner.depth > NESTING_MAX => Err("blocks are nested too deeply".into()),
             ("if" | "elsif" | "else", _) => {
@@ -214,6 +221,7 @@ impl<'a> DhcpdConf<'a, '_> {
                 let added = subnet.and_then(|it| self.server.add_scope(at, it).map(drop));
                 added.map(|()| self.subnets.push(inner.block))
             }
+            ("failover", [_, "peer", _]) => Ok(()),
             ("class", [_, _]) => {
                 inner.block = *self.classes.entry(name.clone()).or_insert(inner.block);
                 Ok(())
@@ -285,6 +293,10 @@ impl<'a> DhcpdConf<'a, '_> {
         context: Context,
     ) -> LineResult {
         let (first, block) = (words[0].to_lowercase(), &mut self.blocks[context.block]);
+        if block.kind == "failover" {
+            let name = block.name.clone();
+            return self.relationship(line, name).read_dhcpd_statement(words);
+        }
         let after = |word: &str| text.split_once(word).map_or("", |it| it.1);
         let mut setting = None;
         match (first.as_str(), &words[1..]) {
@@ -293,6 +305,11 @@ impl<'a> DhcpdConf<'a, '_> {
             }
             ("option" | "supersede", [name, values @ ..]) => {
                 setting = Some(self.option(&name.to_lowercase(), values)?);
+            }
+            ("failover", ["peer", name]) => {
+                block.failover = Some(name.to_string());
+                // The declaration may be in another file.
+                self.relationship(line, name.to_string());
             }
             ("vendor-option-space", [name]) => setting = Some(Setting::Space(self.space(name))),
             ("default-lease-time", time) => setting = Some(Setting::option(code::LEASE, time)?),
@@ -382,6 +399,10 @@ impl<'a> DhcpdConf<'a, '_> {
         }
     }
 
+    fn relationship(&mut self, line: ExportLine, name: String) -> &mut FailoverFact {
+        self.failover.entry(name).or_insert_with(|| FailoverFact::new(self.export.cite(line)))
+    }
+
     fn space(&mut self, name: &str) -> usize {
         let next = self.spaces.len();
         *self.spaces.entry(name.to_lowercase()).or_insert(next)
@@ -466,6 +487,11 @@ impl<'a> DhcpdConf<'a, '_> {
                 let scope = &mut self.server.scopes[index];
                 scope.ranges.push(scope.range(&first, &last)?);
                 pools[index].push((admits, block));
+                let name = ancestors(&self.blocks, block)
+                    .find_map(|outer| self.blocks[outer].failover.as_ref());
+                if let Some(relationship) = name.and_then(|name| self.failover.get_mut(name)) {
+                    relationship.scopes.push(scope.subnet.network());
+                }
                 Ok(())
             });
             self.export.ok_or_warn(line, outcome);

@@ -10,7 +10,7 @@ use super::dhcp_policy::{ALWAYS, Condition, ConditionId, Policy, Pool, Rule, Set
 use super::fields::address;
 use super::lines::{ExportLine, LineIssue, LineResult};
 use super::{dhcp_options as code, fields};
-use crate::facts::{DhcpServerFact, Export, Origin, OriginLevel};
+use crate::facts::{DhcpServerFact, Export, FailoverFact, Origin, OriginLevel};
 use serde_json::Value;
 use std::io::Read;
 use std::net::Ipv4Addr;
@@ -116,6 +116,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
             _ => export.warn(line_of(network), code::SHARED_NETWORK_SPLIT),
         }
     }
+    read_high_availability(root, export);
     let levels = || [root].into_iter().chain(list(root, "shared-networks"));
     let is_global =
         |it: &Value| it["reservations-global"] == true || it["reservation-mode"] == "global";
@@ -218,6 +219,29 @@ fn strings<'j>(object: &'j Value, key: &str) -> impl Iterator<Item = &'j str> + 
 
 fn string<'j>(object: &'j Value, key: &str) -> &'j str {
     object[key].as_str().unwrap_or_default()
+}
+
+/// Reads the relationships of the high availability hook.
+fn read_high_availability(root: &Value, export: &mut Export) {
+    let hooks = list(root, "hooks-libraries").iter();
+    let all = Vec::from_iter(hooks.flat_map(|hook| list(&hook["parameters"], "high-availability")));
+    for relationship in &all {
+        let fact = FailoverFact::of_kea(export.cite(line_of(relationship)), relationship);
+        let Some(mut fact) = export.ok_or_warn(line_of(relationship), fact) else { continue };
+        // If there are several relationships, a subnet or its network names a peer of its own one.
+        let names_peer = |level: &Value| {
+            let name = &level["user-context"]["ha-server-name"];
+            list(relationship, "peers").iter().any(|peer| peer["name"] == *name)
+        };
+        for network in [root].into_iter().chain(list(root, "shared-networks")) {
+            for subnet in list(network, "subnet4") {
+                if all.len() == 1 || names_peer(subnet) || names_peer(network) {
+                    fact.scopes.extend(pool_ends(string(subnet, "subnet")).map(|(first, _)| first));
+                }
+            }
+        }
+        export.failover.push(fact);
+    }
 }
 
 /// Parses a pool, written as `FIRST - LAST` or as a prefix.

@@ -12,6 +12,7 @@ mod collector;
 mod console;
 mod detect;
 mod dhcp_expression;
+mod dhcp_failover;
 mod dhcp_leases;
 mod dhcp_options;
 mod dhcp_policy;

@@ -1,7 +1,7 @@
 //! Determines each host's configuration: DHCP or static, its servers, its OS version and its name
 //! in the scenario.
 
-use super::network::{ImportedHost, ImportedNetwork, is_usable};
+use super::network::{ImportedHost, ImportedNetwork, ImportedSubnet, is_usable};
 use super::records::can_be_written;
 use super::zones::is_dns_name;
 use crate::facts::{ClientFact, Export, OptionFacts};
@@ -80,7 +80,7 @@ impl ImportedNetwork {
 
     pub(super) fn configure_clients(&mut self) {
         let mut subnets = std::mem::take(&mut self.subnets);
-        for (_, scope) in subnets.values_mut().flat_map(|it| &mut it.dhcp) {
+        for (_, scope) in subnets.values_mut().flat_map(ImportedSubnet::all_dhcp_mut) {
             self.normalize_options(&mut scope.options);
         }
         self.subnets = subnets;
@@ -96,7 +96,7 @@ impl ImportedNetwork {
                 host.guessed.insert("dhcp", "the address is in a scope's range");
             }
             host.by_dhcp = Some(lease.is_some());
-            let lease = lease.cloned().unwrap_or_default();
+            let lease = lease.unwrap_or_default();
             // Samba ignores the NetBIOS options of a lease, so its settings must be written out.
             let none = OptionFacts::default();
             let netbios = if host.profile == Some("samba") { &none } else { &lease };
@@ -121,7 +121,7 @@ impl ImportedNetwork {
 
     /// Returns the DHCP options that a host receives, or `None` if its address or its records show
     /// that it does not use DHCP.
-    fn lease_options(&self, address: Ipv4Addr, host: &ImportedHost) -> Option<&OptionFacts> {
+    fn lease_options(&self, address: Ipv4Addr, host: &ImportedHost) -> Option<OptionFacts> {
         let scope = self.scope_at(address).filter(|_| host.extra_addresses.is_empty())?;
         let is_in_range =
             scope.ranges.iter().any(|&(first, last)| (first..=last).contains(&address));
@@ -129,7 +129,7 @@ impl ImportedNetwork {
             host.owner.is_some() || host.queries_wins || host.options.netbios == Some(true);
         let contradicts_scope = uses_netbios && scope.options.netbios == Some(false);
         let by_dhcp = host.by_dhcp.unwrap_or(is_in_range && host.controlled_domain().is_none());
-        (by_dhcp && !contradicts_scope).then_some(&scope.options)
+        self.subnet_of(address).filter(|_| by_dhcp && !contradicts_scope)?.likeliest_lease(host)
     }
 
     fn configure_netbios(

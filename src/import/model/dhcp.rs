@@ -20,11 +20,18 @@ impl ImportedNetwork {
         let listed = entries.rev().filter_map(|it| Some((MachineRef::of(&it.1)?.name()?, it.0)));
         let listed = SortedMap::from_iter(listed);
         let folders = computer_folders(exports);
+        let relationships = exports.iter().flat_map(|export| &export.failover);
+        let partners = SortedSet::from_iter(relationships.flat_map(|fact| fact.members()));
         for export in exports {
             let home = export.folder.as_ref().and_then(|it| Some((it, folders.get(it)?)));
             for mut fact in export.dhcp.iter().cloned() {
                 if let Some((folder, hints)) = home.filter(|_| fact.server.is_none()) {
                     fact.server = Some(MachineRef::Address(self.host_of_folder(folder, hints)));
+                }
+                if fact.server.is_none() {
+                    let own = export.failover.iter().filter_map(|failover| failover.own.as_ref());
+                    let mut candidates = own.chain(&fact.suggested_servers);
+                    fact.server = candidates.find(|server| partners.contains(server)).cloned();
                 }
                 self.resolve_stand_ins(&mut fact, &reserved, &listed);
                 fact.reservations.iter().for_each(|it| self.add_reservation(it, &fact));

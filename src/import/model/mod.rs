@@ -4,6 +4,7 @@ mod caches;
 mod clients;
 mod demand;
 mod dhcp;
+mod dhcp_partners;
 mod duplicates;
 mod evidence;
 mod host_files;
@@ -19,6 +20,7 @@ mod zone_servers;
 mod zones;
 
 pub(super) use clients::PLACEHOLDER_SERVER;
+pub(super) use dhcp_partners::PlacedScope;
 pub(super) use network::*;
 pub(super) use subnets::{merge_ranges, subtract_ranges};
 pub(super) use zone_servers::{Forwarder, Forwarding};
@@ -40,6 +42,7 @@ impl ImportedNetwork {
         network.add_machines(exports);
         network.add_host_files(exports);
         network.add_known_subnets(exports);
+        network.join_dhcp_partners(exports);
         network.add_separate_pools(exports);
         network.add_servers(exports);
         network.apply_name_caches(exports);
@@ -61,6 +64,8 @@ impl ImportedNetwork {
             files.filter_map(|it| it.rsplit(['/', '\\']).next()).map(String::from).collect();
         network.captures.retain(|it| !it.trim().is_empty());
         network.find_stale_records();
+        network.compare_dhcp_partners(exports);
+        network.check_dhcp_relationships(exports);
         network.add_caveats(exports);
         network.add_software_caveats();
         network

@@ -139,8 +139,9 @@ pub(crate) struct ImportedSubnet {
     /// The scope's options include those inherited from the server. Excluded addresses have already
     /// been removed from its ranges.
     pub dhcp: Option<(Ipv4Addr, ScopeFact)>,
-    /// The other DHCP servers of a split scope or a failover pair. `dhcp` includes their ranges.
-    pub other_dhcp_servers: SortedSet<Ipv4Addr>,
+    /// The other servers of a split scope or a failover pair, in the form of `dhcp`. Each scope has
+    /// its own options, and the ranges of all. Only the scope in `dhcp` is active in the scenario.
+    pub other_dhcp: Vec<(Ipv4Addr, ScopeFact)>,
 }
 
 #[derive(Default)]
@@ -178,6 +179,8 @@ pub(crate) struct ImportedDemand {
 pub(crate) struct Findings {
     pub conflicts: SortedSet<String>,
     pub guesses: Vec<String>,
+    /// Warnings that follow from several sources together.
+    pub warnings: Vec<String>,
     /// Caveats printed with the result.
     pub caveats: Vec<String>,
     /// The gaps in the scenario that could change the result, each with its remedy.
@@ -266,14 +269,17 @@ impl ImportedNetwork {
         self.subnet_of(address)?.dhcp.as_ref().map(|(_, scope)| scope)
     }
 
-    /// Returns every DHCP scope with its subnet and its server's address.
+    /// Returns every active DHCP scope with its subnet and its server's address.
     pub(crate) fn scopes(&self) -> impl Iterator<Item = (&ImportedSubnet, Ipv4Addr, &ScopeFact)> {
         self.subnets.values().filter_map(|it| it.dhcp.as_ref().map(|(at, scope)| (it, *at, scope)))
     }
 
     pub(crate) fn dhcp_servers(&self) -> SortedSet<Ipv4Addr> {
-        let others = self.subnets.values().flat_map(|it| &it.other_dhcp_servers).copied();
-        self.scopes().map(|(_, server, _)| server).chain(others).collect()
+        self.subnets
+            .values()
+            .flat_map(ImportedSubnet::all_dhcp)
+            .map(|(server, _)| *server)
+            .collect()
     }
 
     /// Returns the addresses of all WINS, DHCP and DNS servers.

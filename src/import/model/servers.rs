@@ -106,7 +106,7 @@ impl ImportedNetwork {
     /// Returns the WINS servers that records, clients, scopes and zones refer to, without
     /// duplicates.
     fn referenced_servers(&self) -> Vec<Ipv4Addr> {
-        let scopes = self.scopes().map(|(.., scope)| &scope.options);
+        let scopes = self.placed_scopes().into_iter().map(|placed| &placed.scope.options);
         let options = scopes.chain(self.machines.values().map(|it| &it.options));
         let possible = options
             .flat_map(|it| [it].into_iter().chain(it.alternatives.iter().map(|it| &it.options)));

@@ -10,7 +10,7 @@ use winstorm_base::{Prefix, SortedSet, sorted_by_key};
 pub(crate) type AddressRanges = Vec<(Ipv4Addr, Ipv4Addr)>;
 
 const DEFAULT_PREFIX_LEN: u8 = 24;
-const OVERLAPPING_SITES_HINT: &str = "if two subnets use the same addresses, import each site separately, because addresses in a \
+pub(super) const OVERLAPPING_SITES_HINT: &str = "if two subnets use the same addresses, import each site separately, because addresses in a \
      scenario must be unique";
 
 impl ImportedNetwork {
@@ -34,17 +34,14 @@ impl ImportedNetwork {
                     continue;
                 }
                 known.push(key);
-                if self.merge_scope(&scope) && self.may_be_same_server(fact, &scope) {
+                if let Some(server) = self.server_in_other_source(fact, &scope) {
+                    self.add_scope(server, scope);
                     continue;
                 }
                 let server =
                     *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));
                 self.dhcp_software.extend(fact.software.map(|it| (server, it)));
-                let subnet = self.subnets.get_mut(&scope.subnet.network());
-                let subnet = subnet.expect("the subnet was just added");
-                if subnet.dhcp.get_or_insert((server, scope)).0 != server {
-                    subnet.other_dhcp_servers.insert(server);
-                }
+                self.add_scope(server, scope);
             }
         }
         let scopes = exports.iter().flat_map(|it| &it.dhcp).flat_map(|it| &it.scopes);
@@ -54,13 +51,15 @@ impl ImportedNetwork {
         self.add_masks(exports);
     }
 
-    /// Returns `true` if `scope` and the known scope of its subnet may describe one server: a capture
-    /// (which has no line numbers) shows an address, and a configuration does not.
-    fn may_be_same_server(&self, fact: &DhcpServerFact, scope: &ScopeFact) -> bool {
-        self.subnets[&scope.subnet.network()].dhcp.as_ref().is_some_and(|(server, known)| {
-            known.at.line == 0 && fact.server.is_none()
-                || scope.at.line == 0 && self.machines[server].guessed.contains_key("address")
-        })
+    /// Returns the known server that `scope` probably describes too: a capture (which has no line
+    /// numbers) shows an address, and a configuration does not.
+    fn server_in_other_source(&self, fact: &DhcpServerFact, scope: &ScopeFact) -> Option<Ipv4Addr> {
+        let candidates =
+            self.subnets[&scope.subnet.network()].all_dhcp().filter(|(server, known)| {
+                known.at.line == 0 && fact.server.is_none()
+                    || scope.at.line == 0 && self.machines[server].guessed.contains_key("address")
+            });
+        candidates.min_by_key(|(_, known)| !known.has_options_of(scope)).map(|(server, _)| *server)
     }
 
     /// Adds the subnets implied by the clients' subnet masks.
@@ -105,8 +104,8 @@ impl ImportedNetwork {
         prefix: Prefix,
         at: Option<Citation>,
     ) -> &mut ImportedSubnet {
-        let (id, router, dhcp, other_dhcp_servers) = Default::default();
-        let subnet = ImportedSubnet { id, prefix, at, router, dhcp, other_dhcp_servers };
+        let (id, router, dhcp, other_dhcp) = Default::default();
+        let subnet = ImportedSubnet { id, prefix, at, router, dhcp, other_dhcp };
         self.subnets.insert(prefix.network(), subnet);
         self.subnets.get_mut(&prefix.network()).expect("the subnet was just added")
     }
@@ -116,15 +115,18 @@ impl ImportedNetwork {
         before.take_while(move |it| it.prefix.overlaps(prefix))
     }
 
-    /// Merges `scope` into an existing DHCP scope for the same subnet. Returns `false` if the
-    /// subnet has no scope yet.
-    ///
-    /// A subnet can have two scopes because DHCP servers often split its address range between
-    /// them.
-    fn merge_scope(&mut self, scope: &ScopeFact) -> bool {
+    /// Adds a scope of `server` to its subnet, or merges it into the scope that the server already
+    /// has there.
+    fn add_scope(&mut self, server: Ipv4Addr, scope: ScopeFact) {
         let subnet = scope.subnet;
-        let known = self.subnets.get_mut(&subnet.network()).and_then(|it| it.dhcp.as_mut());
-        let Some((_, known)) = known else { return false };
+        let home = self.subnets.get_mut(&subnet.network()).expect("the subnet has been added");
+        let Some((_, known)) = home.all_dhcp_mut().find(|(own, _)| *own == server) else {
+            match home.dhcp {
+                None => home.dhcp = Some((server, scope)),
+                Some(_) => home.other_dhcp.push((server, scope)),
+            }
+            return;
+        };
         let [taken, other] = [&known.options, &scope.options].map(describe_options);
         for ((what, taken), (_, other)) in taken.into_iter().zip(other) {
             if let Some((taken, other)) = taken.zip(other).filter(|(a, b)| a != b) {
@@ -132,23 +134,13 @@ impl ImportedNetwork {
                 self.findings.add_conflict(what, (&taken, &known.at), (&other, &scope.at));
             }
         }
-        let is_shared = subtract_ranges(&scope.ranges, &known.ranges) != scope.ranges;
-        let has_other_router =
-            known.options.router.zip(scope.options.router).is_some_and(|(a, b)| a != b);
-        if is_shared || has_other_router {
-            self.findings.conflicts.insert(format!(
-                "{subnet} is leased by both {} and {}; {OVERLAPPING_SITES_HINT}",
-                known.at, scope.at
-            ));
-        } else if !scope.ranges.is_empty() {
-            self.findings.guesses.push(format!(
-                "{} and {} split the subnet {subnet}; the scenario gives both ranges to one server",
-                known.at, scope.at
-            ));
-        }
+        self.findings.compare_ranges(known, &scope, false);
         known.options = known.options.or(&scope.options);
         known.ranges = merge_ranges(known.ranges.iter().chain(&scope.ranges).copied());
-        true
+        // A captured server has now found its configuration, and must not absorb its partner's too.
+        if known.at.line == 0 {
+            known.at = scope.at;
+        }
     }
 
     /// Guesses a subnet for every host that has none, and chooses the router address of each subnet.
@@ -215,11 +207,13 @@ impl ImportedNetwork {
     }
 }
 
-fn describe_options(options: &OptionFacts) -> [(&'static str, Option<String>); 6] {
+/// Returns the title and value of each option that affects name resolution.
+pub(super) fn describe_options(options: &OptionFacts) -> [(&'static str, Option<String>); 7] {
     [
         ("WINS servers", options.wins.as_ref().map(comma_list)),
         ("node type", options.node_type.map(|it| format!("{it:?}"))),
         ("NetBIOS", options.netbios.map(|it| it.to_string())),
+        ("NetBIOS scope", options.netbios_scope.as_ref().map(|scope| scope.text().to_string())),
         ("router", options.router.map(|it| it.to_string())),
         ("DNS servers", options.dns.as_ref().map(comma_list)),
         ("DNS domain", options.domain.clone()),

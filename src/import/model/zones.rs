@@ -170,8 +170,8 @@ impl ImportedNetwork {
         let wins_clients = lookups.filter(|it| it.is_for_dns).map(|it| it.client);
         let mut named = Vec::from_iter(wins_clients.filter(is_own));
         let asks_wins = named.first().copied();
-        let scopes =
-            self.subnets.values_mut().filter_map(|it| Some(&mut it.dhcp.as_mut()?.1.options));
+        let scopes = self.subnets.values_mut().flat_map(|subnet| subnet.all_dhcp_mut());
+        let scopes = scopes.map(|(_, scope)| &mut scope.options);
         // A capture shows a host's DNS servers in no particular order.
         let hosts =
             self.machines.values_mut().map(|it| (!it.stated_settings.is_empty(), &mut it.options));

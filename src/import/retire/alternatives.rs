@@ -52,6 +52,13 @@ impl Alternative {
         }
     }
 
+    /// Returns `true` if the alternative only lets other DHCP servers answer. That happens to some
+    /// client sooner or later, so the changes for it are needed in any case.
+    pub(super) fn is_inevitable(&self) -> bool {
+        let mut paths = self.overrides.iter().filter_map(|text| text.split('=').next());
+        paths.all(|path| path.contains(".dhcp_server.scopes.") && path.ends_with(".active"))
+    }
+
     /// Returns `true` if one of the guesses, which are those of `base`, concerns a pair of `site`.
     pub(super) fn concerns(&self, base: &Plan, site: &Site, (id, name): &Pair) -> bool {
         let mut guesses = self.chosen.iter().filter_map(|it| base.impact_guesses.get(it.0));

@@ -391,7 +391,9 @@ impl Search<'_, '_> {
         match self.trial(&outcome.variant, repaired.changes.clone())? {
             both if both.failing.iter().all(|it| outcome.trial.failing.contains(it)) => {
                 for change in both.changes.iter().filter(|it| !given.contains(*it)) {
-                    outcome.for_guess.insert(change.clone(), alternative);
+                    if !alternative.is_inevitable() {
+                        outcome.for_guess.insert(change.clone(), alternative);
+                    }
                     if let Change::Host(id, _) = change {
                         outcome.profiles.insert(change.clone(), variant.site.hosts[id].profile);
                     }

@@ -45,7 +45,12 @@ impl ImportedNetwork {
             list(
                 "Warnings",
                 true,
-                [notes.to_vec(), by_reason(warnings(Warning).chain(warnings(Notice)))].concat(),
+                [
+                    notes,
+                    &self.findings.warnings,
+                    &by_reason(warnings(Warning).chain(warnings(Notice))),
+                ]
+                .concat(),
             ),
             list("Guessed", true, [guesses.clone(), by_reason(warnings(Guessed))].concat()),
             list("Names that cannot move to DNS", false, self.dns_incompatible_names()),

@@ -6,7 +6,7 @@
 use super::page::{TomlWriter, name_text, toml_string};
 use super::templates::templates;
 use crate::audit::fits_dns;
-use crate::model::{ImportedDemand, ImportedNetwork, ImportedSubnet};
+use crate::model::{ImportedDemand, ImportedNetwork, PlacedScope};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
@@ -215,9 +215,10 @@ impl ImportedNetwork {
     }
 
     fn option_44_steps(&self, at: SimDuration, servers: &str) -> Vec<String> {
+        let naming = self.placed_scopes().into_iter();
         let naming =
-            self.scopes().filter(|(.., scope)| scope.options.wins.iter().any(|it| !it.is_empty()));
-        let take_out = |(subnet, server, _): (&ImportedSubnet, Ipv4Addr, _)| {
+            naming.filter(|placed| placed.scope.options.wins.iter().any(|all| !all.is_empty()));
+        let take_out = |PlacedScope { subnet, server, .. }| {
             let (server, subnet) = (self.reference(&server), toml_string(&subnet.id));
             let options = format!("on = {server}, subnet = {subnet}, wins = {servers}");
             step(at, format_args!("set_dhcp_options = {{ {options} }}"))
@@ -226,17 +227,14 @@ impl ImportedNetwork {
     }
 
     fn write_short_leases(&self, page: &mut TomlWriter) {
-        let mut counts: SortedMap<Ipv4Addr, u32> = SortedMap::new();
-        for (_, server, _) in self.scopes() {
-            if counts.is_empty() {
+        for (index, placed) in self.placed_scopes().iter().enumerate() {
+            if index == 0 {
                 page.comment(
                     "Leases are shortened in advance. Otherwise, wait for half of the longest \
                      lease duration.",
                 );
             }
-            let n = counts.entry(server).and_modify(|n| *n += 1).or_insert(1);
-            let path = format!("host.{}.dhcp_server.scopes.{n}.lease", self.machines[&server].id);
-            page.duration(&toml_string(path), HOUR);
+            page.duration(&toml_string(format_args!("{}.lease", placed.path)), HOUR);
         }
     }
 

@@ -6,7 +6,7 @@ use super::templates::templates;
 use crate::facts::{RecordFact, ScopeFact, SettingValue};
 use crate::model::{
     Forwarder, Forwarding, ImportedName, ImportedNetwork, ImportedSubnet, PartnerSettings,
-    merge_ranges, subtract_ranges,
+    PlacedScope, merge_ranges, subtract_ranges,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap, sorted_by_key};
@@ -74,17 +74,13 @@ impl ImportedNetwork {
             page.heading("DHCP (`reserve` keeps each computer at its current address)");
         }
         let mut software = self.dhcp_software.clone();
-        let others = self.scopes().flat_map(|(subnet, _, scope)| {
-            subnet.other_dhcp_servers.iter().map(move |server| (subnet, *server, scope))
-        });
-        // The other servers' scopes come last, because plans and guesses refer to scopes by number.
-        for (subnet, server, scope) in self.scopes().chain(others) {
+        for PlacedScope { subnet, server, scope, is_active, .. } in self.placed_scopes() {
             if let Some(software) = software.remove(&server) {
                 page.line(format_args!("\n[host.{}.dhcp_server]", self.machines[&server].id));
                 page.string("software", software);
             }
             page.line(format_args!("\n[[host.{}.dhcp_server.scopes]]", self.machines[&server].id));
-            self.write_scope(subnet, scope, !subnet.other_dhcp_servers.contains(&server), page);
+            self.write_scope(subnet, scope, is_active, page);
         }
     }
 
@@ -116,9 +112,7 @@ impl ImportedNetwork {
         page.list("dns", options.dns.iter().flatten().map(|it| self.reference(it)));
         page.optional("domain", options.domain.as_ref());
         if !is_active {
-            return page.line(
-                "active = false  # the first server stands for both; `winstorm retire` changes both",
-            );
+            page.line("active = false  # one server of a subnet is simulated at a time");
         }
         for template in templates(self, leased) {
             let key = format!("reserve.{}", quoted_key(&template.text));

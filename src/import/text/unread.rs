@@ -53,7 +53,7 @@ impl ImportedNetwork {
     /// Returns the unsettled options that no guess covers: those with too many alternatives, and
     /// those that would enable NetBIOS on a host for which the scenario has no lookups.
     fn unsimulated_options(&self) -> SortedSet<(String, String)> {
-        let scopes = self.scopes().map(|(.., scope)| &scope.options);
+        let scopes = self.placed_scopes().into_iter().map(|placed| &placed.scope.options);
         let mut all = SortedSet::new();
         for options in scopes.chain(self.machines.values().map(|it| &it.options)) {
             for ((unknown, settled_by), alternatives) in by_kind(options) {

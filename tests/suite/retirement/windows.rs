@@ -387,7 +387,7 @@ fn run_pwsh(script: &str, folder: &Path, arguments: &[&str]) -> String {
 fn the_collector_calls_only_commands_that_read() {
     let readers = "Get-ADComputer Get-ADDomainController Get-ChildItem Get-CimInstance Get-Content \
         Get-DhcpServerInDC Get-DnsServerGlobalNameZone Get-DnsServerResourceRecord \
-        Get-DnsServerZone Test-Path";
+        Get-DhcpServerv4Failover Get-DnsServerZone Test-Path";
     let local = "Copy-Item Export-Csv Export-DhcpServer Join-Path New-CimSession \
         New-CimSessionOption New-Item Remove-CimSession Select-Object Set-Content Write-Host \
         Write-Warning .Add .Matches .ToLower";
@@ -412,13 +412,14 @@ fn what_the_collector_gathers_is_imported() {
     let files = contents(&site);
     assert_eq!(
         Vec::from_iter(files.keys().map(String::as_str)).join(" "),
-        "KILN4.lmhosts adapters.csv dhcp-quay1.pottery.test.xml \
+        "KILN4.lmhosts adapters.csv dhcp-failover.csv dhcp-quay1.pottery.test.xml \
          dns-elder.pottery.test-GlobalNames.csv dns-elder.pottery.test-pottery.test.csv \
          not-collected.csv wins-10.7.9.1-records.txt wins-10.7.9.1-settings.txt"
     );
     for (name, bytes) in &files {
         let count = reasons(&parse(bytes), NotUnderstood).lines().count();
         assert_eq!(count, if name == "not-collected.csv" { 7 } else { 0 }, "{name}");
+        assert!(!String::from_utf8_lossy(bytes).contains("hunter2"), "{name}");
     }
     let adapters = parse(&files["adapters.csv"]);
     let wanted = ["KILN4 10.7.3.44/24 [10.7.9.1]", "WHEEL8 10.7.3.111/24 [10.7.9.1]"];
@@ -432,6 +433,8 @@ fn what_the_collector_gathers_is_imported() {
             "nbt.node_type = \"P\"",
             "search = [\"pottery.test\", \"yonder.test\"]",
             "showroom",
+            "[host.quay1.dhcp_server]",
+            "the DHCP failover partner DOWN is missing",
             "10.7.5.20",
             "10.7.5.50 GLAZE #PRE",
             "could not read this WINS server",

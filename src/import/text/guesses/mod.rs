@@ -88,6 +88,7 @@ impl ImportedNetwork {
             page.set("block", block_local_lookups(unknown_sites.iter().map(|it| &it.id)));
         }
         let mut all = vec![
+            guesser.dhcp_servers(),
             guesser.old_systems(),
             guesser.silent_devices(),
             guesser.masks(),

@@ -2,10 +2,11 @@
 
 use super::{Changes, Guess, Guesser};
 use crate::facts::{AlternativeOptions, OptionFacts};
-use crate::model::{ImportedHost, ImportedNetwork, is_usable};
+use crate::model::{ImportedHost, ImportedNetwork, PlacedScope, is_usable};
 use crate::text::hosts::HostEntry;
 use crate::text::page::{toml_array, toml_string};
 use std::net::Ipv4Addr;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet, unique_in_order};
 use winstorm_dns::DnsName;
 
@@ -52,6 +53,42 @@ impl ImportedNetwork {
 }
 
 impl Guesser<'_> {
+    /// Returns the guess about which server of a subnet gives a client its lease. The n-th
+    /// alternative activates the n-th server with different options in every subnet.
+    pub(super) fn dhcp_servers(&self) -> Guess {
+        let scopes = self.network.placed_scopes();
+        let mut networks = SortedSet::new();
+        let mut runs: SortedMap<usize, (SortedSet<&String>, Changes)> = SortedMap::new();
+        for shared in scopes.chunk_by(|a, b| a.subnet.prefix == b.subnet.prefix) {
+            let active = &shared[0];
+            let differing = shared.iter().filter(|other| !other.scope.has_options_of(active.scope));
+            for (index, other) in differing.enumerate() {
+                networks.insert(other.subnet.prefix);
+                let (servers, changes) = runs.entry(index).or_default();
+                servers.insert(&self.network.machines[&other.server].id);
+                changes.push((format!("{}.active", active.path), "false".into()));
+                changes.push((format!("{}.active", other.path), "true".into()));
+            }
+        }
+        let is_concerned = |address, host: &ImportedHost| {
+            let subnet = self.network.subnet_of(address);
+            host.is_leased() && subnet.is_some_and(|subnet| networks.contains(&subnet.prefix))
+        };
+        let mut guess = Guess {
+            clients: self.clients(is_concerned),
+            owners: self.owners(is_concerned),
+            ..Guess::new("which DHCP server answers a client", "equal options on both servers")
+        };
+        for (index, (servers, changes)) in runs {
+            let mut condition = format!("the lease comes from {}", abbreviate_list(servers));
+            if index > 0 {
+                condition += &format!(" (variant {})", index + 1);
+            }
+            guess = guess.or(condition, changes);
+        }
+        guess
+    }
+
     /// Returns one guess for each kind of option that a parser could not settle. The n-th
     /// alternative of the guess applies the n-th alternative of every scope and host.
     pub(super) fn options(&self) -> Vec<Guess> {
@@ -64,10 +101,7 @@ impl Guesser<'_> {
                 runs.iter_mut().zip(alternatives).for_each(|(run, it)| run.extend(changes(it)));
             }
         };
-        let mut numbers: SortedMap<Ipv4Addr, u32> = SortedMap::new();
-        for (subnet, server, scope) in self.network.scopes() {
-            let n = *numbers.entry(server).and_modify(|n| *n += 1).or_insert(1);
-            let path = format!("host.{}.dhcp_server.scopes.{n}", self.network.machines[&server].id);
+        for PlacedScope { subnet, scope, path, .. } in self.network.placed_scopes() {
             let leased = self.network.machines_on(subnet.prefix).filter(|it| it.1.is_leased());
             add(&Vec::from_iter(leased.map(|it| *it.0)), &scope.options, &|options| {
                 // A scope cannot have an empty list, so the option is removed if the scope has it.

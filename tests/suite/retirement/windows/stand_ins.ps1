@@ -1,25 +1,50 @@
 # Runs the collector against stand-ins for the Windows commands, which describe a small domain.
+# Those of the DhcpServer and DnsServer modules have the parameter sets of Microsoft's reference.
+# Optional parameters that the collector does not use are left out, so a new one fails here.
 param([string] $Collector, [string] $Work)
 
-function Get-DhcpServerInDC { 'quay1.pottery.test', 'down.pottery.test' | ForEach-Object { @{ DnsName = $_ } } }
+function Get-DhcpServerInDC {
+    [CmdletBinding(PositionalBinding = $false)]
+    param()
+    'quay1.pottery.test', 'down.pottery.test' | ForEach-Object { @{ DnsName = $_ } }
+}
 function Get-ADDomainController($Filter) { 'elder', 'down' | ForEach-Object { @{ HostName = "$_.pottery.test" } } }
 function Get-ADComputer($Filter) { 'kiln4', 'wheel8', 'down' | % { @{ DNSHostName = "$_.pottery.test" } } }
 function Assert-Up($Name) { if ($Name -like 'down*') { throw "The RPC server is `"unavailable`".`n" } }
 
-function Export-DhcpServer($ComputerName, $File) {
+function Get-DhcpServerv4Failover {
+    [CmdletBinding(PositionalBinding = $false)]
+    param([string] $ComputerName)
+    [pscustomobject] @{
+        Name = 'pair'; PartnerServer = 'down.pottery.test'; Mode = 'HotStandby'; ServerRole = 'Active'
+        ScopeId = [ipaddress[]] ('10.7.3.0', '10.7.4.0'); EnableAuth = $true; SharedSecret = 'hunter2'
+    }
+}
+function Export-DhcpServer {
+    [CmdletBinding(PositionalBinding = $false)]
+    param([Parameter(Mandatory, Position = 0)] [string] $File, [string] $ComputerName)
+    if (Test-Path $File) { throw 'The file exists.' }
     Assert-Up $ComputerName
     Copy-Item tests/exports/dhcp.xml $File
 }
 
-function Get-DnsServerZone($ComputerName) {
+function Get-DnsServerZone {
+    [CmdletBinding(PositionalBinding = $false)]
+    param([string] $ComputerName)
     Assert-Up $ComputerName
     @{ ZoneName = 'pottery.test'; ZoneType = 'Primary' }
     @{ ZoneName = 'GlobalNames'; ZoneType = 'Primary' }
     @{ ZoneName = '7.10.in-addr.arpa'; ZoneType = 'Primary'; IsReverseLookupZone = $true }
     @{ ZoneName = 'yonder.test'; ZoneType = 'Forwarder' }
 }
-function Get-DnsServerGlobalNameZone($ComputerName) { @{ Enable = $true } }
-function Get-DnsServerResourceRecord($ComputerName, $ZoneName) {
+function Get-DnsServerGlobalNameZone {
+    [CmdletBinding(PositionalBinding = $false)]
+    param([string] $ComputerName)
+    @{ Enable = $true }
+}
+function Get-DnsServerResourceRecord {
+    [CmdletBinding(PositionalBinding = $false)]
+    param([Parameter(Mandatory, Position = 0)] [string] $ZoneName, [string] $ComputerName)
     function New-Record($Name, $Type, $Data) { @{ HostName = $Name; RecordType = $Type; RecordData = $Data } }
     New-Record '@' NS @{ NameServer = 'elder.pottery.test.' }
     if ($ZoneName -eq 'GlobalNames') { return New-Record showroom CNAME @{ HostNameAlias = 'kiln4.pottery.test.' } }
