@@ -8,6 +8,7 @@ mod dhcp_partners;
 mod dns_servers;
 mod linux;
 mod messy_files;
+mod origins;
 mod routers;
 mod samba_wins;
 mod uncertainty;

@@ -32,7 +32,7 @@ const NETBIOS_OFF: u32 = 2;
 const SCOPES_MAX: usize = 10_000;
 
 /// The relevant options by their names in dnsmasq.
-pub(super) const DNSMASQ_NAMES: [(&str, u16); 8] = [
+pub(crate) const DNSMASQ_NAMES: [(&str, u16); 8] = [
     ("option:router", ROUTERS),
     ("option:dns-server", DNS_SERVERS),
     ("option:domain-name", DOMAIN),

@@ -54,4 +54,5 @@ mod zone;
 
 pub use collector::COLLECTOR;
 pub use detect::{EXPORT_LEN_MAX, FormatError, read};
+pub(crate) use dhcp_options::DNSMASQ_NAMES;
 pub use unknown::read_or_describe;

@@ -2,7 +2,9 @@
 
 use super::host_files::computer_folders;
 use super::network::{ImportedNetwork, is_usable};
-use crate::facts::{ClientFact, DhcpServerFact, Export, MachineRef, OptionFacts, ReservationFact};
+use crate::facts::{
+    ClientFact, DhcpServerFact, Export, MachineRef, OptionFacts, ReservationFact, StatementFact,
+};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
 
@@ -38,6 +40,19 @@ impl ImportedNetwork {
                 self.dhcp_facts.push(fact);
             }
         }
+    }
+
+    /// Returns the host of the server `dhcp_facts[index]`, and adds the host if necessary.
+    pub(super) fn locate_dhcp_server(&mut self, index: usize) -> Ipv4Addr {
+        let server = self.dhcp_facts[index].server.clone();
+        self.locate(server.as_ref(), "dhcp")
+    }
+
+    /// Records that the host at `address` runs the server `dhcp_facts[index]`.
+    pub(super) fn place_dhcp_server(&mut self, index: usize, address: Ipv4Addr) {
+        let fact = &mut self.dhcp_facts[index];
+        fact.server = Some(MachineRef::Address(address));
+        self.dhcp_software.extend(fact.software.map(|software| (address, software)));
     }
 
     /// Switches NetBIOS off on the routers and other DHCP servers that do not run Windows, unless a
@@ -118,6 +133,18 @@ impl ImportedNetwork {
         for options in scopes.chain(fact.reservations.iter_mut().map(|it| &mut it.options)) {
             replace(options);
             options.alternatives.iter_mut().for_each(|it| replace(&mut it.options));
+        }
+        // A name that reaches no client gets no host, so its address may stay unknown.
+        for StatementFact { options, .. } in &mut fact.statements {
+            for list in options.wins.iter_mut().chain(&mut options.dns) {
+                for address in std::mem::take(list) {
+                    match resolved.get(&address) {
+                        None => list.push(address),
+                        Some(found) if found.is_empty() => list.push(Ipv4Addr::UNSPECIFIED),
+                        Some(found) => list.extend(found),
+                    }
+                }
+            }
         }
     }
 

@@ -226,7 +226,7 @@ impl ImportedNetwork {
         address
     }
 
-    pub(super) fn address_of(&self, name: &str) -> Option<Ipv4Addr> {
+    pub(crate) fn address_of(&self, name: &str) -> Option<Ipv4Addr> {
         let computer = computer_name(name, self.code_page)?;
         let keys = Suffix::OF_COMPUTER.map(|it| (computer.with_suffix(it), ScopeId::none()));
         let records = keys.iter().filter_map(|key| self.records.get(key));

@@ -43,8 +43,8 @@ pub(crate) struct ImportedNetwork {
     pub servers: SortedMap<Ipv4Addr, ImportedServer>,
     /// Subnets by network address. Subnets never overlap.
     pub subnets: SortedMap<Ipv4Addr, ImportedSubnet>,
-    /// The DHCP servers of all sources, with their stand-in addresses resolved. Empty once their
-    /// scopes have been added to `subnets`.
+    /// The DHCP servers of all sources, with their stand-in addresses resolved. Once a server's
+    /// scopes have been added to `subnets`, its `server` is the address of its host.
     pub dhcp_facts: Vec<DhcpServerFact>,
     /// The program that each DHCP server runs, if known.
     pub dhcp_software: SortedMap<Ipv4Addr, &'static str>,

@@ -23,7 +23,6 @@ impl ImportedNetwork {
         });
         let mut known: SortedMap<_, Vec<ScopeFact>> = SortedMap::new();
         for (index, fact) in servers.iter().enumerate() {
-            let mut server = None;
             for scope in fact.scopes.iter().filter(|it| it.kind != ScopeKind::Lan) {
                 // A second export of the same server repeats its pools.
                 let alike =
@@ -63,9 +62,8 @@ impl ImportedNetwork {
                     move_scope(&mut scope, subnet);
                 }
                 scope.ranges = subtract_ranges(&scope.ranges, &std::mem::take(&mut scope.excluded));
-                let server =
-                    *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));
-                self.dhcp_software.extend(fact.software.map(|it| (server, it)));
+                let server = self.locate_dhcp_server(index);
+                self.place_dhcp_server(index, server);
                 let subnet = self.put_subnet(scope.subnet, Some(scope.at.clone()));
                 subnet.dhcp = Some((server, scope));
             }

@@ -16,8 +16,7 @@ pub(super) const OVERLAPPING_SITES_HINT: &str = "if two subnets use the same add
 impl ImportedNetwork {
     pub(super) fn add_known_subnets(&mut self, exports: &[Export]) {
         let mut known = Vec::new();
-        for fact in &std::mem::take(&mut self.dhcp_facts) {
-            let mut server = None;
+        for (index, fact) in self.dhcp_facts.clone().iter().enumerate() {
             for scope in fact.scopes.iter().filter(|it| it.active && it.kind == ScopeKind::Lan) {
                 if !self.add_subnet(scope.subnet, &scope.at) {
                     continue;
@@ -34,13 +33,11 @@ impl ImportedNetwork {
                     continue;
                 }
                 known.push(key);
-                if let Some(server) = self.server_in_other_source(fact, &scope) {
-                    self.add_scope(server, scope);
-                    continue;
-                }
-                let server =
-                    *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));
-                self.dhcp_software.extend(fact.software.map(|it| (server, it)));
+                let server = match self.server_in_other_source(fact, &scope) {
+                    Some(server) => server,
+                    None => self.locate_dhcp_server(index),
+                };
+                self.place_dhcp_server(index, server);
                 self.add_scope(server, scope);
             }
         }
@@ -136,6 +133,7 @@ impl ImportedNetwork {
         }
         self.findings.compare_ranges(known, &scope, false);
         known.options = known.options.or(&scope.options);
+        known.origin = known.origin.take().or(scope.origin);
         known.ranges = merge_ranges(known.ranges.iter().chain(&scope.ranges).copied());
         // A captured server has now found its configuration, and must not absorb its partner's too.
         if known.at.line == 0 {

@@ -19,8 +19,15 @@ pub(super) enum Change {
         label: String,
         data: RecordData,
     },
-    /// Changes an option in every DHCP scope of a subnet.
+    /// Changes an option in those DHCP scopes of a subnet that need the change.
     Scope(String, ScopeChange),
+    /// Changes the entry with this index in a server's `origins`. The simulation gets the effect from
+    /// the changes to scopes and hosts.
+    Statement {
+        server: String,
+        index: usize,
+        change: StatementChange,
+    },
     Host(String, HostChange),
     /// Replaces the servers in a zone's WINS record, or removes the record if there are none.
     ZoneWins(String, Vec<Ipv4Addr>),
@@ -40,9 +47,21 @@ pub(super) enum RecordData {
 pub(super) enum ScopeChange {
     DnsServers(Vec<Ipv4Addr>),
     Domain(DnsName),
-    /// Replaces the WINS servers. If none is left, the node type P becomes H too.
-    Wins(Vec<Ipv4Addr>),
+    /// Replaces the WINS servers in the scopes that have `old`. If none is left, the node type P
+    /// becomes H too.
+    Wins {
+        old: Vec<Ipv4Addr>,
+        new: Vec<Ipv4Addr>,
+    },
     NetbiosOff,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum StatementChange {
+    /// Replaces the WINS servers, or removes the option if there are none.
+    Wins(Vec<Ipv4Addr>),
+    /// Replaces the node type P by H.
+    HybridNode,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -70,9 +89,10 @@ pub(super) fn touched<'a>(changes: impl Iterator<Item = &'a Change>) -> usize {
         Change::Record { zone, label, .. } => ("record", &**zone, &**label),
         Change::ZoneWins(zone, _) => ("record", &**zone, ""),
         Change::Scope(subnet, _) => ("scope", &**subnet, ""),
-        Change::Host(id, _) | Change::KeepServer(id) | Change::StopServer(id) => {
-            ("host", &**id, "")
-        }
+        Change::Host(id, _)
+        | Change::Statement { server: id, .. }
+        | Change::KeepServer(id)
+        | Change::StopServer(id) => ("host", &**id, ""),
     });
     SortedSet::from_iter(objects).len()
 }

@@ -1,11 +1,12 @@
 //! Orders the changes of a fix into the steps of a checklist.
 
-use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange};
+use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData};
 use super::commands::dns::Record;
-use super::commands::{Script, Shell, dhcp, dns, hosts, join};
+use super::commands::{Script, Shell, dns, hosts, join};
+use super::dhcp_steps::dhcp_steps;
 use super::placeholders::manual_step;
 use super::rollout::{by_host, search_list, servers_of};
-use super::site::{Host, Scope, Site, dns_software};
+use super::site::{Host, Site, dns_software};
 use serde::Serialize;
 use winstorm_base::figures::{abbreviate_list, duration};
 use winstorm_base::{SimDuration, SortedMap, sort_by_key, unique_in_order};
@@ -15,9 +16,6 @@ use winstorm_scenario::document::Toml;
 
 /// The time after which monthly jobs have run.
 const MONTH: SimDuration = SimDuration::from_days(31);
-
-const P_NODE_NOTE: &str = "This step also changes the node type (option 46) from P to H, because a \
-                           P-node without WINS does not broadcast.";
 
 /// The parts of a checklist, in order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -62,7 +60,7 @@ impl Step {
         Step { phase, title, hosts, script, wait_s, notes, guess, variants }
     }
 
-    fn wait(phase: Phase, time: SimDuration, reason: &str, note: &str) -> Step {
+    pub(super) fn wait(phase: Phase, time: SimDuration, reason: &str, note: &str) -> Step {
         let title = format!("Wait {}, {reason}", duration(time.as_secs_f64()));
         let step = Step::new(phase, title, Vec::new(), Script::new(Shell::Manual, vec![], vec![]));
         Step { wait_s: Some(time.secs()), notes: vec![note.into()], ..step }
@@ -79,7 +77,7 @@ pub(super) fn steps(
 ) -> Vec<Step> {
     let mut by_hand: SortedMap<_, Step> = SortedMap::new();
     let mut with_commands = Changes::new();
-    for change in changes {
+    for change in changes.iter().filter(|change| !is_made_by_dhcp(site, changes, change)) {
         let Some(mut step) = manual_step(site, change) else {
             with_commands.insert(change.clone());
             continue;
@@ -94,7 +92,7 @@ pub(super) fn steps(
         all.push(Step { hosts: unique_in_order(step.hosts.into_iter()), ..step });
     }
     all.extend(global_names_step(site, changes, guess_of));
-    all.extend(scope_steps(site, changes, guess_of));
+    all.extend(dhcp_steps(site, changes, guess_of));
     all.extend(host_steps(site, &with_commands, profiles, guess_of));
     for change in &with_commands {
         match change {
@@ -150,6 +148,21 @@ pub(super) fn steps(
     all.push(Step::wait(Phase::Observe, MONTH, "until monthly jobs have run", &note));
     sort_by_key(&mut all, |it| it.phase);
     all
+}
+
+/// Returns `true` if `change` is for a host that gets the setting from DHCP, so that the step on the
+/// server makes the change. A host that keeps a retired server needs a manual setting.
+fn is_made_by_dhcp(site: &Site, changes: &Changes, change: &Change) -> bool {
+    match change {
+        Change::Host(id, HostChange::Wins(_)) => {
+            site.hosts.get(id).is_some_and(|host| host.has_leased_wins)
+                && !changes.contains(&Change::Host(id.clone(), HostChange::Exempt))
+        }
+        Change::Host(id, HostChange::HybridNode) => {
+            site.hosts.get(id).is_some_and(|host| host.has_leased_node_type)
+        }
+        _ => false,
+    }
 }
 
 fn record_steps(
@@ -234,56 +247,6 @@ fn global_names_step(
     let notes = vec![format!("Check that the zone has arrived from {first}.")];
     let step = Step::new(Phase::Records, title, others, dns::enable_global_names());
     (!step.hosts.is_empty()).then_some(Step { guess, notes, ..step })
-}
-
-fn scope_steps(
-    site: &Site,
-    changes: &Changes,
-    guess_of: &dyn Fn(&Change) -> Option<String>,
-) -> Vec<Step> {
-    let mut by_server: SortedMap<_, Vec<(&Scope, &ScopeChange)>> = SortedMap::new();
-    for change in changes {
-        let Change::Scope(subnet, option) = change else { continue };
-        let (phase, action) = match option {
-            ScopeChange::DnsServers(_) => (Phase::DnsOptions, "Set the DNS servers (option 6) in"),
-            ScopeChange::Domain(_) => (Phase::DnsOptions, "Set the DNS domain (option 15) in"),
-            ScopeChange::Wins(new) if new.is_empty() => {
-                (Phase::NetbiosOptions, "Remove the WINS servers (option 44) from")
-            }
-            ScopeChange::Wins(_) => {
-                (Phase::NetbiosOptions, "Change the WINS servers (option 44) in")
-            }
-            ScopeChange::NetbiosOff => {
-                (Phase::NetbiosOptions, "Disable NetBIOS by Microsoft's vendor option in")
-            }
-        };
-        for scope in site.scopes.iter().filter(|it| it.subnet == *subnet) {
-            let is_sent = *option != ScopeChange::NetbiosOff || scope.software == "windows";
-            let key = (phase, &scope.server, action, guess_of(change));
-            by_server.entry(key).or_default().extend(is_sent.then_some((scope, option)));
-        }
-    }
-    by_server.retain(|_, scopes| !scopes.is_empty());
-    let lease = by_server.values().flatten().map(|(scope, _)| scope.lease).max();
-    let mut all = Vec::new();
-    for ((phase, server, action, guess), scopes) in by_server {
-        let with_wins = site.scopes.iter().filter(|it| it.server == *server && !it.wins.is_empty());
-        let ends_wins = with_wins.count() == scopes.len()
-            && scopes.iter().all(|(_, change)| **change == ScopeChange::Wins(Vec::new()));
-        let title =
-            format!("{action} DHCP for {}", abbreviate_list(scopes.iter().map(|it| &it.0.subnet)));
-        let script = dhcp::change_scopes(&scopes, ends_wins);
-        let note = "Check reservations, classes and included files, which may set the option too.";
-        let mut notes = vec![note.to_string()];
-        notes.extend(scopes.iter().any(dhcp::ends_p_node).then(|| P_NODE_NOTE.into()));
-        all.push(Step { guess, notes, ..Step::new(phase, title, vec![server.clone()], script) });
-    }
-    let note = "Running clients renew after half of this time. `ipconfig /renew` renews at once. \
-                VPN clients get the new settings when they reconnect.";
-    all.extend(
-        lease.map(|time| Step::wait(Phase::Leases, time, "until every lease is renewed", note)),
-    );
-    all
 }
 
 /// Returns the steps on clients. Hosts that need the same commands share a step.

@@ -11,6 +11,8 @@ mod baseline;
 mod changes;
 mod checklist;
 mod commands;
+mod dhcp_steps;
+mod origins;
 mod placeholders;
 mod remedies;
 mod report;

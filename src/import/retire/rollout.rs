@@ -3,7 +3,9 @@
 //! The settings of clients apply from the start of the run. All other changes are steps, in the
 //! order of the checklist. Leases are shortened, so that the run need not wait for days.
 
-use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange};
+use super::changes::{
+    Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange, StatementChange,
+};
 use super::site::{Goal, Host, Scope, Site, host_path};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of, unique_in_order};
@@ -13,6 +15,7 @@ use winstorm_scenario::document::{
 };
 use winstorm_scenario::expand::expand;
 use winstorm_scenario::parse_moment;
+use winstorm_wire::name_service::NodeType;
 
 const LEASE: SimDuration = SimDuration::from_mins(30);
 /// The times of the steps, from the start of the plan. Clients renew after half a [`LEASE`].
@@ -65,12 +68,33 @@ pub(super) fn complete(site: &Site, goal: &Goal, fix: &Changes) -> Changes {
         }
     }
     let replacement = |old: &[Ipv4Addr]| {
-        let new = Vec::from_iter(old.iter().copied().filter(|it| !retired.contains(it)));
+        let new = Vec::from_iter(
+            old.iter().copied().filter(|&server| !retired.contains(&site.primary_address(server))),
+        );
         (new != old).then(|| if new.is_empty() { survivors.clone() } else { new })
     };
     for scope in &site.scopes {
-        let change = |new| Change::Scope(scope.subnet.clone(), ScopeChange::Wins(new));
+        let change = |new| {
+            Change::Scope(scope.subnet.clone(), ScopeChange::Wins { old: scope.wins.clone(), new })
+        };
         all.extend(replacement(&scope.wins).map(change));
+    }
+    for (server, statements) in &site.statements {
+        for (index, statement) in statements.iter().enumerate() {
+            let here = |change| Change::Statement { server: server.clone(), index, change };
+            if !survivors.is_empty() {
+                all.extend(replacement(statement.wins()).map(StatementChange::Wins).map(here));
+                continue;
+            }
+            // An overridden statement may name a server that the scenario does not have. It must
+            // go too, or clients would get it next.
+            if !statement.wins().is_empty() {
+                all.insert(here(StatementChange::Wins(Vec::new())));
+            }
+            if statement.options.node_type == Some(NodeType::P) {
+                all.insert(here(StatementChange::HybridNode));
+            }
+        }
     }
     for zone in site.zones.iter().map(|it| &it.zone) {
         let change = |new| Change::ZoneWins(zone.name.to_string(), new);
@@ -89,7 +113,8 @@ pub(super) fn complete(site: &Site, goal: &Goal, fix: &Changes) -> Changes {
         // A server that runs Samba is its own client without being configured as one.
         let is_implicit = is_server && host.is_samba() && host.wins == Vec::from_iter(host.address);
         if is_exempt(id) && host.has_netbios && !kept.is_empty() {
-            all.extend((host.wins != kept).then(|| on_host(HostChange::Wins(kept.clone()))));
+            let has_kept = host.wins == kept && !host.has_leased_wins;
+            all.extend((!has_kept).then(|| on_host(HostChange::Wins(kept.clone()))));
         } else if !is_implicit {
             all.extend(replacement(&host.wins).map(|new| on_host(HostChange::Wins(new))));
         }
@@ -184,18 +209,20 @@ pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<Stri
                     ScopeChange::Domain(name) => {
                         (SimDuration::ZERO, format!("domain = {}", quoted(name.as_str())))
                     }
-                    ScopeChange::Wins(all) => {
+                    ScopeChange::Wins { new: all, .. } => {
                         (OPTIONS_AFTER, format!("wins = {}", quoted_list(all)))
                     }
                     ScopeChange::NetbiosOff => (OPTIONS_AFTER, "netbios = false".into()),
                 };
-                for scope in site.scopes.iter().filter(|it| it.subnet == *subnet) {
+                for scope in site.scopes_for(subnet, change) {
                     let mut target = format!("server = {}", quoted(&scope.server));
                     target.extend(
                         (!scope.is_clustered).then(|| format!(", subnet = {}", quoted(subnet))),
                     );
                     let mut option = option.clone();
-                    if scope.is_p_node && *change == ScopeChange::Wins(Vec::new()) {
+                    if scope.is_p_node
+                        && matches!(change, ScopeChange::Wins { new, .. } if new.is_empty())
+                    {
                         option += ", node_type = \"H\"";
                     }
                     steps.push((after, format!("set_dhcp_options = {{ {target}, {option} }}")));
@@ -214,7 +241,7 @@ pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<Stri
             Change::StopServer(id) => {
                 steps.push((STOP_AFTER, format!("stop_wins = {}", quoted(id))))
             }
-            Change::Host(..) | Change::KeepServer(_) => {}
+            Change::Host(..) | Change::Statement { .. } | Change::KeepServer(_) => {}
         }
     }
     for (change, mut hosts) in for_hosts {

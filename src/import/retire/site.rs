@@ -1,10 +1,12 @@
 //! The settings of a scenario that a fix may change, and the goal of a retirement plan.
 
+use super::changes::ScopeChange;
+use super::origins::Statement;
 use crate::model::{PLACEHOLDER_SERVER, is_placeholder_address};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Prefix, SimDuration, SimTime, SortedMap};
+use winstorm_base::{Prefix, SimDuration, SimTime, SortedMap, unique_in_order};
 use winstorm_dns::model::plan::DnsPlanExt;
 use winstorm_dns::{DnsName, ResolverConfig, Zone, ZoneData};
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
@@ -14,6 +16,7 @@ use winstorm_scenario::expand::{expand, matches};
 use winstorm_scenario::{HostProfile, Plan, parse_interval, path_of};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
+use winstorm_wire::name_service::NodeType;
 
 /// The lease duration that is assumed if a scenario gives none: the default since Windows 2000.
 const DEFAULT_LEASE: SimDuration = SimDuration::from_days(8);
@@ -71,8 +74,12 @@ pub(super) struct Host {
     pub is_p_node: bool,
     /// Whether the host is a router or another DHCP server whose Windows profile is only a stand-in.
     pub is_appliance: bool,
-    /// The manually configured WINS servers.
+    /// The WINS servers in the host's own entry.
     pub wins: Vec<Ipv4Addr>,
+    /// Whether `wins` stands for an option of a DHCP reservation, and not for a manual setting.
+    pub has_leased_wins: bool,
+    /// Whether `is_p_node` stands for an option of a DHCP reservation.
+    pub has_leased_node_type: bool,
 }
 
 impl Host {
@@ -110,13 +117,11 @@ impl Scope {
         self.subnet == "vpn" || self.subnet.starts_with("vpn-")
     }
 
-    /// Returns how an administrator knows the scope. An import invents a subnet in the shared address
-    /// space (RFC 6598) for a pool that has none of its own.
-    pub(super) fn title(&self) -> String {
-        match self.prefix.network().octets() {
-            [100, 64..128, ..] => format!("the pool {}", self.subnet),
-            _ => self.prefix.to_string(),
-        }
+    /// Returns the scope's subnet, unless it is in the shared address space (RFC 6598), in which an
+    /// import invents a subnet for a pool that has none of its own.
+    pub(super) fn real_prefix(&self) -> Option<Prefix> {
+        let is_invented = matches!(self.prefix.network().octets(), [100, 64..128, ..]);
+        (!is_invented).then_some(self.prefix)
     }
 }
 
@@ -131,6 +136,8 @@ pub(super) struct Site {
     pub plan: Plan,
     pub hosts: SortedMap<String, Host>,
     pub scopes: Vec<Scope>,
+    /// The `origins` of each DHCP server, by host.
+    pub statements: SortedMap<String, Vec<Statement>>,
     pub zones: Vec<HostedZone>,
     /// The addresses of the WINS servers, by host.
     pub wins_servers: SortedMap<String, Ipv4Addr>,
@@ -145,7 +152,7 @@ pub(super) fn host_path(id: &str, key: &str) -> String {
 
 impl Site {
     pub(super) fn new(plan: Plan) -> Site {
-        let (hosts, by_computer, by_address) = Default::default();
+        let (hosts, statements, by_computer, by_address) = Default::default();
         let server = |it| (plan.name_of(it).to_string(), plan.server_address(it));
         let mut site = Site {
             wins_servers: plan.wins_servers().map(server).collect(),
@@ -153,6 +160,7 @@ impl Site {
             zones: zones_of(&plan),
             plan,
             hosts,
+            statements,
             by_computer,
             by_address,
         };
@@ -178,6 +186,8 @@ impl Site {
                 subnet: plan.subnets[own.subnet.0 as usize].name.clone(),
                 address: Some(own.address).filter(|_| !own.obtains_address),
                 resolver: plan.resolver_of(index).cloned(),
+                has_leased_wins: false,
+                has_leased_node_type: false,
                 has_netbios: nbt.is_some(),
                 wins: nbt.map(|it| it.server_addresses.clone()).unwrap_or_default(),
             };
@@ -185,7 +195,36 @@ impl Site {
             site.by_address.extend(own.adapters().map(|(_, address)| (address, index)));
             site.hosts.insert(own.name.clone(), host);
         }
+        for server in unique_in_order(site.scopes.iter().map(|scope| scope.server.clone())) {
+            site.read_origins(server);
+        }
         site
+    }
+
+    fn read_origins(&mut self, server: String) {
+        let entries = self.setting(&server, "dhcp_server.origins").map_or(&[][..], Item::items);
+        let statements = Vec::from_iter(entries.iter().map(Item::keys).map(Statement::read));
+        for statement in &statements {
+            let wins = Vec::from_iter(
+                statement.wins().iter().map(|&address| self.primary_address(address)),
+            );
+            for id in &statement.hosts {
+                let Some(host) = self.hosts.get_mut(id) else { continue };
+                // A manual setting with other servers overrides the lease.
+                host.has_leased_wins |= host.wins.iter().all(|own| wins.contains(own));
+                host.has_leased_node_type |= statement.options.node_type == Some(NodeType::P);
+            }
+        }
+        self.statements.insert(server, statements);
+    }
+
+    pub(super) fn statements_of(&self, server: &str) -> &[Statement] {
+        self.statements.get(server).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the first address of the host that has `address`, or else `address` itself.
+    pub(super) fn primary_address(&self, address: Ipv4Addr) -> Ipv4Addr {
+        self.host_at(address).map_or(address, |host| self.plan.hosts[host.index()].address)
     }
 
     pub(super) fn setting(&self, id: &str, key: &str) -> Option<&Item> {
@@ -228,6 +267,23 @@ impl Site {
         };
         let stale = self.by_computer.iter().filter(|(name, host)| is_stale(name, **host));
         stale.map(|it| &**it.0).collect()
+    }
+
+    /// Returns the scopes of `subnet` to which `change` applies. Failover partners may differ, and a
+    /// partner that has a DNS option keeps its value if another one lacks the option.
+    pub(super) fn scopes_for(&self, subnet: &str, change: &ScopeChange) -> Vec<&Scope> {
+        let mut scopes = Vec::from_iter(self.scopes.iter().filter(|scope| scope.subnet == subnet));
+        let needs_change = |scope: &&Scope| match change {
+            ScopeChange::DnsServers(_) => scope.dns.is_empty(),
+            ScopeChange::Domain(_) => scope.domain.is_none(),
+            ScopeChange::Wins { old, .. } => scope.wins == *old,
+            ScopeChange::NetbiosOff => true,
+        };
+        // If no scope needs the change, it is meant for a guess under which one does.
+        if scopes.iter().any(needs_change) {
+            scopes.retain(needs_change);
+        }
+        scopes
     }
 
     /// Returns the scope from which `host` gets its lease, if it uses DHCP.

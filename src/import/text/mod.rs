@@ -3,6 +3,7 @@
 mod findings;
 mod guesses;
 mod hosts;
+mod origins;
 mod overview;
 mod page;
 mod plans;

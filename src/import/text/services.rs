@@ -78,6 +78,7 @@ impl ImportedNetwork {
             if let Some(software) = software.remove(&server) {
                 page.line(format_args!("\n[host.{}.dhcp_server]", self.machines[&server].id));
                 page.string("software", software);
+                self.write_origins(server, page);
             }
             page.line(format_args!("\n[[host.{}.dhcp_server.scopes]]", self.machines[&server].id));
             self.write_scope(subnet, scope, is_active, page);

@@ -394,10 +394,10 @@ fn a_host_that_ignores_lmhosts_gets_the_command_that_enables_it() {
 fn each_dhcp_server_gets_its_lines_and_its_check() {
     let site = SITE.replace("dns = [\"ns\"]\ndomain = \"corp.example\"\n", "");
     for (software, expected) in [
-        ("kea", [r#"{ "name": "netbios-name-servers", "data": "10.0.1.2" }"#, "kea-dhcp4 -t"]),
+        ("kea", [r#"{ "name": "domain-name-servers", "data": "10.0.1.53" }"#, "kea-dhcp4 -t"]),
         ("dhcpd", ["    option domain-name \"corp.example\";\nThen run", "dhcpd -t"]),
-        ("dnsmasq", ["option:dns-server,10.0.1.53\nThen run", "dnsmasq --test"]),
-        ("windows", ["-OptionId 44 -Value @(Get-Content", "Get-DhcpServerv4Scope |"]),
+        ("dnsmasq", ["(option 6) to 10.0.1.53.\nTo limit", "dnsmasq --test"]),
+        ("windows", ["Value -OptionId 44 -Value $old", "Get-DhcpServerv4Scope |"]),
     ] {
         let site = site.replace("\"windows\"", &format!("'{software}'"));
         assert_contains(
@@ -541,7 +541,10 @@ fn every_dhcp_server_of_a_subnet_is_changed_and_a_router_is_no_client() {
     let steps = retired.json["fix"]["steps"].as_array().unwrap().iter();
     let mut on_router = steps.filter(|it| it["hosts"].to_string().contains("rtr"));
     assert!(on_router.all(|it| it["shell"] == "cli"), "{}", retired.checklist);
-    assert_contains(&retired.checklist, &["remove the `wins` value", "netbios-node-type h-node"]);
+    assert_contains(
+        &retired.checklist,
+        &["group HOME\nno wins 10.1.0.10", "netbios-node-type h-node"],
+    );
 }
 
 #[test]
@@ -561,7 +564,7 @@ fn a_p_node_broadcasts_once_wins_is_gone() {
     assert_eq!(retired.json["fix"]["changes"], 0);
     let scope = retired.step("option 44");
     assert_contains(&scope["commands"].to_string(), &["-OptionId 46 -Value '8'"]);
-    assert_contains(&scope["undo"].to_string(), &["-OptionId 46 -Value '2'"]);
+    assert_contains(&scope["undo"].to_string(), &["-OptionId 46 -Value $old"]);
     assert_eq!(retired.step("and the node type P")["hosts"], json!(["press"]));
 }
 

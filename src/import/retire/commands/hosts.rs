@@ -154,7 +154,8 @@ pub(in crate::retire) fn set_wins_servers(host: &Host, servers: &[Ipv4Addr]) -> 
         let reload = if servers.is_empty() { RELOAD_SAMBA } else { "systemctl restart nmbd" };
         return script.then(reload).then(FLUSH_SAMBA);
     }
-    let [set, undo] = [servers, &host.wins].map(|all| {
+    let manual = if host.has_leased_wins { &[][..] } else { &host.wins };
+    let [set, undo] = [servers, manual].map(|all| {
         let [first, second] = [0, 1].map(|index| ps(join(all.get(index), "")));
         on_adapters(&format!("SetWINSServer({first}, {second})"))
     });

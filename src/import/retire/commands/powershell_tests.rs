@@ -1,12 +1,14 @@
 //! Runs every PowerShell command of a checklist against the stand-ins in `stand_ins.ps1`.
 
+use super::dhcp::{DhcpOption, Edit, Place, Value};
 use super::{Script, Shell, dhcp, dns, hosts};
-use crate::retire::changes::{GLOBAL_NAMES, RecordData, ScopeChange};
-use crate::retire::site::{Host, Scope};
+use crate::facts::{Origin, OriginLevel};
+use crate::retire::changes::{GLOBAL_NAMES, RecordData};
+use crate::retire::site::Host;
 use std::io::Write;
 use std::net::Ipv4Addr;
 use std::process::Stdio;
-use winstorm_base::{Prefix, SimDuration};
+use winstorm_base::Prefix;
 use winstorm_dns::{DnsName, WinsLookup, Zone};
 use winstorm_scenario::{HostProfile, LaterWindows};
 use winstorm_sim::HostId;
@@ -69,33 +71,32 @@ fn dns_scripts() -> Vec<Script> {
 }
 
 fn dhcp_scripts() -> Vec<Script> {
-    let scope = Scope {
-        server: "dhcp".into(),
-        number: 1,
-        software: "windows".into(),
-        is_clustered: false,
-        is_active: true,
-        is_p_node: true,
-        subnet: "office".into(),
-        prefix: Prefix::new(Ipv4Addr::new(10, 0, 2, 0), 24).unwrap(),
-        lease: SimDuration::from_hours(8),
-        wins: vec![OLD],
-        dns: Vec::new(),
-        domain: None,
-    };
-    let changes = [
-        ScopeChange::DnsServers(NEW.to_vec()),
-        ScopeChange::Domain(zone_name()),
-        ScopeChange::Wins(NEW.to_vec()),
-        ScopeChange::Wins(Vec::new()),
-        ScopeChange::NetbiosOff,
-    ];
-    let mut scripts = Vec::new();
-    for change in &changes {
-        let ends_wins = *change == ScopeChange::Wins(Vec::new());
-        scripts.push(dhcp::change_scopes(&[(&scope, change)], ends_wins));
+    let server = Origin::new(OriginLevel::Server);
+    let scope = Origin::scope(Prefix::new(Ipv4Addr::new(10, 0, 2, 0), 24).unwrap());
+    let host = Origin::reservation("", Some(Ipv4Addr::new(10, 0, 2, 9)));
+    let unknown =
+        Place { origin: scope.clone(), is_known: false, syntax: Default::default(), source: None };
+    let mut places = vec![unknown.clone()];
+    for outer in [server, scope, host] {
+        for origin in
+            [outer.nested(OriginLevel::Class, "a"), outer.nested(OriginLevel::Policy, "b"), outer]
+        {
+            places.push(Place { origin, is_known: true, ..unknown.clone() });
+        }
     }
-    scripts
+    let servers = || Some(NEW.map(Value::exact).to_vec());
+    let mut edits = vec![Edit::netbios_off(unknown)];
+    for place in places {
+        let edit = |option, old, new| Edit { place: place.clone(), option, old, new };
+        edits.extend([
+            edit(DhcpOption::Dns, None, servers()),
+            edit(DhcpOption::Domain, None, Some(vec![Value::exact(ZONE)])),
+            edit(DhcpOption::Wins, Some(vec![Value::exact(OLD)]), servers()),
+            edit(DhcpOption::Wins, servers(), None),
+            Edit::hybrid_node(place.clone()),
+        ]);
+    }
+    dhcp::scripts("windows", &edits, true)
 }
 
 fn host_scripts() -> Vec<Script> {
@@ -108,6 +109,8 @@ fn host_scripts() -> Vec<Script> {
         has_netbios: true,
         is_p_node: true,
         is_appliance: false,
+        has_leased_wins: false,
+        has_leased_node_type: false,
         wins: vec![OLD],
     };
     vec![

@@ -209,6 +209,11 @@ function Add-Content {
     Use-StandIn
     $fileContents["$Path"] += @($Value)
 }
+function Remove-Item {
+    param([Parameter(Mandatory, Position = 0)] [string[]] $Path)
+    Use-StandIn
+    $fileContents.Remove("$Path")
+}
 function New-Item {
     param([Parameter(Mandatory, Position = 0)] [string[]] $Path, [switch] $Force)
     Use-StandIn

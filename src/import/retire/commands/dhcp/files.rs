@@ -1,0 +1,127 @@
+//! Commands that remove WINS from the configuration files of dhcpd, dnsmasq and Kea.
+//!
+//! The commands find the statements themselves, because earlier steps shift the line numbers, and
+//! because an included file may not have been imported. They turn each statement into a comment
+//! where it stands, so the undo restores every level and keeps other edits. They are written in
+//! Perl, which every Debian system has, because a statement may span or share lines.
+
+use super::{DhcpOption, Edit};
+use crate::retire::commands::{Script, Shell, sh};
+
+pub(in crate::retire::commands) const RESTART_DNSMASQ: &str =
+    "dnsmasq --test && systemctl restart dnsmasq";
+
+/// The Perl statements for one program. Each works on the text of a whole file in `$_`.
+struct Dialect {
+    /// The files that Debian's service reads, as shell words.
+    files: &'static str,
+    /// Appends the included files to `@ARGV`.
+    includes: &'static str,
+    /// Passes each statement with option 44 through `off`.
+    remove_wins: &'static str,
+    /// Replaces the last digit of the node type P, and the rest of its token, by means of `hybrid`.
+    end_p_node: &'static str,
+}
+
+const DHCPD: Dialect = Dialect {
+    files: "/etc/dhcp/dhcpd.conf",
+    includes: r#"push @ARGV, /#.*(*SKIP)(*F)|\binclude\s+"([^"]+)"/gi;"#,
+    // A file may give an option another name, as in `option wins code 44 = ...`.
+    remove_wins: r#"$alias{"code$2"} .= "|$1" while /#.*(*SKIP)(*F)|\boption\s+([\w-]+)\s+code\s+(\d+)/gi;
+$set = qr/(?:#.*|"(?:\\.|[^"\\])*")(*SKIP)(*F)|(?<![\w-])(?:option|supersede|default|append|prepend)\s+/i;
+s/$set(?:netbios-name-servers$alias{code44})(?![\w-]|\s+code\s)(?:#.*|[^;{}])*+;\R?/off($&)/gie;"#,
+    end_p_node: r"s/$set(?:netbios-node-type$alias{code46})[\s=]+(?:0x)?0*\K2(\s*;)\R?/hybrid($1)/gie;",
+};
+
+const DNSMASQ: Dialect = Dialect {
+    files: "/etc/dnsmasq.conf /etc/dnsmasq.d/*",
+    includes: r#"while (/^\h*(conf-|dhcp-opts)(file|dir)\h*=\h*"?([^\s,"]+)/gm) {
+    for $path ($2 eq "dir" ? glob "$3/*" : "$3") { push @ARGV, $path; $bare{$path} = $1 ne "conf-" }
+}"#,
+    // Only tags may precede the code: 44 after a code is a value, and after `vendor:` a suboption.
+    // The lines of a `dhcp-optsfile` have no key.
+    remove_wins: r"$key = $bare{$file} ? qr/(?!#)/ : qr/dhcp-option(?:-force)?\h*=\h*/;
+$set = qr/^\h*+$key(?:(?:(?:tag|net):[^,\s]+|(?!\d+\h*,)[^,:\s]+)\h*,\h*)*/m;
+s/$set(?:44|option:netbios-ns)\h*,.*\n?/off($&)/gie;",
+    end_p_node: r"s/$set(?:46|option:netbios-nodetype)\h*,\h*0*\K2(b?)(?!\S)\R?/hybrid($1)/gie;",
+};
+
+const KEA: Dialect = Dialect {
+    files: "/etc/kea/kea-dhcp4.conf",
+    includes: r#"$comment = qr~(?>#.*|//.*|/\*(?s:.*?)\*/)~;
+$text = qr/$comment|"(?:\\.|[^"\\])*"/;
+push @ARGV, /$text(*SKIP)(*F)|<\?\s*include\s*"([^"]+)"/g;"#,
+    // An entry takes the comma after it along, or else the one before it.
+    remove_wins: r#"sub is {
+    my ($json, $id) = @_;
+    $json =~ s/$comment|($text)/$1/g;
+    $json =~ /"(code|name)"\s*:\s*"?($id)\b/ && $json =~ /"data"/ && $json !~ /"space"\s*:\s*"(?!dhcp4")/;
+}
+$entry = qr/\{(?:"user-context"\s*:\s*(\{(?:$text|[^{}]|(?-1))*+\})|$text|[^{}])*+\}/;
+for $item (qr/$entry(?:\s|$comment)*,/, qr/(?:,(?:\s|$comment)*)?$entry/) {
+    s/$text(*SKIP)(*F)|$item\R?/is($&, "44|netbios-name-servers") ? off($&) : $&/ge;
+}"#,
+    end_p_node: r#"s{$text(*SKIP)(*F)|$entry}{
+    my $json = $&;
+    $json =~ s/$comment(*SKIP)(*F)|"data"\s*:\s*"(?:0x)?0*\K2(",?)\R?/hybrid($1)/e if is($json, "46|netbios-node-type");
+    $json;
+}ge;"#,
+};
+
+const OFF: &str =
+    r#"sub off { my $lines = shift; chomp $lines; $lines =~ s/^/#winstorm# /gmr . "\n" }"#;
+const UNDO_OFF: &str = "s/#winstorm# //g;";
+const HYBRID: &str = r#"sub hybrid { "8$_[0] #winstorm: was 2\n" }"#;
+const UNDO_HYBRID: &str = "s/8([^8]*) #winstorm: was 2/2$1/g;";
+
+/// Returns the command that checks the configuration of `software` and restarts the server.
+pub(super) fn restart(software: &str) -> Option<&'static str> {
+    Some(match software {
+        "dhcpd" => "dhcpd -t -q && systemctl restart isc-dhcp-server",
+        "dnsmasq" => RESTART_DNSMASQ,
+        "kea" => "kea-dhcp4 -t /etc/kea/kea-dhcp4.conf && systemctl restart kea-dhcp4-server",
+        "udhcpd" => "systemctl restart udhcpd",
+        _ => return None,
+    })
+}
+
+/// Returns the script that removes option 44 at every level, and also ends the node type P if one of
+/// `edits` does. Returns `None` if `software` is not one of the three programs.
+pub(super) fn remove_wins(software: &str, edits: &[Edit]) -> Option<Script> {
+    let dialect = match software {
+        "dhcpd" => DHCPD,
+        "dnsmasq" => DNSMASQ,
+        "kea" => KEA,
+        _ => return None,
+    };
+    let (mut change, mut undo) = (vec![OFF, dialect.remove_wins], vec![UNDO_OFF]);
+    if edits.iter().any(|edit| edit.option == DhcpOption::NodeType) {
+        change.extend([HYBRID, dialect.end_p_node]);
+        undo.push(UNDO_HYBRID);
+    }
+    let script = Script::single(Shell::Sh, dialect.command(&change), dialect.command(&undo));
+    Some(script.then(restart(software)?))
+}
+
+impl Dialect {
+    /// Returns a command that applies `statements` to each file, and fails if they change nothing.
+    /// It writes into the existing files, which may be symbolic links or mount points.
+    fn command(&self, statements: &[&str]) -> String {
+        let body = format!("{}\n{}", self.includes, statements.join("\n")).replace('\n', "\n    ");
+        let program = format!(
+            r#"
+while ($file = shift) {{
+    next if $seen{{$file}}++ or not -f $file;
+    open F, "<", $file or die "$file: $!\n";
+    $_ = $old = <F>;
+    {body}
+    next if $_ eq $old;
+    open F, ">", $file and print F and close F or die "$file: $!\n";
+    $changed = print "changed $file\n";
+}}
+$changed or die "found nothing to change\n";
+"#
+        );
+        format!("perl -0777 -e {} {}", sh(program), self.files)
+    }
+}

@@ -1,0 +1,252 @@
+//! The steps of a checklist on DHCP and VPN servers.
+//!
+//! WINS servers are replaced in every statement that names them, including overridden ones, so no
+//! removal uncovers a value of a wider level. A DNS option is set at the place that defines the
+//! scope, so the scopes with which it shares a wider level keep their values.
+
+use super::changes::{Change, Changes, ScopeChange, StatementChange};
+use super::checklist::{Phase, Step};
+use super::commands::Shell;
+use super::commands::dhcp::{self, DhcpOption, Edit, Place, Value};
+use super::origins::Statement;
+use super::site::{Scope, Site};
+use crate::facts::{OptionFacts, OptionSyntax, OriginLevel};
+use crate::model::is_placeholder_address;
+use std::net::Ipv4Addr;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SortedMap, sort_by_key, unique_in_order};
+
+const P_NODE_NOTE: &str = "This step also changes the node type (option 46) from P to H, because a \
+                           P-node without WINS does not broadcast.";
+const UNKNOWN_ORIGIN_NOTE: &str = "The scenario does not say where the option is set. Check \
+    reservations, classes and included files too, or import the server's configuration.";
+const LEASE_NOTE: &str = "Running clients renew after half of this time. `ipconfig /renew` renews \
+                          at once. VPN clients get the new settings when they reconnect.";
+
+/// The purpose of a step.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Action {
+    SetDomain,
+    SetDnsServers,
+    ChangeWins,
+    DisableNetbios,
+    RemoveWins,
+}
+
+/// The work for one action on one server.
+#[derive(Default)]
+struct Work<'s> {
+    /// The scopes whose typical clients get another value.
+    scopes: Vec<&'s Scope>,
+    edits: Vec<Edit>,
+}
+
+/// Returns the steps on each server, followed by the wait for the leases.
+pub(super) fn dhcp_steps(
+    site: &Site,
+    changes: &Changes,
+    guess_of: &dyn Fn(&Change) -> Option<String>,
+) -> Vec<Step> {
+    let mut by_server: SortedMap<_, Work> = SortedMap::new();
+    for change in changes {
+        match change {
+            Change::Scope(subnet, option) => {
+                for scope in site.scopes_for(subnet, option) {
+                    if *option == ScopeChange::NetbiosOff && scope.software != "windows" {
+                        continue;
+                    }
+                    let key = (&scope.server, Action::of(option), guess_of(change));
+                    let work = by_server.entry(key).or_default();
+                    work.scopes.push(scope);
+                    work.edits.extend(scope_edits(site, scope, option));
+                }
+            }
+            Change::Statement { server, index, change: option } => {
+                let statement = &site.statements_of(server)[*index];
+                let place = Place::of_statement(statement);
+                let (action, edit) = match option {
+                    StatementChange::Wins(new) => {
+                        (Action::for_wins(new), wins_edit(site, place, statement.wins(), new))
+                    }
+                    StatementChange::HybridNode => (Action::RemoveWins, Edit::hybrid_node(place)),
+                };
+                by_server.entry((server, action, guess_of(change))).or_default().edits.push(edit);
+            }
+            _ => {}
+        }
+    }
+    let (mut steps, mut lease) = (Vec::new(), None);
+    for ((server, action, guess), mut work) in by_server {
+        let own = Vec::from_iter(site.scopes.iter().filter(|scope| scope.server == *server));
+        let Some(first) = own.first() else { continue };
+        // The clients of a class or reservation may be in any scope.
+        let is_for_scopes =
+            |edit: &Edit| matches!(edit.place.origin.level, OriginLevel::Scope | OriginLevel::Vpn);
+        let is_limited = !work.scopes.is_empty() && work.edits.iter().all(is_for_scopes);
+        let renewing = if is_limited { &work.scopes } else { &own };
+        lease = lease.max(renewing.iter().map(|scope| scope.lease).max());
+
+        let is_changed =
+            |scope: &Scope| work.scopes.iter().any(|other| other.number == scope.number);
+        let ends_wins = action == Action::RemoveWins
+            && own.iter().all(|scope| scope.wins.is_empty() || is_changed(scope));
+        // The widest level comes first, so that no client gets an overridden value in between.
+        sort_by_key(&mut work.edits, |edit| edit.place.origin.level);
+        let scripts = dhcp::scripts(&first.software, &work.edits, ends_wins);
+        for (number, script) in scripts.into_iter().enumerate() {
+            let mut step =
+                Step::new(action.phase(), work.title(action), vec![server.clone()], script);
+            if number == 0 {
+                step.notes = work.notes(step.script.shell, site.statements_of(server));
+            } else {
+                step.title += " (the rest, by hand)";
+            }
+            steps.push(Step { guess: guess.clone(), ..step });
+        }
+    }
+    steps.extend(
+        lease.map(|time| {
+            Step::wait(Phase::Leases, time, "until every lease is renewed", LEASE_NOTE)
+        }),
+    );
+    steps
+}
+
+impl Action {
+    fn of(change: &ScopeChange) -> Action {
+        match change {
+            ScopeChange::DnsServers(_) => Action::SetDnsServers,
+            ScopeChange::Domain(_) => Action::SetDomain,
+            ScopeChange::Wins { new, .. } => Action::for_wins(new),
+            ScopeChange::NetbiosOff => Action::DisableNetbios,
+        }
+    }
+
+    fn for_wins(new: &[Ipv4Addr]) -> Action {
+        if new.is_empty() { Action::RemoveWins } else { Action::ChangeWins }
+    }
+
+    fn phase(self) -> Phase {
+        match self {
+            Action::SetDomain | Action::SetDnsServers => Phase::DnsOptions,
+            _ => Phase::NetbiosOptions,
+        }
+    }
+}
+
+impl Work<'_> {
+    fn title(&self, action: Action) -> String {
+        let start = match action {
+            Action::SetDomain => "Set the DNS domain (option 15) in",
+            Action::SetDnsServers => "Set the DNS servers (option 6) in",
+            Action::ChangeWins => "Change the WINS servers (option 44) in",
+            Action::DisableNetbios => "Disable NetBIOS by Microsoft's vendor option in",
+            Action::RemoveWins => "Remove the WINS servers (option 44) from",
+        };
+        let is_vpn = |edit: &Edit| edit.place.origin.level == OriginLevel::Vpn;
+        let service = match (self.edits.iter().all(is_vpn), self.edits.iter().any(is_vpn)) {
+            (true, _) => "the VPN settings",
+            (_, true) => "DHCP and the VPN settings",
+            _ => "DHCP",
+        };
+        match &self.scopes[..] {
+            [] => format!("{start} {service}"),
+            scopes => format!(
+                "{start} {service} for {}",
+                abbreviate_list(scopes.iter().map(|scope| &scope.subnet))
+            ),
+        }
+    }
+
+    fn notes(&self, shell: Shell, statements: &[Statement]) -> Vec<String> {
+        let mut notes = Vec::new();
+        let known = self.edits.iter().filter(|edit| edit.place.is_known);
+        let places = unique_in_order(known.clone().map(|edit| edit.place.to_string()));
+        // All other scripts name the places themselves.
+        if shell == Shell::Sh && !places.is_empty() {
+            notes.push(format!("The command changes {}.", abbreviate_list(places)));
+        }
+        if self.edits.iter().any(|edit| !edit.place.is_known && edit.option == DhcpOption::Wins) {
+            notes.push(UNKNOWN_ORIGIN_NOTE.into());
+        }
+        if self.edits.iter().any(|edit| edit.option == DhcpOption::NodeType) {
+            notes.push(P_NODE_NOTE.into());
+        }
+        for edit in known.filter(|edit| matches!(edit.option, DhcpOption::Dns | DhcpOption::Domain))
+        {
+            let here = statements.iter().filter(|other| other.origin == edit.place.origin);
+            let subnets = Vec::from_iter(here.flat_map(|other| &other.defines));
+            if subnets.len() > 1 {
+                notes.push(format!(
+                    "These subnets share {}, so all of them get the option: {}.",
+                    edit.place,
+                    abbreviate_list(subnets)
+                ));
+            } else if edit.place.is_inherited_by_other_vpns() {
+                notes.push(format!(
+                    "VPNs without a value of their own inherit from {}.",
+                    edit.place
+                ));
+            }
+        }
+        unique_in_order(notes.into_iter())
+    }
+}
+
+/// Returns the edits that `change` needs besides those of the [`Change::Statement`]s.
+fn scope_edits(site: &Site, scope: &Scope, change: &ScopeChange) -> Vec<Edit> {
+    let statements = site.statements_of(&scope.server);
+    let definition = statements.iter().find(|statement| statement.defines.contains(&scope.subnet));
+    let unknown = Place::of_scope(scope);
+    let (option, new) = match change {
+        ScopeChange::DnsServers(new) => (DhcpOption::Dns, values_of(site, new)),
+        ScopeChange::Domain(new) => (DhcpOption::Domain, vec![Value::exact(new)]),
+        ScopeChange::NetbiosOff => return vec![Edit::netbios_off(unknown)],
+        ScopeChange::Wins { new, .. } => {
+            // A capture or the user may have added a server that no statement names.
+            let is_stated = |server: &Ipv4Addr| {
+                let mut stated = statements.iter().flat_map(Statement::wins);
+                stated.any(|&address| site.primary_address(address) == *server)
+            };
+            if definition.is_some() && scope.wins.iter().all(is_stated) {
+                return Vec::new();
+            }
+            let mut edits = vec![wins_edit(site, unknown.clone(), &scope.wins, new)];
+            if scope.is_p_node && new.is_empty() {
+                edits.push(Edit::hybrid_node(unknown));
+            }
+            return edits;
+        }
+    };
+    let value_in = |options: &OptionFacts| match option {
+        DhcpOption::Dns => options.dns.as_ref().map(|servers| values_of(site, servers)),
+        _ => options.domain.as_ref().map(|domain| vec![Value::exact(domain)]),
+    };
+    let Some(definition) = definition else {
+        let dns = (!scope.dns.is_empty()).then(|| scope.dns.clone());
+        let domain = scope.domain.as_ref().map(ToString::to_string);
+        let old = value_in(&OptionFacts { dns, domain, ..OptionFacts::default() });
+        return vec![Edit { place: unknown, option, old, new: Some(new) }];
+    };
+    let mut here = statements.iter().filter(|other| other.origin == definition.origin);
+    let statement = here.rfind(|other| value_in(&other.options).is_some()).unwrap_or(definition);
+    let old = value_in(&statement.options);
+    let syntax = if old.is_some() { statement.syntax } else { OptionSyntax::Keyword };
+    let place = Place { syntax, ..Place::of_statement(statement) };
+    vec![Edit { place, option, old, new: Some(new) }]
+}
+
+fn wins_edit(site: &Site, place: Place, old: &[Ipv4Addr], new: &[Ipv4Addr]) -> Edit {
+    let [old, new] =
+        [old, new].map(|servers| (!servers.is_empty()).then(|| values_of(site, servers)));
+    Edit { place, option: DhcpOption::Wins, old, new }
+}
+
+fn values_of(site: &Site, servers: &[Ipv4Addr]) -> Vec<Value> {
+    let value = |address: &Ipv4Addr| match site.host_at(*address) {
+        _ if !is_placeholder_address(address) && !address.is_unspecified() => Value::exact(address),
+        Some(host) => Value::Described(format!("the address of {}", site.plan.name_of(host))),
+        None => Value::Described("a server whose address was not imported".into()),
+    };
+    servers.iter().map(value).collect()
+}

@@ -1,0 +1,219 @@
+//! Tests that the checklist changes a DHCP or VPN option at the place where it is set.
+//! `tests/dhcp/checklist.py` runs the commands for dhcpd, dnsmasq and Kea on the real servers.
+
+use crate::formats::imported;
+use crate::support::assert_contains;
+use crate::support::files::{arg, read_file, temp_file};
+use crate::support::program::{expect_code, output_of};
+use serde_json::Value;
+use std::io::Write;
+use std::process::{Command, Stdio};
+
+const ZONE: &str = "$ORIGIN corp.example.\n@ IN SOA dc admin 1 900 600 86400 3600\n@ NS dc\n\
+                    dc A 10.1.0.5\nfiles A 10.1.0.20\n";
+
+/// Option 44 at four levels. The scope 10.3.0.0 inherits it.
+const NETSH: &str = r#"
+Dhcp Server \\10.1.0.5 set optionvalue 44 IPADDRESS "10.1.0.2"
+Dhcp Server \\10.1.0.5 add scope 10.2.0.0 255.255.255.0 "Office"
+Dhcp Server \\10.1.0.5 Scope 10.2.0.0 Add iprange 10.2.0.100 10.2.0.200
+Dhcp Server \\10.1.0.5 Scope 10.2.0.0 set optionvalue 44 IPADDRESS "10.1.0.3"
+Dhcp Server \\10.1.0.5 Scope 10.2.0.0 set optionvalue 44 IPADDRESS user="Bob's $lab" "10.1.0.2"
+Dhcp Server \\10.1.0.5 Scope 10.2.0.0 Add reservedip 10.2.0.110 02aabbccddee "press" "" "BOTH"
+Dhcp Server \\10.1.0.5 Scope 10.2.0.0 set reservedoptionvalue 10.2.0.110 44 IPADDRESS "10.1.0.2"
+Dhcp Server \\10.1.0.5 Scope 10.2.0.0 set reservedoptionvalue 10.2.0.110 46 BYTE "2"
+Dhcp Server \\10.1.0.5 add scope 10.3.0.0 255.255.255.0 "Hall"
+Dhcp Server \\10.1.0.5 Scope 10.3.0.0 Add iprange 10.3.0.100 10.3.0.200
+"#;
+
+const IOS: &str = "hostname edge
+ip dhcp pool SITE
+ network 10.2.0.0 255.255.0.0
+ netbios-name-server 10.1.0.2
+ip dhcp pool OFFICE
+ network 10.2.1.0 255.255.255.0
+ default-router 10.2.1.1
+";
+
+/// The steps of a checklist.
+struct Steps(Vec<Value>);
+
+impl Steps {
+    fn of(scenario: &str, options: &[&str]) -> Steps {
+        let (folder, file) = temp_file("site.toml", scenario);
+        let out = folder.path().join("fix");
+        let arguments =
+            ["retire", arg(&file), "--runs", "1", "--out", arg(&out), "--format", "json"];
+        let json = expect_code(5, &[&arguments, options].concat()).json();
+        Steps(json["fix"]["steps"].as_array().unwrap().clone())
+    }
+
+    /// Returns the lines under `key` of all steps whose title contains `title`.
+    fn lines(&self, title: &str, key: &str) -> String {
+        let steps = self.0.iter().filter(|step| step["title"].as_str().unwrap().contains(title));
+        let lines = steps.flat_map(|step| step[key].as_array().unwrap());
+        Vec::from_iter(lines.map(|line| line.as_str().unwrap())).join("\n")
+    }
+}
+
+fn import(configuration: &str, options: &[&str]) -> String {
+    let (_folder, file) = temp_file("server.txt", configuration);
+    let (_zone_folder, zone) = temp_file("zone.txt", ZONE);
+    let (_scenario_folder, scenario) = imported(&[&[arg(&file), arg(&zone)], options].concat());
+    read_file(scenario)
+}
+
+/// Returns an imported scenario as a person would have written it.
+fn without_origins(scenario: &str) -> String {
+    let (before, rest) = scenario.split_once("origins = [\n").unwrap();
+    format!("{before}{}", rest.split_once("\n]\n").unwrap().1)
+}
+
+/// Gives a stand-in Windows server the option values that the parameters in `values` describe, and
+/// runs the steps twice. Returns the options that the server has then, and checks the undo.
+fn on_windows(steps: &Steps, values: &[&str]) -> String {
+    let setup = String::from_iter(
+        values.iter().map(|value| format!("Set-DhcpServerv4OptionValue {value}\n")),
+    );
+    let [commands, undo] = ["commands", "undo"].map(|key| steps.lines("option 44", key));
+    let script = [setup, format!("{commands}\n{commands}"), undo, String::new()]
+        .join("\nShow-DhcpOptions\n");
+    let mut child = Command::new("pwsh")
+        .args(["-NoProfile", "-File", "src/import/retire/commands/stand_ins.ps1", "-KeepState"])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("pwsh is installed");
+    child.stdin.take().unwrap().write_all(script.as_bytes()).unwrap();
+    let output = String::from_utf8(child.wait_with_output().unwrap().stdout).unwrap();
+    let [before, changed, undone] = Vec::from_iter(output.lines())[..] else {
+        panic!("{script}\n{output}")
+    };
+    assert_eq!(before, undone, "{script}");
+    changed.into()
+}
+
+#[test]
+#[ignore = "needs pwsh"]
+fn each_level_of_a_windows_server_is_changed_and_restored() {
+    let values = [
+        "-OptionId 44 -Value 10.1.0.2",
+        "-ScopeId 10.2.0.0 -OptionId 44 -Value 10.1.0.3",
+        "-ScopeId 10.2.0.0 -UserClass 'Bob''s $lab' -OptionId 44 -Value 10.1.0.2",
+        "-ReservedIP 10.2.0.110 -OptionId 44 -Value 10.1.0.2",
+        "-ReservedIP 10.2.0.110 -OptionId 46 -Value 2",
+    ];
+    let scenario = import(NETSH, &[]);
+    let removed = on_windows(&Steps::of(&scenario, &[]), &values);
+    assert_eq!(removed, "[ReservedIP=10.2.0.110 OptionId=46: 8]");
+
+    let replaced = on_windows(&Steps::of(&scenario, &["--plan", "without-wins-1"]), &values);
+    assert_eq!(replaced.matches("OptionId=44: 10.1.0.3").count(), 4, "{replaced}");
+
+    assert_eq!(on_windows(&Steps::of(&without_origins(&scenario), &[]), &values[..2]), "[]");
+}
+
+#[test]
+fn a_reservation_is_changed_on_the_server_and_not_on_its_client() {
+    let steps = Steps::of(&import(NETSH, &[]), &[]);
+    assert_contains(
+        &steps.lines("option 44", "commands"),
+        &["Remove-DhcpServerv4OptionValue -ReservedIP 10.2.0.110 -OptionId 44"],
+    );
+    for title in ["manually configured", "node type"] {
+        assert!(!steps.lines(title, "hosts").contains("press"));
+    }
+}
+
+#[test]
+fn a_partner_that_names_no_retired_server_gets_no_step() {
+    let partner = NETSH.replace("10.1.0.5", "10.1.0.6").replace("10.1.0.2", "10.1.0.3");
+    let steps = Steps::of(&import(&[NETSH, &partner].concat(), &[]), &["--plan", "without-wins-1"]);
+    assert_eq!(steps.lines("option 44", "hosts"), "dc");
+}
+
+#[test]
+fn a_policy_is_addressed_by_its_name() {
+    let option = "<OptionValues><OptionValue><OptionId>44</OptionId><Value>10.1.0.2</Value></OptionValue></OptionValues>";
+    let policy = format!("<Policies><Policy><Name>old</Name>{option}</Policy></Policies>");
+    let xml = format!(
+        "<DHCPServer>\n<IPv4>{option}{policy}<Scopes><Scope>\n<ScopeId>10.2.0.0</ScopeId>\
+         <SubnetMask>255.255.255.0</SubnetMask><StartRange>10.2.0.100</StartRange>\
+         <EndRange>10.2.0.200</EndRange>{policy}</Scope></Scopes></IPv4></DHCPServer>"
+    );
+    let expected = ["", "-PolicyName 'old' ", "-ScopeId 10.2.0.0 -PolicyName 'old' "]
+        .map(|place| format!("Set-DhcpServerv4OptionValue {place}-OptionId 44 -Value '10.1.0.2'"));
+    assert_eq!(Steps::of(&import(&xml, &[]), &[]).lines("option 44", "undo"), expected.join("\n"));
+}
+
+#[test]
+fn an_option_is_removed_from_the_parent_pool_and_added_to_the_scope() {
+    // The client is to get its DNS settings from DHCP, in place of the guessed ones.
+    let scenario = import(IOS, &[]);
+    let (head, client) = scenario.split_at(scenario.find("[host.client-1]").unwrap());
+    let steps = Steps::of(&[head, &client.replacen("dns = ", "dns = true #", 1)].concat(), &[]);
+    for (title, key, pool, line) in [
+        ("option 44", "commands", "SITE", "no netbios-name-server"),
+        ("option 44", "undo", "SITE", "netbios-name-server 10.1.0.2"),
+        ("option 6", "commands", "OFFICE", "dns-server 10.1.0.5"),
+        ("option 6", "undo", "OFFICE", "no dns-server"),
+    ] {
+        let expected =
+            format!("configure terminal\nip dhcp pool {pool}\n{line}\nend\nwrite memory");
+        assert_eq!(steps.lines(title, key), expected);
+    }
+}
+
+#[test]
+fn an_unknown_place_or_an_unsafe_name_gives_an_instruction() {
+    let scenario = import(IOS, &[]);
+    for scenario in [without_origins(&scenario), scenario.replace("\"SITE\"", r#""a\nreload""#)] {
+        let text = Steps::of(&scenario, &[]).lines("option 44", "commands");
+        assert!(text.starts_with("In the ") && !text.contains("\nreload"), "{text}");
+    }
+}
+
+#[test]
+fn every_router_and_vpn_gets_the_commands_for_its_own_places() {
+    let mut text = String::new();
+    for name in [
+        "cisco-ios.txt",
+        "cisco-asa.txt",
+        "fortigate.conf",
+        "mikrotik.rsc",
+        "openwrt.txt",
+        "pfsense.xml",
+        "openvpn.conf",
+        "udhcpd.conf",
+    ] {
+        let (_folder, file) = imported(&[&format!("tests/exports/{name}")]);
+        let steps = Steps::of(&read_file(file), &[]);
+        for key in ["commands", "undo"] {
+            text += &format!("==== {name}: {key}\n{}\n", steps.lines("option 44", key));
+        }
+    }
+    insta::assert_snapshot!(text);
+}
+
+#[test]
+fn anonymous_hides_the_names_of_places() {
+    assert_contains(&import(IOS, &[]), &[r#"level = "parent", name = "SITE""#]);
+    let hidden = import(IOS, &["--anonymous"]);
+    assert_contains(&hidden, &[r#"level = "parent", name = "#]);
+    for secret in ["SITE", "OFFICE", "server.txt"] {
+        assert!(!hidden.contains(secret), "{hidden}");
+    }
+}
+
+#[test]
+fn contradictory_origins_are_refused() {
+    let scenario = import(IOS, &[]);
+    for (old, new, message) in [
+        ("\"parent\"", "\"vpn\"", "needs the key `vpn`"),
+        ("defines = [\"office\"]", "defines = [\"hall\"]", "no scope for this subnet"),
+        ("defines = [\"office\"]", "hosts = [\"nobody\"]", "nobody"),
+    ] {
+        let (_folder, file) = temp_file("site.toml", &scenario.replace(old, new));
+        assert_contains(&output_of(2, &["check", arg(&file)]), &[message]);
+    }
+}
