@@ -7,8 +7,8 @@ Each seed generates one configuration for each of dhcpd, dnsmasq and Kea. The se
 network namespace with two subnets. A scripted Windows client asks for an address in each subnet,
 and as each reserved host. Options 44, 46, 6 and 15 of the offer must equal the scenario's values.
 
-WINSTORM is the program under test (default: the release build). Needs root. Exit code 0: all agree.
-1: a difference was found, and its configuration is printed. 2: setup error.
+WINSTORM is the program under test (default: the release build). Needs root or user namespaces.
+Exit code 0: all agree. 1: a difference was found, and its configuration is printed. 2: setup error.
 """
 
 import ipaddress
@@ -41,10 +41,10 @@ NODE_TYPES = {1: "B", 2: "P", 4: "M", 8: "H"}
 PATIENCE = 20
 
 
-def discover(mac, xid):
+def discover(mac, xid, vendor):
     """Returns the Ethernet frame of a DHCPDISCOVER that asks for a broadcast reply."""
     body = struct.pack("!4BI2H16x16s192x", 1, 1, 6, 0, xid, 0, 0x8000, mac)
-    body += bytes([99, 130, 83, 99, 53, 1, 1, 60, 8]) + b"MSFT 5.0"
+    body += bytes([99, 130, 83, 99, 53, 1, 1, 60, len(vendor)]) + vendor
     body = (body + bytes([55, len(REQUESTED)]) + REQUESTED + b"\xff").ljust(300, b"\0")
     udp = struct.pack("!4H", 68, 67, 8 + len(body), 0) + body
     header = struct.pack("!2B3H2BH2I", 0x45, 0, 20 + len(udp), 0, 0, 64, 17, 0, 0, 0xFFFFFFFF)
@@ -52,11 +52,11 @@ def discover(mac, xid):
     return b"\xff" * 6 + mac + b"\x08\x00" + header[:10] + struct.pack("!H", checksum) + header[12:] + udp
 
 
-def ask(link, mac, server):
+def ask(link, mac, server, vendor=b"MSFT 5.0"):
     """Returns the offered address and the options of the offer by code, or None without an offer."""
     xid, deadline = random.getrandbits(32), time.monotonic() + PATIENCE
     while time.monotonic() < deadline and server.poll() is None:
-        link.send(discover(mac, xid))
+        link.send(discover(mac, xid, vendor))
         while select.select([link], [], [], 0.02)[0]:
             reply = link.recv(2000)[42:]
             if reply[:1] == b"\2" and reply[4:8] == struct.pack("!I", xid):
@@ -149,8 +149,8 @@ def differences(software, seed, links):
         server.wait()
 
 
-def compare(software, seeds):
-    """Tests one server in the current network and mount namespaces. Returns the exit code."""
+def set_up_lab():
+    """Creates the subnets in the current network and mount namespaces. Returns a client's socket for each."""
     Path("hosts").write_text("".join(f"{address} {name}\n" for name, address in NAMES.items()))
     records = "".join(f"{name}. IN A {address}\n" for name, address in NAMES.items())
     Path("zone.txt").write_text(f"$ORIGIN names.test.\n@ IN SOA ns admin 1 1 1 1 1\n{records}")
@@ -163,6 +163,11 @@ def compare(software, seeds):
     links = {n: socket.socket(socket.AF_PACKET, socket.SOCK_RAW) for n in SUBNETS}
     for n, link in links.items():
         link.bind((f"client{n}", 0x0800))
+    return links
+
+
+def compare(software, seeds, links):
+    """Tests one server. Returns the exit code."""
     agreed = 0
     for seed in seeds:
         found = list(differences(software, seed, links))
@@ -173,18 +178,20 @@ def compare(software, seeds):
     return int(agreed < len(seeds))
 
 
-def main():
-    first, count = [int(it) for it in sys.argv[1:] + ["1", "60"][len(sys.argv) - 1 :]]
+def main(test, default_count):
+    """Calls `test(software, seeds, links)` for each server, in a lab of its own. Returns the exit code."""
+    first, count = [int(it) for it in sys.argv[1:] + ["1", default_count][len(sys.argv) - 1 :]]
     if software := os.environ.get("DHCP_SOFTWARE"):
-        return compare(software, range(first, first + count))
+        return test(software, range(first, first + count), set_up_lab())
     os.environ["PATH"] += ":/usr/sbin"
     os.environ["WINSTORM"] = os.path.abspath(WINSTORM)
     programs = [os.environ["WINSTORM"], "ip", "unshare"] + [it.split()[0] for it in COMMANDS.values()]
-    missing = [it for it in programs if not shutil.which(it)] + ["root"] * (os.geteuid() != 0)
+    missing = [it for it in programs if not shutil.which(it)]
     if missing:
         print("needs", ", ".join(missing), "(Debian: isc-dhcp-server dnsmasq-base kea-dhcp4-server)")
         return 2
-    command = ["unshare", "--net", "--mount", sys.executable, os.path.abspath(__file__), *sys.argv[1:]]
+    as_root = [] if os.geteuid() == 0 else ["--map-root-user"]
+    command = ["unshare", *as_root, "--net", "--mount", sys.executable, os.path.abspath(sys.argv[0]), *sys.argv[1:]]
     with tempfile.TemporaryDirectory() as folder:
         runs = [
             subprocess.Popen(command, cwd=tempfile.mkdtemp(dir=folder), env={**os.environ, "DHCP_SOFTWARE": it})
@@ -194,4 +201,4 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(compare, 60))

@@ -59,6 +59,7 @@ const STEPS: &[Step] = &[
     step("test", Always, Foreground(test)),
     step("dhcp-clients", Always, Background(&["tests/dhcp/clients.sh"])),
     step("dhcp-precedence", Always, Background(&["tests/dhcp/precedence.py"])),
+    step("dhcp-checklist", Always, Background(&["tests/dhcp/checklist.py"])),
     step("faults", Always, Background(&["tests/faults/run.sh"])),
     step("scenarios", Always, Foreground(scenarios::run_twice)),
     step("snapshots", Always, Foreground(crate::snapshots::check)),
