@@ -182,7 +182,9 @@ fn a_host_name_is_resolved_or_stands_for_a_server_of_unknown_address() {
     assert_contains(&text, &["wins = [\"quay\", \"wins-1\"]", "reserve.press = [\"10.1.0.50\"]"]);
     let text = scenario(&[&conf]);
     assert_contains(&text, &["wins = [\"nb\", \"wins-1\"]", "the reservation is ignored"]);
-    assert!(!text.contains("10.9.0.9"), "{text}");
+    // The overridden value has an origin, but no host.
+    assert_contains(&text, &[r#"{ level = "server", wins = ["10.9.0.9"]"#]);
+    assert_eq!(text.matches("10.9.0.9").count(), 1, "{text}");
     let mut exports = [read(&conf)];
     anonymize(&mut exports, CodePage::DEFAULT);
     let text = ImportedScenario::from_exports(&exports, &[], CodePage::DEFAULT).toml;
