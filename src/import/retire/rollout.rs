@@ -103,10 +103,12 @@ pub(super) fn complete(site: &Site, goal: &Goal, fix: &Changes) -> Changes {
     // A vendor option reaches every Windows client of a scope, so it allows no exceptions.
     let keeps_netbios = |id: &String| is_exempt(id) || goal.keeps_netbios.contains_key(id);
     let exempt = site.hosts.iter().filter(|(id, host)| host.address.is_none() && keeps_netbios(id));
-    let with_exceptions = SortedSet::from_iter(exempt.map(|(_, host)| &host.subnet));
-    let has_vendor_option = |scope: &&Scope| {
-        SENDS_VENDOR_OPTION.contains(&&*scope.software) && !with_exceptions.contains(&&scope.subnet)
-    };
+    let mut without_option = SortedSet::from_iter(exempt.map(|(_, host)| &host.subnet));
+    // Any server of a subnet may answer, so all of them must be able to send the option.
+    let unable =
+        site.scopes.iter().filter(|scope| !SENDS_VENDOR_OPTION.contains(&&*scope.software));
+    without_option.extend(unable.map(|scope| &scope.subnet));
+    let has_vendor_option = |scope: &&Scope| !without_option.contains(&&scope.subnet);
     for (id, host) in site.hosts.iter().filter(|it| !it.1.is_appliance) {
         let on_host = |change| Change::Host(id.clone(), change);
         let is_server = site.wins_servers.contains_key(id);

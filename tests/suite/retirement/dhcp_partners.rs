@@ -167,6 +167,17 @@ fn partners_keep_their_own_remaining_wins_servers() {
 }
 
 #[test]
+fn the_vendor_option_is_used_only_if_every_server_can_send_it() {
+    let other = "dhcp-range=10.7.3.150,10.7.3.199,255.255.255.0\ndhcp-option=44,10.7.9.1\n";
+    let exports = [file("a", &split_scope(1, &[WINS, DNS, DOMAIN])), file("b", other)];
+    // Under the guess that the clients are old, they would keep NetBIOS anyway.
+    let scenario = import(&exports).toml.replace("\"nt40\"", "\"w7\"");
+    let (_folder, scenario) = temp_file("site.toml", &scenario);
+    let steps = Value::from(steps_of(arg(&scenario), "netbios-llmnr-off")).to_string();
+    assert!(steps.contains("SetTcpipNetbios") && !steps.contains("vendor option"), "{steps}");
+}
+
+#[test]
 fn the_lease_of_either_server_is_no_manual_setting() {
     for wins in ["10.7.9.1", "10.7.9.2"] {
         let mut exports = pair(&[WINS], &[(44, "10.7.9.2")]);
