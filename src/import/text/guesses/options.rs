@@ -6,7 +6,6 @@ use crate::model::{ImportedHost, ImportedNetwork, PlacedScope, is_usable};
 use crate::text::hosts::HostEntry;
 use crate::text::page::{toml_array, toml_string};
 use std::net::Ipv4Addr;
-use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet, unique_in_order};
 use winstorm_dns::DnsName;
 
@@ -80,7 +79,11 @@ impl Guesser<'_> {
             ..Guess::new("which DHCP server answers a client", "equal options on both servers")
         };
         for (index, (servers, changes)) in runs {
-            let mut condition = format!("the lease comes from {}", abbreviate_list(servers));
+            // The name of an alternative cannot contain a comma.
+            let mut condition = match Vec::from_iter(servers)[..] {
+                [server] => format!("the lease comes from {server}"),
+                _ => "the lease comes from another DHCP server".into(),
+            };
             if index > 0 {
                 condition += &format!(" (variant {})", index + 1);
             }
