@@ -131,7 +131,7 @@ const FORMATS: &[TextFormat] = &[
     ("dhcpd.conf", Writer::Hand, dhcpd::is_typical, dhcpd::read),
     ("named.conf", Writer::Hand, named_conf::is_typical, named_conf::read),
     ("samba-tool DNS listing", Writer::Command, samba_dns::is_typical, samba_dns::read),
-    ("Kea configuration", Writer::Hand, kea::is_typical, kea::read),
+    (kea::FORMAT, Writer::Hand, kea::is_typical, kea::read),
     ("udhcpd.conf", Writer::Hand, udhcpd::is_typical, udhcpd::read),
     ("smb.conf", Writer::Hand, smb_conf::is_typical, smb_conf::read),
     (ipconfig::FORMAT, Writer::Command, ipconfig::is_typical, ipconfig::read),
@@ -154,6 +154,11 @@ const FORMATS: &[TextFormat] = &[
     ("DHCP failover list", Writer::Command, dhcp_failover::is_typical, dhcp_failover::read),
     (collector::FORMAT, Writer::Command, collector::is_typical, collector::read),
 ];
+
+/// Returns the names of the text formats that [`read`] detects.
+pub fn text_formats() -> impl Iterator<Item = &'static str> {
+    FORMATS.iter().map(|(name, ..)| *name)
+}
 
 /// Reads a file that is not a packet capture.
 ///

@@ -85,7 +85,7 @@ impl Lease {
             ["option", name, values @ ..] => {
                 client.options.set(
                     "",
-                    code::by_name(name).ok_or(LineIssue::IRRELEVANT)?,
+                    code::by_name(name).ok_or_else(|| code::other_option(name))?,
                     values,
                 )?;
             }

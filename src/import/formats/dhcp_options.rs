@@ -43,6 +43,33 @@ pub(crate) const DNSMASQ_NAMES: [(&str, u16); 8] = [
     ("option:domain-search", SEARCH_LIST),
 ];
 
+/// The client FQDN option, in which a Windows server stores its settings for DNS updates.
+const CLIENT_FQDN: u16 = 81;
+/// The other options that concern name resolution: the order of name services (RFC 2937), the
+/// selection of DNS servers (RFC 6731) and encrypted DNS (RFC 9463).
+const UNSUPPORTED_CODES: [u16; 3] = [117, 146, 162];
+/// The options that do not affect name resolution, by their names in dhcpd, Kea, dnsmasq and udhcpd.
+const HARMLESS_NAMES: &str = "agent.* all-subnets-local arp-* auto-config bcms-* boot* broadcast* \
+    capwap-* *classless-static-route* client-* cookie-servers default-*ttl default-url \
+    dhcp-client-identifier dhcp-lease-time dhcp-max-message-size dhcp-message* \
+    dhcp-option-overload dhcp-rebinding-time dhcp-renewal-time dhcp-server-identifier dhcp6.* \
+    ethernet-encap extension*-path finger-server font-servers geoconf-civic host-name hostname \
+    ieee802-3-* ien116-name-servers impress-servers *mtu* ip-forward* ipttl ipv6-only irc-server \
+    log-server* logsrv lpr* mask-supplier max-*-reassembly merit-dump message mobile-ip-* \
+    name-servers namesrv nds-* netbios-dd* netinfo-* netmask nis* nntp-server \
+    non-local-source-routing ntp* nwip* option-6rd pana-agent pcode perform-mask-discovery \
+    policy-filter pop*-server pxe* rapid-commit resource-location-servers root*path \
+    router-discovery router-solicitation* routes server-ip-address serverid sip* slp-* \
+    smtp-server *static*route* streettalk-* subnet-mask subnet-selection swap* T1 T2 tcode tcp-* \
+    tftp* time-offset time-servers timesrv *timezone trailer-encapsulation tz*str uap-servers \
+    user-class uuid-guid v4-access-domain v4-captive-portal v4-lost v4-portparams \
+    v6-only-preferred vendor-class* vendor-id-encap vivco* vivso* wpad www-server \
+    x-display-manager x-windows-*";
+
+/// The issue for the DNS update settings, which every export of a Windows server has.
+pub(super) const WINDOWS_DNS_UPDATES: LineIssue = LineIssue::left_out(
+    "the settings for DNS updates are not imported; the exported zones show their result",
+);
 /// The notice for an option that only some clients receive.
 pub(super) const OF_UNKNOWN_CLASS: &str = "the setting applies only to a client class or pool whose \
     members are unknown; it is treated as an alternative";
@@ -69,6 +96,11 @@ pub(super) fn by_name(name: &str) -> Option<u16> {
 /// Returns the code of a relevant option from its name in dnsmasq and OpenWrt.
 pub(super) fn by_dnsmasq_name(name: &str) -> Option<u16> {
     DNSMASQ_NAMES.iter().find(|it| it.0.eq_ignore_ascii_case(name)).map(|it| it.1)
+}
+
+/// Returns the issue for an option whose name is not that of a relevant option.
+pub(super) fn other_option(name: &str) -> LineIssue {
+    LineIssue::unless_listed(&[name.trim_start_matches("option:")], HARMLESS_NAMES)
 }
 
 /// Converts the bytes of an option, written in hexadecimal, to the values that
@@ -130,6 +162,14 @@ impl OptionFacts {
                     "DNS search lists assigned by DHCP are not simulated",
                 ));
             }
+            // Microsoft's NetBIOS option stands among other vendor options.
+            VENDOR_OPTIONS
+                if values_of_hex(code, first()?).is_ok_and(|hex| hex[0].contains("010400000002")) =>
+            {
+                return Err(LineIssue::UNSUPPORTED);
+            }
+            CLIENT_FQDN => return Err(WINDOWS_DNS_UPDATES),
+            _ if UNSUPPORTED_CODES.contains(&code) => return Err(LineIssue::UNSUPPORTED),
             _ => return Err(LineIssue::IRRELEVANT),
         }
         Ok(())

@@ -7,7 +7,7 @@
 
 use super::dhcp_options as code;
 use super::lines::{ExportLine, LineIssue, LineResult};
-use crate::facts::{AlternativeOptions, Export, OptionFacts};
+use crate::facts::{DhcpServerFact, AlternativeOptions, Export, OptionFacts};
 use std::collections::VecDeque;
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_wire::name_service::NodeType;
@@ -262,18 +262,24 @@ impl<'a> Policy<'a> {
     }
 
     /// Reports the settings that the typical client does not receive, and any limit that was hit.
-    pub(super) fn report(self, export: &mut Export) {
+    pub(super) fn report(self, server: &DhcpServerFact, export: &mut Export) {
         if self.is_incomplete {
             let why = "the DHCP configuration has too many conditions; some were not evaluated";
             export.warn_on_file(why.into());
         }
         for (line, _, reach) in self.settings.into_iter().filter(|it| it.0.number > 0) {
-            let why = match reach {
+            let issue = match reach {
                 Reach::Typical => continue,
-                Reach::Others => super::dhcp_options::OF_UNKNOWN_CLASS,
-                Reach::Unused => "the setting applies to no computer in the subnets of this file",
+                Reach::Others => LineIssue::notice(super::dhcp_options::OF_UNKNOWN_CLASS),
+                Reach::Unused if server.scopes.is_empty() => LineIssue::warning(
+                    "the setting is not imported, because this file has no subnet; concatenate \
+                     the files of the server",
+                ),
+                Reach::Unused => {
+                    LineIssue::notice("the setting applies to no computer in the subnets of this file")
+                }
             };
-            export.warn(line, LineIssue::notice(why));
+            export.warn(line, issue);
         }
     }
 

@@ -1,6 +1,6 @@
 //! Parses the output of `Export-DhcpServer` (Windows Server 2012 and later).
 
-use super::dhcp_options::LEASE;
+use super::dhcp_options::{LEASE, SHARED_NETWORK_SPLIT, WINDOWS_DNS_UPDATES};
 use super::fields;
 use super::fields::{address, number};
 use super::lines::{ExportLine, LineIssue, LineResult};
@@ -15,7 +15,14 @@ const LISTS: &str =
     "DHCPServer IPv4 Scopes OptionValues Reservations ExclusionRanges Policies Policy Leases";
 /// The names of the XML elements that hold a single field of their parent element, separated by
 /// spaces.
-const FIELDS: &str = "ScopeId SubnetMask Name StartRange EndRange State LeaseDuration IPAddress";
+const FIELDS: &str = "ScopeId SubnetMask Name StartRange EndRange State LeaseDuration IPAddress \
+    OptionId Value";
+/// The elements that do not affect name resolution, whatever they contain. The conditions of a
+/// policy are among them, because its options are reported as alternatives.
+const HARMLESS: &str = "ActivatePolicies CircuitId Classes ClientId Condition \
+    ConflictDetectionAttempts Delay Description Enabled Filters Fqdn IPRanges IPv6 MacAddress \
+    MajorVersion MaxBootpClients MinorVersion Nap* NpsUnreachableAction OptionDefinitions \
+    ProcessingOrder RelayAgent RemoteId SubscriberId SuperScopeName Type UserClass VendorClass";
 
 struct DhcpXml<'a> {
     /// The byte offsets of the line ends.
@@ -141,6 +148,7 @@ impl DhcpXml<'_> {
         match node.tag_name().name() {
             "Scope" => self.scope(line, node)?,
             "OptionValue" => {
+self.children(node, options);
                 let (code, vendor) = (number(field(node, "OptionId"))?, field(node, "VendorClass"));
                 let values: Vec<&str> = texts(node, "Value").collect();
                 self.server.record_value(at.clone(), &origin_of(node)?, vendor, code, &values);
@@ -157,6 +165,7 @@ impl DhcpXml<'_> {
                 *self.server.reserve(at, reserved, field(node, "Name")) = own;
             }
             "IPRange" | "ExclusionRange" => {
+self.children(node, options);
                 let scope = self.server.scope_of(address(field(node, "StartRange"))?)?;
                 let range = scope.range(field(node, "StartRange"), field(node, "EndRange"))?;
                 scope.excluded.push(range);
@@ -167,7 +176,11 @@ impl DhcpXml<'_> {
             "Lease" => return Err(LineIssue::left_out("the simulation assigns its own leases")),
             name if fields::is_among(name, LISTS) => self.children(node, options),
             name if fields::is_among(name, FIELDS) => {}
-            _ => return Err(LineIssue::IRRELEVANT),
+            "DnsSettings" => return Err(WINDOWS_DNS_UPDATES),
+            "SuperScopeName" if node.text().is_some_and(|name| !name.trim().is_empty()) => {
+                return Err(SHARED_NETWORK_SPLIT);
+            }
+            name => return Err(LineIssue::unless_listed(&[name], HARMLESS)),
         }
         Ok(())
     }

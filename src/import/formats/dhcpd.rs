@@ -8,6 +8,7 @@
 use super::dhcp_expression::{Classes, is_of_vendor};
 use super::dhcp_policy::{ALWAYS, Condition, ConditionId, Policy, Pool, Rule, Setting};
 use super::fields::{address, before_comment, is_among, starts_with_any};
+use super::keywords::is_listed;
 use super::lines::{ExportLine, LineIssue, LineResult, lines};
 use super::{dhcp_leases, dhcp_options as code, fields};
 use crate::facts::{DhcpServerFact, Export, FailoverFact, MachineRef, Origin, OriginLevel};
@@ -16,11 +17,23 @@ use winstorm_base::{SortedMap, SortedSet};
 
 /// The maximum nesting depth of blocks.
 const NESTING_MAX: usize = 32;
-/// The keywords of `dhcpd.conf` statements that are recognized but do not affect name resolution. A
-/// statement is matched by its first word, up to the first hyphen.
-const OTHERS: &str = "authoritative not allow deny ignore ddns max min log hardware filename next \
-                      server update use get ping one always boot lease local omapi failover \
-                      set do db dynamic pid site stash adaptive dhcp infinite interface";
+/// The statements that do not affect name resolution. The parameters of DNS updates are among them,
+/// because `ddns-update-style` is reported.
+const HARMLESS: &str = "abandon-lease-time adaptive-lease-time-threshold always-broadcast \
+    always-reply-rfc1048 authoritative boot-unknown-clients db-time-format ddns-*name \
+    ddns-dual-stack-mixed-mode ddns-*guard-* ddns-local-address* ddns-ttl ddns-update-style+none \
+    ddns-updates delayed-ack dhcp-cache-threshold dhcpv6-* do-*-updates dont-use-fsync \
+    dynamic-bootp-lease-* echo-client-id failover+peer filename fixed-*6 get-lease-hostnames \
+    hardware host-identifier ignore-client-uids infinite-is-reserved interface lease+limit \
+    lease-file-name lease-id-format local-port log log(* log-facility log-threshold-* \
+    max-ack-delay max-lease-time min-lease-time min-secs next-server not+authoritative omapi-key \
+    omapi-port one-lease-per-client pid-file-name ping-check ping-cltt-secs ping-timeout* \
+    remote-port server-duid server-id-check server-name set site-option-space stash-agent-options \
+    update-conflict-detection update-optimization update-static-leases use-host-decl-names \
+    use-lease-addr-for-default-route";
+/// The requests that `allow`, `deny` and `ignore` may name outside a pool.
+const REQUESTS: &str = "booting bootp client-updates declines duplicates dynamic+bootp \
+    *known-clients *known+clients leasequery";
 
 /// A statement: the text up to the next semicolon, brace or the end of the file. Commas outside
 /// quotes are replaced by spaces.
@@ -130,7 +143,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         conf.export.warn(line, "unmatched closing brace".into());
     }
     conf.evaluate();
-    conf.policy.report(conf.export);
+    conf.policy.report(&conf.server, conf.export);
     conf.export.dhcp.push(conf.server);
     conf.export.failover.extend(conf.failover.into_values());
 }
@@ -230,7 +243,10 @@ impl<'a> DhcpdConf<'a, '_> {
                 self.subclass(&name, value, Some(inner.block)).map(|class| parent = class)
             }
             ("host" | "shared-network" | "group" | "pool", _) => Ok(()),
-            _ if is_among(&kind, "key zone failover on subnet6") => Err(LineIssue::IRRELEVANT),
+            ("zone", _) => Err(LineIssue::DNS_UPDATES),
+            // An event handler can run a program that updates DNS.
+            ("on", _) => Err(LineIssue::UNSUPPORTED),
+            _ if is_among(&kind, "key failover subnet6") => Err(LineIssue::IRRELEVANT),
             _ => Err("unknown dhcpd.conf block; its contents were skipped".into()),
         };
         if let Err(why) = declared {
@@ -300,6 +316,7 @@ impl<'a> DhcpdConf<'a, '_> {
         let after = |word: &str| text.split_once(word).map_or("", |it| it.1);
         let mut setting = None;
         match (first.as_str(), &words[1..]) {
+            ("option", ["space", ..]) => return Err(LineIssue::IRRELEVANT),
             ("option", [name, "code", code, ..]) => {
                 self.codes.insert(name.to_lowercase(), fields::number(code.trim_end_matches('='))?);
             }
@@ -345,9 +362,11 @@ impl<'a> DhcpdConf<'a, '_> {
                     .push((first == "allow", whom.iter().map(|it| it.to_string()).collect()));
             }
             ("include", _) => return Err(LineIssue::INCLUDE),
-            _ if first.split('-').take(1).any(|part| is_among(part, OTHERS)) => {
-                return Err(LineIssue::IRRELEVANT);
+            ("allow" | "deny" | "ignore", what) => {
+                return Err(LineIssue::unless_listed(what, REQUESTS));
             }
+            _ if is_listed(words, HARMLESS) => return Err(LineIssue::IRRELEVANT),
+            ("ddns-update-style", _) => return Err(LineIssue::DNS_UPDATES),
             _ => return Err("unknown dhcpd.conf statement".into()),
         }
         if let Some(Setting::Option(_, options)) = &setting {
@@ -376,10 +395,8 @@ impl<'a> DhcpdConf<'a, '_> {
     }
 
     fn option(&mut self, name: &str, values: &[&str]) -> LineResult<Setting> {
-        let code = match self.codes.get(name).copied().or(code::by_name(name)) {
-            None if name.starts_with("netbios-n") => return Err("unknown option".into()),
-            code => code.ok_or(LineIssue::IRRELEVANT)?,
-        };
+        let code = self.codes.get(name).copied().or(code::by_name(name));
+        let code = code.ok_or_else(|| code::other_option(name))?;
         match (name.split_once('.'), code) {
             (Some((space, _)), code::NETBIOS) => Setting::in_space(self.space(space), values),
             (Some(_), _) => Err(LineIssue::IRRELEVANT),

@@ -21,6 +21,21 @@ use winstorm_base::{SortedMap, SortedSet};
 const THIS_MACHINE: &str = "0.0.0.0";
 /// The maximum number of `domain` settings that apply to a range of addresses.
 const DOMAINS_MAX: usize = 1_000;
+/// The settings that do not affect the resolution of the site's names.
+const HARMLESS: &str = "add-cpe-id add-mac add-subnet all-servers auth-peer auth-sec-servers \
+    auth-soa bind-dynamic bind-interfaces bogus-nxdomain bogus-priv bootp-dynamic caa-record \
+    cache-rr cache-size clear-on-reload connmark-* conntrack dhcp-authoritative dhcp-boot \
+    dhcp-broadcast dhcp-client-update dhcp-duid dhcp-fqdn dhcp-ignore-clid dhcp-lease-max \
+    dhcp-leasefile dhcp-no-override dhcp-pxe-vendor dhcp-rapid-commit dhcp-reply-delay \
+    dhcp-scriptuser dhcp-sequential-ip dns-forward-max dns-loop-detect dnssec* domain-needed \
+    dumpfile dumpmask edns-packet-max enable-dbus enable-ra enable-tftp enable-ubus expand-hosts \
+    fast-dns-retry filter-AAAA group ipset keep-in-foreground leasefile-ro local+*/ local-service \
+    localise-queries localmx log-* max-port max-tcp-connections min-port mx-host mx-target \
+    naptr-record nftset no-daemon no-dhcpv6-interface no-hosts no-ident no-negcache no-ping \
+    no-poll no-resolv no-round-robin pid-file port-limit proxy-dnssec ptr-record pxe-* query-port \
+    quiet-* ra-param rebind-*-ok resolv-file script-arp script-on-renewal selfmx stop-dns-rebind \
+    strict-order strip-mac strip-subnet tftp-* trust-anchor *-ttl txt-record use-stale-cache \
+    user";
 
 /// A tag's condition without and with the tag of the client's range.
 type TagConditions = [ConditionId; 2];
@@ -113,7 +128,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         conf.name_hosts();
     }
     conf.names.finish(is_queried, export);
-    conf.policy.report(export);
+    conf.policy.report(&conf.server, export);
     export.dhcp.push(conf.server);
 }
 
@@ -139,9 +154,10 @@ impl<'a> DnsmasqConf<'a> {
         let tests = "dhcp-userclass dhcp-mac dhcp-match dhcp-name-match dhcp-circuitid \
                      dhcp-remoteid dhcp-subscrid";
         match (key, parts) {
-            ("dhcp-range", _) if !parts.iter().any(|part| part.contains("::")) => {
-                self.range(line, parts, export)?
+            ("dhcp-range", _) if parts.iter().any(|part| part.contains("::")) => {
+                return Err(LineIssue::IRRELEVANT);
             }
+            ("dhcp-range", _) => self.range(line, parts, export)?,
             ("dhcp-host", _) => self.host(line, parts, export)?,
             ("dhcp-vendorclass", [set, class])
             | ("dhcp-match", [set, "60" | "option:vendor-class", class]) => {
@@ -171,7 +187,8 @@ impl<'a> DnsmasqConf<'a> {
             _ if key.is_empty() || key.contains(is_foreign) => {
                 return Err("not a dnsmasq setting".into());
             }
-            _ => return Err(LineIssue::IRRELEVANT),
+            ("server", _) => return Err(LineIssue::of_forwarders(parts)),
+            _ => return Err(LineIssue::unless_listed(&[&[key], parts].concat(), HARMLESS)),
         }
         Ok(())
     }
@@ -408,8 +425,12 @@ impl<'a> DnsmasqConf<'a> {
     ) -> LineResult {
         let is_option = |part: &&str| part.parse::<u16>().is_ok() || part.starts_with("option");
         let place = parts.iter().position(is_option).ok_or("no option is specified")?;
+        if parts[place].starts_with("option6:") {
+ return Err(LineIssue::IRRELEVANT);
+}
         let named = code::by_dnsmasq_name(parts[place]);
-        let code = named.or(parts[place].parse().ok()).ok_or(LineIssue::IRRELEVANT)?;
+        let code = named.or(parts[place].parse().ok());
+let code = code.ok_or_else(|| code::other_option(parts[place]))?;
         let is_vendor = |part: &&str| starts_with_any(part, &["vendor:", "encap:", "vi-encap:"]);
         let (vendors, tags): (Vec<&str>, Vec<&str>) =
             parts[..place].iter().copied().partition(is_vendor);

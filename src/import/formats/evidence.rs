@@ -4,7 +4,8 @@
 //! would invent hosts, and would hide that the rest of the file was not read.
 
 use super::fields::{contains_any, is_among, starts_with_any};
-use super::lines::lines;
+use super::kea;
+use super::lines::{UNSUPPORTED, lines};
 use crate::facts::{DhcpServerFact, Export, ExportWarningKind, OptionFacts};
 
 /// The number of non-comment lines sampled to detect the format.
@@ -22,16 +23,22 @@ pub(super) struct Sample {
     /// The line number of the last of `lines`.
     end: u32,
     is_script: bool,
+    /// Whether the file is a whole configuration of Kea, even if a malformed one.
+    is_kea: bool,
 }
 
 impl Sample {
     pub(super) fn of(text: &str) -> Sample {
+        // Kea's block comments may hold more prose and tables than the file has settings.
+        let json = kea::whole_configuration(text);
+        let text = json.as_deref().unwrap_or(text);
         let is_content = |line: &str| !line.starts_with(['#', ';']) || line.starts_with("#INCLUDE");
         let content = Vec::from_iter(lines(text).filter(|it| is_content(it.text)).take(SAMPLE_LEN));
         Sample {
             lines: content.iter().map(|it| it.text.to_lowercase()).collect(),
             end: content.last().map_or(0, |it| it.number),
             is_script: text.starts_with("#!"),
+is_kea: json.is_some(),
         }
     }
 
@@ -68,8 +75,12 @@ impl Sample {
         if export.format == super::collector::FORMAT {
             return true;
         }
+        if self.is_kea {
+            return export.format == kea::FORMAT;
+        }
+        // An unsupported setting has the syntax of the format, so it is no evidence against it.
         let failed = export.warnings.iter().filter(|it| {
-            it.kind == ExportWarningKind::NotUnderstood && (1..=self.end).contains(&it.at.line)
+            it.kind == ExportWarningKind::NotUnderstood && it.why != UNSUPPORTED && (1..=self.end).contains(&it.at.line)
         });
         let (failed, len) = (failed.count(), self.lines.len());
         if score * 2 >= len {

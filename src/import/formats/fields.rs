@@ -54,6 +54,28 @@ pub(super) fn is_among(word: &str, list: &str) -> bool {
     list.split(' ').any(|known| known.eq_ignore_ascii_case(word))
 }
 
+/// Removes the comments of Kea and BIND, which begin with `#`, `//` or `/*`. Line breaks are kept.
+pub(super) fn without_comments(text: &str) -> String {
+    let mut bare = String::new();
+    let (mut rest, mut is_quoted, mut is_escaped) = (text, false, false);
+    while let Some(letter) = rest.chars().next() {
+        let mut length = letter.len_utf8();
+        if !is_quoted && let Some(comment) = rest.strip_prefix("/*") {
+            length = comment.find("*/").map_or(rest.len(), |end| end + "/**/".len());
+            bare.push(' ');
+            bare.extend(rest[..length].matches('\n'));
+        } else if !is_quoted && starts_with_any(rest, &["#", "//"]) {
+            length = rest.find('\n').unwrap_or(rest.len());
+        } else {
+            is_quoted ^= letter == '"' && !is_escaped;
+            is_escaped = letter == '\\' && !is_escaped;
+            bare.push(letter);
+        }
+        rest = &rest[length..];
+    }
+    bare
+}
+
 /// Parses a decimal number, or a hexadecimal one with the prefix `0x`.
 pub(super) fn number<T: TryFrom<u64>>(word: &str) -> LineResult<T> {
     match word.trim().strip_prefix("0x") {

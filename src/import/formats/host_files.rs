@@ -2,6 +2,7 @@
 //! hosts(5)), and derives from the path of such a file which host it may belong to.
 
 use super::fields::{address, before_comment, dns_name, is_among};
+use super::keywords::is_listed;
 use super::lines::{LineIssue, LineResult};
 use crate::facts::{Export, HostFile, HostFileKind, HostSettings, MachineRef};
 use std::net::{IpAddr, Ipv4Addr};
@@ -17,6 +18,9 @@ const SYSTEM_FOLDERS: &str =
 const LOCAL_MODULES: &str = "myhostname mymachines libvirt libvirt_guest gw_name mdns mdns4 mdns6";
 /// The NSS modules that report "unavailable" for a single-label name.
 const UNAVAILABLE_MODULES: &str = "mdns_minimal mdns4_minimal mdns6_minimal winbind";
+/// The options of `resolv.conf` that do not change whether a short name is found.
+const HARMLESS_OPTIONS: &str = "attempts:* debug edns0 inet6 ndots:* no-aaaa no-check-names \
+    no-reload no-tld-query rotate single-request* timeout:* trust-ad use-vc";
 /// The number of `nameserver` lines that glibc and musl use (MAXNS).
 const NAME_SERVERS_MAX: usize = 3;
 
@@ -156,6 +160,11 @@ pub(super) fn read_resolv(text: &str, export: &mut Export) {
                 let count = if *key == "domain" { 1 } else { suffixes.len() };
                 let suffixes = suffixes.iter().take(count).filter(|it| **it != ".");
                 search = suffixes.map(|it| dns_name(it)).collect::<Result<_, _>>()?;
+            }
+            ["options", options @ ..]
+                if !options.iter().all(|option| is_listed(&[option], HARMLESS_OPTIONS)) =>
+            {
+                return Err(LineIssue::UNSUPPORTED);
             }
             ["options" | "sortlist" | "lookup" | "family", ..] => {
                 return Err(LineIssue::left_out("resolver options are not simulated"));

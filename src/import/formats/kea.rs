@@ -9,15 +9,16 @@ use super::dhcp_expression::Classes;
 use super::dhcp_policy::{ALWAYS, Condition, ConditionId, Policy, Pool, Rule, Setting};
 use super::fields::address;
 use super::lines::{ExportLine, LineIssue, LineResult};
-use super::{dhcp_options as code, fields};
+use super::{dhcp_options as code, fields, kea_keys};
 use crate::facts::{DhcpServerFact, Export, FailoverFact, Origin, OriginLevel};
 use serde_json::Value;
-use std::io::Read;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
 
-/// The key under which [`to_json`] stores the line number in each object.
-const LINE: &str = "@line";
+pub(super) const FORMAT: &str = "Kea configuration";
+/// The key under which [`to_json`] stores the line number in each object. Followed by another key
+/// of the object, it gives the line of that key.
+pub(super) const LINE: &str = "@line";
 /// The option space that option 43 carries.
 const VENDOR_SPACE: &str = "vendor-encapsulated-options-space";
 
@@ -67,6 +68,8 @@ struct KeaConf<'j> {
     automatic: Vec<(Phase, &'j str)>,
     /// The names that `option-def` gives to option 1 in [`VENDOR_SPACE`].
     netbios_names: SortedSet<&'j str>,
+    /// The names of all options that `option-def` defines.
+    defined_names: SortedSet<&'j str>,
     /// The shared networks. The first stands for none.
     networks: Vec<Level<'j>>,
     /// The settings of each of the server's scopes.
@@ -83,23 +86,26 @@ pub(super) fn is_typical(line: &str) -> bool {
     line.contains(':') && line.split('"').skip(1).step_by(2).any(|it| fields::is_among(it, keys))
 }
 
+/// Returns `text` without its comments, if it is a JSON document with the key `Dhcp4`.
+pub(super) fn whole_configuration(text: &str) -> Option<String> {
+    let has_key = |text: &str| text.contains("\"Dhcp4\"");
+    let bare = has_key(text).then(|| fields::without_comments(text))?;
+    let start = bare.trim_start_matches(|letter: char| letter.is_whitespace() || letter == '[');
+    (start.starts_with('{') && has_key(start)).then_some(bare)
+}
+
 pub(super) fn read(text: &str, export: &mut Export) {
     let root = match serde_json::from_slice::<Value>(&to_json(text, export)) {
         Ok(root) => root,
         Err(error) => return export.warn(line(error.line() as u64), "invalid JSON".into()),
     };
+    kea_keys::report_unread(&root, "", export);
     // The reply to `config-get` wraps the configuration.
     let paths = ["/Dhcp4", "/arguments/Dhcp4", "/0/arguments/Dhcp4"];
     let Some(root) = paths.iter().find_map(|it| root.pointer(it)) else {
         let why = "no `Dhcp4` object; if another file includes this one, run `config-get` instead";
         return export.warn_on_file(why.into());
     };
-    export.warn_on_file(LineIssue::left_out("Kea's other settings do not affect name resolution"));
-    for key in ["hosts-database", "hosts-databases", "config-control"] {
-        if root[key].is_object() || !list(root, key).is_empty() {
-            export.warn(line_of(root), "settings that Kea keeps in a database are not read".into());
-        }
-    }
     let mut conf = KeaConf { server: DhcpServerFact::of_file(export, "kea"), ..Default::default() };
     conf.add_classes(root, export);
     let global = conf.rules(root, &Origin::new(OriginLevel::Server), export);
@@ -126,17 +132,14 @@ pub(super) fn read(text: &str, export: &mut Export) {
         export.warn(line_of(first), LineIssue::left_out("global reservations are not enabled"));
     }
     conf.evaluate(&global, export);
-    conf.policy.report(export);
+    conf.policy.report(&conf.server, export);
     export.dhcp.push(conf.server);
 }
 
 /// Converts Kea's syntax to JSON with the same line breaks, and adds the key [`LINE`] to every
 /// object. A truncated file is closed after its last bracket.
 fn to_json(text: &str, export: &mut Export) -> Vec<u8> {
-    // Comments become spaces, so offsets are preserved. An error means that the file ends early.
-    let mut bare = Vec::new();
-    let mut reader = json_comments::StripComments::new(text.as_bytes());
-    _ = reader.read_to_end(&mut bare);
+    let bare = fields::without_comments(text).into_bytes();
     let (mut json, mut closers, mut complete) = (Vec::new(), Vec::new(), 0);
     let (mut at, mut number, mut previous, mut needs_comma) = (0, 1, b'[', false);
     while let Some(&first) = bare.get(at) {
@@ -158,6 +161,7 @@ fn to_json(text: &str, export: &mut Export) -> Vec<u8> {
             _ => until(|it| !it.is_ascii_alphanumeric() && !b"+-.".contains(it)).max(1),
         }
         .min(rest.len());
+        let normalized;
         let token = match &rest[..length] {
             _ if first.is_ascii_whitespace() || first == b',' => &[][..],
             _ if first == b'<' => {
@@ -165,7 +169,11 @@ fn to_json(text: &str, export: &mut Export) -> Vec<u8> {
                 if previous == b':' { b"null" } else { &[][..] }
             }
             token @ (b"true" | b"false" | b"null") => token,
-            token if b"\"{}[]:-".contains(&first) || first.is_ascii_digit() => token,
+            token if b"\"{}[]:".contains(&first) => token,
+            token if b"+-.".contains(&first) || first.is_ascii_digit() => {
+                normalized = json_number(&String::from_utf8_lossy(token));
+                normalized.as_bytes()
+            }
             _ => {
                 export.warn(line(number), "invalid JSON".into());
                 length = until(|it| *it == b'\n');
@@ -174,6 +182,12 @@ fn to_json(text: &str, export: &mut Export) -> Vec<u8> {
         };
         if let Some(&first) = token.first() {
             json.extend((needs_comma && !b"}]:".contains(&first)).then_some(b','));
+            let is_key = first == b'"' && previous != b':' && closers.last() == Some(&b'}');
+            if is_key {
+                json.extend(format!("\"{LINE}").bytes());
+                json.extend(&token[1..]);
+                json.extend(format!(":{number},").bytes());
+            }
             json.extend(token);
             (previous, needs_comma) = (first, !b"[:".contains(&first));
             match first {
@@ -187,8 +201,7 @@ fn to_json(text: &str, export: &mut Export) -> Vec<u8> {
             }
             complete = if b"{}[]".contains(&first) { json.len() } else { complete };
         }
-        let breaks =
-            text.as_bytes().iter().skip(at).take(length).filter(|it| **it == b'\n').count();
+        let breaks = rest[..length].iter().filter(|byte| **byte == b'\n').count();
         json.extend(std::iter::repeat_n(b'\n', breaks));
         (at, number) = (at + length, number + breaks as u64);
     }
@@ -201,7 +214,16 @@ fn to_json(text: &str, export: &mut Export) -> Vec<u8> {
     json
 }
 
-fn line(number: u64) -> ExportLine<'static> {
+/// Rewrites the numbers that Kea accepts and JSON does not, such as `.5`, `5.`, `+5` and `05`.
+fn json_number(text: &str) -> String {
+    match (text.parse::<i64>(), text.parse::<f64>()) {
+        (Ok(integer), _) => integer.to_string(),
+        (_, Ok(fraction)) => format!("{fraction:?}"),
+        _ => text.to_string(),
+    }
+}
+
+pub(super) fn line(number: u64) -> ExportLine<'static> {
     ExportLine { number: number.try_into().unwrap_or(0), ..ExportLine::default() }
 }
 
@@ -259,6 +281,7 @@ impl<'j> KeaConf<'j> {
     fn add_classes(&mut self, root: &'j Value, export: &mut Export) {
         let all = list(root, "client-classes");
         let definitions = all.iter().chain([root]).flat_map(|it| list(it, "option-def"));
+        self.defined_names = definitions.clone().map(|option| string(option, "name")).collect();
         let netbios = definitions.filter(|it| it["code"] == 1 && it["space"] == VENDOR_SPACE);
         self.netbios_names = netbios.map(|it| string(it, "name")).collect();
         let mut late = SortedSet::from(["KNOWN", "UNKNOWN"]);
@@ -379,7 +402,11 @@ impl<'j> KeaConf<'j> {
             }
             _ => None,
         };
-        let code = code.ok_or(LineIssue::IRRELEVANT)?;
+        let Some(code) = code else {
+            let is_standard = matches!(string(option, "space"), "" | "dhcp4")
+                && !self.defined_names.contains(name);
+            return Err(if is_standard { code::other_option(name) } else { LineIssue::IRRELEVANT });
+        };
         let values = match option["csv-format"] == false || code == code::VENDOR_OPTIONS {
             true if data.starts_with('\'') => vec![data.trim_matches('\'').to_string()],
             true => code::values_of_hex(code, data).unwrap_or(vec![data.to_string()]),

@@ -12,6 +12,9 @@ use winstorm_wire::is_host_address;
 /// had far fewer.
 const SERVERS_MAX: usize = 1_000;
 
+/// The reason of [`LineIssue::UNSUPPORTED`].
+pub(super) const UNSUPPORTED: &str = "unknown or unsupported DHCP or DNS setting";
+
 /// A non-empty line of an export.
 #[derive(Copy, Clone, Default)]
 pub(super) struct ExportLine<'a> {
@@ -58,9 +61,15 @@ pub(super) fn find_or_insert<T>(
 }
 
 impl LineIssue {
-    /// The issue reported for a setting that does not affect name resolution. Most settings in a
-    /// configuration file are of this kind.
+    /// The issue for a setting that is known not to affect name resolution, and is only counted.
     pub(crate) const IRRELEVANT: LineIssue = LineIssue::left_out(NOT_RELEVANT);
+    /// The issue for a DHCP or DNS setting that is neither imported nor known to be harmless.
+    pub(super) const UNSUPPORTED: LineIssue =
+        LineIssue(ExportWarningKind::NotUnderstood, UNSUPPORTED);
+    /// The issue for a setting that makes a DHCP server register its clients in DNS.
+    pub(super) const DNS_UPDATES: LineIssue = LineIssue::warning(
+        "the DHCP server registers its clients in DNS; this setting is not imported",
+    );
     /// The issue for a line that includes another file.
     pub(super) const INCLUDE: LineIssue =
         LineIssue::warning("included files are not read; import the included file as well");

@@ -26,6 +26,8 @@ mod fields;
 mod host_files;
 mod ipconfig;
 mod kea;
+mod kea_keys;
+mod keywords;
 mod ldb;
 mod lines;
 mod listing;
@@ -53,6 +55,6 @@ mod winsdmp;
 mod zone;
 
 pub use collector::COLLECTOR;
-pub use detect::{EXPORT_LEN_MAX, FormatError, read};
 pub(crate) use dhcp_options::DNSMASQ_NAMES;
+pub use detect::{EXPORT_LEN_MAX, FormatError, read, text_formats};
 pub use unknown::read_or_describe;

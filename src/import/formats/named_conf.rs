@@ -2,7 +2,10 @@
 //!
 //! No setting is imported, and no line is quoted, because the file may hold keys.
 
-use super::lines::{ExportLine, LineIssue, lines};
+use super::dhcpd::statements;
+use super::fields::without_comments;
+use super::keywords::is_listed;
+use super::lines::{ExportLine, LineIssue};
 use crate::facts::{Export, ZoneFact};
 
 /// The beginnings of statements that occur in no other supported format.
@@ -20,6 +23,16 @@ const STATEMENTS: [&str; 12] = [
     "forwarders",
     "dnssec-validation",
 ];
+/// The statements that do not change the answers about the site's names, whatever they contain.
+const HARMLESS: &str = "acl allow-notify allow-query* allow-recursion* allow-transfer \
+    allow-update* also-notify auth-nxdomain auto-dnssec check-* controls *directory dnssec-* \
+    edns-udp-size empty-zones-enable *file forward hostname inline-signing ixfr-* journal key \
+    listen-on* logging managed-keys masterfile-format masters max-* minimal-* notify* primaries \
+    query-source* querylog rate-limit recursion recursive-clients server-id statistics-channels \
+    tcp-clients tkey-* transfer* trust-anchors trusted-keys type+hint type+master type+primary \
+    type+secondary type+slave update-policy version zone-statistics";
+/// The included files that distributions ship, and those that hold keys.
+const HARMLESS_FILES: &str = "*.default-zones *.key *.keys *.rfc1912.zones *.rfc1918 *.root-hints */bind.config";
 
 pub(super) fn is_typical(line: &str) -> bool {
     let is_statement = STATEMENTS.iter().any(|start| line.starts_with(start));
@@ -38,14 +51,32 @@ pub(super) fn read(text: &str, export: &mut Export) {
     export.warn_on_file(LineIssue::notice(
         "named.conf shows only that the DNS server is BIND; import its zone files as well",
     ));
-    let mut is_in_comment = false;
-    for line in lines(text) {
-        is_in_comment |= line.text.starts_with("/*");
-        let is_statement = line.text.contains([';', '{', '}', '"', '#', '/'])
-            || line.text.split_whitespace().count() < 3;
-        if !is_in_comment && !is_statement {
-            export.warn(ExportLine { text: "", ..line }, "expected a statement".into());
+    let bare = without_comments(text);
+    // The first word of each open block.
+    let mut open: Vec<&str> = Vec::new();
+    // The number of open blocks within a statement that was judged as a whole.
+    let mut skipped = 0_usize;
+    for statement in &statements(&bare) {
+        let words = statement.text.split_whitespace();
+        let words = Vec::from_iter(words.map(|word| word.trim_matches('"')));
+        let is_entered = skipped == 0 && is_listed(&words, "options zone view forwarders");
+        if skipped == 0 && !is_entered && !words.is_empty() {
+            let issue = match words[..] {
+                [server, ..] if open.last() == Some(&"forwarders") => {
+                    LineIssue::of_forwarders(&[server])
+                }
+                ["include", file] if is_listed(&[file], HARMLESS_FILES) => LineIssue::IRRELEVANT,
+                ["include", _] => LineIssue::INCLUDE,
+                _ => LineIssue::unless_listed(&words, HARMLESS),
+            };
+            export.warn(ExportLine { text: "", ..statement.line }, issue);
         }
-        is_in_comment &= !line.text.contains("*/");
+        match statement.end {
+            Some('{') if is_entered => open.push(words[0]),
+            Some('{') => skipped += 1,
+            Some('}') if skipped > 0 => skipped -= 1,
+            Some('}') => _ = open.pop(),
+            _ => {}
+        }
     }
 }

@@ -12,7 +12,7 @@ use std::net::Ipv4Addr;
 /// not affect name resolution.
 const OTHER_OBJECTS: &str = "class optiondef databasename databasepath databasebackuppath \
                              databasebackupinterval databaseloggingflag databaserestoreflag \
-                             databasecleanupinterval dnsconfig dnscredentials auditlog \
+                             databasecleanupinterval dnscredentials auditlog \
                              detectconflictretry napstate napdeffail nappolicy delayoffer filter \
                              mscope comment bindings server";
 /// The prefixes of the lines of `show optionvalue` output that carry no needed information.
@@ -56,6 +56,7 @@ pub(super) fn command(
         ("set reservedoptionvalue", [reserved, rest @ ..]) => {
             option(at, rest, &Origin::reservation("", Some(address(reserved)?)), server)?;
         }
+        ("set dnsconfig", _) => return Err(super::dhcp_options::WINDOWS_DNS_UPDATES),
         ("set superscope", _) => return Err(super::dhcp_options::SHARED_NETWORK_SPLIT),
         _ if command.split(' ').any(|word| is_among(word, OTHER_OBJECTS)) => {
             return Err(LineIssue::IRRELEVANT);

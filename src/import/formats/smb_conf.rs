@@ -3,7 +3,8 @@
 use super::dhcp_options::NETBIOS_SCOPE;
 use super::fields;
 use super::fields::{address, is_among, starts_with_any};
-use super::lines::{LineIssue, LineResult, lines};
+use super::keywords::mentions_dhcp_or_dns;
+use super::lines::{ExportLine, LineIssue, LineResult, lines};
 use super::smb_server::{SmbServer, flag};
 use crate::facts::{Citation, ClientFact, Export, HostFileKind, HostSettings};
 use std::net::Ipv4Addr;
@@ -13,6 +14,15 @@ use winstorm_wire::{CodePage, Suffix};
 /// The prefixes of the lines that `testparm` prints before the settings.
 const FRAME: [&str; 5] =
     ["Load smb config", "Loaded services", "Weak crypto", "Server role:", "Press enter"];
+/// The normalized keys that mention DNS, but do not affect the resolution of the site's names.
+const HARMLESS_DNS_KEYS: &str = "allowdnsupdates asyncdnstimeout dnshostname dnsport+53 \
+    dnsupdatecommand dnszone* mdnsname multicastdnsregister winbindnssinfo";
+const ROLE_WITHOUT_NETBIOS: LineIssue = LineIssue::warning(
+    "`disable netbios = yes` contradicts `wins support` or `wins proxy`, because Debian then does \
+     not start nmbd; check whether the service runs",
+);
+const CLIENT_WITHOUT_NETBIOS: LineIssue =
+    LineIssue::notice("`disable netbios = yes` contradicts `wins server`, which has no effect");
 
 #[derive(Default)]
 struct SmbConf {
@@ -21,6 +31,8 @@ struct SmbConf {
     code_page: CodePage,
     /// The line that sets `wins support = yes`, if any.
     serves: Option<Citation>,
+    /// The number of the line that sets `disable netbios = yes`, if any.
+    disabling_line: Option<u32>,
     server: SmbServer,
     is_in_share: bool,
 }
@@ -43,6 +55,14 @@ pub(super) fn read(text: &str, export: &mut Export) {
         }
         let outcome = conf.line(export.cite(line), &whole);
         export.ok_or_warn(line, outcome);
+    }
+    if let Some(number) = conf.disabling_line {
+        let line = ExportLine { number, ..ExportLine::default() };
+        if conf.serves.is_some() || conf.machine.is_proxy {
+            export.warn(line, ROLE_WITHOUT_NETBIOS);
+        } else if conf.machine.options.wins.is_some() {
+            export.warn(line, CLIENT_WITHOUT_NETBIOS);
+        }
     }
     let at = export.cite_file();
     let mut machine = ClientFact { at, is_samba: true, ..conf.machine };
@@ -99,7 +119,10 @@ impl SmbConf {
             }
             "winssupport" => self.serves = flag(value)?.then_some(at),
             "winsproxy" => machine.is_proxy = flag(value)?,
-            "disablenetbios" => machine.options.netbios = Some(!flag(value)?),
+            "disablenetbios" => {
+self.disabling_line = flag(value)?.then_some(at.line);
+machine.options.netbios = Some(self.disabling_line.is_none());
+}
             "netbiosscope" => machine.options.set("", NETBIOS_SCOPE, &[value])?,
             "winsserver" => {
                 let untagged = list.iter().filter_map(|one| one.rsplit(':').next());
@@ -124,6 +147,10 @@ impl SmbConf {
                 ));
             }
             _ if key.starts_with("wins") && !key.contains(':') => return Err("unknown key".into()),
+            "dnsforwarder" => return Err(LineIssue::of_forwarders(&list)),
+            _ if mentions_dhcp_or_dns(key) => {
+                return Err(LineIssue::unless_listed(&[key, value], HARMLESS_DNS_KEYS));
+            }
             _ => return Err(LineIssue::IRRELEVANT),
         }
         Ok(())

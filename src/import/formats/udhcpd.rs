@@ -66,7 +66,7 @@ fn option(options: &mut OptionFacts, name: &str, values: &[&str]) -> LineResult 
     match (OPTIONS.iter().find(|it| it.0 == name), values.first().unwrap_or(&"")) {
         (Some(&(_, code)), _) => new.set("", code, values)?,
         (None, value) => {
-            let code = fields::number(name).map_err(|_| LineIssue::IRRELEVANT)?;
+            let code = fields::number(name).map_err(|_| code::other_option(name))?;
             let values = match value.strip_prefix(['"', '\'']) {
                 Some(text) => vec![text.trim_end_matches(['"', '\'']).to_string()],
                 None => code::values_of_hex(code, value)?,
