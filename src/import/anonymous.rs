@@ -23,6 +23,8 @@ use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 /// NetBIOS suffixes, times, counts, the last 16 bits of addresses and the trailing digits of names
 /// are kept.
 pub fn anonymize(exports: &mut [Export], page: CodePage) {
+    // The real file names show which files belong together.
+    crate::formats::join_files(exports);
     let (addresses, files) = Default::default();
     let mut anonymizer =
         Anonymizer { is_learning: true, names: Pseudonyms::new(page), addresses, files };

@@ -164,7 +164,8 @@ impl OptionFacts {
             }
             // Microsoft's NetBIOS option stands among other vendor options.
             VENDOR_OPTIONS
-                if values_of_hex(code, first()?).is_ok_and(|hex| hex[0].contains("010400000002")) =>
+                if values_of_hex(code, first()?)
+                    .is_ok_and(|hex| hex[0].contains("010400000002")) =>
             {
                 return Err(LineIssue::UNSUPPORTED);
             }

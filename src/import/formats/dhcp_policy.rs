@@ -7,7 +7,7 @@
 
 use super::dhcp_options as code;
 use super::lines::{ExportLine, LineIssue, LineResult};
-use crate::facts::{DhcpServerFact, AlternativeOptions, Export, OptionFacts};
+use crate::facts::{AlternativeOptions, DhcpServerFact, Export, OptionFacts};
 use std::collections::VecDeque;
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_wire::name_service::NodeType;
@@ -275,9 +275,9 @@ impl<'a> Policy<'a> {
                     "the setting is not imported, because this file has no subnet; concatenate \
                      the files of the server",
                 ),
-                Reach::Unused => {
-                    LineIssue::notice("the setting applies to no computer in the subnets of this file")
-                }
+                Reach::Unused => LineIssue::notice(
+                    "the setting applies to no computer in the subnets of this file",
+                ),
             };
             export.warn(line, issue);
         }

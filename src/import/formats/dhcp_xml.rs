@@ -148,7 +148,7 @@ impl DhcpXml<'_> {
         match node.tag_name().name() {
             "Scope" => self.scope(line, node)?,
             "OptionValue" => {
-self.children(node, options);
+                self.children(node, options);
                 let (code, vendor) = (number(field(node, "OptionId"))?, field(node, "VendorClass"));
                 let values: Vec<&str> = texts(node, "Value").collect();
                 self.server.record_value(at.clone(), &origin_of(node)?, vendor, code, &values);
@@ -165,7 +165,7 @@ self.children(node, options);
                 *self.server.reserve(at, reserved, field(node, "Name")) = own;
             }
             "IPRange" | "ExclusionRange" => {
-self.children(node, options);
+                self.children(node, options);
                 let scope = self.server.scope_of(address(field(node, "StartRange"))?)?;
                 let range = scope.range(field(node, "StartRange"), field(node, "EndRange"))?;
                 scope.excluded.push(range);

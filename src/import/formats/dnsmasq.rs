@@ -426,11 +426,11 @@ impl<'a> DnsmasqConf<'a> {
         let is_option = |part: &&str| part.parse::<u16>().is_ok() || part.starts_with("option");
         let place = parts.iter().position(is_option).ok_or("no option is specified")?;
         if parts[place].starts_with("option6:") {
- return Err(LineIssue::IRRELEVANT);
-}
+            return Err(LineIssue::IRRELEVANT);
+        }
         let named = code::by_dnsmasq_name(parts[place]);
         let code = named.or(parts[place].parse().ok());
-let code = code.ok_or_else(|| code::other_option(parts[place]))?;
+        let code = code.ok_or_else(|| code::other_option(parts[place]))?;
         let is_vendor = |part: &&str| starts_with_any(part, &["vendor:", "encap:", "vi-encap:"]);
         let (vendors, tags): (Vec<&str>, Vec<&str>) =
             parts[..place].iter().copied().partition(is_vendor);

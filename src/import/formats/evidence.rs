@@ -38,7 +38,7 @@ impl Sample {
             lines: content.iter().map(|it| it.text.to_lowercase()).collect(),
             end: content.last().map_or(0, |it| it.number),
             is_script: text.starts_with("#!"),
-is_kea: json.is_some(),
+            is_kea: json.is_some(),
         }
     }
 
@@ -80,7 +80,9 @@ is_kea: json.is_some(),
         }
         // An unsupported setting has the syntax of the format, so it is no evidence against it.
         let failed = export.warnings.iter().filter(|it| {
-            it.kind == ExportWarningKind::NotUnderstood && it.why != UNSUPPORTED && (1..=self.end).contains(&it.at.line)
+            it.kind == ExportWarningKind::NotUnderstood
+                && it.why != UNSUPPORTED
+                && (1..=self.end).contains(&it.at.line)
         });
         let (failed, len) = (failed.count(), self.lines.len());
         if score * 2 >= len {

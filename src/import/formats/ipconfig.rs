@@ -246,6 +246,12 @@ fn read_setting(
         }
     } else if has("dns") && (first.is_some() || !adapter.addresses.is_empty()) {
         options.dns.get_or_insert_default().extend(field.addresses());
+        // The adapter's own search list has such a label too.
+        let is_suffix = |text: &&String| text.contains('.') && dns_name(text).is_ok();
+        let mut suffixes = field.values.iter().filter(is_suffix);
+        if first.is_none() && suffixes.any(|suffix| Some(suffix) != options.domain.as_ref()) {
+            return Err(LineIssue::UNSUPPORTED);
+        }
     } else if has("dns") && adapter.by_dhcp.is_none() && !value.is_empty() {
         options.domain = Some(dns_name(value)?);
     } else if has("dhcp") && !has("v6") {

@@ -56,7 +56,10 @@ pub(super) fn report_unread(value: &Value, parent: &str, export: &mut Export) {
     for (key, child) in value.as_object().into_iter().flatten() {
         // The entries that hold the line numbers have no line number themselves.
         let Some(number) = value[format!("{LINE}{key}")].as_u64() else { continue };
-        if READ.iter().any(|(parents, keys)| is_listed(&[parent], parents) && is_listed(&[key], keys)) {
+        if READ
+            .iter()
+            .any(|(parents, keys)| is_listed(&[parent], parents) && is_listed(&[key], keys))
+        {
             report_unread(child, key, export);
         } else {
             export.warn(line(number), issue(key, child));

@@ -55,6 +55,7 @@ mod winsdmp;
 mod zone;
 
 pub use collector::COLLECTOR;
-pub(crate) use dhcp_options::DNSMASQ_NAMES;
 pub use detect::{EXPORT_LEN_MAX, FormatError, read, text_formats};
+pub(crate) use dhcp_options::DNSMASQ_NAMES;
+pub(crate) use routers::join::{join_files, with_joined_files};
 pub use unknown::read_or_describe;

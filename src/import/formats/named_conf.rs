@@ -32,7 +32,8 @@ const HARMLESS: &str = "acl allow-notify allow-query* allow-recursion* allow-tra
     tcp-clients tkey-* transfer* trust-anchors trusted-keys type+hint type+master type+primary \
     type+secondary type+slave update-policy version zone-statistics";
 /// The included files that distributions ship, and those that hold keys.
-const HARMLESS_FILES: &str = "*.default-zones *.key *.keys *.rfc1912.zones *.rfc1918 *.root-hints */bind.config";
+const HARMLESS_FILES: &str =
+    "*.default-zones *.key *.keys *.rfc1912.zones *.rfc1918 *.root-hints */bind.config";
 
 pub(super) fn is_typical(line: &str) -> bool {
     let is_statement = STATEMENTS.iter().any(|start| line.starts_with(start));

@@ -120,9 +120,9 @@ impl SmbConf {
             "winssupport" => self.serves = flag(value)?.then_some(at),
             "winsproxy" => machine.is_proxy = flag(value)?,
             "disablenetbios" => {
-self.disabling_line = flag(value)?.then_some(at.line);
-machine.options.netbios = Some(self.disabling_line.is_none());
-}
+                self.disabling_line = flag(value)?.then_some(at.line);
+                machine.options.netbios = Some(self.disabling_line.is_none());
+            }
             "netbiosscope" => machine.options.set("", NETBIOS_SCOPE, &[value])?,
             "winsserver" => {
                 let untagged = list.iter().filter_map(|one| one.rsplit(':').next());

@@ -201,7 +201,9 @@ impl ZoneParser {
             ("srv", [.., target]) if owner.starts_with(CONTROLLERS) => {
                 zone.controller.get_or_insert(dns_name(&self.qualify(target))?);
             }
-            _ if is_reverse(&zone.name) && is_among(kind, "soa ns a cname") || is_among(kind, OTHER_TYPES) => {
+            _ if is_reverse(&zone.name) && is_among(kind, "soa ns a cname")
+                || is_among(kind, OTHER_TYPES) =>
+            {
                 return Err(UNUSED_TYPE);
             }
             _ if owner.starts_with('*') => {

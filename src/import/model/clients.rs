@@ -53,8 +53,20 @@ impl ImportedNetwork {
     pub(super) fn add_placeholders(&mut self, exports: &[Export]) {
         let servers = self.infrastructure();
         let scopes = self.scopes().map(|(.., scope)| scope);
-        let empty = scopes
-            .filter(|it| self.machines_on(it.subnet).all(|(address, _)| servers.contains(address)));
+        // The static DNS entries of a DHCP server say nothing about the clients of its scopes.
+        let zones = exports
+            .iter()
+            .filter(|export| !export.dhcp.is_empty())
+            .flat_map(|export| &export.zones);
+        let entries = SortedSet::from_iter(
+            zones.flat_map(|zone| &zone.addresses).map(|(.., address)| address),
+        );
+        let empty = scopes.filter(|scope| {
+            self.machines_on(scope.subnet).all(|(address, host)| {
+                servers.contains(address)
+                    || entries.contains(&address) && self.lease_options(*address, host).is_none()
+            })
+        });
         let places = empty.filter_map(|scope| {
             let mut pool = scope.ranges.iter().flat_map(|&(first, last)| first..=last);
             pool.find(|&it| {

@@ -22,6 +22,7 @@ mod zones;
 pub(super) use clients::PLACEHOLDER_SERVER;
 pub(super) use dhcp_partners::PlacedScope;
 pub(super) use network::*;
+pub(super) use pools::move_scope;
 pub(super) use subnets::{merge_ranges, subtract_ranges};
 pub(super) use zone_servers::{Forwarder, Forwarding};
 pub(super) use zones::{GLOBAL_NAMES, is_public_resolver};

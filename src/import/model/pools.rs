@@ -17,12 +17,11 @@ const INVENTED_MAX: u32 = 1 << 14;
 impl ImportedNetwork {
     /// Adds the scopes that are isolated or unplaced. The subnets of the sites must be known.
     pub(super) fn add_separate_pools(&mut self, exports: &[Export]) {
-        let servers = Vec::from_iter(exports.iter().flat_map(|it| &it.dhcp));
         let mut invented = (0..INVENTED_MAX).filter_map(|n| {
             Prefix::new(Ipv4Addr::from_bits(FIRST_INVENTED.to_bits() + (n << 8)), 24)
         });
         let mut known: SortedMap<_, Vec<ScopeFact>> = SortedMap::new();
-        for (index, fact) in servers.iter().enumerate() {
+        for (index, fact) in exports.iter().flat_map(|export| &export.dhcp).enumerate() {
             for scope in fact.scopes.iter().filter(|it| it.kind != ScopeKind::Lan) {
                 // A second export of the same server repeats its pools.
                 let alike =
@@ -33,21 +32,7 @@ impl ImportedNetwork {
                 }
                 alike.push(bare);
                 let mut scope = scope.clone();
-                // OpenWrt has the interfaces in the file `network`, which follows `dhcp`.
-                let neighbors = [index + 1, index.wrapping_sub(1)].map(|it| servers.get(it));
-                let neighbors = neighbors.into_iter().flatten().filter(|it| {
-                    it.software == fact.software && it.scopes.iter().all(|it| !it.active)
-                });
-                let interface = neighbors.flat_map(|it| &it.scopes).find(|it| {
-                    let subnet = self.subnets.get(&it.subnet.network());
-                    scope.kind == ScopeKind::Unplaced
-                        && it.name == scope.name
-                        && subnet.is_some_and(|own| own.prefix == it.subnet && own.dhcp.is_none())
-                });
-                if let Some(interface) = interface {
-                    scope.options = scope.options.or(&interface.options);
-                    move_scope(&mut scope, interface.subnet);
-                } else if scope.kind == ScopeKind::Unplaced || !self.is_apart(&scope) {
+                if scope.kind == ScopeKind::Unplaced || !self.is_apart(&scope) {
                     let Some(subnet) = invented.find(|it| self.is_vacant(*it)) else { return };
                     let why = match scope.kind {
                         ScopeKind::Unplaced => "no source gives the subnet of this pool".into(),
@@ -88,7 +73,7 @@ impl ImportedNetwork {
 
 /// Moves `scope` to `subnet`. Its ranges keep their offsets as far as they fit; if none is left, the
 /// scope leases the whole subnet.
-fn move_scope(scope: &mut ScopeFact, subnet: Prefix) {
+pub(crate) fn move_scope(scope: &mut ScopeFact, subnet: Prefix) {
     let (start, last) = (subnet.network().to_bits(), !subnet.mask() - 1);
     let offset = |it: Ipv4Addr| it.to_bits() & !scope.subnet.mask();
     let offsets = scope.ranges.iter().map(|it| (offset(it.0), offset(it.1).min(last)));

@@ -46,6 +46,7 @@ impl ImportedScenario {
         notes: &[String],
         code_page: CodePage,
     ) -> ImportedScenario {
+        let exports = &*crate::formats::with_joined_files(exports);
         let network = ImportedNetwork::from_exports(exports, code_page);
         let (domains, times) = (network.domain_ids(), PlanTimes::of(&network));
         let (entries, lists) = (network.entries(&domains), network.finding_lists(exports, notes));

@@ -6,9 +6,11 @@ use super::router::{
     Pool, RANGES_MAX, Range, Router, SEPARATE_ROUTING, TRUNCATED, each_device, network,
 };
 use super::sections::{Section, by_name, of_kind};
+use super::unread::{Harmless, has_dhcp_or_dns_keyword};
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
 use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, NODE_TYPE, ROUTERS, WINS_SERVERS};
 use crate::formats::fields::{address, is_among, number, starts_with_any};
+use crate::formats::keywords::is_listed;
 use crate::formats::lines::{ExportLine, LineIssue, lines};
 use crate::model::merge_ranges;
 use winstorm_base::{Prefix, SortedMap, SortedSet};
@@ -20,8 +22,17 @@ const IKEV2_POLICY: &str = "crypto ikev2 authorization policy";
 const BLOCKS: [&str; 6] =
     [DHCP_POOL, CLIENT_GROUP, IKEV2_POLICY, "interface", "group-policy", "tunnel-group"];
 /// The commands that end a block even if the indentation of the file was lost.
-const GLOBAL_COMMANDS: [&str; 7] =
-    ["router ", "line ", "username ", "ip local pool ", "ip dhcp excluded", "async-bootp ", "end"];
+const GLOBAL_COMMANDS: [&str; 9] = [
+    "ip host ",
+    "ip dns server",
+    "router ",
+    "line ",
+    "username ",
+    "ip local pool ",
+    "ip dhcp excluded",
+    "async-bootp ",
+    "end",
+];
 /// The group policy from which all others inherit.
 const DEFAULT_POLICY: &str = "DfltGrpPolicy";
 /// The beginnings of lines that are typical of IOS, separated by commas.
@@ -33,6 +44,27 @@ const IOS_LINES: &str = "ip dhcp pool ,ip dhcp excluded-address ,ip helper-addre
 const ASA_LINES: &str = "asa version ,pix version ,nameif ,security-level ,group-policy ,\
     tunnel-group ,dhcpd address ,dhcpd enable ,dhcpd wins ,dhcpd dns ,wins-server value ,\
     dns-server value ,address-pools value ,cryptochecksum:,timeout xlate ,object network ";
+
+const HARMLESS: Harmless = &[
+    // The router's own DHCP client and resolver, the protection of switch ports, and relay details.
+    (
+        "*",
+        "ddns dhcp+client dhcp-client dhcprelay+enable dhcprelay+information dhcprelay+setroute \
+            dhcprelay+timeout dns+domain-lookup dns+expire-entry-timer dns+name-server \
+            dns+poll-timer dns+retries dns+server-group dns+timeout dns-guard ip+ddns \
+            ip+dhcp+binding ip+dhcp+bootp ip+dhcp+client ip+dhcp+conflict ip+dhcp+database \
+            ip+dhcp+limit ip+dhcp+ping ip+dhcp+relay ip+dhcp+remember ip+dhcp+smart-relay \
+            ip+dhcp+snooping ip+dhcp+use ip+dhcp-client ipv6",
+    ),
+    ("ip/ddns/* ddns/* ipv6/*", "*"),
+    ("dns/server-group/*", "domain-name expire-entry-timer name-server poll-timer retries timeout"),
+    (
+        "ip/dhcp/pool",
+        "accounting bootfile client-identifier hardware-address next-server remember renew+deny \
+            update+arp utilization",
+    ),
+    ("dhcpd", "enable ping_timeout"),
+];
 
 pub(in crate::formats) fn is_typical_of_ios(line: &str) -> bool {
     IOS_LINES.split(',').any(|start| line.starts_with(start))
@@ -80,14 +112,23 @@ fn read(text: &str, export: &mut Export, software: &'static str) {
     read_dhcp_pools(&mut router, &all);
     read_remote_access(&mut router, &all, &ranges);
     read_group_policies(&mut router, &all, &ranges);
-    router.finish(text, &all);
+    read_host_table(&mut router, global);
+    for (line, _) in global.all("no service dhcp") {
+        if of_kind(&all, DHCP_POOL).next().is_some() {
+            let why = "the DHCP server is switched off, but its pools are assumed to be in use";
+            router.export.warn(line, LineIssue::warning(why));
+        }
+    }
+    router.finish(text, &all, HARMLESS);
 }
 
 /// Splits the configuration into blocks. The first section holds all other commands. Blocks with
 /// the same name add up, and the ASA's `dhcpd` commands form one section per interface.
 fn sections(text: &str) -> Vec<Section<'_>> {
     let (mut all, mut places) = (vec![Section::default()], SortedMap::new());
-    let (mut current, mut is_indented, mut aliases) = (0, false, SortedMap::new());
+    let (mut current, mut is_indented, aliases) = (0, false, aliases(text));
+    // The preceding command, if it concerns DHCP or DNS and may open a block of an unknown kind.
+    let mut heading: Option<String> = None;
     let delimiters = lines(text).filter(|it| it.text.contains("^C") || it.text.contains('\x03'));
     let last_delimiter = delimiters.last().map(|it| it.number);
     let mut is_in_banner = false;
@@ -109,7 +150,11 @@ fn sections(text: &str) -> Vec<Section<'_>> {
         let is_outside = !line.is_indented && paged.is_none() && (is_indented || words.is_empty());
         if is_outside || command == "exit" || starts_with_any(&command, &GLOBAL_COMMANDS) {
             current = 0;
+        } else if let Some(kind) = heading.take().filter(|_| line.is_indented) {
+            current = all.len();
+            all.push(Section::new(line, &kind, ""));
         }
+        heading = None;
         let mut place = |kind: &'static str, name: &str| {
             *places.entry((kind, name.to_string())).or_insert_with(|| {
                 all.push(Section::new(line, kind, name));
@@ -124,25 +169,79 @@ fn sections(text: &str) -> Vec<Section<'_>> {
             continue;
         }
         is_indented |= line.is_indented;
+        if current == 0 && !line.is_indented && has_dhcp_or_dns_keyword(&words) {
+            heading = Some(command.clone());
+        }
         let (target, words) = match &words[..] {
-            ["name", at, alias, ..] if address(at).is_ok() => {
-                aliases.insert(alias.to_string(), at.to_string());
-                continue;
-            }
             ["dhcpd", rest @ .., "interface", name] => (place("dhcpd", name), rest),
             ["dhcpd", "address" | "enable", .., name] => (place("dhcpd", name), &words[1..]),
             ["dhcpd", rest @ ..] => (place("dhcpd", ""), rest),
             _ => (current, &words[..]),
         };
-        let takes_servers =
-            words.first().is_some_and(|it| is_among(it, "wins dns wins-server dns-server"));
-        let resolved = words.iter().enumerate().map(|(index, word)| {
-            let alias = aliases.get(*word).filter(|_| takes_servers && index > 0);
-            alias.cloned().unwrap_or_else(|| word.to_string())
-        });
-        all[target].push(line, resolved.collect());
+        all[target].push(line, with_addresses(words, &aliases));
     }
     all
+}
+
+/// Returns the address of each name that an ASA defines with `name ADDRESS NAME`.
+fn aliases(text: &str) -> SortedMap<&str, &str> {
+    let mut aliases = SortedMap::new();
+    for line in lines(text) {
+        let words = Vec::from_iter(line.text.split_whitespace().skip_while(|word| *word != "name"));
+        if let [_, at, alias, ..] = words[..]
+            && address(at).is_ok()
+        {
+            aliases.insert(alias, at);
+        }
+    }
+    aliases
+}
+
+/// Replaces the names of `aliases` where a setting takes addresses. Elsewhere the same word may be
+/// the name of a pool or an interface.
+fn with_addresses(words: &[&str], aliases: &SortedMap<&str, &str>) -> Vec<String> {
+    let places = match words {
+        ["wins" | "dns", ..] => 1..words.len(),
+        ["wins-server" | "dns-server", "value", ..] | ["ip", "address", ..] => 2..words.len(),
+        ["option", _, "ip", ..] => 3..words.len(),
+        ["ip", "local", "pool", _, ..] => 4..words.len(),
+        ["address", _, ..] => 1..2,
+        _ => 0..0,
+    };
+    let resolve = |word: &str| address(aliases.get(word).unwrap_or(&word)).ok();
+    let mut resolved = Vec::from_iter(words.iter().map(|word| word.to_string()));
+    for word in &mut resolved[places] {
+        // Names may contain hyphens, so any hyphen may be the one between the ends of a range.
+        let range = word.match_indices('-').find_map(|(at, _)| {
+            Some(format!("{}-{}", resolve(&word[..at])?, resolve(&word[at + 1..])?))
+        });
+        if let Some(addresses) = resolve(word).map(|single| single.to_string()).or(range) {
+            *word = addresses;
+        }
+    }
+    resolved
+}
+
+/// Reads the `ip host` entries of IOS, from which the router answers if it is a DNS server.
+fn read_host_table(router: &mut Router, global: &Section) {
+    let is_server = global.has("ip dns server");
+    if is_server {
+        router.report_forwarders(global, "ip name-server");
+    }
+    for (line, values) in global.all("ip host") {
+        match &values[..] {
+            _ if !is_server => {
+                let why = "without `ip dns server`, only the router itself uses this name";
+                router.export.warn(line, LineIssue::left_out(why));
+            }
+            [name, hosts @ ..] if hosts.first().is_some_and(|host| address(host).is_ok()) => {
+                for host in hosts {
+                    router.add_dns_record(line, name, host);
+                }
+            }
+            _ => router.export.warn(line, LineIssue::UNSUPPORTED),
+        }
+    }
 }
 
 /// Reads the addresses of the interfaces, and the ASA's DHCP server for each of them.
@@ -154,6 +253,10 @@ fn read_interfaces(router: &mut Router, all: &[Section]) {
     for section in of_kind(all, "interface").filter(|it| !it.has("shutdown")) {
         let name = section.list("nameif").pop().unwrap_or(&section.name);
         for (line, values) in section.all("ip address") {
+            if !is_listed(&values, "dhcp negotiated pool pppoe") {
+                let own = values.first().and_then(|value| value.split('/').next());
+                router.export.ok_or_warn(line, address(own.unwrap_or_default()));
+            }
             named.extend(router.interface(line, name, &values).map(|it| (name, it)));
         }
         for (line, _) in section.all("ip helper-address").into_iter().filter(|_| is_forwarding) {
@@ -278,6 +381,9 @@ fn read_dhcp_pools(router: &mut Router, all: &[Section]) {
         let mut subnets = Vec::from_iter(networks.map(|it| Some(it.1)));
         if subnets.is_empty() && options.wins.is_some() {
             subnets.push(None);
+        } else if subnets.is_empty() {
+            let why = "the pool is not imported, because it has no network";
+            router.export.warn(section.line, LineIssue::warning(why));
         }
         let pool =
             |subnet| Pool { realm, subnet, ..Pool::new(section, origin.clone(), options.clone()) };

@@ -3,17 +3,59 @@
 //! Source: Fortinet's "FortiOS CLI Reference".
 
 use super::router::{
-    Pool, RANGES_MAX, Range, Router, SEPARATE_ROUTING, TRUNCATED, each_device, network, range,
+    Pool, RANGES_MAX, Range, Router, SEPARATE_ROUTING, TRUNCATED, each_device, network, qualified,
+    range,
 };
 use super::sections::{Section, of_kind, shell_words};
+use super::unread::Harmless;
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
 use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, ROUTERS, WINS_SERVERS};
 use crate::formats::fields::{address, number, starts_with_any};
-use crate::formats::lines::lines;
+use crate::formats::lines::{LineIssue, lines};
+use crate::formats::zone::UNUSED_TYPE;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
 
 /// A section, and the name of the virtual domain that contains it.
 type InDomain<'s> = (&'s Section<'s>, &'s str);
+
+const HARMLESS: Harmless = &[
+    // Packet inspection, IPv6, and the firewall's own clients.
+    (
+        "dnsfilter/* firewall/* log/* switch-controller/* system/ddns* system/dhcp6/* \
+            system/fortiguard system/sdwan* system/virtual-wan-link* wireless-controller/* \
+            */ipv6*",
+        "*",
+    ),
+    (
+        "*",
+        "dhcp-*-interval dhcp-broadcast-flag dhcp-classless-route-addition dhcp-client-identifier \
+            dhcp-relay-agent-option dhcp-relay-interface* dhcp-relay-service dhcp-relay-type \
+            dhcp-renew-time dhcp6-* dns-mode+manual dns-server-override dns-server-protocol \
+            dnsproxy-worker-count gui-* ipv6-* switch-controller-*",
+    ),
+    (
+        "system/dns",
+        "alt-* cache-notfound-responses dns-cache-* dns-over-tls domain fqdn-* interface* ip6-* \
+            log protocol retry server-hostname server-select-method source-ip ssl-certificate \
+            timeout",
+    ),
+    ("system/dns-server", "dnsfilter-profile doh* doq"),
+    (
+        "system/dns-database*",
+        "allow-transfer authoritative contact preference primary-name rr-max source-ip* ttl \
+            type+master type+primary view",
+    ),
+    (
+        "system/dhcp/server*",
+        "action+assign action+reserved auto-configuration auto-managed-status circuit-id* \
+            conflicted-ip-timeout ddns-auth ddns-key* ddns-server-ip ddns-ttl ddns-update+disable \
+            ddns-update-override ddns-zone dhcp-settings-from-fortiipam+disable filename \
+            forticlient-on-net-status ip-mode+range ipsec-lease-hold lease-time+0 mac \
+            mac-acl-default-action next-server ntp-* remote-id* shared-subnet+disable tftp-server \
+            timezone* type+mac uci-match+disable vci-match+disable wifi-ac*",
+    ),
+    ("system/dhcp/server", "vci-match vci-string+Forti*"),
+];
 
 pub(in crate::formats) fn is_typical(line: &str) -> bool {
     let starts = ["config system ", "config firewall ", "config vpn ", "config ip-range"];
@@ -39,7 +81,8 @@ fn read_device(text: &str, export: &mut Export) {
     let mut interfaces = SortedMap::new();
     for (section, _) in with_domain(&["system interface"]) {
         for (line, values) in section.all("ip") {
-            let interface = router.interface(line, &section.name, &values);
+            let name = if section.text("type") == "loopback" { "loopback" } else { &section.name };
+            let interface = router.interface(line, name, &values);
             interfaces.extend(interface.map(|it| (&*section.name, it)));
         }
     }
@@ -52,6 +95,7 @@ fn read_device(text: &str, export: &mut Export) {
         router.record(OptionSyntax::Custom, section.line, &origin, &custom);
         let options = custom.or(&options(&mut router, section, &origin, ""));
         if section.settings.is_empty() || section.text("status") == "disable" {
+            section.disable(&all);
             continue;
         }
         let name = section.text("interface");
@@ -132,7 +176,51 @@ fn read_device(text: &str, export: &mut Export) {
             router.add_vpn_pool(pool);
         }
     }
-    router.finish(text, &all);
+    read_dns_database(&mut router, &all);
+    router.finish(text, &all, HARMLESS);
+}
+
+/// Reads the zones of the firewall's own DNS server.
+fn read_dns_database(router: &mut Router, all: &[Section]) {
+    let listeners = of_kind(all, "system dns-server").filter(|section| !section.name.is_empty());
+    let modes = Vec::from_iter(listeners.map(|listener| listener.text("mode")));
+    if let Some(resolver) = of_kind(all, "system dns").next().filter(|_| !modes.is_empty()) {
+        router.report_forwarders(resolver, "primary");
+    }
+    let is_enabled = |section: &&Section| {
+        if section.text("status") == "disable" {
+            section.disable(all);
+        }
+        !section.is_disabled.get() && !section.name.is_empty()
+    };
+    for zone in of_kind(all, "system dns-database").filter(is_enabled) {
+        if modes.iter().all(|mode| *mode == "forward-only") {
+            let why = "the zone is not imported, because no `system dns-server` entry serves it";
+            router.export.warn(zone.line, LineIssue::warning(why));
+            zone.disable(all);
+            continue;
+        }
+        router.report_forwarders(zone, "forwarder");
+        let domain = zone.text("domain");
+        for entry in zone.nested(all, "dns-entry").filter(is_enabled) {
+            let name = match entry.text("hostname") {
+                absolute if absolute.ends_with('.') => absolute.to_string(),
+                relative => format!("{relative}.{domain}"),
+            };
+            match entry.text("type") {
+                "" | "A" => router.add_dns_record(entry.line, &name, entry.text("ip")),
+                "CNAME" => {
+                    let target = qualified(entry.text("canonical-name"), domain);
+                    router.add_dns_alias(entry.line, &name, &target);
+                }
+                "AAAA" | "MX" | "NS" | "PTR" | "PTR_V6" => {
+                    router.export.warn(entry.line, UNUSED_TYPE);
+                    entry.disable(all);
+                }
+                _ => router.export.warn(entry.line, LineIssue::UNSUPPORTED),
+            }
+        }
+    }
 }
 
 /// Returns one section for each `config` and `edit` block, and the virtual domain of each section.
@@ -153,7 +241,7 @@ fn sections<'a>(text: &'a str, export: &mut Export) -> (Vec<Section<'a>>, Vec<St
             is_quoted ^= bare.matches('"').count() % 2 == 1;
         }
         // A terminal log has the pager's prompt in front of a line.
-        let mut words = shell_words(line.text.trim_start_matches("--More--"), &['"']);
+        let mut words = shell_words(line.text.trim_start_matches("--More--"), &['"', '\'']);
         if is_continued || words.is_empty() {
             continue;
         }
@@ -163,7 +251,9 @@ fn sections<'a>(text: &'a str, export: &mut Export) -> (Vec<Section<'a>>, Vec<St
         match (&*words.remove(0), open.last_mut()) {
             ("config", _) => {
                 open.push((all.len(), None));
-                all.push(Section::new(line, &words.join(" "), ""));
+                let is_top = matches!(&*all[current].path, "vdom" | "global");
+                let outer = if is_top { "" } else { &all[current].path };
+                all.push(Section::new(line, &words.join(" "), "").within(outer));
                 domains.push(domains[current].clone());
             }
             ("edit", Some((config, edit))) => {
@@ -174,12 +264,13 @@ fn sections<'a>(text: &'a str, export: &mut Export) -> (Vec<Section<'a>>, Vec<St
                 );
                 *edit = Some(index);
                 all[outer].children.push(index);
-                all.push(section);
+                all.push(Section { path: all[*config].path.clone(), ..section });
             }
             ("next", Some((_, edit))) => *edit = None,
             ("end", _) => drop(open.pop()),
             ("set" | "append", _) => all[current].push(line, words),
-            _ => {}
+            ("unset" | "next", _) => {}
+            (verb, _) => all[current].push(line, [vec![verb.to_string()], words].concat()),
         }
     }
     if !open.is_empty() {

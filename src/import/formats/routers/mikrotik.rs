@@ -4,10 +4,11 @@
 
 use super::router::{Pool, RANGES_MAX, Range, Router, TRUNCATED, each_device, network, range};
 use super::sections::{Section, by_name, of_kind, shell_words};
+use super::unread::Harmless;
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
 use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, ROUTERS, WINS_SERVERS};
 use crate::formats::fields::{is_among, number, starts_with_any};
-use crate::formats::lines::lines;
+use crate::formats::lines::{LineIssue, lines};
 use winstorm_base::SortedMap;
 
 const OPTIONS: [(&str, u16); 4] = [
@@ -23,6 +24,39 @@ struct CustomOptions<'s> {
     sets: SortedMap<&'s str, &'s Section<'s>>,
 }
 
+const HARMLESS: Harmless = &[
+    // IPv6, packet filters, and the router's own clients.
+    (
+        "ipv6/* ip/cloud ip/dhcp-client* ip/dhcp-server/alert ip/dns/adlist ip/hotspot* \
+            interface/*",
+        "*",
+    ),
+    ("*", "use-peer-dns"),
+    (
+        "ip/dhcp-server",
+        "add-arp address-lists allow-dual-stack-queue always-broadcast authoritative bootp-* \
+            client-mac-limit conflict-detection delay-threshold insert-queue-before interface \
+            name parent-queue relay server-address src-address support-broadband-tr101 \
+            use-framed-as-classless use-radius+no use-reconfigure",
+    ),
+    ("ip/dhcp-server/config", "accounting interim-update radius-password store-leases-disk"),
+    (
+        "ip/dhcp-server/lease",
+        "address-lists allow-dual-stack-queue always-broadcast block-access+no client-id \
+            insert-queue-before lease-time mac-address parent-queue queue-type rate-limit server \
+            use-src-mac",
+    ),
+    ("ip/dhcp-server/network", "boot-file-name caps-manager dns-none netmask next-server ntp-*"),
+    // An option has no effect until another section refers to it.
+    ("ip/dhcp-server/option*", "code force name options value"),
+    (
+        "ip/dns",
+        "address-list-extra-time cache-* doh-* max-* mdns-repeat-ifaces query-* use-doh-server \
+            verify-doh-cert vrf",
+    ),
+    ("ip/dns/static", "address-list match-subdomain+no name ttl"),
+];
+
 pub(in crate::formats) fn is_typical(line: &str) -> bool {
     let menus = ["/ip ", "/ip/dhcp-server", "/ip/pool", "/ip/address", "/ppp ", "/ppp/profile"];
     starts_with_any(line, &menus)
@@ -36,7 +70,10 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
 
 fn read_device(text: &str, export: &mut Export) {
     let all = sections(text, export);
-    let enabled = |kind| of_kind(&all, kind).filter(|it| it.text("disabled") != "yes");
+    for section in all.iter().filter(|section| section.text("disabled") == "yes") {
+        section.disable(&all);
+    }
+    let enabled = |kind| of_kind(&all, kind).filter(|section| !section.is_disabled.get());
     let name = enabled("system identity").last().map_or("", |it| &it.name);
     let mut router = Router::new(export, "mikrotik", name);
     let custom = CustomOptions {
@@ -66,6 +103,9 @@ fn read_device(text: &str, export: &mut Export) {
     }
     let dns = enabled("ip dns").last();
     let is_resolver = dns.is_some_and(|it| it.text("allow-remote-requests") == "yes");
+    if let Some(resolver) = dns.filter(|_| is_resolver) {
+        router.report_forwarders(resolver, "servers");
+    }
     let upstream = dns.and_then(|it| router.options(it, &[("servers", DNS_SERVERS)]).dns);
     for section in enabled("ip dhcp-server network") {
         let origin = match section.text("address").strip_suffix("/32") {
@@ -95,6 +135,13 @@ fn read_device(text: &str, export: &mut Export) {
         }
         router.add_dhcp_pool(pool, 1);
     }
+    for server in enabled("ip dhcp-server") {
+        let mut ranges = pools.get(server.text("address-pool")).into_iter().flatten();
+        if ranges.any(|(first, _)| router.server.scope_index(*first).is_err()) {
+            let why = "the server's pool is not imported, because no DHCP network contains it";
+            router.export.warn(server.line, LineIssue::warning(why));
+        }
+    }
     for lease in
         enabled("ip dhcp-server lease").filter(|it| !pools.contains_key(it.text("address")))
     {
@@ -113,9 +160,12 @@ fn read_device(text: &str, export: &mut Export) {
         }
     }
     for entry in enabled("ip dns static") {
-        router.add_dns_record(entry.line, &entry.name, entry.text("address"));
+        match entry.text("type") {
+            "CNAME" => router.add_dns_alias(entry.line, &entry.name, entry.text("cname")),
+            _ => router.add_dns_record(entry.line, &entry.name, entry.text("address")),
+        }
     }
-    router.finish(text, &all);
+    router.finish(text, &all, HARMLESS);
 }
 
 /// Returns one section for each `add` or `set` command. The kind of a section is its menu.
@@ -136,13 +186,19 @@ fn sections<'a>(text: &'a str, export: &mut Export) -> Vec<Section<'a>> {
         if start.text.starts_with('/') {
             menu = path.join(" ").replace('/', " ").trim().into();
             menu = menu.trim_end_matches(" add").trim_end_matches(" set").into();
+        } else if !path.is_empty() {
+            // The line is neither `add` nor `set`, so it must not become an entry of the menu.
+            let mut other = Section::new(start, "other", "").within(&menu.replace(' ', "/"));
+            other.push(start, words);
+            all.push(other);
+            continue;
         }
         let mut section = Section::new(start, &menu, "");
         for (key, value) in arguments.iter().filter_map(|it| it.split_once('=')) {
             if key == "name" {
                 section.name = value.into();
             }
-            let values = value.split(',').filter(|it| !it.is_empty());
+            let values = value.split(',');
             section.push(start, [key].into_iter().chain(values).map(String::from).collect());
         }
         all.extend((!section.settings.is_empty()).then_some(section));
@@ -167,6 +223,7 @@ impl CustomOptions<'_> {
                 continue;
             };
             let (Ok(code), value) = (number(option.text("code")), option.text("value")) else {
+                router.export.warn(option.line, "the DHCP option has no valid code".into());
                 continue;
             };
             if value.starts_with("0x") {

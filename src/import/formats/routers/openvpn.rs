@@ -2,10 +2,17 @@
 
 use super::router::{Pool, Router, TRUNCATED, network};
 use super::sections::{Section, shell_words};
+use super::unread::Harmless;
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, VpnKind};
 use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, NETBIOS_SCOPE, NODE_TYPE, WINS_SERVERS};
 use crate::formats::fields::starts_with_any;
 use crate::formats::lines::{ExportLine, LineIssue, lines};
+
+pub(super) const HARMLESS: Harmless = &[(
+    "*",
+    "block-outside-dns dhcp-option+DNS6 dhcp-option+NBDD dhcp-option+NTP dhcp-option+PROXY_* \
+            dhcp-release dhcp-renew register-dns",
+)];
 
 pub(in crate::formats) fn is_typical(line: &str) -> bool {
     let starts = ["push \"", "push '", "dev tun", "dev tap", "ifconfig-pool", "server-bridge"];
@@ -56,7 +63,7 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
         router.record(OptionSyntax::Keyword, ExportLine::default(), &origin, &pool.options);
         router.add_vpn_pool(Pool { line, origin: Some(origin), ..pool });
     }
-    router.finish(text, std::slice::from_ref(&section));
+    router.finish(text, std::slice::from_ref(&section), HARMLESS);
 }
 
 /// Splits a directive into words. A pushed directive is treated like the client's own.

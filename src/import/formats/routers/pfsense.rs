@@ -1,9 +1,10 @@
 //! Parses the `config.xml` of pfSense and OPNsense: DHCP, OpenVPN, IPsec mobile clients and DNS
 //! host overrides.
 
-use super::openvpn;
 use super::router::{Interface, Pool, Router, TRUNCATED, network, own_options};
-use super::sections::{Section, of_kind};
+use super::sections::Section;
+use super::unread::{self, Harmless};
+use super::{openvpn, opnsense_dnsmasq, pfsense_dns};
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
 use crate::formats::dhcp_options::{
     DNS_SERVERS, DOMAIN, LEASE, NETBIOS_SCOPE, NODE_TYPE, ROUTERS, WINS_SERVERS,
@@ -34,6 +35,58 @@ const VPN_OPTIONS: [(&str, u16); 9] = [
     ("netbios_scope", NETBIOS_SCOPE),
 ];
 
+const HARMLESS: Harmless = &[
+    // IPv6, packet filters, and the firewall's own clients.
+    (
+        "dhcpdv6* dhcrelay6 dnsupdates* dyndnses* filter/* interfaces/* syslog* */DynDNS* \
+            */Kea/ctrl_agent* */Kea/dhcp6* */unboundplus/acls* */unboundplus/advanced \
+            */unboundplus/dnsbl* unbound/acls* dnsmasq/dhcp_boot dnshaper*",
+        "*",
+    ),
+    (
+        "*",
+        "dhcpbackend dhcpd+ dhcpdv6+ dns*+ dyndnses+ synchronize* *_dns+ push_blockoutsidedns \
+            push_register_dns",
+    ),
+    (
+        "system",
+        "dns*gw dns*host dnsallowoverride* dnslocalhost dnssearchdomain dnsserver \
+            nodnsrebindcheck",
+    ),
+    // OPNsense writes every field of these services, even if it is not in use.
+    ("OPNsense* dnsmasq/*", "*+ *+0"),
+    (
+        "dhcpd/*",
+        "arp_table_static_entry cid custom_kea_config+ ddnsclientupdates ddnsdomain* \
+            ddnsforcehostname denyunknown dhcpleaseinlocaltime disablepingcheck *dnsregpolicy+ \
+            *dnsregpolicy+default dnsserver+ defaultleasetime domain+ domainsearchlist+ \
+            failover_* filename* gateway+ hostname ignorebootp ignoreclientuids ignoreuids \
+            interface_mtu item+ ldap mac mac_allow mac_deny maxleasetime netboot netmask+ \
+            nextserver nonak ntpserver numberoptions+ pool+ range+ rootpath staticarp statsgraph \
+            tftp* to+ uefihttpboot winsserver+",
+    ),
+    (
+        "unbound* dnsmasq*",
+        "active_interface add_mac add_subnet aliases+ cache_* custom_options+ dhcp_*+ dhcpfirst \
+            dns_forward_max dnssec* domain_needed domainoverrides+ edns_buffer_size enablessl \
+            forward_tls_upstream forwarding hideidentity hideversion hosts+ idx infra_* interface \
+            item+ jostle_timeout local_ttl log_* msgcachesize no_hosts no_ident \
+            no_private_reverse no_resolv *num_* outgoing_interface port prefetch* \
+            qname-minimisation* regdhcpdomain+ rr+A ssl* strict_order strictbind strip_subnet \
+            system_domain_local_zone_type tlsport unwanted_reply_threshold use_caps",
+    ),
+    (
+        "*/unboundplus/*",
+        "active_interface cacheflush dns64prefix dnssec enabled local_zone_type noreglladdr6 \
+            outgoing_interface port rr stats ttl txtsupport addptr",
+    ),
+    (
+        "dnsmasq/*",
+        "authoritative client_id default_fw_rules domain_type enable_ra force fqdn hwaddr \
+            lease_max local nosync reply_delay tag",
+    ),
+];
+
 pub(in crate::formats) fn is_typical_of_pfsense(line: &str) -> bool {
     line.starts_with('<') && line.contains("<pfsense>")
 }
@@ -56,15 +109,23 @@ fn read(text: &str, export: &mut Export, software: &'static str) {
     let children = |kind| top(kind).flat_map(|it| &it.children).map(|&index| &all[index]);
     let system = |key| top("system").next().map_or("", |it| it.text(key));
     let mut router = Router::new(export, software, system("hostname"));
+    for section in &all {
+        // A service of OPNsense has its switch in `general`.
+        let general = section.nested(&all, "general").next().unwrap_or(section);
+        let needs_flag = is_among(&section.path, "unbound dnsmasq");
+        if general.text("enabled") == "0" || needs_flag && !is_on(section, "enable") {
+            section.disable(&all);
+        }
+    }
     let mut interfaces = SortedMap::new();
     for section in children("interfaces") {
         let words = [section.text("ipaddr"), section.text("subnet")];
         let interface = router.interface(section.line, &section.kind, &words);
-        interfaces.extend(interface.map(|it| (&section.kind, it)));
+        interfaces.extend(interface.map(|it| (&*section.kind, it)));
     }
     let shared = top("system").next().map(|it| router.options(it, &[("domain", DOMAIN)]));
     for section in children("dhcpd") {
-        let interface = interfaces.get(&section.kind).copied();
+        let interface = interfaces.get(&*section.kind).copied();
         read_dhcp(&mut router, &all, section, interface, &shared.clone().unwrap_or_default());
     }
     let mobile = top("ipsec").flat_map(|it| it.nested(&all, "client"));
@@ -77,6 +138,7 @@ fn read(text: &str, export: &mut Export, software: &'static str) {
         }
         let mut options = router.options(section, &VPN_OPTIONS);
         let pushed = openvpn::options(&mut router, &custom);
+        unread::report("", &[custom], openvpn::HARMLESS, router.export);
         let (name, subnet) = match &*section.kind {
             "client" => ("ipsec", [section.text("pool_address"), section.text("pool_netbits")]),
             _ => ("openvpn", [section.text("tunnel_network"), ""]),
@@ -101,21 +163,15 @@ fn read(text: &str, export: &mut Export, software: &'static str) {
             });
         }
     }
-    let resolvers = top("unbound").chain(top("dnsmasq")).filter(|it| is_on(it, "enable"));
-    for host in resolvers.flat_map(|it| it.nested(&all, "hosts")).filter(|it| it.has("ip")) {
-        let name = format!("{}.{}", host.text("host"), host.text("domain"));
-        router.add_dns_record(host.line, &name, host.text("ip"));
+    for dnsmasq in top("dnsmasq").filter(|section| is_on(section, "enable")) {
+        opnsense_dnsmasq::read(&mut router, &all, dnsmasq, &interfaces, system("domain"));
     }
-    let lists = of_kind(&all, "unboundplus").flat_map(|it| it.nested(&all, "hosts"));
-    for host in lists.flat_map(|it| it.nested(&all, "host")).filter(|it| is_on(it, "enabled")) {
-        let name = format!("{}.{}", host.text("hostname"), host.text("domain"));
-        router.add_dns_record(host.line, &name, host.text("server"));
-    }
-    router.finish(text, &all);
+    pfsense_dns::read(&mut router, &all, system("domain"));
+    router.finish(text, &all, HARMLESS);
 }
 
 /// Returns `true` if a flag is set. An empty element means that the flag is set.
-fn is_on(section: &Section, key: &str) -> bool {
+pub(super) fn is_on(section: &Section, key: &str) -> bool {
     section.has(key) && section.text(key) != "0"
 }
 
@@ -137,6 +193,10 @@ fn read_dhcp(
     });
     let hosts = Vec::from_iter(hosts);
     if !is_on(section, "enable") {
+        // Any other element is not a server that is switched off, but an unknown section.
+        if interface.is_some() || section.nested(all, "range").next().is_some() {
+            section.disable(all);
+        }
         if options.wins.is_some() {
             let why = "the DHCP server is disabled on this interface";
             router.export.warn(section.line, LineIssue::warning(why));
@@ -186,7 +246,7 @@ fn dhcp_options(
 }
 
 /// Returns one section for each element that contains elements, starting with the root. The other
-/// elements are the settings.
+/// elements are the settings. The name of a section is its UUID, if it has one.
 fn sections(text: &str, export: &mut Export) -> Option<Vec<Section<'static>>> {
     let (whole, is_cut) = export.ok_or_warn(ExportLine::default(), close_open_tags(text))?;
     if is_cut {
@@ -207,7 +267,8 @@ fn sections(text: &str, export: &mut Export) -> Option<Vec<Section<'static>>> {
             if node.first_element_child().is_some() {
                 open.push((node, index));
                 all[place].children.push(index);
-                all.push(Section::new(line(node), name, ""));
+                let id = node.attribute("uuid").unwrap_or_default();
+                all.push(Section::new(line(node), name, id).within(&all[place].path));
             } else {
                 let value = node.text().map(str::trim).filter(|it| !it.is_empty());
                 all[place]

@@ -1,15 +1,16 @@
 //! Turns the interfaces, address pools and static names of a router into facts.
 
 use super::sections::Section;
+use super::unread::{self, Harmless, is_not_set};
 use crate::facts::{
     DhcpServerFact, Export, MachineRef, OptionFacts, OptionSyntax, Origin, ScopeFact, ScopeKind,
     ZoneFact,
 };
 use crate::formats::dhcp_options::values_of_hex;
-use crate::formats::fields::{self, address, is_among};
-use crate::formats::lines::{ExportLine, LineIssue, LineResult, lines};
-use crate::formats::mentions::mentions_wins;
-use std::net::Ipv4Addr;
+use crate::formats::fields::{self, address};
+use crate::formats::keywords::is_listed;
+use crate::formats::lines::{ExportLine, LineIssue, LineResult};
+use std::net::{IpAddr, Ipv4Addr};
 use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet};
 use winstorm_wire::is_host_address;
 
@@ -19,15 +20,17 @@ const LAN_BITS_MAX: u8 = 29;
 pub(super) const RANGES_MAX: usize = 256;
 /// The maximum number of devices that are read from one file.
 const DEVICES_MAX: usize = 200;
-/// The first words of settings that may mention WINS without configuring it: free text, packet
-/// filters, credentials and negations.
-const UNRELATED_KEYS: &str = "description descr remark comment comments banner name hostname \
-    permit deny access-list port-object service-object service member object object-group \
-    network-object username password secret enable snmp-server no";
+/// The names of loopback interfaces, whose subnets have no clients.
+const LOOPBACK_NAMES: &str = "lo lo0 lo1 loopback*";
 
 pub(super) const TRUNCATED: &str = "the configuration has no end; the file may be truncated";
 pub(super) const SEPARATE_ROUTING: LineIssue =
     LineIssue::warning("VRFs and virtual domains are simulated as one routed network");
+const OTHER_DNS_ENTRY: LineIssue =
+    LineIssue::warning("only static A and CNAME records with a domain are imported");
+pub(super) const OTHER_DNS_SERVER: LineIssue = LineIssue::warning(
+    "the static DNS entries are not imported, because DHCP assigns another DNS server",
+);
 
 /// The first and last address of a range.
 pub(super) type Range = (Ipv4Addr, Ipv4Addr);
@@ -53,7 +56,7 @@ pub(super) struct Pool<'a> {
 pub(super) struct Router<'e> {
     pub export: &'e mut Export,
     pub server: DhcpServerFact,
-    interfaces: Vec<ScopeFact>,
+    pub interfaces: Vec<ScopeFact>,
     own_addresses: SortedSet<Ipv4Addr>,
     /// The realm of the first DHCP pool of each subnet.
     realms: SortedMap<Ipv4Addr, String>,
@@ -86,7 +89,7 @@ impl<'e> Router<'e> {
         let mut options = OptionFacts::default();
         for &(key, code) in keys {
             for (line, mut values) in section.all(key) {
-                values.retain(|it| !matches!(*it, "" | "0" | "0.0.0.0"));
+                values.retain(|value| *value != "0" && !is_not_set(value));
                 if !values.is_empty() {
                     self.add_option(&mut options, line, code, &values);
                 }
@@ -150,7 +153,7 @@ impl<'e> Router<'e> {
     }
 
     /// Records an interface address, given as `ADDRESS MASK` or `ADDRESS/BITS`. Returns `None` for
-    /// a dynamic address, and for a subnet that has no room for clients.
+    /// a dynamic address, for a loopback interface, and for a subnet that has no room for clients.
     pub(super) fn interface(
         &mut self,
         line: ExportLine,
@@ -159,7 +162,7 @@ impl<'e> Router<'e> {
     ) -> Option<Interface> {
         let (own, subnet) = network(words).ok().filter(|it| is_host_address(it.0))?;
         self.own_addresses.insert(own);
-        if subnet.bits() > LAN_BITS_MAX {
+        if subnet.bits() > LAN_BITS_MAX || own.is_loopback() || is_listed(&[name], LOOPBACK_NAMES) {
             return None;
         }
         let mut scope = ScopeFact::new(self.export.cite(line), subnet);
@@ -221,62 +224,71 @@ impl<'e> Router<'e> {
         }
     }
 
-    /// Adds a static A record of the router's DNS server. Other types of records are skipped.
+    /// Adds a static A record of the router's DNS server. Other types of records are reported.
     pub(super) fn add_dns_record(&mut self, line: ExportLine, name: &str, data: &str) {
-        let name = fields::dns_name(name).unwrap_or_default();
-        let (Some((label, zone)), Ok(data)) = (name.split_once('.'), address(data)) else {
-            let why = "only static DNS entries with a domain and an IPv4 address are imported";
-            return self.export.warn(line, LineIssue::warning(why));
-        };
         let at = self.export.cite(line);
-        let new = || ZoneFact { at: at.clone(), name: zone.into(), ..Default::default() };
-        self.zones.entry(zone.into()).or_insert_with(new).addresses.push((at, label.into(), data));
+        let outcome = match data.parse::<IpAddr>() {
+            Ok(IpAddr::V4(host)) if is_host_address(host) && !host.is_loopback() => {
+                self.zone_of(line, name).map(|(label, zone)| zone.addresses.push((at, label, host)))
+            }
+            Ok(_) => Err(LineIssue::left_out("the name has no IPv4 host address")),
+            Err(_) => Err(OTHER_DNS_ENTRY),
+        };
+        self.export.ok_or_warn(line, outcome);
+    }
+
+    /// Adds a static CNAME record of the router's DNS server.
+    pub(super) fn add_dns_alias(&mut self, line: ExportLine, name: &str, target: &str) {
+        let at = self.export.cite(line);
+        let outcome = fields::dns_name(target).and_then(|target| {
+            self.zone_of(line, name).map(|(label, zone)| zone.aliases.push((at, label, target)))
+        });
+        self.export.ok_or_warn(line, outcome);
+    }
+
+    /// Returns the first label of `name` and the zone of the rest, which is added if necessary.
+    fn zone_of(&mut self, line: ExportLine, name: &str) -> LineResult<(String, &mut ZoneFact)> {
+        let name = fields::dns_name(name).unwrap_or_default();
+        let (label, zone) = name.split_once('.').ok_or(OTHER_DNS_ENTRY)?;
+        let at = self.export.cite(line);
+        let new = || ZoneFact { at, name: zone.into(), ..Default::default() };
+        Ok((label.into(), self.zones.entry(zone.into()).or_insert_with(new)))
+    }
+
+    /// Reports the servers to which the setting `key` makes the router forward DNS queries.
+    pub(super) fn report_forwarders(&mut self, section: &Section, key: &str) {
+        for (line, mut servers) in section.all(key) {
+            servers.retain(|server| !is_not_set(server));
+            self.export.warn(line, LineIssue::of_forwarders(&servers));
+        }
     }
 
     /// Adds the facts to the export, and reports the lines of `text` that were not read.
-    pub(super) fn finish(mut self, text: &str, sections: &[Section]) {
-        self.report_unread(text, sections);
-        // The scenario has one set of DNS data, so the router's entries must not help clients that
-        // never query the router.
-        let leased = self.server.scopes.iter().filter(|it| it.kind == ScopeKind::Lan);
-        let mut first_servers = leased.map(|it| it.options.dns.as_ref().and_then(|it| it.first()));
-        if first_servers.all(|it| it.is_none_or(|it| self.own_addresses.contains(it))) {
+    pub(super) fn finish(mut self, text: &str, sections: &[Section], harmless: Harmless) {
+        unread::report(text, sections, harmless, self.export);
+        if is_first_dns_server(&self.server, &self.own_addresses) {
             self.export.zones.extend(self.zones.into_values());
         } else if !self.zones.is_empty() {
-            self.export.warn_on_file(LineIssue::warning(
-                "the static DNS entries are not imported, because DHCP assigns another DNS server",
-            ));
+            self.export.warn_on_file(OTHER_DNS_SERVER);
         }
         self.interfaces.retain(|it| !self.realms.contains_key(&it.subnet.network()));
         self.server.scopes.extend(self.interfaces);
         self.export.dhcp.push(self.server);
     }
+}
 
-    fn report_unread(&mut self, text: &str, sections: &[Section]) {
-        let mut used = SortedSet::from_iter(self.export.warnings.iter().map(|it| it.at.line));
-        for setting in sections.iter().flat_map(|it| &it.settings) {
-            let [key, values @ ..] = &setting.words[..] else { continue };
-            let key = if key.parse::<u32>().is_ok() { values.first().unwrap_or(key) } else { key };
-            let is_set = values.iter().any(|it| !is_among(it, "0.0.0.0 none disable"));
-            if setting.is_read.get() {
-                used.insert(setting.line.number);
-            } else if is_set
-                && !is_among(key, UNRELATED_KEYS)
-                && mentions_wins(&setting.words.join(" "))
-            {
-                used.insert(setting.line.number);
-                let why = "the line mentions WINS, but the setting is not supported";
-                self.export.warn(setting.line, why.into());
-            }
-        }
-        for line in lines(text).filter(|it| !used.contains(&it.number)) {
-            if line.text.contains('\x1B') {
-                self.export.warn(line, "the line contains terminal control codes".into());
-            } else if !line.text.starts_with(['#', '!', ';']) {
-                self.export.warn(line, LineIssue::IRRELEVANT);
-            }
-        }
-    }
+/// Returns `true` unless a scope of `server` assigns a first DNS server other than the router.
+///
+/// The scenario has one set of DNS data, so the router's entries must not help clients that never
+/// query the router.
+pub(super) fn is_first_dns_server(server: &DhcpServerFact, own: &SortedSet<Ipv4Addr>) -> bool {
+    let leased = server.scopes.iter().filter(|scope| scope.kind == ScopeKind::Lan);
+    leased.filter_map(|scope| scope.options.dns.as_ref()?.first()).all(|first| own.contains(first))
+}
+
+/// Appends `domain` to `name`, unless the name has a domain already.
+pub(super) fn qualified(name: &str, domain: &str) -> String {
+    if name.contains('.') { name.into() } else { format!("{name}.{domain}") }
 }
 
 /// Calls `read` for each device in `text`, which may be the concatenation of several
