@@ -479,7 +479,7 @@ fn each_format_alone_becomes_a_scenario_that_runs() {
             "resolv.conf" => "pottery.example",
             "cisco-asa.txt" | "cisco-ios.txt" | "fortigate.conf" | "mikrotik.rsc" => "vpn-staff",
             "openvpn.conf" | "pfsense.xml" => "10.7.20.0/24",
-            "openwrt.txt" => "wheel7",
+            "openwrt.txt" | "opnsense.xml" => "wheel7",
             "zone.dns" => "wins_cache = \"15min\"",
             _ => panic!("no expected text is listed for {name}"),
         };

@@ -3,7 +3,9 @@
 mod any_sources;
 mod command;
 mod evidence;
+mod packaged;
 mod templates;
+mod unread;
 
 use crate::lab;
 use crate::support::assert_contains;

@@ -23,7 +23,7 @@ const HARMLESS: &str = "abandon-lease-time adaptive-lease-time-threshold always-
     always-reply-rfc1048 authoritative boot-unknown-clients db-time-format ddns-*name \
     ddns-dual-stack-mixed-mode ddns-*guard-* ddns-local-address* ddns-ttl ddns-update-style+none \
     ddns-updates delayed-ack dhcp-cache-threshold dhcpv6-* do-*-updates dont-use-fsync \
-    dynamic-bootp-lease-* echo-client-id failover+peer filename fixed-*6 get-lease-hostnames \
+    dynamic-bootp-lease-* echo-client-id filename fixed-*6 get-lease-hostnames \
     hardware host-identifier ignore-client-uids infinite-is-reserved interface lease+limit \
     lease-file-name lease-id-format local-port log log(* log-facility log-threshold-* \
     max-ack-delay max-lease-time min-lease-time min-secs next-server not+authoritative omapi-key \
