@@ -8,7 +8,7 @@ use serde_json::Value;
 
 /// The keys that are read, as `(parents, keys)`. The parent of an object is the key that holds the
 /// object or its list.
-const READ: [(&str, &str); 13] = [
+const READ: [(&str, &str); 15] = [
     ("*", "Dhcp4 arguments"),
     ("Dhcp4", "shared-networks hooks-libraries dhcp-ddns"),
     ("Dhcp4 shared-networks", "subnet4"),
@@ -28,6 +28,8 @@ const READ: [(&str, &str); 13] = [
     ("option-data", "data csv-format never-send client-classes"),
     ("option-data option-def", "name code space"),
     ("option-def", "type array record-types encapsulate"),
+    ("high-availability", "this-server-name peers"),
+    ("peers", "name role url"),
 ];
 /// The keys that do not affect name resolution, whatever they contain. The parameters of DNS
 /// updates are among them, because `enable-updates` is reported.
@@ -44,6 +46,11 @@ const HARMLESS: &str = "4o6-* adaptive-lease-time-threshold allocator always-sen
     reservations-lookup-first reservations-out-of-pool result sanity-checks sender-ip sender-port \
     server-hostname server-ip server-port server-tag service stash-agent-options \
     statistic-default-* store-extended-info t1-percent t2-percent text user-context";
+/// The keys of a high availability relationship or its peers that only control the protocol.
+const FAILOVER_PROTOCOL: &str = "auto-failover basic-auth-* cert-file delayed-updates-limit \
+    heartbeat-delay key-file max-*-delay max-rejected-lease-updates max-unacked-* mode \
+    require-client-certs restrict-commands send-lease-updates state-machine sync-leases \
+    sync-page-limit sync-timeout trust-anchor wait-backup-ack";
 /// The hook libraries that change neither options nor names.
 const HARMLESS_HOOKS: &str = "*_cmds.so *_bootp.so *_flex_id.so *_ha.so *_lease_query.so \
     *_legal_log.so *_limits.so *_mysql.so *_perfmon.so *_pgsql.so *_ping_check.so";
@@ -61,6 +68,13 @@ pub(super) fn report_unread(value: &Value, parent: &str, export: &mut Export) {
             .any(|(parents, keys)| is_listed(&[parent], parents) && is_listed(&[key], keys))
         {
             report_unread(child, key, export);
+        } else if let ("parameters", Some(relationships)) = (&**key, child.get("high-availability"))
+        {
+            report_unread(relationships, "high-availability", export);
+        } else if matches!(parent, "high-availability" | "peers")
+            && is_listed(&[key], FAILOVER_PROTOCOL)
+        {
+            export.warn(line(number), LineIssue::IRRELEVANT);
         } else {
             export.warn(line(number), issue(key, child));
         }
