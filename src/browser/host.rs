@@ -67,6 +67,7 @@ impl BrowserHost {
                 role,
                 was_promoted: false,
                 has_wins: false,
+                domain_name_refused_by: None,
                 runs: true,
                 booted: SimTime::ZERO,
                 rng,
@@ -104,10 +105,14 @@ impl BrowserHost {
         self.endpoints.get(usize::from(adapter)).map(|own| own.role).unwrap_or_default()
     }
 
-    /// Returns `true` if this host is the primary domain controller and runs a browser.
+    /// Returns `true` if this host leads its domain and runs a browser.
     pub fn is_domain_master(&self) -> bool {
-        self.computer.role == DomainRole::PrimaryController
-            && self.role(0) != BrowserRole::NonBrowser
+        self.computer.leads_domain() && self.role(0) != BrowserRole::NonBrowser
+    }
+
+    /// Returns the address that keeps nmbd from becoming the domain master browser, if any.
+    pub fn domain_name_refused_by(&self) -> Option<Ipv4Addr> {
+        self.computer.domain_name_refused_by
     }
 
     /// Returns a browse list of `adapter`, or `None` if there is no such adapter.

@@ -1,10 +1,13 @@
-//! A cache of the answers that a resolver or server has received, kept until their TTL expires.
+//! The caches of the answers that a resolver or server has received.
 
 use super::message::DnsAnswer;
 use super::name::DnsName;
+use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::LookupOutcome;
 
-/// The capacity of the cache. When it is full, new answers are not stored until some expire.
+/// The capacity of a cache. When it is full, new answers are not stored until some expire.
 const ANSWERS_MAX: usize = 10_000;
 
 /// Answers by name, each with its expiry time.
@@ -58,5 +61,35 @@ impl AnswerCache {
         now: SimTime,
     ) -> impl Iterator<Item = (&DnsName, &(SimTime, DnsAnswer))> {
         self.0.iter().filter(move |(_, (until, _))| now < *until)
+    }
+}
+
+/// Samba's name cache: the results of file sharing's lookups, by the name that was asked for.
+#[derive(Default, Debug)]
+pub(crate) struct SmbCache(pub SortedMap<NetbiosName, SmbCacheEntry>);
+
+/// A successful lookup in an [`SmbCache`].
+#[derive(Debug)]
+pub(crate) struct SmbCacheEntry {
+    pub addresses: Vec<Ipv4Addr>,
+    #[cfg_attr(not(feature = "model"), expect(dead_code, reason = "only explanations read it"))]
+    pub source: LookupOutcome,
+    pub expires: SimTime,
+}
+
+impl SmbCache {
+    /// Returns the entry for `name`, unless it has expired.
+    pub(crate) fn get(&self, name: &NetbiosName, now: SimTime) -> Option<&SmbCacheEntry> {
+        self.0.get(name).filter(|entry| now < entry.expires)
+    }
+
+    /// Stores `entry`, unless the cache is full.
+    pub(crate) fn put(&mut self, name: NetbiosName, entry: SmbCacheEntry, now: SimTime) {
+        if self.0.len() >= ANSWERS_MAX {
+            self.0.retain(|_, old| now < old.expires);
+        }
+        if self.0.len() < ANSWERS_MAX {
+            self.0.insert(name, entry);
+        }
     }
 }

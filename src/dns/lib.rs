@@ -25,8 +25,8 @@ mod name;
 mod server;
 
 pub use client::{
-    CallerKind, NameSource, QueryStep, Resolver, ResolverConfig, ResolverInput, ResolverOutput,
-    ResolverProfile, RetrySchedule, Servers, SourceOrder,
+    CallerKind, NameSource, PreferredServer, QueryStep, Resolver, ResolverConfig, ResolverInput,
+    ResolverOutput, ResolverProfile, RetrySchedule, Servers, SourceOrder,
 };
 pub use message::{DnsAnswer, DnsBody, DnsMessage, DnsStatus};
 pub use name::{BadDnsName, CONTROLLERS, DnsName};

@@ -241,6 +241,7 @@ impl HostLane {
     }
 
     fn draw(&mut self, at: SimTime, host: HostId, world: &World) {
+        let is_unrouted = world.unrouted_network(host).is_some();
         let (is_cut_off, host) = (is_unreachable(host, world), world.host(host));
         if !host.is_up() {
             self.aspects.clear();
@@ -258,6 +259,7 @@ impl HostLane {
             (HostState::On, None) if host.address().is_link_local() => {
                 (LaneTone::Troubled, "self-assigned IP address")
             }
+            (HostState::On, None) if is_unrouted => (LaneTone::Troubled, "foreign IP address"),
             (HostState::On, _) if is_cut_off => (LaneTone::Troubled, "unreachable"),
             (HostState::On, None) => (LaneTone::On, "on"),
             (HostState::On, Some(tone)) => (tone, &*text),

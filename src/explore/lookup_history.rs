@@ -62,7 +62,8 @@ impl LookupHistory {
                 // The target of a lookup need not be a host.
                 let is_up = host.index() < plan.hosts.len() && hosts.is_up(host);
                 let address = || faults.world.host(host).address();
-                is_up && (address().is_unspecified() || address().is_link_local())
+                is_up
+                    && (address().is_unspecified() || faults.world.unrouted_network(host).is_some())
             });
         }
         ended_loss

@@ -84,3 +84,6 @@ pub struct ObservesPackets;
 
 /// The hosts that a partition names on either of its sides.
 pub(crate) struct PartitionedHosts(pub Vec<HostId>);
+
+/// A marker on a fault that sets the clocks of these hosts, or of some of them, forward or back.
+pub struct SetsClocks(pub Vec<HostId>);

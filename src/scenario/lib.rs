@@ -115,7 +115,7 @@ pub use explain::{
 };
 pub use facts::{
     AffectedPart, Boots, DependsOnHistory, Edits, Facts, Moves, NamesWanted, NeedsFixedAddress,
-    ObservesPackets, PerformsLookups, PropagationDelay, RelaysRequests,
+    ObservesPackets, PerformsLookups, PropagationDelay, RelaysRequests, SetsClocks,
 };
 pub use failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerState};
 pub use failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};

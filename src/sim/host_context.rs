@@ -295,11 +295,16 @@ impl HostContext<'_> {
         self.network_on(subnet).broadcast()
     }
 
+    /// Returns the IP network of `interface` if that is not the range of its subnet.
+    pub fn unrouted_network(&self, interface: InterfaceId) -> Option<Prefix> {
+        self.world.net.unrouted_network(interface)
+    }
+
     fn network_on(&self, subnet: SubnetId) -> Prefix {
         let host = &self.world.hosts[self.h];
-        match host.address.is_link_local() && host.subnet == subnet {
-            true => self.world.net.network_of(host.interface),
-            false => self.world.net.prefix(subnet),
+        match self.world.net.unrouted_network(host.interface) {
+            Some(network) if host.subnet == subnet => network,
+            _ => self.world.net.prefix(subnet),
         }
     }
 
@@ -317,11 +322,21 @@ impl HostContext<'_> {
     ///
     /// Returns `false` if the address is not available on the subnet.
     pub fn set_address(&mut self, address: Option<Ipv4Addr>) -> bool {
+        self.change_address(address, None)
+    }
+
+    /// Like [`HostContext::set_address`], but also accepts an address whose network, by `mask`,
+    /// overlaps no subnet. The host then reaches only its neighbors in that network.
+    pub fn set_leased_address(&mut self, address: Ipv4Addr, mask: Ipv4Addr) -> bool {
+        self.change_address(Some(address), Some(mask.to_bits().leading_ones() as u8))
+    }
+
+    fn change_address(&mut self, address: Option<Ipv4Addr>, bits: Option<u8>) -> bool {
         let host = &mut self.world.hosts[self.h];
         match address {
             None => self.world.net.drop_address(host.interface),
             Some(new) => {
-                if self.world.net.assign_address(host.interface, new).is_err() {
+                if self.world.net.assign_address(host.interface, new, bits).is_err() {
                     return false;
                 }
             }

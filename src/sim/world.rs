@@ -207,6 +207,12 @@ impl World {
         &self.hosts[id.0 as usize]
     }
 
+    /// Returns the IP network of a host whose address no router serves, because the host assigned
+    /// it to itself or leased it from a rogue DHCP server.
+    pub fn unrouted_network(&self, host: HostId) -> Option<winstorm_base::Prefix> {
+        self.net.unrouted_network(self.host(host).interface)
+    }
+
     /// Returns the adapters to which a host's services are bound, starting with the primary
     /// adapter.
     #[inline]

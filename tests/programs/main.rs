@@ -6,6 +6,7 @@ mod as_on_linux;
 mod failures;
 mod faults;
 mod invariants;
+mod models;
 mod presets;
 mod security;
 mod support;

@@ -29,7 +29,7 @@ fn cases() -> Cases {
     toml::from_str(include_str!("data/dns_dhcp_causes.toml")).expect("the cases are valid")
 }
 
-fn findings(scenario: &str, overrides: &[&str]) -> Findings {
+pub(crate) fn findings(scenario: &str, overrides: &[&str]) -> Findings {
     let plan = try_load(scenario, overrides).unwrap_or_else(|errors| panic!("{errors}"));
     let result = run_default(&plan);
     let failure = result.first_failure().unwrap_or_else(|| panic!("{overrides:?} passes"));

@@ -59,6 +59,7 @@ mod loopback;
 mod loopback_safety;
 mod loopback_support;
 mod main_jobs;
+mod measured_models;
 mod metric_rules;
 mod metrics;
 mod misleading_results;

@@ -56,7 +56,7 @@ impl BrowserContext<'_> {
             (is_potential, ServerType::POTENTIAL_BROWSER),
             (role == BrowserRole::Backup, ServerType::BACKUP_BROWSER),
             (self.claims_to_be_master(), ServerType::MASTER_BROWSER),
-            (self.is_primary() && nmbd, ServerType::DOMAIN_MASTER),
+            (self.host.leads_domain() && nmbd, ServerType::DOMAIN_MASTER),
             (is_controller, if self.is_primary() { ServerType::PDC } else { ServerType::BDC }),
         ];
         let plain = self.profile.server_type;

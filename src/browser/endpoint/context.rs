@@ -29,6 +29,12 @@ pub(crate) struct BrowserContext<'a> {
 }
 
 impl Computer {
+    /// Returns `true` if the host is the primary domain controller, unless it is an nmbd that was
+    /// refused the `<1B>` name.
+    pub(crate) fn leads_domain(&self) -> bool {
+        self.role == DomainRole::PrimaryController && self.domain_name_refused_by.is_none()
+    }
+
     /// Returns the NetBIOS names whose broadcasts a browser can subscribe to. The name at index `n`
     /// corresponds to bit `n` of [`Endpoint::listens`].
     pub(crate) fn topics(&self) -> [NetbiosName; 7] {
@@ -212,7 +218,8 @@ impl BrowserContext<'_> {
             self.own.role >= BrowserRole::Backup || election.searches > 0 || self.profile.nmbd;
         let is_master = self.is_master();
         // In the order of `Computer::topics`.
-        let wanted = [true, true, votes, tracks_master, is_master, is_master, self.is_primary()];
+        let wanted =
+            [true, true, votes, tracks_master, is_master, is_master, self.host.leads_domain()];
         for (bit, (topic, wanted)) in self.host.topics().into_iter().zip(wanted).enumerate() {
             let on = wanted && self.own.is_started;
             if on != (self.own.listens >> bit & 1 == 1) {

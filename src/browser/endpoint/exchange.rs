@@ -58,7 +58,7 @@ impl BrowserContext<'_> {
 
     fn exchange_as_master(&mut self) {
         self.set(Timer::Exchange, self.profile.master_periodicity);
-        if self.is_primary() {
+        if self.host.leads_domain() {
             let request = self.begin_request(Pending::Domains);
             self.call(NameCall::DomainMasters { request });
         } else if self.profile.knows_domain_master && (self.host.has_wins || !self.profile.nmbd) {
@@ -130,7 +130,7 @@ impl BrowserContext<'_> {
     /// Handles the announcement that a local master sends to the domain master.
     pub(crate) fn on_local_master_contact(&mut self, master: NetbiosName, at: Ipv4Addr) {
         let ignores_masters = self.host.was_promoted && self.profile.deaf_after_promotion;
-        if self.is_primary() && (self.is_master() || self.profile.nmbd) && !ignores_masters {
+        if self.host.leads_domain() && (self.is_master() || self.profile.nmbd) && !ignores_masters {
             let after = if self.profile.nmbd { NMBD_FETCH_DELAY } else { SimDuration::ZERO };
             let purpose = FetchPurpose::DomainMaster(at);
             self.schedule_fetch(after, Fetch { purpose, server: master }, at);

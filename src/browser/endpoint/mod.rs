@@ -165,6 +165,14 @@ impl BrowserContext<'_> {
     /// service, and replies to cancelled requests, are ignored.
     pub(crate) fn on_name_reply(&mut self, reply: &NameReply) {
         match *reply {
+            NameReply::Held { name, .. } if name == self.group(Suffix::DOMAIN_MASTER) => {
+                self.host.domain_name_refused_by = None;
+                return;
+            }
+            NameReply::Refused { name, by, .. } if name == self.group(Suffix::DOMAIN_MASTER) => {
+                self.host.domain_name_refused_by = Some(by);
+                return;
+            }
             NameReply::Held { name, adapter } if adapter == self.own.adapter => {
                 self.name_held(name)
             }

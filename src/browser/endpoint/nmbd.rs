@@ -16,6 +16,7 @@ use crate::io::{BrowserOutput, ElectionCause, ListKind};
 use crate::wire::browse::{ElectionRequest, to_netbios_name};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::Suffix;
+use winstorm_wire::name_calls::NameCall;
 
 const SECOND: SimDuration = SimDuration::from_secs(1);
 /// The time for which nmbd's main loop sleeps when it is idle. The value is 10 s plus 0.1 %,
@@ -198,8 +199,25 @@ impl BrowserContext<'_> {
     pub(crate) fn nmbd_search(&mut self) {
         self.own.nmbd.iter_mut().for_each(|nmbd| nmbd.rivals.clear());
         self.set(Timer::Search, self.profile.master_check);
+        if self.is_primary() {
+            self.nmbd_update_domain_claim();
+        }
         if !self.is_master() {
             self.resolve(self.group(Suffix::LOCAL_MASTER), Pending::MasterCheck);
+        }
+    }
+
+    /// Claims the `<1B>` name if nmbd is configured as domain master, and otherwise withdraws the
+    /// claim. A claim of a name that the host already holds sends no packet.
+    pub(crate) fn nmbd_update_domain_claim(&mut self) {
+        // The name belongs to the whole host, so one adapter speaks for all.
+        let adapter @ 0 = self.own.adapter else { return };
+        let name = self.group(Suffix::DOMAIN_MASTER);
+        if self.is_primary() {
+            self.call(NameCall::Claim { name, group: false, adapter });
+        } else {
+            self.host.domain_name_refused_by = None;
+            self.call(NameCall::Release { name, adapter });
         }
     }
 

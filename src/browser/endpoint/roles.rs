@@ -342,6 +342,9 @@ impl BrowserContext<'_> {
     /// Handles promotion to or demotion from PDC. A demoted host discards the lists it held as
     /// domain master (MS-BRWS 3.4.4.1).
     pub(crate) fn controller_changed(&mut self) {
+        if self.profile.nmbd {
+            self.nmbd_update_domain_claim();
+        }
         if !self.is_browser() {
             return;
         }

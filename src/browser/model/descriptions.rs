@@ -11,7 +11,7 @@ use winstorm_sim::LogEntry;
 pub(super) fn describe_electorate(plan: &WorldPlan, it: &Electorate) -> String {
     let scope = String::from_utf8_lossy(it.scope.as_bytes());
     let dot = if scope.is_empty() { "" } else { "." };
-    let network = if it.is_link_local { " (169.254/16)" } else { "" };
+    let network = it.unrouted.map_or(String::new(), |network| format!(" ({network})"));
     format!("{}{dot}{scope} on {}{network}", it.group.text(), plan.subnets[it.subnet.index()].name)
 }
 

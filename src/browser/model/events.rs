@@ -17,8 +17,8 @@ pub(super) struct Electorate {
     pub subnet: SubnetId,
     pub group: NetbiosName,
     pub scope: ScopeId,
-    /// Whether the hosts have addresses in 169.254/16, and so cannot hear the subnet's other hosts.
-    pub is_link_local: bool,
+    /// The IP network of hosts that cannot hear the subnet's other hosts, such as 169.254/16.
+    pub unrouted: Option<winstorm_base::Prefix>,
 }
 
 /// The location and role of a browser.

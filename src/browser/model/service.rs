@@ -269,7 +269,7 @@ impl BrowserService {
     /// list.
     fn emit_status(&mut self, adapter: u8, cx: &mut HostContext<'_>) {
         let machine = self.machine.as_ref().expect("only a running browser has a status");
-        let BoundAdapter { at: (interface, subnet, address), status: reported, .. } =
+        let BoundAdapter { at: (interface, subnet, _), status: reported, .. } =
             &mut self.adapters[usize::from(adapter)];
         let (config, scope) = (machine.config(), machine.scope().clone());
         let status = BrowserStatus {
@@ -277,7 +277,7 @@ impl BrowserService {
                 subnet: *subnet,
                 group: config.domain,
                 scope,
-                is_link_local: address.is_link_local(),
+                unrouted: cx.unrouted_network(*interface),
             },
             interface: *interface,
             role: machine.role(adapter),

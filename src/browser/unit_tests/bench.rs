@@ -288,8 +288,8 @@ impl Bench {
         let holder = |name| (0..self.hosts.len()).find(|&other| holds(other, name)).map(address);
         Some(match call {
             NameCall::Claim { name, adapter, .. } => match holder(name) {
-                Some(by) => NameReply::Refused { name, adapter, by },
-                None => NameReply::Held { name, adapter },
+                Some(by) if by != address(n) => NameReply::Refused { name, adapter, by },
+                _ => NameReply::Held { name, adapter },
             },
             NameCall::Resolve { request, name, .. } => NameReply::Resolved {
                 request,

@@ -71,6 +71,13 @@ pub(super) fn diagnose(error: &ConfigError, scope: Span, table: &Table) -> Diagn
             ),
         ),
         ConfigError::EmptyRange { .. } => ("range", Some("write the lower address first")),
+        ConfigError::RangeOutside { .. } if table.get("foreign_network").is_none() => (
+            "range",
+            Some(
+                "correct the range; for a rogue server, add its network, as in \
+                 `foreign_network = \"192.168.0.0/24\"`",
+            ),
+        ),
         ConfigError::RangeOutside { .. } | ConfigError::NoHost { .. } => ("range", None),
         ConfigError::ExclusionOutside { .. } | ConfigError::ExclusionsOverlap { .. } => {
             ("exclude", None)
@@ -332,7 +339,7 @@ fn unserved_subnets(plan: &Plan, targets: &RelayTargets) -> Vec<Diagnostic> {
     let mut serving: SortedMap<ScopeSubnet, Vec<&[HostId]>> = SortedMap::new();
     for (hosts, server) in ServerFact::of(plan) {
         for (_, scope) in server.scopes.iter().filter(|(_, scope)| scope.is_active) {
-            serving.entry(scope.subnet).or_default().push(hosts);
+            serving.entry(scope.served_subnet()).or_default().push(hosts);
         }
     }
     let forwarding = plan.routers.iter().filter(|router| router.config.forward_broadcasts);

@@ -127,7 +127,7 @@ impl ClientService {
                         domain_servers: options.dns_servers.clone(),
                         domain: options.domain.clone(),
                     });
-                    if cx.set_address(Some(lease.address)) {
+                    if cx.set_leased_address(lease.address, lease.options.mask) {
                         cx.emit_event(ClientProtocolEvent::Has(lease.address, lease.server, *how));
                         self.remembered = self.client.lease().cloned();
                     } else {

@@ -135,7 +135,8 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     let cluster = server.clustered.and(builder.plan.failover_set_of(host));
     let is_clustered = cluster.is_some();
     let hosts = cluster.map_or(vec![host], |cluster| cluster.hosts.clone());
-    let scopes = Vec::from_iter(server.scopes.iter().map(|(_, scope)| (scope.subnet, scope.lease)));
+    let scopes =
+        Vec::from_iter(server.scopes.iter().map(|(_, scope)| (scope.served_subnet(), scope.lease)));
     let subnet = table.get("subnet").and_then(|node| builder.subnet(node));
     let scope = subnet.map(|subnet| scope_subnet(builder, subnet));
     let changed = scopes.iter().filter(|(own, _)| scope.is_none_or(|scope| scope == *own));
@@ -319,6 +320,13 @@ static SCOPE: Spec = Spec {
             required_key("subnet", Ref("subnet"), "The subnet whose clients this scope serves."),
             required_key("range", Text, "The first and the last address: 10.1.0.100..10.1.0.200."),
             key(
+                "foreign_network",
+                Cidr,
+                "Makes this the scope of a rogue server: `range` lies in this network, such as \
+                 `192.168.0.0/24`, which no router serves. Its clients reach only each other. \
+                 Default: `range` lies in `subnet`.",
+            ),
+            key(
                 "exclude",
                 List(&Text),
                 "The addresses or ranges within `range` that are never leased. Default: none.",
@@ -398,9 +406,14 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
 
 fn scope(builder: &mut PlanBuilder<'_>, table: &Table, config: &DhcpConfig) -> Option<ScopeConfig> {
     let subnet = builder.subnet(table.get("subnet")?)?;
-    let own = scope_subnet(builder, subnet);
+    let served = scope_subnet(builder, subnet);
+    let own = match table.get("foreign_network") {
+        Some(node) => foreign_network(builder, node)?,
+        None => served,
+    };
     let range = range(builder, table.get("range")?)?;
     let mut scope = ScopeConfig::new(own, range, &config.profile);
+    scope.rogue_on = (own != served).then_some(served);
     scope.exclusions =
         table.items("exclude").iter().filter_map(|n| self::range(builder, n)).collect();
     scope.options = options(builder, table);
@@ -416,7 +429,7 @@ fn scope(builder: &mut PlanBuilder<'_>, table: &Table, config: &DhcpConfig) -> O
     let usual = routers.find(|(on, _)| *on == subnet).map(|(_, address)| *address);
     let router = match table.get("router") {
         Some(node) => builder.address_of(node).map(|(address, _)| address),
-        None => usual,
+        None => usual.filter(|&router| own.contains(router)),
     };
     if let Some(router) = router {
         scope.options.set_addresses(OptionCode::Router, &[router]);
@@ -439,6 +452,18 @@ fn scope(builder: &mut PlanBuilder<'_>, table: &Table, config: &DhcpConfig) -> O
         }
     }
     Some(scope)
+}
+
+/// Reads the network of a rogue scope. Reports an error if it overlaps a subnet, because an address
+/// identifies one interface in the whole simulation.
+fn foreign_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<ScopeSubnet> {
+    let network = values::cidr(node.text()?).ok()?;
+    if let Some(subnet) = builder.plan.subnets.iter().find(|own| own.prefix.overlaps(network)) {
+        let message = format!("the foreign network {network} overlaps subnet `{}`", subnet.name);
+        builder.out.refuse(node.span, message, "choose a network that no subnet uses");
+        return None;
+    }
+    Some(ScopeSubnet::new(network.network(), network.bits()))
 }
 
 fn scope_subnet(builder: &PlanBuilder<'_>, subnet: winstorm_sim::net::SubnetId) -> ScopeSubnet {

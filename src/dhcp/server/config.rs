@@ -44,6 +44,9 @@ pub struct ScopeConfig {
     /// The superscope id. Scopes with the same id share a physical network, and a client may get an
     /// address from any of them.
     pub superscope: Option<u16>,
+    /// The subnet whose clients the scope serves, if that is not `subnet`. The scope then leases
+    /// addresses of a foreign network, as a rogue server does.
+    pub rogue_on: Option<ScopeSubnet>,
 }
 
 /// An address reserved for a specific client.
@@ -202,7 +205,9 @@ impl DhcpConfig {
             for scope in &mut self.scopes {
                 match (subnet, inherited) {
                     (None, _) => scope.options.remove(code),
-                    (Some(subnet), _) if subnet == scope.subnet => set(&mut scope.options, value),
+                    (Some(subnet), _) if subnet == scope.served_subnet() => {
+                        set(&mut scope.options, value)
+                    }
                     (_, Some(inherited)) if scope.options.get(code).is_none() => {
                         set(&mut scope.options, inherited)
                     }
@@ -217,9 +222,16 @@ impl DhcpConfig {
     fn check_scope(&self, index: usize, errors: &mut Vec<ConfigError>) {
         let scope = &self.scopes[index];
         scope.check(errors);
-        let before = self.scopes[..index].iter().map(|scope| scope.subnet);
-        let overlapping = before.filter(|other| other.overlaps(scope.subnet));
-        errors.extend(overlapping.map(|other| ConfigError::SubnetsOverlap(other, scope.subnet)));
+        for other in &self.scopes[..index] {
+            if other.subnet.overlaps(scope.subnet) {
+                errors.push(ConfigError::SubnetsOverlap(other.subnet, scope.subnet));
+            } else if other.served_subnet().overlaps(scope.served_subnet()) {
+                errors.push(ConfigError::SubnetsOverlap(
+                    other.served_subnet(),
+                    scope.served_subnet(),
+                ));
+            }
+        }
     }
 }
 
@@ -236,7 +248,13 @@ impl ScopeConfig {
             is_active: true,
             lease: Some(profile.lease),
             superscope: None,
+            rogue_on: None,
         }
+    }
+
+    /// Returns the subnet whose clients the scope serves.
+    pub fn served_subnet(&self) -> ScopeSubnet {
+        self.rogue_on.unwrap_or(self.subnet)
     }
 
     /// Returns the lease duration in seconds, as encoded in option 51.

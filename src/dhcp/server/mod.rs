@@ -201,7 +201,7 @@ impl DhcpServer {
 
     /// Returns the index of the scope whose subnet contains `address`.
     fn scope_of(&self, address: Ipv4Addr) -> Option<usize> {
-        self.pools.scope_of(address)
+        self.pools.scope_of(address).filter(|&scope| self.subnet(scope).contains(address))
     }
 
     /// Returns the index `scope`, followed by the indexes of the other active scopes in the same
@@ -241,7 +241,7 @@ impl DhcpServer {
             (false, true) => interface,
             (false, false) => request.client,
         };
-        let Some(scope) = self.scope_of(at) else {
+        let Some(scope) = self.pools.scope_of(at) else {
             return out.push(ServerOutput::Observe(ServerEvent::NoScope { at }));
         };
         let req = Request { client: &client, scope, interface, message: &request };

@@ -11,7 +11,8 @@ use winstorm_base::sorted_by_key;
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct Pools {
     all: Vec<Pool>,
-    /// The subnet and index of each scope, in address order.
+    /// The subnet and index of each scope, in address order. A rogue scope is also listed with the
+    /// subnet that it serves.
     subnets: Vec<(ScopeSubnet, usize)>,
     /// The sum of [`Pool::used`].
     used: usize,
@@ -20,11 +21,16 @@ pub(super) struct Pools {
 impl Pools {
     /// Creates empty pools for `scopes`, whose subnets must not overlap.
     pub(super) fn new(scopes: &[ScopeConfig]) -> Pools {
-        let subnets = sorted_by_key(scopes.iter().map(|it| it.subnet).zip(0..), |it| it.0.address);
+        let mut subnets = Vec::new();
+        for (index, scope) in scopes.iter().enumerate() {
+            subnets.push((scope.subnet, index));
+            subnets.extend(scope.rogue_on.map(|served| (served, index)));
+        }
+        let subnets = sorted_by_key(subnets, |(subnet, _)| subnet.address);
         Pools { all: scopes.iter().map(Pool::new).collect(), subnets, used: 0 }
     }
 
-    /// Returns the index of the scope whose subnet contains `address`.
+    /// Returns the index of the scope whose own or served subnet contains `address`.
     pub(super) fn scope_of(&self, address: Ipv4Addr) -> Option<usize> {
         let after = self.subnets.partition_point(|it| it.0.address <= address);
         self.subnets[..after].last().filter(|it| it.0.contains(address)).map(|it| it.1)

@@ -63,7 +63,7 @@ pub enum ResolverInput<'a> {
     Netbios { request: u32, addresses: &'a [Ipv4Addr], outcome: LookupOutcome },
     /// A datagram arrived at the local `port`.
     Datagram { from: SocketAddrV4, port: u16, bytes: &'a [u8] },
-    /// The user ran `ipconfig /flushdns`, which empties the resolver's cache.
+    /// The user ran `ipconfig /flushdns`, which empties the resolver's caches.
     Flush,
 }
 
@@ -101,6 +101,16 @@ pub enum QueryStep {
     Cached,
     /// The resolver began to query its servers.
     Sent,
+    /// The query that was just sent began at an alternate server.
+    Diverted(PreferredServer),
     /// The server at this address responded.
     Answered(Ipv4Addr, DnsStatus),
+}
+
+/// An alternate DNS server at which queries begin, because it answered when another did not.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct PreferredServer {
+    pub address: Ipv4Addr,
+    /// The time of that answer.
+    pub since: SimTime,
 }

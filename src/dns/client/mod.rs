@@ -7,13 +7,13 @@ mod search;
 mod shared_state;
 mod update;
 
-pub use io::{QueryStep, ResolverConfig, ResolverInput, ResolverOutput};
+pub use io::{PreferredServer, QueryStep, ResolverConfig, ResolverInput, ResolverOutput};
 pub use profile::{NameSource, ResolverProfile, RetrySchedule, Servers, SourceOrder};
 pub use winstorm_wire::name_calls::CallerKind;
 
 pub(crate) use shared_state::ResolverState;
 
-use super::cache::AnswerCache;
+use super::cache::{AnswerCache, SmbCache};
 use super::{CLIENT_PORT, DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT};
 use io::ResolverOutbox;
 use search::{NameSearch, SearchContext};
@@ -169,7 +169,10 @@ impl Machine for Resolver {
             ResolverInput::Datagram { from, port, bytes } => {
                 self.on_datagram(from, port, bytes, now.time, out)
             }
-            ResolverInput::Flush => state.cache = AnswerCache::default(),
+            ResolverInput::Flush => {
+                state.cache = AnswerCache::default();
+                state.smb_cache = SmbCache::default();
+            }
         }
         self.advance(now.time, out);
     }

@@ -101,6 +101,12 @@ pub struct ResolverProfile {
     pub cache_life: SimDuration,
     /// The maximum time for which a negative answer is cached (MaxNegativeCacheTtl).
     pub negative_cache_life: SimDuration,
+    /// How long file sharing keeps an answer from any server or neighbor, whatever its TTL (Samba's
+    /// `name cache timeout`).
+    pub smb_cache_life: SimDuration,
+    /// How long queries begin at an alternate server after it has answered in place of the first
+    /// one (ServerPriorityTimeLimit).
+    pub server_priority_life: SimDuration,
     /// Whether the resolver sends and answers LLMNR queries.
     pub llmnr: bool,
     /// Whether the resolver sends and answers mDNS queries.
@@ -143,6 +149,8 @@ impl ResolverProfile {
             asks_bare_name: false,
             cache_life: SimDuration::ZERO,
             negative_cache_life: SimDuration::ZERO,
+            smb_cache_life: SimDuration::ZERO,
+            server_priority_life: SimDuration::ZERO,
             llmnr: false,
             mdns: false,
             multicast_tries: 2,
@@ -171,6 +179,8 @@ impl ResolverProfile {
             devolution: u8::MAX,
             cache_life: SimDuration::from_days(1),
             negative_cache_life: SimDuration::from_mins(5),
+            // KB 320760 documents this for XP. It is assumed for 2000 and for later versions.
+            server_priority_life: SimDuration::from_mins(15),
             locates_by_dns: true,
             register: true,
             ..ResolverProfile::nt40(6)
@@ -231,6 +241,7 @@ impl ResolverProfile {
             smb_order: sequential(&[Lmhosts, Wins, Sockets, Broadcast]),
             sockets_suffix: Suffix::SERVER,
             retries: Rounds(2, 5000),
+            smb_cache_life: SimDuration::from_secs(660),
             devolution: 0,
             asks_bare_name: true,
             locates_by_dns: true,

@@ -1,17 +1,19 @@
 //! A single name lookup and its progress through the stages of the resolution order.
 
-use super::io::{QueryStep, ResolverOutbox, ResolverOutput};
+use super::io::{PreferredServer, QueryStep, ResolverOutbox, ResolverOutput};
 use super::profile::{NameSource, ResolverProfile};
 use super::shared_state::{ResolverState, send_to};
+use crate::cache::SmbCacheEntry;
 use crate::name::CONTROLLERS;
 use crate::{DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, PORT};
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::mem::take;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimTime, SortedSet};
-use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupOutcome::*;
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome, LookupSources};
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// The resolver state, time and outbox that a lookup uses while one input is handled.
 pub(super) struct SearchContext<'a> {
@@ -30,6 +32,21 @@ pub(super) struct OpenQuery {
     pub due: SimTime,
     /// Servers that have answered with an error.
     failed: SortedSet<Ipv4Addr>,
+    /// The DNS server that was preferred when the query began. Its retries keep to that order.
+    preferred: Option<PreferredServer>,
+}
+
+impl OpenQuery {
+    /// Returns the `configured` DNS servers in the order in which this query tries them.
+    fn server_order<'a>(&self, configured: &'a [Ipv4Addr]) -> Cow<'a, [Ipv4Addr]> {
+        let mut servers = Cow::Borrowed(configured);
+        if let Some(preferred) = self.preferred
+            && let Some(index) = configured.iter().position(|&server| server == preferred.address)
+        {
+            servers.to_mut()[..=index].rotate_right(1);
+        }
+        servers
+    }
 }
 
 /// A name lookup in progress.
@@ -51,6 +68,8 @@ pub(super) struct NameSearch {
     pub pending_netbios: usize,
     found: Vec<Ipv4Addr>,
     way: LookupOutcome,
+    /// Whether the result belongs in Samba's name cache.
+    fills_smb_cache: bool,
 }
 
 impl NameSearch {
@@ -76,12 +95,16 @@ impl NameSearch {
             }
             Locator | Netbios => (vec![(0, NameSource::Netbios)], None),
         };
+        // NetBT caches the other suffixes.
+        let is_computer = matches!(asked.suffix(), Suffix::WORKSTATION | Suffix::SERVER);
+        let uses_smb_cache = caller == Smb && is_computer && !profile.smb_cache_life.is_zero();
+        let cached = if uses_smb_cache { state.smb_cache.get(&asked, now) } else { None };
         let (found, way) = match (caller, text.parse::<u32>()) {
             (Sockets, Ok(number)) => (vec![number.into()], Number),
             (Sockets | Smb, _) if name.is_some() && name == state.name => {
                 (state.addresses.clone(), Own)
             }
-            _ => (Vec::new(), DnsNotAsked),
+            _ => cached.map_or((Vec::new(), DnsNotAsked), |entry| (entry.addresses.clone(), Cache)),
         };
         let suffix = if caller == Sockets { profile.sockets_suffix } else { asked.suffix() };
         NameSearch {
@@ -96,6 +119,7 @@ impl NameSearch {
             pending_netbios: 0,
             found,
             way,
+            fills_smb_cache: uses_smb_cache && cached.is_none(),
         }
     }
 
@@ -123,6 +147,13 @@ impl NameSearch {
             } else {
                 return true;
             }
+        }
+        // Local answers do not change, and reports should keep naming their source.
+        let is_remote = !self.found.is_empty() && !matches!(self.way, Own | HostsFile | Lmhosts);
+        if self.fills_smb_cache && is_remote {
+            let expires = cx.now + cx.state.config.profile.smb_cache_life;
+            let entry = SmbCacheEntry { addresses: self.found.clone(), source: self.way, expires };
+            cx.state.smb_cache.put(self.netbios_name, entry, cx.now);
         }
         cx.out.push(self.finish());
         false
@@ -203,7 +234,19 @@ impl NameSearch {
     fn ask(&mut self, port: u16, name: Option<DnsName>, cx: &mut SearchContext<'_>) {
         let Some(name) = name else { return };
         let (id, due) = (cx.state.new_id(), cx.now);
-        self.open.push(OpenQuery { port, id, name, sent: 0, due, failed: SortedSet::new() });
+        let preferred = cx.state.preferred_server(cx.now).filter(|_| port == PORT);
+        if let Some(preferred) = preferred {
+            self.report(&name, QueryStep::Diverted(preferred), cx);
+        }
+        self.open.push(OpenQuery {
+            port,
+            id,
+            name,
+            sent: 0,
+            due,
+            failed: SortedSet::new(),
+            preferred,
+        });
     }
 
     /// Sends the open query at `index`, or abandons it if no retries are left.
@@ -212,6 +255,7 @@ impl NameSearch {
             (&mut self.open[index], &cx.state.config.profile, cx.state.servers());
         let message = DnsMessage { id: query.id, name: query.name.clone(), body: DnsBody::Query };
         let wait = if query.port == PORT {
+            let servers = query.server_order(servers);
             let next = profile.retries.next(query.sent, servers.len());
             next.inspect(|(indexes, _)| send_to(&servers[indexes.clone()], &message, cx.out))
                 .map(|(_, wait)| wait)
@@ -251,6 +295,10 @@ impl NameSearch {
             MDNS_PORT => return self.accept_addresses(&answer.addresses, Mdns),
             _ if !servers.contains(from.ip()) => return,
             _ if answer.is_final() => {
+                if self.open[index].server_order(servers)[0] != *from.ip() {
+                    cx.state.preferred =
+                        Some(PreferredServer { address: *from.ip(), since: cx.now });
+                }
                 let ResolverProfile { cache_life, negative_cache_life, .. } =
                     cx.state.config.profile;
                 let max =

@@ -1,11 +1,12 @@
 //! State shared by all lookups of a host: the host name, the static and DHCP-supplied settings, and
 //! the cache.
 
-use super::io::{ResolverConfig, ResolverOutbox, ResolverOutput};
-use crate::cache::AnswerCache;
+use super::io::{PreferredServer, ResolverConfig, ResolverOutbox, ResolverOutput};
+use crate::cache::{AnswerCache, SmbCache};
 use crate::{CLIENT_PORT, DnsMessage, DnsName, PORT};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
+use winstorm_base::SimTime;
 
 #[derive(Debug)]
 pub(crate) struct ResolverState {
@@ -18,6 +19,9 @@ pub(crate) struct ResolverState {
     /// The suffix search list, which follows from `config` and `leased_domain`.
     suffixes: Vec<DnsName>,
     pub cache: AnswerCache,
+    pub smb_cache: SmbCache,
+    /// The server that last answered a query which began at another server.
+    pub(super) preferred: Option<PreferredServer>,
     pub last_id: u16,
 }
 
@@ -25,10 +29,24 @@ impl ResolverState {
     pub(super) fn new(config: Arc<ResolverConfig>, name: Option<DnsName>, last_id: u16) -> Self {
         let suffixes = config.suffixes(None);
         let (addresses, leased_servers, leased_domain, cache) = Default::default();
-        Self { config, name, addresses, leased_servers, leased_domain, suffixes, cache, last_id }
+        Self {
+            config,
+            name,
+            addresses,
+            leased_servers,
+            leased_domain,
+            suffixes,
+            cache,
+            smb_cache: SmbCache::default(),
+            preferred: None,
+            last_id,
+        }
     }
 
     pub(super) fn set_lease(&mut self, servers: &[Ipv4Addr], domain: Option<DnsName>) {
+        if servers != self.leased_servers {
+            self.preferred = None;
+        }
         servers.clone_into(&mut self.leased_servers);
         if domain != self.leased_domain {
             self.suffixes = self.config.suffixes(domain.as_ref());
@@ -52,6 +70,13 @@ impl ResolverState {
         if is_leased { &self.leased_servers } else { &self.config.servers }
     }
 
+    /// Returns the server at which a new query begins, unless that is the first one (KB 320760).
+    pub(super) fn preferred_server(&self, now: SimTime) -> Option<PreferredServer> {
+        let preferred = self.preferred?;
+        let is_current = now < preferred.since + self.config.profile.server_priority_life;
+        (is_current && self.servers().first() != Some(&preferred.address)).then_some(preferred)
+    }
+
     /// Returns the primary DNS suffix, or else the domain from the DHCP lease.
     pub(crate) fn domain(&self) -> Option<&DnsName> {
         self.config.domain.as_ref().or(self.leased_domain.as_ref())
@@ -64,7 +89,7 @@ impl ResolverState {
     }
 
     /// Returns the names to query, in order, to resolve `name`.
-    pub(super) fn candidates(&self, name: &DnsName) -> Vec<DnsName> {
+    pub(crate) fn candidates(&self, name: &DnsName) -> Vec<DnsName> {
         let mut all =
             Vec::from_iter(self.suffixes().iter().filter_map(|suffix| name.with_suffix(suffix)));
         match name.is_short() {

@@ -240,6 +240,11 @@ pub(super) const HOOK: ResolverHook = ResolverHook {
             resolver.handle_input(ResolverInput::Resolve { request, name, caller: program }, cx);
         });
     },
+    purge_names: |host, world, sched| {
+        world.with(host, sched, |resolver: &mut ResolverService, _| {
+            resolver.machine.state.smb_cache.0.clear()
+        });
+    },
     is_in_domain: |host, name, world| {
         let resolver = world.host(host).service::<ResolverService>();
         let domain = resolver.and_then(|resolver| resolver.machine.state.domain());

@@ -5,7 +5,9 @@ use super::metrics::{METRICS, counter_of};
 use super::plan::DnsPlanExt;
 use super::server::DnsProtocolEvent;
 use super::setup::DnsSetup;
-use crate::{CallerKind, DnsName, DnsServerEvent, DnsStatus, QueryStep, UpdateRefusal};
+use crate::{
+    CallerKind, DnsName, DnsServerEvent, DnsStatus, PreferredServer, QueryStep, UpdateRefusal,
+};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -59,6 +61,8 @@ pub(super) struct Query {
     pub step: QueryStep,
     /// The time of the latest step.
     pub step_at: SimTime,
+    /// The alternate server at which the query began, if any.
+    pub preferred: Option<PreferredServer>,
 }
 
 /// A dynamic update that reached a server.
@@ -137,8 +141,17 @@ impl DnsHistory {
                     let query = attempt.queries.last_mut().expect("a query was sent");
                     query.step = step;
                     query.step_at = at;
+                } else if let QueryStep::Diverted(preferred) = step {
+                    attempt.queries.last_mut().expect("a query was sent").preferred =
+                        Some(preferred);
                 } else {
-                    let query = Query { name: name.clone(), started: at, step, step_at: at };
+                    let query = Query {
+                        name: name.clone(),
+                        started: at,
+                        step,
+                        step_at: at,
+                        preferred: None,
+                    };
                     attempt.queries.push(query);
                 }
             }

@@ -110,6 +110,13 @@ pub(super) const PARAMETERS: Parameters<ResolverProfile> = parameters! {
             "The maximum time for which a positive response is cached (MaxCacheTtl).";
         negative_cache_life: Duration,
             "The maximum time for which a negative response is cached (MaxNegativeCacheTtl).";
+        smb_cache_life: Duration,
+            "How long file sharing keeps an answer from DNS, WINS or a broadcast, whatever its TTL \
+             (Samba's `name cache timeout`). On a Samba host, `nbt.cache_life` also sets this.";
+        server_priority_life: Duration,
+            "How long queries begin at an alternate DNS server after it has answered in place of \
+             the first one (ServerPriorityTimeLimit). KB 320760 gives the value for XP; the values \
+             for other Windows versions are assumed.";
         multicast_tries: Number(1, 10), "The number of times that an LLMNR or mDNS query is sent.";
         multicast_timeout: Interval, "How long the resolver waits after each LLMNR or mDNS query.";
     }

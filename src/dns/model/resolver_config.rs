@@ -13,8 +13,15 @@ use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// Keys that have an effect only if the host has a DNS server.
-const SERVER_KEYS: [&str; 6] =
-    ["domain", "search", "head_start", "cache_life", "negative_cache_life", "asks_bare_name"];
+const SERVER_KEYS: [&str; 7] = [
+    "domain",
+    "search",
+    "head_start",
+    "cache_life",
+    "negative_cache_life",
+    "server_priority_life",
+    "asks_bare_name",
+];
 
 /// Parses a DNS name, or reports an error at `span`.
 pub(super) fn dns_name(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Option<DnsName> {
@@ -45,7 +52,12 @@ pub(super) fn read_resolver(
     if version != HostProfile::Samba {
         builder.warn_no_effect(table, "library", "the key applies only to Samba hosts");
     }
-    let mut profile = PARAMETERS.read(Some(table), profile_of(version, table.text("library")));
+    let mut defaults = profile_of(version, table.text("library"));
+    if let Some(nbt) = builder.plan.nbt_of(host).filter(|_| version == HostProfile::Samba) {
+        // Samba has one setting for the answers of all sources.
+        defaults.smb_cache_life = nbt.profile.cache_life;
+    }
+    let mut profile = PARAMETERS.read(Some(table), defaults);
     profile.order =
         table.get("order").map_or(profile.order, |node| read_order(builder, node, false));
     profile.smb_order =

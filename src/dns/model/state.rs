@@ -18,6 +18,7 @@ use winstorm_sim::HostEventKind;
 const RECORDS: StateTableHeader = ("DNS records", &["name", "record"]);
 const SETTINGS: StateTableHeader = ("resolver", &["DNS servers", "suffixes"]);
 const CACHED: StateTableHeader = ("DNS cache", &["name", "addresses", "expires"]);
+const SMB_CACHE: StateTableHeader = ("Samba name cache", CACHED.1);
 const SERVER_CACHE: StateTableHeader = ("DNS server cache", CACHED.1);
 
 pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
@@ -37,6 +38,14 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
         let servers = abbreviate_list(state.servers().iter().map(|&it| view.describe_address(it)));
         out.row(SETTINGS, &[&servers, &abbreviate_list(state.suffixes().iter())]);
         cache_rows(view, CACHED, &state.cache, out);
+        for (name, entry) in &state.smb_cache.0 {
+            if view.monotonic_time() < entry.expires {
+                out.row(
+                    SMB_CACHE,
+                    &[name, &abbreviate_list(&entry.addresses), &view.describe_time(entry.expires)],
+                );
+            }
+        }
     }
 }
 
@@ -81,6 +90,16 @@ pub(super) fn name_reader(_: &Plan, text: &str) -> Option<NameReader> {
         }
         if let Some(resolver) = view.host().service::<ResolverService>() {
             add_cached("DNS resolver cache", &resolver.machine.state.cache, out);
+            for (name, entry) in &resolver.machine.state.smb_cache.0 {
+                if name.text().eq_ignore_ascii_case(wanted.as_str()) {
+                    out.add(
+                        SMB_CACHE.0,
+                        name,
+                        abbreviate_list(&entry.addresses),
+                        Some(entry.expires),
+                    );
+                }
+            }
         }
     }))
 }

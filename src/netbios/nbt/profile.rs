@@ -379,6 +379,7 @@ impl NbtProfile {
         let (dead_time, round) = (SimDuration::from_mins(10), SimDuration::from_mins(20));
         NbtProfile {
             label: "samba",
+            cache_life: SimDuration::from_secs(660),
             server_timeout: SimDuration::from_secs(5),
             server_tries: 4,
             daemon: Some(NameDaemon {

@@ -22,6 +22,8 @@ pub(super) enum QueryOwner {
     DomainList(u32),
     /// The proxy agent, which only needs the answer to be cached.
     Proxy,
+    /// nmbd, which asks WINS for a `<1B>` name before it claims that name.
+    DomainMasterCheck,
 }
 
 /// The current step of a query.
@@ -127,6 +129,9 @@ impl Query {
 
     /// Returns whether the query consults only servers, and not even LMHOSTS.
     pub(crate) fn is_for_servers(&self) -> bool {
-        matches!(self.owner, QueryOwner::Proxy | QueryOwner::DomainList(_))
+        matches!(
+            self.owner,
+            QueryOwner::Proxy | QueryOwner::DomainList(_) | QueryOwner::DomainMasterCheck
+        )
     }
 }

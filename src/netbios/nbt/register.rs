@@ -9,12 +9,14 @@ use super::client::NbtClient;
 use super::injected_bugs::NbtInjectedBug;
 use super::name_table::{LocalName, NamePhase, TTL_FOREVER};
 use super::profile::ReturnRule;
+use super::query::{Query, QueryOwner};
 use super::servers::FailbackState;
 use super::types::{NameState, NameUse, NbtOut, NbtOutput, Registrar};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{NodeType, PORT, Rcode, compose};
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// The event log ID for a duplicate name detected during a claim (Q120752).
 const EVENT_DUPLICATE: u16 = 4319;
@@ -50,13 +52,54 @@ impl NbtClient {
         held.claim_again = false;
         held.failed = false;
         held.address = 0;
+        let name = held.name;
+        let is_new = !held.is_held() && held.granted_at == SimTime::ZERO;
+        let checks_first = is_new
+            && name.suffix() == Suffix::DOMAIN_MASTER
+            && self.config.profile.daemon.is_some();
         match (held.is_by_broadcast(), self.claims_as(index)) {
             (_, NodeType::B) | (false, NodeType::M) => {
                 self.begin_broadcast(index, NamePhase::ClaimBroadcast, now, out)
             }
+            _ if can_ask && checks_first => {
+                self.names[index].timer = SimTime::MAX;
+                self.resolve(Query::new(QueryOwner::DomainMasterCheck, name, now), now, out);
+            }
             _ if can_ask => self.ask_server(index, NamePhase::Claim, self.choice.current, now, out),
             (_, NodeType::H) => self.claim_without_server(index, now, out),
             (_, NodeType::P | NodeType::M) => self.retry_later(index, now),
+        }
+    }
+
+    /// Continues nmbd's claim of the `<1B>` name `name`, for which WINS has returned `holder`.
+    ///
+    /// nmbd yields to any other address without testing whether a host answers there (measured on
+    /// Samba 4.17).
+    pub(super) fn domain_master_checked(
+        &mut self,
+        name: NetbiosName,
+        holder: Option<Ipv4Addr>,
+        now: SimTime,
+        out: &mut NbtOut,
+    ) {
+        // The name may have been removed, or claimed anew, during the query.
+        let waits = |held: &LocalName| {
+            held.name == name
+                && held.state == NameState::Registering
+                && held.phase == NamePhase::Idle
+                && !held.claim_again
+        };
+        let Some(index) = self.names.iter().position(waits).filter(|_| self.is_running()) else {
+            return;
+        };
+        match holder {
+            Some(other) if !self.has_address(other) => {
+                self.lose_name(index, EVENT_DUPLICATE, other, out)
+            }
+            _ if self.can_use_servers_now(now) => {
+                self.ask_server(index, NamePhase::Claim, self.choice.current, now, out)
+            }
+            _ => self.schedule_claim(index, now),
         }
     }
 

@@ -55,20 +55,27 @@ impl NbtClient {
             let (first, more) = self.addresses_of(index);
             return Some((found(first, more, false, out), AnswerSource::Local));
         }
-        let preloaded = self.preloaded(*name).filter(|_| self.reads_lmhosts_for(query));
+        if !self.uses_tables_for(query) {
+            return None;
+        }
+        let preloaded = self.preloaded(*name);
         let source = if preloaded.is_some() { AnswerSource::Lmhosts } else { AnswerSource::Cache };
         let entry = preloaded.as_ref().or_else(|| self.cache.get(name, now))?;
         Some((found(entry.first, &entry.more, entry.group, out), source))
     }
 
-    /// Returns whether the client consults LMHOSTS for `query`.
+    /// Returns whether the client uses its name cache and LMHOSTS for `query`.
     ///
-    /// Samba's file sharing client reads the file itself, as a source of the host's resolver, and
-    /// nss_wins does not read it at all.
-    fn reads_lmhosts_for(&self, query: &Query) -> bool {
-        self.config.profile.daemon.is_none()
-            || !matches!(query.owner, QueryOwner::Resolver(..))
-            || !matches!(query.name.suffix(), Suffix::WORKSTATION | Suffix::SERVER)
+    /// Samba's file sharing client has both as a part of the host's resolver, and nss_wins has
+    /// neither.
+    fn uses_tables_for(&self, query: &Query) -> bool {
+        match query.owner {
+            QueryOwner::DomainMasterCheck => false,
+            QueryOwner::Resolver(..) if self.config.profile.daemon.is_some() => {
+                !matches!(query.name.suffix(), Suffix::WORKSTATION | Suffix::SERVER)
+            }
+            _ => true,
+        }
     }
 
     /// Returns the index of the first outstanding query that shares its answer with `query`.
@@ -199,7 +206,7 @@ impl NbtClient {
     fn not_found(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let query = &self.queries[index];
         if !query.is_for_servers()
-            && self.reads_lmhosts_for(query)
+            && self.uses_tables_for(query)
             && self.consult_file(index, now, out)
         {
             return;
@@ -223,7 +230,9 @@ impl NbtClient {
         out: &mut NbtOut,
     ) {
         let resolution = found(entry.first, &entry.more, entry.group, out);
-        self.remember(entry, now);
+        if self.uses_tables_for(&self.queries[index]) {
+            self.remember(entry, now);
+        }
         self.finish(index, resolution, source, now, out);
     }
 
@@ -288,6 +297,10 @@ impl NbtClient {
                 out.push(NameReply::LookedUp { request, addresses, way }.into());
             }
             QueryOwner::Proxy => {}
+            QueryOwner::DomainMasterCheck => {
+                let holder = resolution.addresses(out).next();
+                self.domain_master_checked(name, holder, now, out);
+            }
             QueryOwner::DomainList(request) => {
                 let masters = Vec::from_iter(resolution.addresses(out));
                 self.ask_domain_masters(request, &masters, now, out);

@@ -265,6 +265,7 @@ impl Core {
             self.observe(Observation::NoVersion { name }, out);
             return None;
         };
+        self.store_counter(out);
         self.changes.increments = self.changes.increments.saturating_add(1);
         self.observe(Observation::VersionAssigned { name, owner: self.own, version }, out);
         Some(version)
@@ -369,7 +370,22 @@ impl Core {
     ) {
         if self.versions.raise(seen) {
             self.log_about(WinsEvent::CounterRaised, by, out);
+            self.store_counter(out);
             self.reserve_versions(out);
+        }
+    }
+
+    /// Returns `true` if the database holds the exact version counter, as that of Samba's domain
+    /// controller does. Such a server skips no versions when it starts, so a higher version at a
+    /// partner shows which of its own records it has lost.
+    pub(crate) fn has_exact_counter(&self) -> bool {
+        self.profile.version == super::WinsVersion::SambaAd
+    }
+
+    /// Stores an exact counter, which must outlast the record that has the highest version.
+    fn store_counter(&mut self, out: &mut Outbox<WinsOutput>) {
+        if self.has_exact_counter() {
+            self.store(StoreOp::OwnerMaximum { owner: self.own, version: self.own_maximum() }, out);
         }
     }
 

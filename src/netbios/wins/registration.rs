@@ -85,6 +85,14 @@ fn decide(
         },
         NameKind::Unique | NameKind::Multihomed => match kind.has_single_holder() {
             true if same.is_some() => renew,
+            // nmbd adds a new address of its own host, and keeps the old one (measured).
+            true if core.profile.multihomed_needs_holder
+                && stored.kind == NameKind::Multihomed
+                && address == core.own.address()
+                && !stored.name.suffix().is_domain_suffix() =>
+            {
+                Decision::AddMember
+            }
             _ if core.profile.injected_bugs.contains(&WinsInjectedBug::NoChallenge) => {
                 Decision::Insert
             }

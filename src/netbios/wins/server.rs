@@ -128,9 +128,16 @@ impl WinsServer {
     /// Fills the name table from the store. Call this once, before [`WinsInput::Start`].
     ///
     /// The version counter starts above the reserved block, so that versions lost in a power cut
-    /// are never reused.
+    /// are never reused. Samba's domain controller continues from its stored counter instead.
     pub fn load(&mut self, loaded: LoadedStore) {
-        for record in loaded.records {
+        for mut record in loaded.records {
+            if self.core.profile.version == super::WinsVersion::Nmbd {
+                // nmbd stores no owners, so its records stay its own when its address changes.
+                record.owner = self.core.own;
+                for member in record.members.iter_mut() {
+                    member.owner = self.core.own;
+                }
+            }
             self.core.names.put(record);
         }
         // Take the maxima from the store rather than from the records: a power cut during a pull
@@ -140,7 +147,14 @@ impl WinsServer {
         let start = VersionId(self.core.profile.version_start);
         let forgets =
             self.core.profile.injected_bugs.contains(&WinsInjectedBug::ForgetsVersionCounter);
-        let reserve = if forgets { VersionId::ZERO } else { loaded.reserve };
+        let reserve = if forgets {
+            VersionId::ZERO
+        } else if self.core.has_exact_counter() {
+            let stored = loaded.maxima.iter().find(|(owner, _)| *owner == self.core.own);
+            stored.map_or(VersionId::ZERO, |&(_, version)| version)
+        } else {
+            loaded.reserve
+        };
         self.core.start_versions_after(reserve.max(own).max(start));
     }
 

@@ -47,7 +47,8 @@ fn unreachable(question: &Unreachable, inquiry: &mut Inquiry<'_>) {
     let holder = view.world.net.interface_at(to).map(|it| view.world.net.interface(it).2.0);
     let planned = || view.plan.host_refs().find(|it| view.plan.hosts[it.index()].has_address(to));
     let receiver = holder.map(HostId).or_else(planned).filter(|_| !to.is_unspecified());
-    let needs_address = !to.is_broadcast() && !to.is_link_local();
+    let is_neighbor = view.world.unrouted_network(from).is_some_and(|own| own.contains(to));
+    let needs_address = !to.is_broadcast() && !to.is_link_local() && !is_neighbor;
     let is_stopped = was_down(from, (until, until), inquiry)
         || needs_address && lacks_address(from, inquiry)
         || receiver.is_some_and(|host| was_down(host, (until, until), inquiry))
@@ -209,7 +210,8 @@ fn explain_late_start(host: HostId, inquiry: &mut Inquiry<'_>) {
 fn lacks_address(host: HostId, inquiry: &mut Inquiry<'_>) -> bool {
     let address = inquiry.view.world.host(host).address();
     let is_assigned = !inquiry.view.plan.hosts[host.index()].address.is_unspecified();
-    if is_assigned || !(address.is_unspecified() || address.is_link_local()) {
+    let is_unrouted = inquiry.view.world.unrouted_network(host).is_some();
+    if is_assigned || !(address.is_unspecified() || is_unrouted) {
         return false;
     }
     if inquiry.ask(&MissingAddress(host)).is_none() {

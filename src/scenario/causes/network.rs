@@ -49,7 +49,12 @@ impl<'a> Route<'a> {
     fn of(question: &'a Unreachable, host: Option<HostId>, inquiry: &Inquiry<'_>) -> Option<Self> {
         let (plan, world, address) = (inquiry.view.plan, inquiry.view.world, question.to);
         let own = world.host(question.from).subnet();
-        let is_local = address.is_broadcast() || address.is_multicast() || address.is_link_local();
+        let is_local = address.is_broadcast()
+            || address.is_multicast()
+            || address.is_link_local()
+            || world
+                .unrouted_network(question.from)
+                .is_some_and(|network| network.contains(address));
         let subnet = if is_local { own } else { world.net.subnet_of(address)? };
         let others = &plan.hosts[question.from.index()].interfaces;
         let own = if others.iter().any(|it| it.subnet == subnet) { subnet } else { own };

@@ -15,6 +15,7 @@ pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
         let who = builder.describer().target(hosts.as_ref()?);
         let description = format!("the clock of {who} jumps by {}", amounts::signed(by));
         let candidates = hosts.as_ref()?.hosts.clone();
+        let fact = crate::SetsClocks(candidates.clone());
         builder.warn_no_effect_if(move |builder| {
             let mut services = candidates.iter().flat_map(|&host| builder.plan.services_of(host));
             let message = "this fault has no effect because nothing on these hosts reads the date";
@@ -25,7 +26,7 @@ pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
             context.world.clock_jump(host, if begins { by } else { -by }, context.sched);
             context.world.events.emit(context.sched.now(), host, ClockChanged);
         });
-        Some(fault.instantaneous())
+        Some(fault.instantaneous().with_facts(vec![fact]))
     },
 );
 

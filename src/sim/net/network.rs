@@ -1,8 +1,8 @@
 //! The network as the world sees it: building the topology, sending packets, handling events and
 //! receiving deliveries.
 
-mod link_local;
 mod routing;
+mod unrouted;
 
 use super::address::PrefixTable;
 use super::capture::{Capture, Frame, FrameLocation, Identifications, Station};
@@ -84,8 +84,8 @@ pub struct Network {
     interfaces: Vec<Interface>,
     subnets: Vec<Subnet>,
     prefixes: PrefixTable,
-    /// The interface that has each self-assigned address.
-    link_local: SortedMap<u32, u32>,
+    /// The interface that has each address outside the range of its subnet.
+    unrouted: SortedMap<u32, u32>,
     routers: Vec<Router>,
     links: Vec<Link>,
     routes: Routes,
@@ -122,7 +122,7 @@ impl Network {
             interfaces: Vec::new(),
             subnets: Vec::new(),
             prefixes: PrefixTable::default(),
-            link_local: SortedMap::new(),
+            unrouted: SortedMap::new(),
             routers: Vec::new(),
             links: Vec::new(),
             routes: Routes::default(),
@@ -286,6 +286,7 @@ impl Network {
             host,
             up: true,
             is_unplugged: false,
+            unrouted_bits: None,
             attached: true,
         });
         Ok(id)
@@ -321,7 +322,8 @@ impl Network {
     pub fn detach(&mut self, interface: InterfaceId) {
         let old = &mut self.interfaces[interface.0 as usize];
         let had = std::mem::take(&mut old.address);
-        if std::mem::take(&mut old.attached) && had != 0 && self.link_local.remove(&had).is_none() {
+        old.unrouted_bits = None;
+        if std::mem::take(&mut old.attached) && had != 0 && self.unrouted.remove(&had).is_none() {
             self.subnets[old.subnet.0 as usize].set_holder(Ipv4Addr::from(had), None);
         }
     }
@@ -405,8 +407,8 @@ impl Network {
         slot.target_kind = HopTarget::Interface;
         let address = slot.destination;
         let prefix = subnet.prefix;
-        if self.is_self_assigned(interface) {
-            self.send_link_local(index, here, sched);
+        if let Some(network) = interface.unrouted_network() {
+            self.send_unrouted(index, here, network, sched);
         } else if address == u32::MAX || address == u32::from(prefix.broadcast()) {
             self.broadcast(index, here, HopTarget::Subnet, sched);
         } else if prefix.contains(Ipv4Addr::from(address)) {
@@ -562,7 +564,7 @@ impl Network {
     ///
     /// The interface must be up and on the broadcast's subnet. The sender does not receive its own
     /// broadcast, and neither does an interface that a partition separates from the sender. Only a
-    /// broadcast to 255.255.255.255 passes between link-local addresses and other addresses.
+    /// broadcast to 255.255.255.255 passes between different IP networks on one subnet.
     pub fn receives_broadcast(
         &mut self,
         handle: PacketHandle,
@@ -574,10 +576,7 @@ impl Network {
         if !listener.is_live() || listener.subnet.0 != slot.subnet || interface == slot.from {
             return false;
         }
-        let is_link_local = |address| Ipv4Addr::from_bits(address).is_link_local();
-        if slot.destination != u32::MAX
-            && is_link_local(slot.destination) != is_link_local(listener.address)
-        {
+        if !self.accepts_broadcast(listener, Ipv4Addr::from_bits(slot.destination)) {
             return false;
         }
         if self.rules.any_active(now) {
@@ -938,7 +937,7 @@ impl Network {
     }
 
     fn holder_anywhere(&self, address: u32) -> Option<u32> {
-        if let Some(&holder) = self.link_local.get(&address) {
+        if let Some(&holder) = self.unrouted.get(&address) {
             return Some(holder);
         }
         let subnet = self.prefixes.find(address)?;
@@ -1009,9 +1008,9 @@ impl Network {
         let is_up = |i: Interface| {
             i.is_live() && self.media[self.subnets[i.subnet.0 as usize].medium as usize].up
         };
-        let share_network = match (self.is_self_assigned(a), self.is_self_assigned(b)) {
-            (true, true) => a.subnet == b.subnet,
-            (one, other) => one == other,
+        let share_network = match (a.unrouted_network(), b.unrouted_network()) {
+            (None, None) => true,
+            (one, other) => one == other && a.subnet == b.subnet,
         };
         is_up(a)
             && is_up(b)

@@ -187,6 +187,8 @@ pub(super) struct Interface {
     pub(super) up: bool,
     /// Whether the cable is unplugged. Unlike `up`, this outlasts a restart of the host.
     pub(super) is_unplugged: bool,
+    /// The prefix length of `address` if that is outside the range of the subnet.
+    pub(super) unrouted_bits: Option<std::num::NonZeroU8>,
     pub(super) attached: bool,
 }
 

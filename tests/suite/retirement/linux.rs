@@ -163,7 +163,9 @@ fn the_recorded_rehearsal_is_predicted() {
 fn samba_fails_over_to_dns_although_it_was_never_seen_to_use_it() {
     let text = site(&[("bench.conf", &with_order("lmhosts wins host bcast"))]);
     assert_eq!(outcomes(&text, "bench"), [Fine, Misdirected, NotFound]);
-    let needs = impact(&text, "switch-off").needs;
+    // With the name cache, the wait for the dead server falls on ARCHIVE, which is never cached.
+    let uncached = try_load(&text, &["vary.plan=switch-off", "host.bench.dns.smb_cache_life=0s"]);
+    let needs = run_default(&uncached.unwrap()).impact.unwrap().needs;
     let slowest = needs.iter().filter(|it| it.name == "FILES<20>").map(|it| it.after.took_ns);
     assert_eq!(slowest.flatten().max().map(|it| it / 100_000_000), Some(20), "{needs:#?}");
     assert_eq!(predicted(&impact(&text, "dns-first"), "bench", "ARCHIVE"), Fine);

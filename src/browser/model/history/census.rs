@@ -413,7 +413,7 @@ mod tests {
         for host in 0..3 {
             let (subnet, group, scope) = (SubnetId(host), name(b'G'), ScopeId::none());
             let status = BrowserStatus {
-                electorate: Electorate { subnet, group, scope, is_link_local: false },
+                electorate: Electorate { subnet, group, scope, unrouted: None },
                 interface: InterfaceId(host),
                 role: BrowserRole::Master,
                 is_domain_master: false,

@@ -159,13 +159,16 @@ impl<'a, 'i> Case<'a, 'i> {
         }
     }
 
-    /// Reports why `host` has a self-assigned address, if that separates it from other browsers.
+    /// Reports why `host` has a self-assigned or foreign address, if that separates it from other
+    /// browsers.
     pub(super) fn self_assigned(&mut self, host: HostId) -> Option<()> {
-        self.browsers().find(|it| it.host == host && it.status.electorate.is_link_local)?;
-        self.browsers().find(|it| !it.status.electorate.is_link_local)?;
+        self.browsers().find(|it| it.host == host && it.status.electorate.unrouted.is_some())?;
+        self.browsers().find(|it| it.status.electorate.unrouted.is_none())?;
         let cause = self.inquiry.ask(&MissingAddress(host))?;
         let name = self.plan.name_of(host);
-        cause.summary = format!("{name} has only a self-assigned address. {}", cause.summary);
+        if self.world.host(host).address().is_link_local() {
+            cause.summary = format!("{name} has only a self-assigned address. {}", cause.summary);
+        }
         Some(())
     }
 

@@ -5,18 +5,20 @@ use super::case::{ATTEMPT, Case, before};
 use crate::model::descriptions::{describe_electorate, describe_role};
 use crate::model::events::Electorate;
 use crate::model::plan::{BrowserPlanExt, ElectorateFilter};
-use crate::model::service::browser_statuses;
+use crate::model::service::{browser_statuses, machine_of};
 use crate::wire::datagram::PORT;
 use crate::{
     BrowserProfile, BrowserRole, DomainRole, ElectionGround, ElectionStep, MaintainServerList,
 };
 use winstorm_base::{SortedMap, keyword_of};
+use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_netbios::nbt::Role;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::{Port, Suspect, host_name_at, unavailable_reason};
 use winstorm_sim::{HostId, StopKind};
 use winstorm_wire::NetbiosName;
+use winstorm_wire::Suffix;
 
 impl Case<'_, '_> {
     /// Explains why a selected electorate does not have `count` masters.
@@ -214,6 +216,9 @@ impl Case<'_, '_> {
         match (status.role, role) {
             (NonBrowser, _) => self.non_browser(host, ""),
             (_, None) => {
+                if self.domain_name_refused(host).is_some() {
+                    return Some(());
+                }
                 let summary = format!(
                     "{name} is not the PDC, and only the PDC is the domain master browser."
                 );
@@ -382,9 +387,9 @@ impl Case<'_, '_> {
         if let Some(primary) = members().find(is_primary) {
             let is_stopped =
                 browser_statuses(primary, self.world).any(|it| it.role == BrowserRole::NonBrowser);
-            return self.absent(primary).or_else(|| {
-                is_stopped.then(|| self.non_browser(primary, &format!("{vacant}. ")))?
-            });
+            return self.absent(primary).or_else(|| self.domain_name_refused(primary)).or_else(
+                || is_stopped.then(|| self.non_browser(primary, &format!("{vacant}. ")))?,
+            );
         }
         let role = |it| plan.nbt_of(it).map(|nbt| nbt.role);
         if let Some(primary) = members().find(|&it| role(it) == Some(Role::PrimaryController)) {
@@ -406,6 +411,32 @@ impl Case<'_, '_> {
             format!("{vacant}: none of its hosts is a PDC (`nbt.role`) or sets `domain_master`.");
         let suspect = self.as_domain_master(best);
         self.report(best, Setting, "browser.no-domain-master", summary, suspect)
+    }
+
+    /// Reports that nmbd on `host` was refused the `<1B>` name. Returns `None` if it was not.
+    fn domain_name_refused(&mut self, host: HostId) -> Option<()> {
+        let address = machine_of(host, self.world)?.domain_name_refused_by()?;
+        let name = self.plan.workgroup_of(host).with_suffix(Suffix::DOMAIN_MASTER);
+        let lead = format!(
+            "nmbd on {} does not become the domain master browser",
+            self.inquiry.name(host)
+        );
+        let other =
+            winstorm_scenario::host_at(address, self.world).map(|other| self.world.host(other));
+        let holds_name =
+            other.and_then(|other| other.nbt()).is_some_and(|nbt| nbt.holds_on(&name, None));
+        let server = self.world.host(host).nbt()?.current_server();
+        if let Some(server) = server.filter(|&server| server != address && !holds_name) {
+            let summary = format!(
+                "{lead}, because WINS on {} gave {address} for {name}. No host has the name there, \
+                 but nmbd waits until the record expires or is deleted.",
+                host_name_at(self.plan, self.world, server)
+            );
+            return self.report(host, Event, "browser.stale-domain-master", summary, None);
+        }
+        let other = host_name_at(self.plan, self.world, address);
+        let summary = format!("{lead}, because {other} keeps it from registering {name}.");
+        self.report(host, Event, "browser.domain-name-taken", summary, None)
     }
 
     /// Returns a suspect that makes `host` the domain master browser.

@@ -93,6 +93,39 @@ impl Case<'_, '_> {
         self.inquiry.stopped(client, CauseKind::Timer, code, summary);
     }
 
+    /// Reports that `client` uses an address from a rogue server. Returns `None` if it does not.
+    pub(super) fn explain_foreign_lease(&mut self, client: HostId) -> Option<()> {
+        let network = self.world.unrouted_network(client)?;
+        let host = self.world.host(client);
+        let lease = lease_of(host)?;
+        let subnet = &self.plan.subnets[host.subnet().index()];
+        let summary = format!(
+            "{} took {} from the rogue DHCP server {}. The subnet {} is {}, so the client reaches \
+             only its neighbors in {network}.",
+            self.inquiry.name(client),
+            lease.address,
+            host_name_at(self.plan, self.world, lease.server),
+            subnet.name,
+            subnet.prefix
+        );
+        let code = "dhcp.rogue-server";
+        let mut scopes = self.scopes(lease.address).into_iter();
+        if let Some(scope) =
+            scopes.find(|scope| self.addresses_of(scope.server).contains(&lease.server))
+        {
+            let setting = self
+                .inquiry
+                .setting_in_file(self.path(scope.server, &scope.key("foreign_network")));
+            let fix = format!("{}=false", self.path(scope.server, &scope.key("active")));
+            let cause = self.inquiry.stopped(scope.server, CauseKind::Setting, code, summary);
+            cause.blame(setting).candidates.push(vec![fix]);
+        } else {
+            // The scopes of an external program are not known.
+            self.inquiry.stopped(client, CauseKind::Event, code, summary);
+        }
+        Some(())
+    }
+
     /// Returns the relay agents on `subnet`, each with its servers.
     fn relays(&self, subnet: SubnetId) -> Vec<(HostId, Vec<Ipv4Addr>)> {
         let all = facts::<RelayFact>(self.plan)

@@ -67,10 +67,12 @@ impl<'a> Case<'_, 'a> {
         server_of(self.world.host(server)).is_some()
     }
 
-    /// Returns the scope of `server` whose subnet contains `address`.
+    /// Returns the scope of `server` whose own or served subnet contains `address`.
     pub(super) fn scope(&self, server: HostId, address: Ipv4Addr) -> Option<Scope<'a>> {
         let mut scopes = self.config(server).scopes.iter().zip(1..);
-        let (config, number) = scopes.find(|(it, _)| it.subnet.contains(address))?;
+        let (config, number) = scopes.find(|(scope, _)| {
+            scope.subnet.contains(address) || scope.served_subnet().contains(address)
+        })?;
         Some(Scope { server, config, number })
     }
 

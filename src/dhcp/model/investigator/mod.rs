@@ -16,6 +16,8 @@ pub(super) fn answer(history: &DhcpHistory, question: &dyn Any, inquiry: &mut In
     if let Some(MissingAddress(host)) = question.downcast_ref() {
         if let Some(wait) = history.clients.waiting.get(host) {
             case.explain_wait(wait);
+        } else {
+            case.explain_foreign_lease(*host);
         }
     } else if let Some(question) = question.downcast_ref() {
         case.explain_option(question);

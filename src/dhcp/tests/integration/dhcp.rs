@@ -205,6 +205,9 @@ fn expect(from: &str, to: &str, message: &str, marked: &str) {
 fn errors_in_scopes_are_shown_at_their_location() {
     let with = |more: &str| format!("{RANGE}, {more}");
     for (to, message, marked) in [
+        ("range = \"10.9.0.50..10.9.0.99\"".to_string(), "for a rogue server, add its network", ""),
+        (with("foreign_network = \"10.0.0.0/8\""), "overlaps subnet", "\"10.0.0.0/8"),
+        (with("foreign_network = \"172.16.0.0/24\""), "scope 172.16.0.0/24: the range", "\"10."),
         (
             "range = \"10.2.0.50..10.2.0.99\"".to_string(),
             "the range 10.2.0.50 to 10.2.0.99 is not in the subnet",

@@ -1,14 +1,15 @@
 //! Explains lookups that returned a wrong or outdated answer, or the right one too slowly.
 
-use super::case::{Blame, Case, zone_key};
+use super::case::{Blame, Case, SERVERS, zone_key};
 use super::lookup::Lookup;
 use super::path::{End, Trail};
 use crate::model::history::Query;
-use crate::{DnsName, QueryStep};
+use crate::{CallerKind, DnsName, QueryStep};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_netbios::nbt::model::questions::ReusedAddress;
+use winstorm_netbios::nbt::model::questions::{ReusedAddress, WrongAddress};
+use winstorm_scenario::HostProfile;
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::CauseKind;
@@ -52,9 +53,116 @@ impl Case<'_, '_> {
         self.blame(client, code, summary, blame.or(ttl));
     }
 
+    /// Explains a wrong answer from Samba's name cache. Returns `false` if it came from elsewhere.
+    fn smb_cache(&mut self, lookup: &Lookup<'_>) -> bool {
+        let Lookup { client, failed, attempt, resolver, .. } = *lookup;
+        let is_hit = attempt.caller == CallerKind::Smb
+            && failed.method == LookupOutcome::Cache
+            && attempt.queries.is_empty();
+        let Some(entry) = resolver.smb_cache.0.get(&failed.name).filter(|_| is_hit) else {
+            return false;
+        };
+        // The cache is not to blame while its source gives the same answer.
+        let is_source_wrong = match entry.source {
+            LookupOutcome::Wins | LookupOutcome::Broadcast => {
+                self.wrong_in_netbios(lookup, entry.source)
+            }
+            _ => self.wrong_in_dns(lookup),
+        };
+        if is_source_wrong {
+            return true;
+        }
+        let life = resolver.config.profile.smb_cache_life;
+        let summary = format!(
+            "File sharing on {} found {} for {} by {}, and keeps that answer in its name cache for \
+             {life} whatever its TTL, until {}.",
+            self.inquiry.name(client),
+            abbreviate_list(&entry.addresses),
+            failed.name.text(),
+            entry.source.description(),
+            clock(entry.expires)
+        );
+        let blame = Blame::key("dns.smb_cache_life").by_default(&quoted(&life.to_exact_string()));
+        self.blame(client, "dns.smb-cache", summary, blame.wanted("0s".to_string()));
+        true
+    }
+
+    /// Reports why the NetBIOS method `source` gives the wrong answer of `lookup`. Returns `false`
+    /// if it no longer does.
+    fn wrong_in_netbios(&mut self, lookup: &Lookup<'_>, source: LookupOutcome) -> bool {
+        let Some(&address) = lookup.failed.found.first() else { return false };
+        let question =
+            WrongAddress { client: lookup.client, name: lookup.netbios_name(), source, address };
+        self.inquiry.ask(&question).is_some()
+    }
+
+    /// Reports why DNS gives the wrong answer that `lookup` took from Samba's name cache. Returns
+    /// `false` if it no longer does.
+    fn wrong_in_dns(&mut self, lookup: &Lookup<'_>) -> bool {
+        let Some(label) = &lookup.label else { return false };
+        let started = lookup.attempt.started;
+        for name in lookup.resolver.candidates(label) {
+            let query =
+                Query { name, started, step: QueryStep::Cached, step_at: started, preferred: None };
+            if let Some(Trail { end: End::Record(addresses), .. }) = self.trail(lookup, &query)
+                && addresses == lookup.failed.found
+            {
+                self.wrong_query(lookup, &query);
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Reports that `query` skipped the client's first server, which has a better answer than the
+    /// alternate server gave along `trail`. Returns `false` if that is not so.
+    pub(super) fn alternate_server(
+        &mut self,
+        lookup: &Lookup<'_>,
+        query: &Query,
+        trail: &Trail,
+    ) -> bool {
+        let (Some(preferred), QueryStep::Answered(responder, _)) = (query.preferred, query.step)
+        else {
+            return false;
+        };
+        let first = lookup.resolver.servers().first().and_then(|&address| self.server_at(address));
+        let Some(first) = first.filter(|&server| self.world.host(server).is_up()) else {
+            return false;
+        };
+        let end = self.follow(first, &query.name, query.started).end;
+        if responder != preferred.address
+            || end == trail.end
+            || !matches!(end, End::Record(_) | End::Wins)
+        {
+            return false;
+        }
+        let (client, key) = (lookup.client, "dns.server_priority_life");
+        let life = lookup.resolver.config.profile.server_priority_life;
+        let is_known =
+            self.plan.group_of(client).profile == HostProfile::Xp || self.is_set(client, key);
+        let source = if is_known { "KB 320760" } else { "assumed from Windows XP, KB 320760" };
+        let first = self.inquiry.name(first);
+        let summary = format!(
+            "{} asked its alternate DNS server {} for {}, which only {first} resolves correctly. \
+             The alternate answered in place of {first} at {}, and stays preferred for {life} \
+             ({source}).",
+            self.inquiry.name(client),
+            self.names_at(&[responder]),
+            query.name,
+            clock(preferred.since)
+        );
+        let blame =
+            Blame::key(SERVERS).wanted(quoted_list([first])).or(self.set(client, key, "0s"));
+        self.blame(client, "dns.alternate-server", summary, blame);
+        true
+    }
+
     /// Explains a lookup that returned a wrong address.
     pub(super) fn wrong(&mut self, lookup: &Lookup<'_>) {
-        self.wrong_source(lookup);
+        if !self.smb_cache(lookup) {
+            self.wrong_source(lookup);
+        }
         self.inquiry.ask(&ReusedAddress(lookup.failed.clone()));
     }
 
@@ -122,12 +230,21 @@ impl Case<'_, '_> {
                     self.blame(host, "dns.duplicate-name", summary, Blame::key("computer"));
                 }
             }
+            // On a Samba host, NetBT keeps no trace of the answer.
+            (LookupOutcome::Broadcast, _)
+                if self.plan.group_of(client).profile == HostProfile::Samba =>
+            {
+                self.wrong_in_netbios(lookup, LookupOutcome::Broadcast);
+            }
             _ => self.ask_netbios(lookup),
         }
     }
 
     fn wrong_query(&mut self, lookup: &Lookup<'_>, query: &Query) {
         let Some(trail) = self.walk(lookup, query) else { return };
+        if self.alternate_server(lookup, query, &trail) {
+            return;
+        }
         let (client, found) = (lookup.client, &lookup.failed.found);
         let right = self.owner(&trail.name).map(|it| it.address);
         let is_outdated = match &trail.end {
@@ -184,7 +301,9 @@ impl Case<'_, '_> {
         let is_slow = |it: &&Query| lookup.period(it).1.since(it.started) >= SLOW;
         let by_dns = lookup.failed.method == LookupOutcome::Dns;
         if let Some(query) = lookup.attempt.queries.iter().find(is_slow) {
-            let first = lookup.resolver.servers().first().and_then(|&it| self.server_at(it));
+            let preferred = query.preferred.map(|preferred| preferred.address);
+            let first = preferred.or(lookup.resolver.servers().first().copied());
+            let first = first.and_then(|address| self.server_at(address));
             let by_first = self.responder(lookup, query).is_some_and(|it| Some(it.0) == first);
             let trail = self.walk(lookup, query).filter(|_| by_first);
             if !trail.is_some_and(|it| self.delayed_upstream(&it, lookup.period(query))) {

@@ -24,6 +24,7 @@ use winstorm_scenario::{
     FailedLookup, HostUnavailable, MissingAddress, MissingName, Port, Unreachable,
 };
 use winstorm_sim::HostId;
+use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupOutcome;
 
 /// A lookup under investigation.
@@ -71,6 +72,16 @@ impl Lookup<'_> {
         let is_netbios =
             |it: &_| matches!(it, NameSource::Netbios | NameSource::Wins | NameSource::Broadcast);
         self.sources.iter().any(is_netbios)
+    }
+
+    /// Returns the name that the resolver passes to NetBT.
+    pub(super) fn netbios_name(&self) -> NetbiosName {
+        match self.attempt.caller {
+            CallerKind::Sockets => {
+                self.failed.name.with_suffix(self.resolver.config.profile.sockets_suffix)
+            }
+            _ => self.failed.name,
+        }
     }
 
     fn order_key(&self) -> &'static str {
@@ -144,13 +155,7 @@ impl Case<'_, '_> {
     }
 
     pub(super) fn ask_netbios(&mut self, lookup: &Lookup<'_>) {
-        let name = match lookup.attempt.caller {
-            CallerKind::Sockets => {
-                lookup.failed.name.with_suffix(lookup.resolver.config.profile.sockets_suffix)
-            }
-            _ => lookup.failed.name,
-        };
-        self.inquiry.ask(&UnresolvedName { client: lookup.client, name });
+        self.inquiry.ask(&UnresolvedName { client: lookup.client, name: lookup.netbios_name() });
     }
 
     /// Explains a lookup that every method failed to answer. Each method that the scenario relies
@@ -319,14 +324,14 @@ impl Case<'_, '_> {
         query: &Query,
     ) -> Option<(HostId, SimTime)> {
         let (address, since) = match query.step {
-            QueryStep::Sent => return None,
+            QueryStep::Sent | QueryStep::Diverted(_) => return None,
             QueryStep::Cached => (self.history.responders[lookup.client.index()]?, SimTime::ZERO),
             QueryStep::Answered(address, _) => (address, query.started),
         };
         Some((self.server_at(address)?, since))
     }
 
-    fn trail(&self, lookup: &Lookup<'_>, query: &Query) -> Option<Trail> {
+    pub(super) fn trail(&self, lookup: &Lookup<'_>, query: &Query) -> Option<Trail> {
         self.responder(lookup, query).map(|(server, since)| self.follow(server, &query.name, since))
     }
 
@@ -471,6 +476,9 @@ impl Case<'_, '_> {
         else {
             return self.silent_servers(lookup, query);
         };
+        if self.alternate_server(lookup, query, &trail) {
+            return;
+        }
         let was_cached = query.step == QueryStep::Cached;
         match trail.end {
             End::Record(_) if was_cached => self.cached_answer(lookup, name, &trail),
@@ -498,6 +506,7 @@ impl Case<'_, '_> {
 
     pub(super) fn silent_servers(&mut self, lookup: &Lookup<'_>, query: &Query) {
         let [first, ref others @ ..] = lookup.resolver.servers()[..] else { return };
+        let first = query.preferred.map_or(first, |preferred| preferred.address);
         self.silent_server(lookup.client, first, &query.name, lookup.period(query));
         let is_up = |host: HostId| self.world.host(host).is_up();
         let can_answer = |&it: &HostId| is_up(it) && self.zone_of(it, &query.name).is_some();

@@ -296,7 +296,7 @@ fn global_names_go_first_unless_told_otherwise_and_a_loop_of_aliases_ends() {
 
 #[test]
 fn a_zone_asks_its_wins_servers_in_turn_for_the_workstations_name() {
-    let text = with_client("samba", &format!("nbt = false\n{DNS}"));
+    let text = with_client("samba", &format!("nbt = false\ndns.smb_cache_life = '0s'\n{DNS}"));
     let text = text.replace("records =", "wins = ['10.1.0.201', 'wins']\nrecords =");
     let lookups = lookup_step("5min", "WONLY#20")
         + &lookup_step("6min", "BOTH#20")

@@ -192,6 +192,14 @@ impl NetbiosNameService {
         }
     }
 
+    /// Returns `true` if the host is an nmbd that serves WINS and registers only with itself.
+    fn is_own_nmbd_client(&self) -> bool {
+        let (Some(netbt), Some(wins)) = (&self.install, &self.wins) else { return false };
+        let config = &wins.install.config;
+        config.profile.version == crate::wins::WinsVersion::Nmbd
+            && *netbt.servers == [config.address]
+    }
+
     /// Returns the manually `configured` name servers or, if there are none, those of the lease.
     fn servers(&self, configured: &Arc<[Ipv4Addr]>) -> Arc<[Ipv4Addr]> {
         let declines = self.install.as_ref().is_some_and(|it| it.config.declines_leased_servers);
@@ -457,6 +465,9 @@ impl Service for NetbiosNameService {
                 _ => (install.config.clone(), install.servers.clone()),
             };
             let (config, servers) = (self.config(config, cx), self.servers(&servers));
+            // nmbd reaches its own server at whatever address the host has now.
+            let servers =
+                if self.is_own_nmbd_client() { Arc::from([cx.adapter().2]) } else { servers };
             let mut netbt = NbtClient::new(config, &install.identity, &addresses, servers, ids);
             if let Some(state) = self.carried.take() {
                 netbt.restore(*state);
@@ -471,7 +482,8 @@ impl Service for NetbiosNameService {
     }
 
     fn stop(&mut self, cx: &mut HostContext<'_>) -> bool {
-        if self.own.netbt().is_some() {
+        // Client and server are one process, which exits with its own names in the database (measured).
+        if self.own.netbt().is_some() && !self.is_own_nmbd_client() {
             self.handle_netbt(AddressSlot::Own, NbtInput::ShutDown, cx);
             return false;
         }

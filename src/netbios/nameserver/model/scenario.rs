@@ -334,9 +334,9 @@ fn has_wins_key(entry: &Table) -> bool {
     entry.is_on("wins") || entry.get("wins").is_some_and(|node| node.table().is_some())
 }
 
-/// Describes the WINS proxy and the standalone WINS server of the group that begins with `host`.
+/// Describes the WINS proxy, nmbd and the standalone WINS server of the group of `host`.
 fn describe_services(plan: &mut WorldPlan, host: HostId) {
-    // An external program takes the place of both.
+    // An external program takes their place.
     if plan.runs_program(host) {
         return;
     }
@@ -347,6 +347,11 @@ fn describe_services(plan: &mut WorldPlan, host: HostId) {
             ..ServiceDescription::default()
         };
         plan.add_service_to_group(host, proxy);
+    }
+    if plan.nbt_of(host).is_some_and(|nbt| nbt.profile.daemon.is_some()) {
+        // The real nmbd reads the date, so a clock jump gets a caveat and is not called harmless.
+        let nmbd = ServiceDescription { reads_date: true, ..ServiceDescription::default() };
+        plan.add_service_to_group(host, nmbd);
     }
     // A WINS server is configured individually, so `host` is the whole group.
     if plan.own_wins(host).is_some() {

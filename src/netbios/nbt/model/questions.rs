@@ -5,6 +5,7 @@ use crate::wins::{NameRecord, RecordState};
 use std::net::Ipv4Addr;
 use winstorm_scenario::{CountRange, FailedLookup, View};
 use winstorm_sim::HostId;
+use winstorm_wire::name_calls::LookupOutcome;
 use winstorm_wire::{NetbiosName, ScopeId};
 
 pub use crate::nameserver::model::investigator::Success;
@@ -89,4 +90,14 @@ impl ExpectedAnswer {
             && found.starts_with(&self.starts_with)
             && self.count.is_none_or(|count| found.len() == count)
     }
+}
+
+/// Asks why NetBIOS gives a wrong address that the client's NetBT has not cached. There is no
+/// answer if the source of that address has been corrected since.
+pub struct WrongAddress {
+    pub client: HostId,
+    pub name: NetbiosName,
+    /// The method that returned the address.
+    pub source: LookupOutcome,
+    pub address: Ipv4Addr,
 }

@@ -13,6 +13,8 @@ use winstorm_wire::name_calls::CallerKind;
 pub struct ResolverHook {
     /// Starts a lookup on a host that is running and has an address.
     pub resolve: fn(HostId, LookupRequest, &mut World, &mut Kernel),
+    /// Empties the name cache that the resolver keeps in place of NetBT's, if there is one.
+    pub purge_names: fn(HostId, &mut World, &mut Kernel),
     /// Returns whether the first label of the host's current DNS domain is the given name,
     /// ignoring case.
     pub is_in_domain: fn(HostId, &str, &World) -> bool,

@@ -6,6 +6,7 @@ use super::keywords::NAME_SCOPE;
 use super::lookups::LOOKUP;
 use super::plan::NbtPlanExt;
 use super::possible_holders::{Assignee, NameAssignment, NameWithdrawal};
+use super::resolver::ResolverHook;
 use crate::nameserver::model::operations::{NetbiosHostExt, NetbiosWorldExt};
 use crate::nbt::{NameUse, NbtInput};
 use crate::wins::model::descriptions::name_of_address;
@@ -127,7 +128,12 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let hosts = netbt_hosts(builder, &entry.node);
             let description =
                 format!("the name cache is reloaded on {}", builder.describer().hosts(&hosts));
-            Some(input_step(&hosts, description, netbios_unavailable, NbtInput::Reload))
+            Some(Step::at_each(&hosts, description, netbios_unavailable, |host, context| {
+                context.world.send_netbt_input(host, NbtInput::Reload, context.sched);
+                if let Some(hook) = context.plan.part_of_group::<ResolverHook>(host) {
+                    (hook.purge_names)(host, context.world, context.sched);
+                }
+            }))
         },
     ),
     LOOKUP,

@@ -280,7 +280,7 @@ pub(super) fn default_profiles() -> Vec<(&'static str, WinsProfile)> {
 }
 
 /// Returns the results that depend on the servers for which Server 2003 stands in, in whole or in
-/// part, or on `dns proxy`.
+/// part, on `dns proxy`, or on nmbd's reaction to a clock jump.
 pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
     let servers = |version, applies: fn(HostProfile) -> bool| {
         let has_version = |host| plan.wins_of(host).is_some_and(|it| it.profile.version == version);
@@ -298,7 +298,8 @@ pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
     let modeled =
         [(later, "WINS modeled as Server 2003"), (nmbd, "nmbd modeled in part as Server 2003")];
     let modeled = modeled.into_iter().filter(|(hosts, _)| !hosts.is_empty());
-    modeled.map(|(hosts, reason)| server_assumption(plan, hosts, reason)).chain([proxies]).collect()
+    let modeled = modeled.map(|(hosts, reason)| server_assumption(plan, hosts, reason));
+    modeled.chain([proxies]).chain(super::samba::clock_assumption(plan)).collect()
 }
 
 /// Returns an assumption that marks the results about the databases of the servers `hosts`.

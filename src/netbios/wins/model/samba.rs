@@ -1,11 +1,12 @@
 //! The selection of Samba's WINS servers in a scenario, and the diagnostics that concern only them.
 
 use super::plan::{SAMBA_SERVERS, UnsimulatedDnsProxy, WinsPlan, WinsPlanExt};
+use crate::nbt::model::plan::NbtPlanExt;
 use crate::wins::WinsVersion;
 use winstorm_base::SimDuration;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Span, Table};
-use winstorm_scenario::{HostProfile, PlanBuilder};
+use winstorm_scenario::{Assumption, HostProfile, Plan, PlanBuilder, SetsClocks};
 use winstorm_sim::HostId;
 
 /// The keys of a partner entry that have an equivalent in Samba's `wins_config.ldb`.
@@ -103,4 +104,40 @@ pub(super) fn warn_about_samba(builder: &mut PlanBuilder<'_>, host: HostId, wins
         builder.plan.impact_caveats.push(message);
         builder.plan.parts.of_mut().push(UnsimulatedDnsProxy(host));
     }
+}
+
+/// Returns the results that are in doubt if a fault sets the clock of a simulated nmbd. The timers
+/// of the real program follow the time of day, and those of the model do not.
+pub(super) fn clock_assumption(plan: &Plan) -> Option<Assumption> {
+    let runs_nmbd = |host| match plan.wins_of(host) {
+        Some(wins) => wins.profile.version == WinsVersion::Nmbd,
+        None => plan.nbt_of(host).is_some_and(|nbt| nbt.profile.daemon.is_some()),
+    };
+    let jumps = plan.faults.iter().flat_map(|fault| fault.what.facts.of::<SetsClocks>());
+    jumps.flat_map(|jump| &jump.0).find(|&&host| runs_nmbd(host) && !plan.runs_program(host))?;
+    Some(Assumption {
+        // A name that expires or is lost affects every host that looks it up.
+        hosts: plan.host_refs().collect(),
+        reason: "nmbd differs after a clock jump; use program = \"nmbd\"",
+        metrics: ["lookup.", "impact.", "wins.", "browse.", "browser."].map(String::from).into(),
+        conditions: &[
+            "answer",
+            "hosts_resolve",
+            "lookup_success",
+            "lookup_time",
+            "stale_answers",
+            "wrong_answers",
+            "registered",
+            "server_knows",
+            "server_lacks",
+            "record_count",
+            "master_browsers",
+            "browser_role",
+            "in_browse_list",
+            "not_in_browse_list",
+            "browse_lists_complete",
+            "browse_succeeds",
+            "browse_fails",
+        ],
+    })
 }

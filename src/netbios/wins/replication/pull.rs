@@ -123,6 +123,14 @@ impl Replication {
         let mut ours = None;
         let mut owners = ctx.core.owner_versions().count();
         for (&owner, &offer @ Offer { version, from }) in &job.offers {
+            if owner == ctx.core.own && ctx.core.has_exact_counter() {
+                // The counter rises only when the records arrive, so that a failed pull is repeated.
+                let min = ctx.core.own_maximum().next();
+                if version >= min {
+                    plan.push_back(Fetch { from, owner, min, max: version, refill: true });
+                }
+                continue;
+            }
             if owner == ctx.core.own {
                 ours = Some(offer);
                 let all = empty && version > VersionId::ZERO;

@@ -9,6 +9,9 @@
 //! Records entered before a partner reported the highest version it has from this server may reuse
 //! versions that the partner already holds for other records. They get new versions; otherwise no
 //! partner would ever request them.
+//!
+//! Samba's domain controller instead requests, at every pull, its own records above its version
+//! counter (measured on Samba 4.17 and 4.25). Versions that it has reused by then stay in use.
 
 use super::apply::{admit_replica, restamp_as_owned};
 use super::job::{Fetch, Job, JobKind, Offer};
@@ -81,8 +84,8 @@ impl Recovery {
     }
 }
 
-/// Returns `true` if the server should request its own records from its partners. Samba does not:
-/// its deleted records were seen to stay deleted while a partner still had them.
+/// Returns `true` if the server should request all its own records from its partners. Samba does
+/// not: its deleted records were seen to stay deleted while a partner still had them.
 pub(super) fn recovers_own_records(ctx: &Ctx<'_>) -> bool {
     ctx.core.names.is_empty() && !ctx.core.profile.version.is_samba()
 }
@@ -131,6 +134,9 @@ impl Replication {
         scope: ReplicationScope,
         ctx: &mut Ctx<'_>,
     ) -> u32 {
+        if ctx.core.has_exact_counter() {
+            ctx.core.repair_counter(upto, EventSubject::peer(fetch.from), ctx.out);
+        }
         let first = fetch.min.max(self.recovery.known.next());
         let mut behind = own_names(first..=upto, ctx);
         let mut stored = 0;
@@ -144,6 +150,15 @@ impl Replication {
             }
             match ctx.core.names.get(&key.0, &key.1) {
                 None => {
+                    ctx.core.put(record, ctx.out);
+                    stored += 1;
+                }
+                // The record changed after the copy from which the database was restored.
+                Some(ours)
+                    if ctx.core.has_exact_counter()
+                        && ours.owner == fetch.owner
+                        && ours.version < fetch.min =>
+                {
                     ctx.core.put(record, ctx.out);
                     stored += 1;
                 }

@@ -275,7 +275,7 @@ impl<'a, 'i> Case<'a, 'i> {
     pub(super) fn host_down(&mut self, host: HostId, consequence: &str) -> bool {
         let state = self.world.host(host);
         let is = match state.state() {
-            HostState::On if state.address().is_link_local() => {
+            HostState::On if self.world.unrouted_network(host).is_some() => {
                 return self.ask(&MissingAddress(host), consequence);
             }
             HostState::On if !state.address().is_unspecified() => return false,

@@ -41,7 +41,7 @@ pub use client_details::Success;
 pub(crate) use server_details::WinsDetails;
 
 use crate::nbt::model::history::NbtHistory;
-use crate::nbt::model::questions::{MissingRecord, ReusedAddress, UnresolvedName};
+use crate::nbt::model::questions::{MissingRecord, ReusedAddress, UnresolvedName, WrongAddress};
 use case::Case;
 use std::any::Any;
 use winstorm_scenario::{FailedLookup, FailedMetric, Inquiry, MissingName, UnexpectedEvent};
@@ -53,6 +53,10 @@ pub(crate) fn answer(history: &NbtHistory, question: &dyn Any, inquiry: &mut Inq
         case.failed_lookup(lookup);
     } else if let Some(&UnresolvedName { client, name }) = question.downcast_ref() {
         case.unresolved_name(client, name);
+    } else if let Some(&WrongAddress { client, name, source, address }) = question.downcast_ref() {
+        if let Some(attempt) = case.attempt(client, name, None) {
+            case.wrong_address(attempt, source, address);
+        }
     } else if let Some(&MissingRecord { server, name }) = question.downcast_ref() {
         case.missing_record(server, name, &Default::default());
     } else if let Some(ReusedAddress(lookup)) = question.downcast_ref() {
