@@ -4,13 +4,16 @@
 //! failover protocol is not simulated. Instead, one server is active in each run and leases all
 //! addresses, and a guess repeats the run with each server whose options differ.
 
-use super::network::{Findings, ImportedHost, ImportedNetwork, ImportedSubnet, comma_list};
+use super::network::{Findings, ImportedHost, ImportedNetwork, ImportedSubnet};
 use super::subnets::{OVERLAPPING_SITES_HINT, describe_options, merge_ranges, subtract_ranges};
 use crate::facts::{Citation, Export, FailoverFact, MachineRef, OptionFacts, ScopeFact};
 use std::cmp::Reverse;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
+
+/// The maximum number of a subnet's servers that are simulated in place of the active one.
+pub(crate) const OTHER_SERVERS_MAX: usize = 8;
 
 /// A scope, with its place in the scenario.
 pub(crate) struct PlacedScope<'a> {
@@ -30,6 +33,15 @@ impl ImportedSubnet {
 
     pub(super) fn all_dhcp_mut(&mut self) -> impl Iterator<Item = &mut (Ipv4Addr, ScopeFact)> {
         self.dhcp.iter_mut().chain(&mut self.other_dhcp)
+    }
+
+    /// Returns the positions in [`Self::all_dhcp`] of the servers whose options differ from those of
+    /// the active one.
+    pub(crate) fn differing_dhcp(&self) -> Vec<usize> {
+        let Some((_, active)) = &self.dhcp else { return Vec::new() };
+        let differing =
+            self.all_dhcp().enumerate().filter(|(_, (_, scope))| !scope.has_options_of(active));
+        differing.map(|(position, _)| position).collect()
     }
 
     /// Returns the options of the server that best explains the known settings of `host`. Compared
@@ -131,16 +143,26 @@ impl ImportedNetwork {
                 self.findings.compare_options(active, other);
                 self.findings.compare_reservations(exports, active, other);
             }
+            if subnet.differing_dhcp().len() > OTHER_SERVERS_MAX {
+                let what = format!(
+                    "{} has too many DHCP servers to simulate each one's options",
+                    subnet.prefix
+                );
+                self.findings.unchecked.push((what, OVERLAPPING_SITES_HINT));
+            }
             let servers = SortedSet::from_iter(subnet.all_dhcp().map(|(server, scope)| {
                 format!("{} ({})", self.machines[server].id, scope.at.file)
             }));
-            groups.insert(Vec::from_iter(servers).join(" and "));
+            groups.insert(match &Vec::from_iter(servers)[..] {
+                [one, other] => format!("{one} and {other}"),
+                many => abbreviate_list(many),
+            });
         }
         if !groups.is_empty() {
             self.findings.caveats.push(format!(
                 "the DHCP servers {} share a subnet; each is simulated alone with its own options, \
                  and DHCP failover is not simulated",
-                comma_list(groups)
+                abbreviate_list(groups)
             ));
         }
     }

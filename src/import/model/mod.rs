@@ -20,7 +20,7 @@ mod zone_servers;
 mod zones;
 
 pub(super) use clients::PLACEHOLDER_SERVER;
-pub(super) use dhcp_partners::PlacedScope;
+pub(super) use dhcp_partners::{OTHER_SERVERS_MAX, PlacedScope};
 pub(super) use network::*;
 pub(super) use pools::move_scope;
 pub(super) use subnets::{merge_ranges, subtract_ranges};

@@ -219,6 +219,14 @@ fn known_settings_that_are_not_imported_are_listed() {
 }
 
 #[test]
+fn the_failover_peer_of_pfsense_is_listed() {
+    let text = sample("pfsense.xml");
+    let paired =
+        text.replacen("</range>", "</range><failover_peerip>10.7.3.2</failover_peerip>", 1);
+    assert_eq!(unread_lines(&file("a", &paired)).len(), unread_lines(&file("a", &text)).len() + 1);
+}
+
+#[test]
 fn dnsmasq_on_opnsense_gives_scopes_hosts_and_origins() {
     let text = sample("opnsense.xml");
     let export = file("file", &text);

@@ -60,7 +60,7 @@ const HARMLESS: Harmless = &[
         "arp_table_static_entry cid custom_kea_config+ ddnsclientupdates ddnsdomain* \
             ddnsforcehostname denyunknown dhcpleaseinlocaltime disablepingcheck *dnsregpolicy+ \
             *dnsregpolicy+default dnsserver+ defaultleasetime domain+ domainsearchlist+ \
-            failover_* filename* gateway+ hostname ignorebootp ignoreclientuids ignoreuids \
+            failover_*+ filename* gateway+ hostname ignorebootp ignoreclientuids ignoreuids \
             interface_mtu item+ ldap mac mac_allow mac_deny maxleasetime netboot netmask+ \
             nextserver nonak ntpserver numberoptions+ pool+ range+ rootpath staticarp statsgraph \
             tftp* to+ uefihttpboot winsserver+",

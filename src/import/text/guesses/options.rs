@@ -2,7 +2,7 @@
 
 use super::{Changes, Guess, Guesser};
 use crate::facts::{AlternativeOptions, OptionFacts};
-use crate::model::{ImportedHost, ImportedNetwork, PlacedScope, is_usable};
+use crate::model::{ImportedHost, ImportedNetwork, OTHER_SERVERS_MAX, PlacedScope, is_usable};
 use crate::text::hosts::HostEntry;
 use crate::text::page::{toml_array, toml_string};
 use std::net::Ipv4Addr;
@@ -60,8 +60,10 @@ impl Guesser<'_> {
         let mut runs: SortedMap<usize, (SortedSet<&String>, Changes)> = SortedMap::new();
         for shared in scopes.chunk_by(|a, b| a.subnet.prefix == b.subnet.prefix) {
             let active = &shared[0];
-            let differing = shared.iter().filter(|other| !other.scope.has_options_of(active.scope));
-            for (index, other) in differing.enumerate() {
+            for (index, &place) in
+                active.subnet.differing_dhcp().iter().take(OTHER_SERVERS_MAX).enumerate()
+            {
+                let other = &shared[place];
                 networks.insert(other.subnet.prefix);
                 let (servers, changes) = runs.entry(index).or_default();
                 servers.insert(&self.network.machines[&other.server].id);
