@@ -196,6 +196,26 @@ fn every_router_and_vpn_gets_the_commands_for_its_own_places() {
 }
 
 #[test]
+fn a_pool_or_tag_that_is_not_simulated_is_still_changed() {
+    let pool = "<pool><range><from>10.7.3.210</from><to>10.7.3.220</to></range>\
+                <winsserver>10.7.9.7</winsserver></pool><staticmap>";
+    let tag = "config tag 'old'\n\tlist dhcp_option '44,10.7.9.7'\n";
+    for (configuration, expected) in [
+        (
+            read_file("tests/exports/pfsense.xml").replacen("<staticmap>", pool, 1),
+            "the DHCP pool at 10.7.3.210",
+        ),
+        (
+            read_file("tests/exports/openwrt.txt") + tag,
+            "uci del_list 'dhcp.old.dhcp_option=44,10.7.9.7'",
+        ),
+    ] {
+        let steps = Steps::of(&import(&configuration, &[]), &[]);
+        assert_contains(&steps.lines("option 44", "commands"), &[expected]);
+    }
+}
+
+#[test]
 fn anonymous_hides_the_names_of_places() {
     assert_contains(&import(IOS, &[]), &[r#"level = "parent", name = "SITE""#]);
     let hidden = import(IOS, &["--anonymous"]);

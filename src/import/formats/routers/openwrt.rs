@@ -114,6 +114,12 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
         }
         router.reserve(host.line, host.text("ip"), host.text("name"), own);
     }
+    for (name, section) in tags {
+        if !of_tags.contains_key(name) && options(&mut router, section) != OptionFacts::default() {
+            let why = "the options of a tag are simulated only for hosts with a fixed address";
+            router.export.warn(section.line, why.into());
+        }
+    }
     read_dns_entries(&mut router, &all, shared.domain.as_deref().unwrap_or_default());
     resolve_own_address(&mut router.server, &router.interfaces);
     router.finish(text, &all, HARMLESS);

@@ -204,7 +204,15 @@ fn read_dhcp(
         return;
     }
     let mut pool = Pool { name: &section.kind, subnet, ..Pool::new(section, origin, options) };
-    // The WINS servers of an additional pool stay unread, and are therefore reported.
+    for additional in section.nested(all, "pool") {
+        let first =
+            additional.nested(all, "range").find_map(|range| range.text("from").parse().ok());
+        let origin = Origin { network: subnet, address: first, ..Origin::new(OriginLevel::Pool) };
+        if dhcp_options(router, all, additional, &origin) != OptionFacts::default() {
+            let why = "the options of an additional pool are not simulated";
+            router.export.warn(additional.line, why.into());
+        }
+    }
     for part in [section].into_iter().chain(section.nested(all, "pool")) {
         for range in part.nested(all, "range").filter(|it| !it.text("from").is_empty()) {
             pool.ranges.extend(router.range(range.line, range.text("from"), range.text("to")));
