@@ -30,8 +30,14 @@ static PROGRAM: Spec = spec(
         key(
             "preset",
             Kind::Keyword(PRESET_NAMES),
-            "A known program, whose configuration is derived from the host's keys `nbt`, `wins` and \
-             `browser`. Default: none.",
+            "A known program, whose configuration is derived from the host's keys `nbt`, `wins`, \
+             `browser` and `dhcp_server`. Default: none.",
+        ),
+        key(
+            "members",
+            Hosts,
+            "All nodes of a `ctdb` cluster, or the primary and the secondary of a `dhcpd` failover \
+             pair, in that order. Every member must have the same list. Default: none.",
         ),
         key(
             "command",
@@ -92,7 +98,7 @@ static PROGRAM: Spec = spec(
             "version_option",
             Text,
             "The argument with which the program prints its version for the results. Default: \
-             `--version` for a preset; otherwise, only the hash is recorded.",
+             `--version` for a preset other than `ctdb`; otherwise, only the hash is recorded.",
         ),
     ],
 );

@@ -70,6 +70,10 @@ impl fmt::Debug for CachedVersion {
     }
 }
 
+/// The name of the generated shell script that starts a program, if its preset needs one. The
+/// script's arguments are the program's executable and arguments.
+pub(crate) const START_SCRIPT: &str = "start.sh";
+
 /// The name under which `service_crash` and `service_runs` know every program.
 pub(crate) const SERVICE: &str = "program";
 

@@ -3,9 +3,14 @@
 //! Samba's presets translate the keys that configure the simulated Samba, so that the model and the
 //! original can run in the same scenario. A key without a translation is an error.
 
+mod ctdb;
+mod dhcpd;
+
 use crate::linux::{find_domain, find_executable};
-use crate::plan::ProgramPlan;
+use crate::plan::{ProgramPlan, START_SCRIPT};
+use crate::setup::preset_of;
 use std::net::Ipv4Addr;
+use winstorm_base::unique_in_order;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::document::Table;
@@ -23,31 +28,23 @@ pub(crate) struct Preset {
     pub configure: fn(&mut Configuration<'_, '_>),
 }
 
-pub(crate) const PRESET_NAMES: &[&str] =
-    &[PRESETS[0].name, PRESETS[1].name, PRESETS[2].name, PRESETS[3].name];
+pub(crate) const PRESET_NAMES: &[&str] = &[
+    PRESETS[0].name,
+    PRESETS[1].name,
+    PRESETS[2].name,
+    PRESETS[3].name,
+    PRESETS[4].name,
+    PRESETS[5].name,
+    PRESETS[6].name,
+];
 
-pub(crate) const PRESETS: [Preset; 4] = [
+pub(crate) const PRESETS: [Preset; 7] = [
     Preset {
         name: "nmbd",
         executable: "nmbd",
         packages: "samba",
         arguments: &["--foreground", "--debug-stdout", "--configfile={run}/smb.conf"],
-        keys: &[
-            "nbt",
-            "nbt.domain",
-            "nbt.role",
-            "nbt.servers",
-            "wins",
-            "wins.ttl_max",
-            "wins.ttl_min",
-            "wins.dns_proxy",
-            "wins.renewal_interval",
-            "browser",
-            "browser.domain_master",
-            "browser.maintain_server_list",
-            "browser.os_level",
-            "browser.preferred_master",
-        ],
+        keys: NMBD_KEYS,
         configure: nmbd,
     },
     Preset {
@@ -90,7 +87,71 @@ pub(crate) const PRESETS: [Preset; 4] = [
         ],
         configure: domain_controller,
     },
+    Preset {
+        name: "smbd",
+        executable: "smbd",
+        packages: "samba",
+        arguments: &["--foreground", "--debug-stdout", "--configfile={run}/smb.conf"],
+        keys: NMBD_KEYS,
+        configure: smbd,
+    },
+    Preset {
+        name: "ctdb",
+        executable: "ctdbd",
+        packages: "ctdb",
+        arguments: &["--interactive"],
+        keys: &["program.members"],
+        configure: ctdb::ctdb,
+    },
+    Preset {
+        name: "dhcpd",
+        executable: "dhcpd",
+        packages: "isc-dhcp-server",
+        arguments: &["-4", "-d", "--no-pid", "-cf", "{run}/dhcpd.conf"],
+        keys: &[
+            "program.members",
+            "dhcp_server",
+            "dhcp_server.conflict_detection",
+            "dhcp_server.origins",
+            "dhcp_server.scopes",
+            "dhcp_server.lease",
+            "dhcp_server.wins",
+            "dhcp_server.node_type",
+            "dhcp_server.dns",
+            "dhcp_server.domain",
+            "dhcp_server.netbios_scope",
+            "dhcp_server.netbios",
+        ],
+        configure: dhcpd::dhcpd,
+    },
 ];
+
+const NMBD_KEYS: &[&str] = &[
+    "nbt",
+    "nbt.domain",
+    "nbt.role",
+    "nbt.servers",
+    "wins",
+    "wins.ttl_max",
+    "wins.ttl_min",
+    "wins.dns_proxy",
+    "wins.renewal_interval",
+    "browser",
+    "browser.domain_master",
+    "browser.maintain_server_list",
+    "browser.os_level",
+    "browser.preferred_master",
+];
+
+/// Starts smbd, and the nmbd in the same folder. Only the exit code of the first process is
+/// checked, so a failure of nmbd has to end smbd too.
+const SMBD_START: &str = r#"{
+    "${1%/*}/nmbd" --foreground --debug-stdout "--configfile={run}/smb.conf" && exit
+    echo "error: nmbd exited with code $?"
+    kill -KILL $$
+} &
+exec "$@"
+"#;
 
 const CONTROLLER_PACKAGES: &str =
     "samba samba-ad-provision samba-dsdb-modules samba-vfs-modules ldb-tools";
@@ -167,12 +228,74 @@ impl Configuration<'_, '_> {
         self.program.generated.push(("smb.conf", sections.collect()));
     }
 
+    /// Returns the hosts in `program.members`, or `None` after reporting an error.
+    fn members(&mut self) -> Option<Vec<HostId>> {
+        let members = self.members_in(self.entry);
+        let plan = &self.builder.plan;
+        let group_of = |host: HostId| plan.hosts[host.index()].group;
+        let missing = plan
+            .host_refs()
+            .find(|&host| group_of(host) == group_of(self.host) && !members.contains(&host));
+        if let Some(host) = missing {
+            let message = format!("`{}` is not one of its own `members`", plan.name_of(host));
+            self.refuse(&message, "list all members, including this host");
+            return None;
+        }
+        let preset_name = |entry| preset_of(entry).map(|preset| preset.name);
+        for &member in &members {
+            let entry = self.builder.entry_of(member)?.node.keys();
+            if preset_name(entry) != preset_name(self.entry) || self.members_in(entry) != members {
+                let name = self.builder.plan.name_of(member);
+                let message = format!("the member `{name}` has another preset or other `members`");
+                self.refuse(&message, "give all members the same list, in the same order");
+                return None;
+            }
+        }
+        Some(members)
+    }
+
+    /// Returns the hosts in `program.members` of `entry`, in the order in which they are written.
+    fn members_in(&mut self, entry: &Table) -> Vec<HostId> {
+        let patterns = entry.inner("program").items("members");
+        unique_in_order(patterns.iter().flat_map(|pattern| self.builder.host_set(pattern)))
+    }
+
+    fn require_fixed_address(&mut self) {
+        if self.builder.plan.hosts[self.host.index()].obtains_address {
+            let message = format!("{} needs a fixed address", self.program.title);
+            self.refuse(&message, "remove `dhcp`");
+        }
+    }
+
+    /// Starts the program through the shell script `text`. See [`START_SCRIPT`].
+    fn start_with(&mut self, text: &str) {
+        self.program.generated.push((START_SCRIPT, text.into()));
+    }
+
     fn refuse(&mut self, message: &str, hint: impl Into<String>) {
         self.builder.out.add(Diagnostic::new(self.entry.span("program"), message).note(hint));
     }
 }
 
 fn nmbd(config: &mut Configuration<'_, '_>) {
+    let lines = nmbd_settings(config);
+    // nmbd locks every record whenever it saves its database, and nothing else uses its files.
+    config.program.skips_locks = true;
+    config.write_smb_conf(lines, "private dir = {run}");
+}
+
+fn smbd(config: &mut Configuration<'_, '_>) {
+    let mut lines = nmbd_settings(config);
+    // Browse lists travel only over SMB1, which has been off by default since Samba 4.11.
+    lines.push("server min protocol = NT1\nclient min protocol = NT1".into());
+    // The printers would be those of the real machine.
+    lines.push("load printers = no".into());
+    config.write_smb_conf(lines, "private dir = {dir}");
+    config.start_with(SMBD_START);
+}
+
+/// Returns the lines of smb.conf for the host's keys `nbt` and `browser`.
+fn nmbd_settings(config: &mut Configuration<'_, '_>) -> Vec<String> {
     if config.program.wins_partners.is_some() && !config.wins_servers().is_empty() {
         config.refuse(
             "nmbd cannot be a WINS server and the client of one",
@@ -205,9 +328,9 @@ fn nmbd(config: &mut Configuration<'_, '_>) {
     lines.extend(browser.count("os_level").map(|it| format!("os level = {it}")));
     lines.extend(browser.switch("preferred_master").map(|it| format!("preferred master = {it}")));
     lines.extend(matches!(role, Some("pdc" | "bdc")).then(|| "domain logons = yes".into()));
-    // nmbd locks every record whenever it saves its database, and nothing else uses its files.
-    config.program.skips_locks = true;
-    config.write_smb_conf(lines, "private dir = {run}");
+    // Samba 4.22 does not report the results of elections at the default level, as 4.17 does.
+    lines.extend(is_browser.then(|| "log level = 1".into()));
+    lines
 }
 
 fn nmblookup(config: &mut Configuration<'_, '_>) {

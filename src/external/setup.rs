@@ -201,7 +201,7 @@ fn refusal(builder: &PlanBuilder<'_>) -> Option<(String, &'static str)> {
     }
 }
 
-fn preset_of(entry: &Table) -> Option<&'static Preset> {
+pub(crate) fn preset_of(entry: &Table) -> Option<&'static Preset> {
     let name = entry.get("program")?.or_key("preset")?.text()?;
     PRESETS.iter().find(|it| it.name == name)
 }
@@ -317,7 +317,11 @@ fn check_keys(builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table, preset
     let subject = preset
         .map_or("a program without a preset".into(), |it| format!("the preset `{}`", it.name));
     let mut ignored = Vec::new();
-    for key in REPLACED_KEYS.into_iter().filter(|key| entry.switch(key) != Some(false)) {
+    // Beside any other program, `dhcp_server` runs the simulated server.
+    let dhcp_server = Some("dhcp_server").filter(|key| known.contains(key));
+    for key in
+        REPLACED_KEYS.into_iter().chain(dhcp_server).filter(|key| entry.switch(key) != Some(false))
+    {
         if !known.contains(&key) {
             ignored.extend(entry.key_span(key).map(|span| (key.to_string(), span)));
             continue;
@@ -338,6 +342,11 @@ fn check_keys(builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table, preset
     ignored.extend(
         own.iter().filter_map(|key| Some((key.to_string(), entry.inner("program").key_span(key)?))),
     );
+    if !known.contains(&"program.members") {
+        ignored.extend(
+            entry.inner("program").key_span("members").map(|span| ("members".into(), span)),
+        );
+    }
     let profile = entry.key_span("profile").filter(|_| entry.text("profile") != Some("samba"));
     ignored.extend(profile.map(|span| ("profile".into(), span)));
     for (key, span) in ignored {
@@ -358,7 +367,9 @@ fn replace_services(plan: &mut WorldPlan, first: HostId, entry: &Table) {
     let (group, preset) = (plan.hosts[first.index()].group, preset_of(entry).map(|it| it.name));
     for host in Vec::from_iter(plan.host_refs().filter(|it| plan.hosts[it.index()].group == group))
     {
-        if matches!(preset, None | Some("nmbd" | "samba-ad")) && plan.nbt_of(host).is_some() {
+        if matches!(preset, None | Some("nmbd" | "smbd" | "samba-ad"))
+            && plan.nbt_of(host).is_some()
+        {
             let names = plan.identity(host).into_iter().flat_map(|it| it.startup_names());
             let holder = Assignee::Host(host);
             plan.parts.of_mut().extend(names.map(|it| NameAssignment {
@@ -368,7 +379,7 @@ fn replace_services(plan: &mut WorldPlan, first: HostId, entry: &Table) {
             }));
         }
         let own = &mut plan.hosts[host.index()];
-        own.has_server |= matches!(preset, None | Some("dnsmasq"));
+        own.has_server |= matches!(preset, None | Some("dnsmasq" | "dhcpd" | "smbd" | "ctdb"));
         own.needs_registry = false;
     }
     plan.remove_part_of_group::<NbtPlan>(first);

@@ -10,7 +10,7 @@ use super::ports::{Sniffer, Subscription, Topic};
 use super::service::{Received, ServicePlacement};
 use super::system::SystemPart;
 use super::world::{PendingNotification, World};
-use crate::net::{InterfaceId, PacketHeader, SubnetId};
+use crate::net::{InterfaceId, PacketHeader, Station, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::{
@@ -355,6 +355,12 @@ impl HostContext<'_> {
         let own = self.world.hosts[self.h].interface;
         let holder = self.world.net.interface_at(address).filter(|&holder| holder != own);
         holder.is_some_and(|holder| self.world.answers_arp(holder, own, self.sched.now()))
+    }
+
+    /// Returns the host that has `address`, if any, whether or not it can be reached.
+    pub fn station_at(&self, address: Ipv4Addr) -> Option<Station> {
+        let (.., host) = self.world.net.interface(self.world.net.interface_at(address)?);
+        Some(Station::Host(host))
     }
 
     /// Returns `true` if `address` belongs to a router.

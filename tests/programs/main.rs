@@ -3,10 +3,12 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
 mod as_on_linux;
+mod dhcpd;
 mod failures;
 mod faults;
 mod invariants;
 mod models;
+mod packet_sockets;
 mod presets;
 mod security;
 mod support;

@@ -19,6 +19,19 @@ step = [{ at = '8min', lookup = { on = 'client', name = 'files' } },
 expect = [{ always = 'found', lookup_success.at_least = '100%' }]
 ";
 
+/// Runs the scenario as an ordinary user, and returns the summary. The run must pass.
+fn run_unprivileged(folder: &Workspace) -> String {
+    const UNPRIVILEGED: u32 = 65534;
+    let arguments = "run test.toml --allow-programs -v";
+    output(0, Command::new("cp").arg(env!("CARGO_BIN_EXE_winstorm")).arg(folder.0.path()));
+    fs::set_permissions(&folder.0, fs::Permissions::from_mode(0o755)).unwrap();
+    let mut copy = Command::new(folder.0.path().join("winstorm"));
+    if folder.0.path().metadata().unwrap().uid() == 0 {
+        copy.uid(UNPRIVILEGED).gid(UNPRIVILEGED);
+    }
+    output(0, copy.env_clear().current_dir(&folder.0).args(arguments.split(' ')))
+}
+
 #[test]
 #[ignore = "needs Samba and dnsmasq"]
 fn the_output_folder_has_the_files_log_packets_and_identity_of_a_program() {
@@ -45,15 +58,8 @@ fn the_output_folder_has_the_files_log_packets_and_identity_of_a_program() {
 #[test]
 #[ignore = "needs Samba and dnsmasq"]
 fn an_ordinary_user_can_run_the_presets() {
-    const UNPRIVILEGED: u32 = 65534;
-    let (folder, arguments) = (Workspace::new(OFFICE), "run test.toml --allow-programs -v");
-    output(0, Command::new("cp").arg(env!("CARGO_BIN_EXE_winstorm")).arg(folder.0.path()));
-    fs::set_permissions(&folder.0, fs::Permissions::from_mode(0o755)).unwrap();
-    let mut copy = Command::new(folder.0.path().join("winstorm"));
-    if folder.0.path().metadata().unwrap().uid() == 0 {
-        copy.uid(UNPRIVILEGED).gid(UNPRIVILEGED);
-    }
-    let text = output(0, copy.env_clear().current_dir(&folder.0).args(arguments.split(' ')));
+    let folder = Workspace::new(OFFICE);
+    let text = run_unprivileged(&folder);
     // The digests can differ, because dnsmasq warns if it runs as root.
     let packets = metric(&folder.run(1), "program.packets");
     assert!(text.contains(&format!("Packets sent by programs {packets} ")), "{text}");
@@ -227,4 +233,51 @@ fn a_real_master_browser_is_not_taken_for_a_missing_one() {
     let folder =
         Workspace::new(&format!("{hosts}expect = [{{ always = 'x', master_browsers.count = 0 }}]"));
     assert!(output(2, &mut folder.command("check test.toml")).contains("cannot see the role"));
+}
+
+#[test]
+#[ignore = "needs Samba, CTDB and dhcpd"]
+fn smbd_ctdb_and_dhcpd_need_no_privileges() {
+    for name in ["smbd-browse-lists", "ctdb-cluster", "dhcpd-failover"] {
+        let folder = Workspace::new("");
+        let text = fs::read_to_string(format!("scenarios/programs/{name}.toml")).unwrap();
+        folder.write("test.toml", &text);
+        run_unprivileged(&folder);
+    }
+}
+
+#[test]
+#[ignore = "needs Samba"]
+fn the_preset_smbd_fails_if_its_nmbd_does() {
+    let folder = Workspace::new(
+        "host.a = { on = 'lan', wins = true, program = { preset = 'smbd', config = ['wins server = 10.1.0.9'] } }",
+    );
+    let text = output(1, &mut folder.command("run test.toml --allow-programs"));
+    assert!(text.contains("nmbd exited with code 1"), "{text}");
+}
+
+#[test]
+#[ignore = "needs CTDB"]
+fn ctdb_gets_its_settings_tunables_and_scripts() {
+    let folder = Workspace::new(
+        "[host.a]
+         on = 'lan'
+         [host.a.program]
+         preset = 'ctdb'
+         members = 'a'
+         files = ['notify.sh']
+         config = ['KeepaliveLimit=3', '[legacy]', 'lmaster capability = false']",
+    );
+    let script = "[ $1 != setup ] || { ctdb getvar KeepaliveLimit; ctdb getcapabilities; } >&2";
+    folder.write("notify.sh", &format!("#!/bin/sh\n{script}\n"));
+    let path = folder.0.path().join("test.toml");
+    let lines = printed(&load(&path, &["duration=33s"]).unwrap().run(1)).concat().replace(' ', "");
+    assert!(lines.contains("KeepaliveLimit=3") && lines.contains("LMASTER:NO"), "{lines}");
+    for (setting, message) in [
+        ("host.a.program=ctdb", "needs the list of all nodes"),
+        ("host.a.wins=true", "does not apply to the preset `ctdb`"),
+        ("host.a.dhcp=true", "needs a fixed address"),
+    ] {
+        assert!(load(&path, &[setting]).err().expect(setting).contains(message), "{setting}");
+    }
 }

@@ -40,7 +40,7 @@ int main(int argc, char **argv) {
     MODE("crash") sleep(60), puts("giving up"), abort();
     MODE("rubbish") fwrite(data, 1, 10, stdout);
     MODE("thread") pthread_create(&(pthread_t){0}, NULL, idle, NULL);
-    MODE("raw") socket(AF_PACKET, SOCK_RAW, 0);
+    MODE("raw") socket(AF_INET, SOCK_RAW, IPPROTO_RAW);
     MODE("chance") {
         unsigned call, file;
         getrandom(&call, 4, 0), fread(&file, 4, 1, fopen("/dev/urandom", "r"));

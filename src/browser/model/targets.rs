@@ -140,7 +140,13 @@ pub(super) fn listed_servers(
     let mut phrases = Vec::from_iter(names.iter().map(|name| name.text()));
     if names.is_empty() || !others.is_empty() {
         let rest = Item { span: node.span, value: Toml::List(others) };
-        let hosts = named_browsers(builder, if names.is_empty() { node } else { &rest })?;
+        let hosts = builder.host_set(if names.is_empty() { node } else { &rest });
+        // An external program may announce itself, although it has no simulated service.
+        let mut simulated = hosts.clone();
+        simulated.retain(|&host| !builder.plan.runs_program(host));
+        if !have_service(builder, &simulated, node.span) || hosts.is_empty() {
+            return None;
+        }
         phrases.push(builder.describer().hosts(&hosts));
         names.extend(hosts.iter().map(|&host| builder.plan.listed_as(host)));
     }

@@ -11,7 +11,7 @@ use crate::{
 };
 use std::net::Ipv4Addr;
 
-use winstorm_scenario::document::{Entry, Item, Table, Toml};
+use winstorm_scenario::document::{Entry, Item, Span, Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::{EnumKind, keyword_enum};
@@ -19,7 +19,7 @@ use winstorm_scenario::{
     HostProfile, InstalledService, Keyword, PlanBuilder, PropagationDelay, RelaysRequests, Step,
     keyword, values,
 };
-use winstorm_sim::HostContext;
+use winstorm_sim::{HostContext, HostId};
 use winstorm_wire::name_service::NodeType;
 
 keyword_enum! { DhcpServerInjectedBug {
@@ -127,6 +127,11 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     let host = builder.host(table.get("on")?)?;
     let options = options(builder, table);
     let name = builder.plan.name_of(host).to_string();
+    if builder.plan.part_of_group::<ExternalServer>(host).is_some() {
+        let message = format!("a step cannot change the options of the program on `{name}`");
+        builder.report_error(table.span("on"), message);
+        return None;
+    }
     let Some(server) = ServerFact::on(&builder.plan, host) else {
         let hint = "add `dhcp_server` to that host, or specify another host";
         builder.out.refuse(table.span("on"), format!("`{name}` is not a DHCP server"), hint);
@@ -356,10 +361,32 @@ static SCOPE: Spec = Spec {
     )
 };
 
+/// A marker on a group of hosts whose `dhcp_server` configures an external program.
+#[derive(Debug)]
+struct ExternalServer;
+
+/// Reads the `dhcp_server` in the `entry` of `host` for an external program, which then takes the
+/// place of the simulated server. Returns `None` if the key is missing or has a reported error.
+///
+/// Call this before services are installed, which is after [`winstorm_scenario::ReadPass::Settings`].
+pub fn replace_server(
+    builder: &mut PlanBuilder<'_>,
+    host: HostId,
+    entry: &Table,
+) -> Option<DhcpConfig> {
+    builder.plan.set_part_of_group(host, ExternalServer);
+    let table = entry.get("dhcp_server")?.table()?;
+    let (config, _) = server_config(builder, table, DhcpProfile::w2k3());
+    Some(config)
+}
+
 fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledService> {
     let table = entry.node.table()?;
     let host = *builder.installing.first()?;
-    let mut profile = match builder.plan.group_of(host).profile {
+    if builder.plan.part_of_group::<ExternalServer>(host).is_some() {
+        return None;
+    }
+    let profile = match builder.plan.group_of(host).profile {
         HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => DhcpProfile::nt351(),
         HostProfile::Nt40 { sp } => DhcpProfile::nt40_sp(sp),
         HostProfile::W2k => DhcpProfile::w2k(),
@@ -374,25 +401,10 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
             return None;
         }
     };
-    profile.lease = table.parse("lease", values::interval).unwrap_or(profile.lease);
-    profile.injected_bugs = table.value("injected_bugs").unwrap_or_default();
-    profile.probes = table.count("conflict_detection").map_or(profile.probes, |n| n as u8);
-    let mut config = without_scopes(profile, &options(builder, table));
-    let (mut description, mut spans) = (Vec::new(), Vec::new());
-    for node in table.items("scopes") {
-        let Some(table) = node.table() else { continue };
-        let Some(scope) = scope(builder, table, &config) else { continue };
-        let AddressRange { first, last } = scope.range;
-        description.push(format!("{first} to {last}"));
-        config.scopes.push(scope);
-        let errors = config.check_last_scope();
-        errors.iter().for_each(|error| builder.out.add(diagnose(error, node.span, table)));
-        match errors.is_empty() {
-            true => spans.push(table.span_or("range", node.span)),
-            false => drop(config.scopes.pop()),
-        }
-    }
-    origins::check(builder, table);
+    let (config, spans) = server_config(builder, table, profile);
+    let ranges = config.scopes.iter().map(|scope| scope.range);
+    let description =
+        Vec::from_iter(ranges.map(|range| format!("{} to {}", range.first, range.last)));
     let clustered = table.is_on("clustered").then(|| table.span_or("clustered", entry.key_span));
     let scopes = spans.into_iter().zip(config.scopes.clone()).collect();
     let mut description = format!("DHCP server for {}", description.join(" and "));
@@ -402,6 +414,32 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
     let mut installed = install_server(description, config, clustered.is_some());
     installed.facts.add(ServerFact { span: entry.key_span, clustered, scopes });
     Some(installed)
+}
+
+/// Returns the configuration in a `dhcp_server` table, and the location of each scope's range.
+fn server_config(
+    builder: &mut PlanBuilder<'_>,
+    table: &Table,
+    mut profile: DhcpProfile,
+) -> (DhcpConfig, Vec<Span>) {
+    profile.lease = table.parse("lease", values::interval).unwrap_or(profile.lease);
+    profile.injected_bugs = table.value("injected_bugs").unwrap_or_default();
+    profile.probes = table.count("conflict_detection").map_or(profile.probes, |n| n as u8);
+    let mut config = without_scopes(profile, &options(builder, table));
+    let mut spans = Vec::new();
+    for node in table.items("scopes") {
+        let Some(table) = node.table() else { continue };
+        let Some(scope) = scope(builder, table, &config) else { continue };
+        config.scopes.push(scope);
+        let errors = config.check_last_scope();
+        errors.iter().for_each(|error| builder.out.add(diagnose(error, node.span, table)));
+        match errors.is_empty() {
+            true => spans.push(table.span_or("range", node.span)),
+            false => drop(config.scopes.pop()),
+        }
+    }
+    origins::check(builder, table);
+    (config, spans)
 }
 
 fn scope(builder: &mut PlanBuilder<'_>, table: &Table, config: &DhcpConfig) -> Option<ScopeConfig> {

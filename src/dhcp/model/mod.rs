@@ -23,6 +23,8 @@ use super::{CLIENT_PORT, SERVER_PORT};
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
+pub use keywords::replace_server;
+
 /// The DHCP plugin.
 pub static DHCP: Plugin = Plugin {
     ports: &[Port::Udp(SERVER_PORT), Port::Udp(CLIENT_PORT)],

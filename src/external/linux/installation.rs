@@ -3,7 +3,7 @@
 use super::folder::Folder;
 use super::supervision::Failure;
 use super::trace::{Interface, System};
-use crate::plan::{Executable, InitialFile, ProgramPlan};
+use crate::plan::{Executable, InitialFile, ProgramPlan, START_SCRIPT};
 use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 use std::os::unix::fs::MetadataExt;
@@ -52,6 +52,18 @@ pub(crate) fn version(program: &ProgramPlan) -> Option<String> {
     run_to_end(command, program, &mut folder).ok()?;
     let line = folder.read_output(true).ok()?.into_iter().next()?;
     line.split("Copyright").next().map(|it| it.trim().into())
+}
+
+/// Returns the command that starts the program, through its start script if it has one.
+pub(super) fn start_command(program: &ProgramPlan, folder: &Folder) -> Result<Command, Failure> {
+    if program.generated.iter().all(|(name, _)| *name != START_SCRIPT) {
+        return command(program, &program.executable, &program.arguments, folder);
+    }
+    let shell = Executable { path: "/bin/sh".into(), ..Executable::default() };
+    let paths = [folder.run().join(START_SCRIPT), folder.disk().join(&program.executable.path)];
+    let mut arguments = Vec::from(paths.map(|path| path.display().to_string()));
+    arguments.extend_from_slice(&program.arguments);
+    command(program, &shell, &arguments, folder)
 }
 
 /// Returns the command that starts `executable` in `folder`, with its output directed to the log.

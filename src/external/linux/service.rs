@@ -1,7 +1,7 @@
 //! The service that runs a program on a simulated host, and applies the host's faults to it.
 
 use super::folder::{Folder, Image, empty, write_readable};
-use super::installation::{command, run_to_end, sha256};
+use super::installation::{command, run_to_end, sha256, start_command};
 use super::json_lines::LineProgram;
 use super::supervision::Failure;
 use super::trace::{Datagram, Interface, System};
@@ -288,7 +288,7 @@ impl ProgramService {
         (self.starts, self.starts_at) = (self.starts + 1, None);
         self.write_back(cx)?;
         let (program, folder) = (&self.program, self.folder.as_ref().expect("the host has booted"));
-        let command = command(program, &program.executable, &program.arguments, folder)?;
+        let command = start_command(program, folder)?;
         let mut rng =
             cx.rng_factory().stream(&format!("host/{}/program/{}", self.name, self.starts));
         self.running = Some(if program.uses_json_lines {

@@ -69,7 +69,12 @@ impl From<std::io::Error> for CallError {
 
 /// Ends the run because the program has done `what`, a phrase such as "started a thread".
 pub(super) fn unsupported<T>(what: &str) -> Answer<T> {
-    Err(CallError::Fatal(Failure::Program(format!("{what}, which winstorm cannot simulate"))))
+    Err(refusal(what).into())
+}
+
+/// Returns the failure of [`unsupported`], for use outside a call.
+pub(super) fn refusal(what: &str) -> Failure {
+    Failure::Program(format!("{what}, which winstorm cannot simulate"))
 }
 
 pub(super) fn total_length(buffers: &[Buffer]) -> u64 {

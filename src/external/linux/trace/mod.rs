@@ -14,6 +14,7 @@ mod file_calls;
 mod interfaces;
 mod launch;
 mod lock_calls;
+mod packet_sockets;
 mod paths;
 mod process_calls;
 mod scheduler;

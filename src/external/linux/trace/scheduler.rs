@@ -84,6 +84,7 @@ impl System {
             let mut order = self.processes.range(last + 1..).chain(&self.processes);
             let Some((&id, _)) = order.find(|(_, it)| self.can_continue(it)) else {
                 self.watchdog.end_turn();
+                self.sockets.check_filters()?;
                 return self.update_file_times(folder);
             };
             let mut process = self.processes.remove(&id).expect("the process was just found");

@@ -1,11 +1,12 @@
 //! The system calls on sockets.
 //!
-//! IPv4 and netlink sockets are simulated. Calls on Unix sockets go to `unix_calls`.
+//! IPv4, packet and netlink sockets are simulated. Calls on Unix sockets go to `unix_calls`.
 
 use super::call::{Answer, Buffer, Call, Outcome, SUCCESS, to_bytes, total_length, unsupported};
 use super::interfaces::{
     Interface, NETLINK_PORT, answer_netlink, decode_address, encode_address, encode_netlink_address,
 };
+use super::packet_sockets::{PacketSocket, auxiliary_data, frame_sender};
 use super::sockets::{Datagram, Output, Protocol, Socket, SocketId, TcpState, UNBOUND};
 use super::system::Wait;
 use etherparse::{Icmpv4Header, Icmpv4Type, PacketBuilder};
@@ -45,9 +46,8 @@ impl Call<'_> {
             (AF_INET, SOCK_STREAM, 0 | libc::IPPROTO_TCP) => Protocol::Tcp,
             (AF_INET, SOCK_RAW, libc::IPPROTO_ICMP) => Protocol::Icmp,
             (libc::AF_NETLINK, _, libc::NETLINK_ROUTE) => Protocol::Netlink,
-            (AF_INET, SOCK_RAW, _) | (libc::AF_PACKET, ..) => {
-                return unsupported("opened a raw socket");
-            }
+            (libc::AF_PACKET, kind, _) => Protocol::Packet(PacketSocket::new(kind, protocol)?),
+            (AF_INET, SOCK_RAW, _) => return unsupported("opened a raw socket"),
             (AF_INET | libc::AF_NETLINK, ..) => return Err(Errno::EPROTONOSUPPORT.into()),
             _ => return Err(Errno::EAFNOSUPPORT.into()),
         };
@@ -55,7 +55,7 @@ impl Call<'_> {
         let descriptor = self
             .open_descriptor(id, kind)
             .inspect_err(|_| _ = self.system.sockets.all.remove(&id))?;
-        if protocol == Protocol::Icmp {
+        if matches!(protocol, Protocol::Icmp | Protocol::Packet(_)) {
             self.attach(id, descriptor)?;
         }
         Ok(Outcome::Return(descriptor as i64))
@@ -77,6 +77,11 @@ impl Call<'_> {
             self.system.sockets.exchange()?;
             self.system.sockets.bind(id, decode_address(&address)?)?;
             self.ensure_bound(id)?;
+        } else if let Protocol::Packet(packet) = self.get(id).protocol {
+            // Frames that the program has sent with `write` leave on the previous interface.
+            self.system.sockets.exchange()?;
+            let bound = packet.bound_to(&address, &self.system.sockets)?;
+            self.get(id).protocol = Protocol::Packet(bound);
         }
         SUCCESS
     }
@@ -112,6 +117,9 @@ impl Call<'_> {
     pub(super) fn connect(&mut self) -> Answer {
         let address = self.read(self.arguments[1], (self.arguments[2] as u32).into())?;
         let Some(id) = self.simulated()? else { return self.connect_unix(&address) };
+        if let Protocol::Packet(_) = self.get(id).protocol {
+            return Err(Errno::EOPNOTSUPP.into());
+        }
         let is_tcp = self.get(id).protocol == Protocol::Tcp;
         let pending = match self.get(id).state {
             TcpState::Unused => {
@@ -261,6 +269,14 @@ impl Call<'_> {
                 self.system.sockets.enqueue(id, answer);
             }
             Protocol::Icmp => self.ping(id, *to?.ip(), &payload)?,
+            Protocol::Packet(mut packet) => {
+                if !address.is_empty() {
+                    packet = packet.bound_to(&address, &self.system.sockets)?;
+                }
+                // Frames that the program has sent with `write` go first.
+                self.system.sockets.exchange()?;
+                self.system.sockets.send_frame(packet, &payload)?;
+            }
             _ => self.send_udp(id, to?, &self.read(control[0], control[1])?, payload)?,
         }
         self.system.sockets.check_volume()?;
@@ -331,12 +347,12 @@ impl Call<'_> {
         else {
             return self.await_input(flags);
         };
-        let sender = if protocol == Protocol::Netlink {
-            encode_netlink_address(0)
-        } else {
-            encode_address(from)
+        let sender = match protocol {
+            Protocol::Netlink => encode_netlink_address(0),
+            Protocol::Packet(_) => frame_sender(&payload, interface),
+            _ => encode_address(from),
         };
-        let mut control = Vec::new();
+        let mut control = auxiliary_data(&payload, socket).unwrap_or_default();
         if socket.is_on(SOL_IP, IP_PKTINFO) {
             let info = [
                 interface.index.to_le_bytes(),
@@ -432,6 +448,7 @@ impl Call<'_> {
         let name = match (self.number, protocol) {
             (libc::SYS_getpeername, _) => encode_address(peer.ok_or(Errno::ENOTCONN)?),
             (_, Protocol::Netlink) => encode_netlink_address(NETLINK_PORT),
+            (_, Protocol::Packet(packet)) => packet.name(&self.system.sockets),
             _ => encode_address(local),
         };
         self.write_sized(self.arguments[1], self.arguments[2], &name)
@@ -446,6 +463,10 @@ impl Call<'_> {
             self.execute_unchanged()?;
         } else if option == (SOL_IP, libc::IP_ADD_MEMBERSHIP) {
             return unsupported("joined a multicast group");
+        } else if let Protocol::Packet(packet) = self.get(id).protocol {
+            self.set_packet_option(id, packet)?;
+        } else if option == (SOL_SOCKET, libc::SO_ATTACH_FILTER) {
+            return unsupported("attached a filter to a socket other than a packet socket");
         }
         self.get(id).options.insert(option, bytes);
         SUCCESS
@@ -454,7 +475,10 @@ impl Call<'_> {
     pub(super) fn get_option(&mut self, id: SocketId) -> Answer {
         let [_, level, name, value, length, _] = self.arguments;
         let (socket, option) = (self.get(id), (level as i32, name as i32));
+        let is_packet = matches!(socket.protocol, Protocol::Packet(_));
         let default = match option {
+            (SOL_SOCKET, libc::SO_DOMAIN) if is_packet => libc::AF_PACKET,
+            (SOL_SOCKET, libc::SO_TYPE) if is_packet => SOCK_RAW,
             (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => 212_992,
             (SOL_SOCKET, libc::SO_ERROR) => socket.error.take().map_or(0, |it| it as i32),
             (SOL_SOCKET, libc::SO_DOMAIN) if socket.protocol == Protocol::Netlink => {
@@ -542,7 +566,7 @@ impl Call<'_> {
 fn unix_type(protocol: Protocol) -> i32 {
     match protocol {
         Protocol::Tcp => SOCK_STREAM,
-        Protocol::Udp | Protocol::Icmp => libc::SOCK_SEQPACKET,
+        Protocol::Udp | Protocol::Icmp | Protocol::Packet(_) => libc::SOCK_SEQPACKET,
         // A netlink socket is never connected, because its answers are read without waiting.
         Protocol::Netlink => SOCK_DGRAM,
     }

@@ -6,6 +6,7 @@
 //! socket makes it readable while its queue is not empty.
 
 use super::interfaces::Interface;
+use super::packet_sockets::{Frame, PacketSocket};
 use crate::linux::network::{report_undelivered, send_datagram};
 use crate::linux::supervision::Failure;
 use nix::errno::Errno;
@@ -37,6 +38,7 @@ pub(super) enum Protocol {
     /// A raw socket, which can only send echo requests.
     Icmp,
     Netlink,
+    Packet(PacketSocket),
 }
 
 #[derive(Copy, Clone, PartialEq)]
@@ -83,6 +85,7 @@ pub(super) enum Output {
         to: SocketAddrV4,
         payload: Vec<u8>,
     },
+    Frame(Frame),
     Undelivered(SocketAddrV4, &'static str),
     /// An echo request, with the reply that the socket receives if the sender of that reply exists.
     Ping(SocketId, Datagram),
@@ -115,7 +118,8 @@ impl Sockets {
     pub(in crate::linux) fn udp_ports(&self) -> SortedSet<u16> {
         let bound =
             self.all.values().filter(|it| it.protocol == Protocol::Udp && it.local != UNBOUND);
-        bound.map(|it| it.local.port()).collect()
+        let filtered = self.packet_sockets().filter_map(|(_, packet)| packet.port());
+        bound.map(|it| it.local.port()).chain(filtered).collect()
     }
 
     /// Returns the socket that accepts TCP connections to `address`.
@@ -142,7 +146,8 @@ impl Sockets {
         for id in Vec::from_iter(receivers) {
             self.enqueue(id, datagram.clone());
         }
-        if best.is_none() && !is_broadcast {
+        let is_captured = !self.is_own(*from.ip()) && self.deliver_frame(datagram, is_broadcast);
+        if best.is_none() && !is_captured && !is_broadcast {
             self.outputs.push(Output::Undelivered(to, "no socket is bound to it"));
         }
     }
@@ -179,6 +184,7 @@ impl Sockets {
         for output in std::mem::take(&mut self.outputs) {
             match output {
                 Output::Send { from, to, payload } => send_datagram(from, to, &payload, cx),
+                Output::Frame(frame) => frame.send(cx),
                 Output::Undelivered(to, reason) => report_undelivered(to, reason, cx),
                 Output::Ping(id, reply) => {
                     let exists =
@@ -353,26 +359,32 @@ impl Sockets {
         while poll(&mut ends, PollTimeout::ZERO) == Err(Errno::EINTR) {}
         let ready = ids.into_iter().zip(ends).filter(|(_, it)| it.any() != Some(false));
         for (id, events) in Vec::from_iter(ready.map(|(id, it)| (id, it.revents()))) {
-            self.read_written(id, events == Some(PollFlags::POLLIN));
+            self.read_written(id, events == Some(PollFlags::POLLIN))?;
         }
         self.check_volume()
     }
 
     /// Sends what the program has written to a socket with `write`. If the socket is known to be
     /// open, an empty message is a datagram and not the end.
-    fn read_written(&mut self, id: SocketId, is_open: bool) {
+    fn read_written(&mut self, id: SocketId, is_open: bool) -> Result<(), Failure> {
         let mut buffer = vec![0; 1 << 16];
         loop {
-            let Socket { end: Some(end), protocol, state, peer, .. } = self.get(id) else { return };
+            let Socket { end: Some(end), protocol, state, peer, .. } = self.get(id) else {
+                return Ok(());
+            };
             let bytes = match end.read(&mut buffer) {
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(()),
                 Ok(0) if is_open => Vec::new(),
-                Ok(0) | Err(_) => return self.close(id),
+                Ok(0) | Err(_) => {
+                    self.close(id);
+                    return Ok(());
+                }
                 Ok(length) => buffer[..length].to_vec(),
             };
             match (*protocol, *state, *peer) {
                 (_, TcpState::Open(stream), _) => self.outputs.push(Output::Write(stream, bytes)),
                 (Protocol::Udp, _, Some(to)) => self.send(id, to, self.route(id, *to.ip()), bytes),
+                (Protocol::Packet(packet), ..) => self.send_frame(packet, &bytes)?,
                 _ => {}
             }
             // The program may be waiting for room in the socket.

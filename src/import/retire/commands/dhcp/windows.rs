@@ -7,9 +7,11 @@ use crate::facts::{Origin, OriginLevel};
 use crate::retire::commands::{Script, Shell, join, ps};
 
 /// Shows option 44 where the imported files do not: `netsh` omits policies, for example.
-const LIST_REMAINING: &str = "# This lists the scopes and server-wide settings that still have the option.
-Get-DhcpServerv4Scope | Where-Object { (Get-DhcpServerv4OptionValue -ScopeId $_.ScopeId -All).OptionId -contains 44 }
-Get-DhcpServerv4OptionValue -All | Where-Object { $_.OptionId -eq 44 }";
+const LIST_REMAINING: &str = concat!(
+    "# This lists the scopes and server-wide settings that still have the option.\n",
+    "Get-DhcpServerv4Scope | Where-Object { (Get-DhcpServerv4OptionValue -ScopeId $_.ScopeId -All).OptionId -contains 44 }\n",
+    "Get-DhcpServerv4OptionValue -All | Where-Object { $_.OptionId -eq 44 }",
+);
 
 /// Returns the commands for `edit`, or `None` if a value or the place is not known exactly.
 pub(super) fn script(edit: &Edit) -> Option<Script> {
