@@ -329,8 +329,7 @@ fn what_dhcpd_cannot_honor_is_refused() {
         ("host.third={ on = 'office', program = 'dhcpd', dhcp = true }", "fixed address"),
         ("step=[{ at = '1h', set_dhcp_options = { on = 'primary', wins = [] } }]", "cannot change"),
     ] {
-        let error =
-            load("scenarios/programs/dhcpd-failover.toml", &[setting]).err().expect(setting);
+        let error = load("scenarios/programs/dhcpd-failover.toml", &[setting]).expect_err(setting);
         assert!(error.contains(message), "{setting}: {error}");
     }
 }

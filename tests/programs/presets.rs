@@ -278,6 +278,6 @@ fn ctdb_gets_its_settings_tunables_and_scripts() {
         ("host.a.wins=true", "does not apply to the preset `ctdb`"),
         ("host.a.dhcp=true", "needs a fixed address"),
     ] {
-        assert!(load(&path, &[setting]).err().expect(setting).contains(message), "{setting}");
+        assert!(load(&path, &[setting]).expect_err(setting).contains(message), "{setting}");
     }
 }

@@ -103,9 +103,9 @@ impl FailoverFact {
         let is_own = |peer: &Value| peer["name"] == relationship["this-server-name"];
         let own = peers.iter().find(|peer| is_own(peer));
         let own = own.ok_or("`this-server-name` is not the name of a peer")?;
-        let host = |peer: &Value| host_of_url(peer["url"].as_str()?);
-        fact.own = host(own);
-        fact.partners = peers.iter().filter(|peer| !is_own(peer)).filter_map(host).collect();
+        fact.own = host_of_peer(own);
+        fact.partners =
+            peers.iter().filter(|peer| !is_own(peer)).filter_map(host_of_peer).collect();
         fact.is_primary = (own["role"] != "backup").then(|| own["role"] == "primary");
         Ok(fact)
     }
@@ -155,8 +155,8 @@ fn machine(word: &str) -> LineResult<Option<MachineRef>> {
     Ok(MachineRef::of(&fields::dns_name(word)?))
 }
 
-/// Returns the host of a URL such as `http://10.1.0.2:8000/`, without any user name or password.
-fn host_of_url(url: &str) -> Option<MachineRef> {
-    let after_user = url.split_once("://")?.1.rsplit('@').next()?;
+/// Returns the host in a Kea peer's URL, such as `http://10.1.0.2:8000/`, without any user or password.
+fn host_of_peer(peer: &Value) -> Option<MachineRef> {
+    let after_user = peer["url"].as_str()?.split_once("://")?.1.rsplit('@').next()?;
     machine(after_user.split([':', '/']).next()?).ok()?
 }
