@@ -65,7 +65,7 @@ dhcp-host=02:00:00:00:00:01,set:own,press,10.1.0.50
 "lease-database": { "type": "memfile", "persist": false },
 "option-data": [<server>],
 "client-classes": [{ "name": "old", "test": "option[60].hex == 'MSFT 98'", "option-data": [<class>] }],
-"subnet4": [{ "id": 2, "subnet": "10.2.0.0/24", "pools": [{ "pool": "10.2.0.128/26" }] }],
+"subnet4": [{ "id": 2, "subnet": "10.2.0.0/24", "pools": [{ "pool": "10.2.0.128/26" }], "reservations": [<dynamic>] }],
 "shared-networks": [{ "name": "hall", "option-data": [<parent>], "subnet4": [{
   "id": 1, "subnet": "10.1.0.0/24", "option-data": [<scope>],
   "pools": [{ "pool": "10.1.0.128/26", "option-data": [<pool>] }],
@@ -112,6 +112,9 @@ def fixed_configurations(software):
         level: STATEMENTS[software].format(tags=tags, address=f"10.9.0.{number}")
         for number, (level, tags) in enumerate(PLACE.findall(template), 1)
     }
+    if "dynamic" in statements:
+        # This reservation has nothing but the option.
+        statements["dynamic"] = '{ "hw-address": "02:00:00:00:01:02", "option-data": [%s] }' % statements["dynamic"]
     cases = {level: {level: statement} for level, statement in statements.items()}
     for title, chosen in (cases | {"all levels": statements, "unusual": UNUSUAL[software]}).items():
         yield title, PLACE.sub(lambda place: chosen.get(place[1], ""), template)

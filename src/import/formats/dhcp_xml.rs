@@ -171,6 +171,8 @@ impl DhcpXml<'_> {
                 scope.excluded.push(range);
             }
             "Policy" if fields::is_among(field(node, "Enabled"), "false") => {
+                // No client gets its options, but a checklist must change them before it is enabled.
+                self.children(node, &mut OptionFacts::default());
                 return Err(LineIssue::left_out("the policy is disabled"));
             }
             "Lease" => return Err(LineIssue::left_out("the simulation assigns its own leases")),

@@ -11,7 +11,7 @@ use super::fields::{address, before_comment, is_among, starts_with_any};
 use super::lines::{ExportLine, LineIssue, LineResult};
 use super::{dhcp_options as code, fields};
 use crate::facts::{
-    ClientFact, DhcpServerFact, Export, MachineRef, OptionFacts, Origin, OriginLevel,
+    ClientFact, DhcpServerFact, Export, MachineRef, OptionFacts, OptionSyntax, Origin, OriginLevel,
 };
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
@@ -456,7 +456,9 @@ impl<'a> DnsmasqConf<'a> {
             let values = Vec::from_iter(values.iter().map(String::as_str));
             parsed.set(vendors.first().unwrap_or(&""), code, &values)?;
         }
-        self.server.record(export.cite(line), &self.origin(&tags), &parsed);
+        let is_forced = line.text.starts_with("dhcp-option-force");
+        let syntax = if is_forced { OptionSyntax::Custom } else { OptionSyntax::Keyword };
+        self.server.record_as(syntax, export.cite(line), &self.origin(&tags), &parsed);
         let [without_range, mut when] = self.all_tags(&tags);
         if let Some(class) = vendors.first().and_then(|it| it.strip_prefix("vendor:")) {
             let vendor = self.policy.add(Condition::VendorContains(class.into()));

@@ -72,7 +72,7 @@ impl LineIssue {
     );
     /// The issue for a line that includes another file.
     pub(super) const INCLUDE: LineIssue =
-        LineIssue::warning("included files are not read; import the included file as well");
+        LineIssue::warning("included files are not read; put their text in place of this line");
 
     pub(super) const fn guessed(why: &'static str) -> LineIssue {
         LineIssue(ExportWarningKind::Guessed, why)

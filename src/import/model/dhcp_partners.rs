@@ -6,7 +6,7 @@
 
 use super::network::{Findings, ImportedHost, ImportedNetwork, ImportedSubnet};
 use super::subnets::{OVERLAPPING_SITES_HINT, describe_options, merge_ranges, subtract_ranges};
-use crate::facts::{Citation, Export, FailoverFact, MachineRef, OptionFacts, ScopeFact};
+use crate::facts::{Citation, Export, FailoverFact, MachineRef, OptionFacts, ScopeFact, ScopeKind};
 use std::cmp::Reverse;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
@@ -164,6 +164,40 @@ impl ImportedNetwork {
                  and DHCP failover is not simulated",
                 abbreviate_list(groups)
             ));
+        }
+    }
+
+    /// Reports the servers that name WINS servers, but of which no scope is in the scenario. A
+    /// checklist has no steps for them.
+    pub(super) fn report_unsimulated_dhcp(&mut self) {
+        let simulated = self.dhcp_servers();
+        // A second export of a simulated server has no host of its own.
+        let is_repeated = |scope: &ScopeFact| {
+            let subnet = self.subnets.get(&scope.subnet.network());
+            scope.active
+                && (scope.kind != ScopeKind::Lan
+                    || subnet.is_some_and(|subnet| subnet.prefix == scope.subnet))
+        };
+        let mut places = Vec::new();
+        for fact in self.dhcp_facts.iter().filter(|fact| !fact.scopes.is_empty()) {
+            let has_host =
+                matches!(fact.server, Some(MachineRef::Address(host)) if simulated.contains(&host));
+            if !has_host && !fact.scopes.iter().any(is_repeated) {
+                let with_wins =
+                    fact.statements.iter().filter(|statement| statement.options.wins.is_some());
+                places.extend(with_wins.map(|statement| &statement.at));
+            }
+        }
+        if !places.is_empty() {
+            let what = format!(
+                "option 44 in {} is on a DHCP server whose scopes are all inactive, or have another \
+                 mask than in another file",
+                abbreviate_list(places)
+            );
+            let remedy =
+                "change the option by hand, because the checklist has no step for that server";
+            self.findings.warnings.push(format!("{what}; {remedy}"));
+            self.findings.unchecked.push((what, remedy));
         }
     }
 

@@ -66,6 +66,7 @@ impl ImportedNetwork {
         network.captures.retain(|it| !it.trim().is_empty());
         network.find_stale_records();
         network.compare_dhcp_partners(exports);
+        network.report_unsimulated_dhcp();
         network.check_dhcp_relationships(exports);
         network.add_caveats(exports);
         network.add_software_caveats();

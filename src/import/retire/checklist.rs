@@ -210,8 +210,8 @@ fn record_steps(
             match data {
                 RecordData::Addresses(all) if all.iter().any(|&it| site.is_leased(label, it)) => {
                     step.notes.push(format!(
-                        "Warning: {label} gets its address from DHCP. Reserve {} for it, or the \
-                         record will lead to another computer later.",
+                        "Warning: {label} gets its address from DHCP. Reserve {} for it if you have \
+                         not yet, or the record will lead to another computer later.",
                         join(all, " and ")
                     ));
                 }

@@ -20,6 +20,8 @@ const P_NODE_NOTE: &str = "This step also changes the node type (option 46) from
                            P-node without WINS does not broadcast.";
 const UNKNOWN_ORIGIN_NOTE: &str = "The scenario does not say where the option is set. Check \
     reservations, classes and included files too, or import the server's configuration.";
+const PARTNER_NOTE: &str =
+    "This step restarts the server. Check first that its partner is serving.";
 const LEASE_NOTE: &str = "Running clients renew after half of this time. `ipconfig /renew` renews \
                           at once. VPN clients get the new settings when they reconnect.";
 
@@ -92,12 +94,17 @@ pub(super) fn dhcp_steps(
             && own.iter().all(|scope| scope.wins.is_empty() || is_changed(scope));
         // The widest level comes first, so that no client gets an overridden value in between.
         sort_by_key(&mut work.edits, |edit| edit.place.origin.level);
+        let mut others = site.scopes.iter().filter(|other| other.server != *server);
+        let has_partner = others.any(|other| own.iter().any(|scope| scope.subnet == other.subnet));
         let scripts = dhcp::scripts(&first.software, &work.edits, ends_wins);
         for (number, script) in scripts.into_iter().enumerate() {
             let mut step =
                 Step::new(action.phase(), work.title(action), vec![server.clone()], script);
             if number == 0 {
                 step.notes = work.notes(step.script.shell, site.statements_of(server));
+                if has_partner && step.script.shell == Shell::Sh {
+                    step.notes.push(PARTNER_NOTE.into());
+                }
             } else {
                 step.title += " (the rest, by hand)";
             }

@@ -4,6 +4,7 @@ use super::page::{TomlWriter, toml_array, toml_string};
 use crate::facts::{DhcpServerFact, MachineRef, OptionFacts, OptionSyntax, Origin, StatementFact};
 use crate::model::{ImportedNetwork, PlacedScope};
 use std::net::Ipv4Addr;
+use std::path::Path;
 use winstorm_base::{SortedMap, SortedSet, keyword_of};
 use winstorm_wire::name_service::NodeType;
 
@@ -68,9 +69,16 @@ impl ImportedNetwork {
                 fragments.push(fact);
             }
         }
-        if !own.is_empty() {
-            own.extend(fragments);
-        }
+        let has_rivals =
+            self.dhcp_software.values().filter(|&&other| Some(other) == software).count() > 1;
+        // With several servers, only its folder shows to which one a file belongs.
+        fragments.retain(|fragment| {
+            own.iter().any(|main| {
+                let folder = Path::new(&*main.at.file).parent().unwrap_or(Path::new(""));
+                !has_rivals || Path::new(&*fragment.at.file).starts_with(folder)
+            })
+        });
+        own.extend(fragments);
         own
     }
 

@@ -147,6 +147,13 @@ fn the_fix_covers_the_clients_of_each_server() {
 }
 
 #[test]
+fn the_restart_of_a_partner_has_a_warning() {
+    let exports = [file("a", &dhcpd(1, &[WINS])), file("b", &dhcpd(2, &[WINS]))];
+    let text = Value::from(steps(&exports, "switch-off")).to_string();
+    assert_eq!(text.matches("Check first that its partner").count(), 2, "{text}");
+}
+
+#[test]
 fn only_the_server_that_needs_a_change_gets_it() {
     let steps = steps(&pair(&[DNS, DOMAIN], &[WINS]), "switch-off");
     for code in [6, 15, 44] {
@@ -221,6 +228,29 @@ fn partners_that_contradict_each_other_are_reported() {
         assert_contains(&imported.summary, &[message]);
         assert_contains(&imported.toml, &["1 contradiction between sources"]);
     }
+}
+
+#[test]
+fn a_server_without_a_simulated_scope_is_reported() {
+    let second = windows(2, &[WINS]);
+    for second in [
+        second.replace("<SubnetMask>", "<State>Inactive</State><SubnetMask>"),
+        second.replace("255.255.255.0", "255.255.254.0"),
+    ] {
+        let toml = import(&[file("a", &windows(1, &[DNS])), file("b", &second)]).toml;
+        assert_contains(&toml, &["option 44 in b:4 is on a DHCP server"]);
+    }
+}
+
+#[test]
+fn an_included_file_belongs_to_the_server_in_its_folder() {
+    let toml = import(&[
+        file("a/dhcpd.conf", &dhcpd(1, &[WINS])),
+        file("b/dhcpd.conf", &dhcpd(2, &[WINS])),
+        file("b/conf.d/wins.conf", "option netbios-name-servers 10.7.9.1;\n"),
+    ])
+    .toml;
+    assert_eq!(toml.matches("source = \"b/conf.d/wins.conf:1").count(), 1, "{toml}");
 }
 
 #[test]

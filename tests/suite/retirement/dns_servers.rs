@@ -167,7 +167,9 @@ fn only_well_known_public_resolvers_are_left_out() {
     );
     for servers in ["8.8.8.8", "8.8.8.8, 10.1.0.53"] {
         let mut exports = exports(&[&dhcp(servers), ZONE]);
-        assert!(!scenario(&exports).contains("dns = [\""));
+        // `origins` keeps the real value, which an undo needs.
+        let text = scenario(&exports);
+        assert!(text.lines().all(|line| !line.contains("dns = [\"") || line.contains("level = ")));
         anonymous::anonymize(&mut exports, CodePage::DEFAULT);
         assert_contains(&scenario(&exports), &["public DNS resolvers are left out (8.8.8.8)"]);
     }

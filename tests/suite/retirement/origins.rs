@@ -143,7 +143,12 @@ fn a_policy_is_addressed_by_its_name() {
     );
     let expected = ["", "-PolicyName 'old' ", "-ScopeId 10.2.0.0 -PolicyName 'old' "]
         .map(|place| format!("Set-DhcpServerv4OptionValue {place}-OptionId 44 -Value '10.1.0.2'"));
-    assert_eq!(Steps::of(&import(&xml, &[]), &[]).lines("option 44", "undo"), expected.join("\n"));
+    for xml in [xml.replace("</Name>", "</Name><Enabled>false</Enabled>"), xml] {
+        assert_eq!(
+            Steps::of(&import(&xml, &[]), &[]).lines("option 44", "undo"),
+            expected.join("\n")
+        );
+    }
 }
 
 #[test]
@@ -212,6 +217,22 @@ fn a_pool_or_tag_that_is_not_simulated_is_still_changed() {
     ] {
         let steps = Steps::of(&import(&configuration, &[]), &[]);
         assert_contains(&steps.lines("option 44", "commands"), &[expected]);
+    }
+}
+
+#[test]
+fn names_with_spaces_and_modifiers_of_a_statement_are_kept() {
+    let asa = "group-policy \"Remote Staff\" attributes\n wins-server value 10.7.9.1\n";
+    let ppp = "interface Dialer1\n ppp ipcp wins 10.1.0.2 accept\n";
+    let forced = "dhcp-range=10.2.0.9,10.2.0.99\ndhcp-option-force=44,10.1.0.2,10.1.0.3\n";
+    for (configuration, plan, expected) in [
+        (IOS.replace("SITE", "Floor 1").replace("OFFICE", "Floor 2"), "switch-off", "`Floor 1`"),
+        (read_file("tests/exports/cisco-asa.txt") + asa, "switch-off", "`Remote Staff`"),
+        ([IOS, ppp].concat(), "switch-off", "In the PPP settings `Dialer1`"),
+        (forced.into(), "without-wins-1", "with\n    dhcp-option-force="),
+    ] {
+        let steps = Steps::of(&import(&configuration, &[]), &["--plan", plan]);
+        assert_contains(&steps.lines("option 44", "undo"), &[expected]);
     }
 }
 

@@ -162,7 +162,12 @@ fn sections(text: &str) -> Vec<Section<'_>> {
             })
         };
         let block = BLOCKS.iter().find_map(|kind| {
-            Some((*kind, command.strip_prefix(kind)?.strip_prefix(' ')?.split(' ').next()?))
+            let rest = command.strip_prefix(kind)?.strip_prefix(' ')?;
+            // IOS prints the name of a pool without quotes, even if it has spaces.
+            Some((
+                *kind,
+                if *kind == DHCP_POOL { rest.trim_matches('"') } else { leading_name(rest) },
+            ))
         });
         if let Some((kind, name)) = block {
             (current, is_indented) = (place(kind, name), false);
@@ -181,6 +186,15 @@ fn sections(text: &str) -> Vec<Section<'_>> {
         all[target].push(line, with_addresses(words, &aliases));
     }
     all
+}
+
+/// Returns the first word of `text`, or its first words if they are in double quotes.
+fn leading_name(text: &str) -> &str {
+    let mut parts = match text.strip_prefix('"') {
+        Some(quoted) => quoted.split('"'),
+        None => text.split(' '),
+    };
+    parts.next().unwrap_or_default()
 }
 
 /// Returns the address of each name that an ASA defines with `name ADDRESS NAME`.
@@ -450,16 +464,21 @@ fn read_remote_access(
     let (shared, mut is_used) = (router.options_at(&global, &all[0], &global_keys), false);
     for section in of_kind(all, "interface") {
         let mut options = OptionFacts::default();
+        let mut syntax = OptionSyntax::Keyword;
         for (key, code) in [("ppp ipcp wins", WINS_SERVERS), ("ppp ipcp dns", DNS_SERVERS)] {
             for (line, mut values) in section.all(key) {
+                let count = values.len();
                 values.retain(|it| !is_among(it, "accept reject request"));
                 if !values.is_empty() {
+                    if values.len() < count {
+                        syntax = OptionSyntax::Custom;
+                    }
                     router.add_option(&mut options, line, code, &values);
                 }
             }
         }
         let origin = Origin::vpn(VpnKind::Ppp, &section.name);
-        router.record(OptionSyntax::Keyword, section.line, &origin, &options);
+        router.record(syntax, section.line, &origin, &options);
         if section.has("peer default ip address") || options.wins.is_some() {
             is_used |= options.wins.is_none();
             let ranges = ranges(&section.list("peer default ip address pool"));
@@ -487,7 +506,9 @@ fn read_group_policies(
     let mut policies = by_name(of_kind(all, "group-policy"));
     let mut of_tunnels: SortedMap<&str, Vec<&str>> = SortedMap::new();
     for tunnel in of_kind(all, "tunnel-group").filter(|it| it.has("address-pool")) {
-        let name = tunnel.list("default-group-policy").pop().unwrap_or(DEFAULT_POLICY);
+        let line = tunnel.all("default-group-policy").pop().map(|(line, _)| line.text);
+        let value = line.and_then(|text| text.split_once("default-group-policy"));
+        let name = value.map_or(DEFAULT_POLICY, |(_, name)| leading_name(name.trim()));
         policies.entry(name).or_insert(tunnel);
         of_tunnels.entry(name).or_default().extend(tunnel.list("address-pool"));
     }

@@ -52,6 +52,8 @@ const KEA: Dialect = Dialect {
 $text = qr/$comment|"(?:\\.|[^"\\])*"/;
 push @ARGV, /$text(*SKIP)(*F)|<\?\s*include\s*"([^"]+)"/g;"#,
     // An entry takes the comma after it along, or else the one before it.
+    // Kea refuses a reservation that reserves nothing, so one that has lost its only option gets the
+    // class that every reserved client has anyway.
     remove_wins: r#"sub is {
     my ($json, $id) = @_;
     $json =~ s/$comment|($text)/$1/g;
@@ -60,7 +62,15 @@ push @ARGV, /$text(*SKIP)(*F)|<\?\s*include\s*"([^"]+)"/g;"#,
 $entry = qr/\{(?:"user-context"\s*:\s*(\{(?:$text|[^{}]|(?-1))*+\})|$text|[^{}])*+\}/;
 for $item (qr/$entry(?:\s|$comment)*,/, qr/(?:,(?:\s|$comment)*)?$entry/) {
     s/$text(*SKIP)(*F)|$item\R?/is($&, "44|netbios-name-servers") ? off($&) : $&/ge;
-}"#,
+}
+sub is_emptied {
+    my $json = shift;
+    $json =~ /#winstorm# / and $json =~ s/$comment|($text)/$1/g
+        and $json =~ /"(hw-address|duid|client-id|circuit-id|flex-id)"\s*:/
+        and $json !~ /"(reservations|ip-address|hostname|client-classes|data)"\s*:/;
+}
+s/$text(*SKIP)(*F)|\{(?=((?:$text|[^{}]|\{(?1)\})*+))/
+    is_emptied($1) ? qq({ "client-classes": ["KNOWN"], #winstorm: added\n) : "{"/ge;"#,
     end_p_node: r#"s{$text(*SKIP)(*F)|$entry}{
     my $json = $&;
     $json =~ s/$comment(*SKIP)(*F)|"data"\s*:\s*"(?:0x)?0*\K2(",?)\R?/hybrid($1)/e if is($json, "46|netbios-node-type");
@@ -71,6 +81,7 @@ for $item (qr/$entry(?:\s|$comment)*,/, qr/(?:,(?:\s|$comment)*)?$entry/) {
 const OFF: &str =
     r#"sub off { my $lines = shift; chomp $lines; $lines =~ s/^/#winstorm# /gmr . "\n" }"#;
 const UNDO_OFF: &str = "s/#winstorm# //g;";
+const UNDO_ADDED: &str = r#"s/ "client-classes": \["KNOWN"\], #winstorm: added\n//g;"#;
 const HYBRID: &str = r#"sub hybrid { "8$_[0] #winstorm: was 2\n" }"#;
 const UNDO_HYBRID: &str = "s/8([^8]*) #winstorm: was 2/2$1/g;";
 
@@ -95,6 +106,7 @@ pub(super) fn remove_wins(software: &str, edits: &[Edit]) -> Option<Script> {
         _ => return None,
     };
     let (mut change, mut undo) = (vec![OFF, dialect.remove_wins], vec![UNDO_OFF]);
+    undo.extend((software == "kea").then_some(UNDO_ADDED));
     if edits.iter().any(|edit| edit.option == DhcpOption::NodeType) {
         change.extend([HYBRID, dialect.end_p_node]);
         undo.push(UNDO_HYBRID);

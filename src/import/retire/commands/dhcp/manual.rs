@@ -71,7 +71,9 @@ fn action(software: &str, edit: &Edit) -> String {
         NodeType => "the NetBIOS node type",
     };
     let option = match (edit.place.origin.level, edit.place.syntax) {
-        (OriginLevel::Vpn, OptionSyntax::Custom) => format!("{meaning} in the custom options"),
+        (OriginLevel::Vpn, OptionSyntax::Custom) if edit.place.origin.vpn != Some(VpnKind::Ppp) => {
+            format!("{meaning} in the custom options")
+        }
         (OriginLevel::Vpn, _) => meaning.into(),
         (_, OptionSyntax::Custom) => format!("{meaning} (custom option {})", edit.option.code()),
         _ => format!("{meaning} (option {})", edit.option.code()),
@@ -102,7 +104,8 @@ fn line(software: &str, edit: &Edit, values: &[Value]) -> Option<String> {
                 }
                 _ => return None,
             };
-            format!("dhcp-option={tags}{},{}", option.dnsmasq_name()?, join(values, ","))
+            let force = if edit.place.syntax == OptionSyntax::Custom { "-force" } else { "" };
+            format!("dhcp-option{force}={tags}{},{}", option.dnsmasq_name()?, join(values, ","))
         }
         ("udhcpd", NodeType) => format!("option 46 {list:0>2}"),
         ("udhcpd", _) => format!("option {short} {}", join(values, " ")),
