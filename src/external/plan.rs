@@ -38,6 +38,8 @@ pub(crate) struct ProgramPlan {
     pub offsets_clock: bool,
     /// The partners from which the program pulls, with their intervals, if it is a WINS server.
     pub wins_partners: Option<Vec<(HostId, SimDuration)>>,
+    /// The hosts of the cluster or failover pair, including this one. Empty for a program on its own.
+    pub members: Vec<HostId>,
     pub version_option: Option<String>,
     pub version: CachedVersion,
 }

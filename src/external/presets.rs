@@ -251,6 +251,7 @@ impl Configuration<'_, '_> {
                 return None;
             }
         }
+        self.program.members.clone_from(&members);
         Some(members)
     }
 

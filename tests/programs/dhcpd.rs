@@ -255,6 +255,20 @@ fn partners_connect_only_if_their_clocks_are_within_a_minute() {
 
 #[test]
 #[ignore = "needs dhcpd"]
+fn a_lost_lease_file_is_no_excuse_for_a_pair() {
+    let folder = Workspace::new("");
+    let pair = include_str!("../../scenarios/programs/dhcpd-failover.toml");
+    folder.write(
+        "test.toml",
+        &format!("{pair}[[fault]]\nat = '35min'\nlasts = '30s'\nwipe = 'secondary'"),
+    );
+    let text = output(1, &mut folder.command("run test.toml --allow-programs"));
+    assert!(text.contains("dhcpd on secondary leases"), "{text}");
+    assert!(!text.contains("no host is a DHCP server"), "{text}");
+}
+
+#[test]
+#[ignore = "needs dhcpd"]
 fn the_keys_of_a_dhcp_server_reach_clients_behind_a_relay() {
     let folder = Workspace::new(
         "subnet.far = '10.2.0.0/24'
@@ -275,7 +289,8 @@ fn the_keys_of_a_dhcp_server_reach_clients_behind_a_relay() {
          netbios = false
          scopes = [
            { subnet = 'lan', range = '10.1.0.50..10.1.0.60', active = false },
-           { subnet = 'far', range = '10.2.0.50..10.2.0.60', exclude = ['10.2.0.50..10.2.0.58'], reserve.fixed = '10.2.0.60', lease = '2h', node_type = 'P' },
+           { subnet = 'far', range = '10.2.0.50..10.2.0.60', exclude = ['10.2.0.50..10.2.0.58'], \
+             reserve.fixed = '10.2.0.60', lease = '2h', node_type = 'P' },
          ]",
     );
     let all = acknowledgments(&folder);

@@ -11,8 +11,9 @@ link = socket(AF_PACKET, SOCK_RAW, htons(3))
 link.bind(("eth0", 0))
 
 def select(port, protocol=17, on=link):
-    code = [(40, 0, 0, 12), (21, 0, 8, 0x800), (48, 0, 0, 23), (21, 0, 6, protocol), (40, 0, 0, 20), (69, 4, 0, 0x1FFF),
-            (177, 0, 0, 14), (72, 0, 0, 16), (21, 0, 1, port), (6, 0, 0, 2**32 - 1), (6, 0, 0, 0)]
+    code = [(40, 0, 0, 12), (21, 0, 8, 0x800), (48, 0, 0, 23), (21, 0, 6, protocol), (40, 0, 0, 20),
+            (69, 4, 0, 0x1FFF), (177, 0, 0, 14), (72, 0, 0, 16), (21, 0, 1, port),
+            (6, 0, 0, 2**32 - 1), (6, 0, 0, 0)]
     program = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *line) for line in code))
     on.setsockopt(SOL_SOCKET, 26, struct.pack("HP", len(code), ctypes.addressof(program)))
 

@@ -248,9 +248,19 @@ fn smbd_ctdb_and_dhcpd_need_no_privileges() {
 
 #[test]
 #[ignore = "needs Samba"]
+fn an_incomplete_list_is_not_blamed_on_a_missing_master() {
+    let folder = Workspace::new("");
+    folder.write("test.toml", include_str!("../../scenarios/programs/smbd-browse-lists.toml"));
+    let text =
+        output(1, &mut folder.command("run test.toml --allow-programs --set host.branch.boot=0s"));
+    assert!(!text.contains("has no master browser"), "{text}");
+}
+
+#[test]
+#[ignore = "needs Samba"]
 fn the_preset_smbd_fails_if_its_nmbd_does() {
     let folder = Workspace::new(
-        "host.a = { on = 'lan', wins = true, program = { preset = 'smbd', config = ['wins server = 10.1.0.9'] } }",
+        "host.a = { on = 'lan', program = { preset = 'smbd', config = ['nbt client socket address = 10.9.9.9'] } }",
     );
     let text = output(1, &mut folder.command("run test.toml --allow-programs"));
     assert!(text.contains("nmbd exited with code 1"), "{text}");

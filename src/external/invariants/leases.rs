@@ -1,6 +1,6 @@
 //! Checks that DHCP servers lease an address to one client at a time (RFC 2131 section 1.6).
 
-use crate::plan::describe;
+use crate::plan::{describe, program_of};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, WallTime};
 use winstorm_dhcp::{DhcpMessage, HardwareAddress, MessageType, OptionCode, SERVER_PORT};
@@ -34,6 +34,8 @@ struct LeaseLedger {
 struct Lease {
     client: HostId,
     server: HostId,
+    /// The servers that are responsible for the lease, and have not lost their disks since.
+    keepers: Vec<HostId>,
     granted: SimTime,
     /// The end of the lease on the server's clock.
     ends: WallTime,
@@ -42,7 +44,12 @@ struct Lease {
 impl History for LeaseLedger {
     fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, run: &mut Recording<'_>) {
         if let Some(since) = kind.disk_lost_since() {
-            self.leases.retain(|_, it| it.server != host || it.granted < since);
+            self.leases.retain(|_, lease| {
+                if lease.granted >= since {
+                    lease.keepers.retain(|&keeper| keeper != host);
+                }
+                !lease.keepers.is_empty()
+            });
         }
         let packet = kind.protocol_event::<ObservedPacket>();
         let packet = packet.filter(|it| {
@@ -78,9 +85,13 @@ impl History for LeaseLedger {
         let ends = wall(host) + SimDuration::from_secs(seconds.into());
         *address = Some(message.yours);
         run.checked(LEASED_ONCE);
-        let old = self
-            .leases
-            .insert(message.yours, Lease { client: *client, server: host, granted: at, ends });
+        // A failover pair promises to survive the loss of one lease file.
+        let mut keepers = vec![host];
+        keepers.extend(program_of(run.plan, host).iter().flat_map(|program| &program.members));
+        let old = self.leases.insert(
+            message.yours,
+            Lease { client: *client, server: host, keepers, granted: at, ends },
+        );
         if let Some(old) = old.filter(|it| wall(it.server) + TOLERANCE < it.ends) {
             let found = format!(
                 "{} leases {} to {}, although {} has had it from {} since {}",

@@ -4,7 +4,7 @@
 use super::case::{ATTEMPT, Case, before};
 use crate::model::descriptions::{describe_electorate, describe_role};
 use crate::model::events::Electorate;
-use crate::model::plan::{BrowserPlanExt, ElectorateFilter};
+use crate::model::plan::{BrowserPlanExt, ElectorateFilter, ExternalBrowser};
 use crate::model::service::{browser_statuses, machine_of};
 use crate::wire::datagram::PORT;
 use crate::{
@@ -17,8 +17,7 @@ use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::{Port, Suspect, host_name_at, unavailable_reason};
 use winstorm_sim::{HostId, StopKind};
-use winstorm_wire::NetbiosName;
-use winstorm_wire::Suffix;
+use winstorm_wire::{NetbiosName, Suffix};
 
 impl Case<'_, '_> {
     /// Explains why a selected electorate does not have `count` masters.
@@ -64,6 +63,10 @@ impl Case<'_, '_> {
     pub(super) fn no_master(&mut self, electorate: &Electorate) -> Option<()> {
         if let Some(master) = self.master_of(electorate) {
             return self.absent(master.host);
+        }
+        // The role of an external program cannot be seen, so it may well be the master.
+        if self.plan.parts.of().contains(&ExternalBrowser(electorate.subnet)) {
+            return None;
         }
         let vacant =
             format!("{} has no master browser", describe_electorate(self.plan, electorate));

@@ -169,6 +169,10 @@ impl Case<'_, '_> {
                 || self.addresses_of(**it).iter().any(|it| relayed.contains(it))
         };
         let Some(&server) = servers.iter().find(is_asked).or(servers.first()) else {
+            // Whether an external program serves DHCP, and what it knows, cannot be seen from here.
+            if self.plan.has_programs() {
+                return;
+            }
             let summary =
                 format!("{who} gets its address from DHCP, but no host is a DHCP server.");
             return self.inquiry.blame(

@@ -22,7 +22,7 @@ metrics! {
         "The number of times that a host registered a name.";
     NAMES_IN_CONFLICT = "client.names_in_conflict", "Names in conflict", "1", Less, has_nbt, Cost,
         "The number of names that hosts lost or could not register because another host owned \
-         them.";
+         them. A name counts again each time that a host tries in vain, as nmbd does with `<1B>`.";
     SERVER_SWITCHES = "client.server_switches", "Switches to another WINS server",
         "1", Neither, has_nbt,
         "The number of times that a host switched to another of its WINS servers.";
