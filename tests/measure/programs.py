@@ -42,23 +42,25 @@ def twice(seed):
     return b"both runs had the same" in done.stderr, json.loads(done.stdout)
 
 
-def compare(old):
+def compare(old, boot):
     """Runs both builds at once on one processor. Equal digests show that the packets are the same."""
     os.sched_setaffinity(0, [max(os.sched_getaffinity(0))])
     ratios = []
     with tempfile.NamedTemporaryFile("w", suffix=".toml") as file:
-        print(HEAD.format("2h") + CASES[1][3], file=file, flush=True)
+        print(HEAD.format("2h") + CASES[1][3].replace("1min..1h", boot), file=file, flush=True)
         for _ in range(7):
             runs = [subprocess.Popen([build, *RUN[1:], file.name], stdout=subprocess.PIPE) for build in (old, RUN[0])]
             assert len({json.load(run.stdout)["digest"] for run in runs}) == 1
             before, after = map(processor_time, runs)
             print("winstorm + nmbd: {:.2f} + {:.2f} s before, {:.2f} + {:.2f} s now".format(*before, *after))
             ratios.append(sum(before) / sum(after))
-    print(f"{statistics.median(ratios):.2f} times as fast ({min(ratios):.2f} to {max(ratios):.2f})")
+    print(f"clients boot at {boot}: {statistics.median(ratios):.2f} times as fast ({min(ratios):.2f} to {max(ratios):.2f})")
 
 
 if sys.argv[1:2] == ["against"]:
-    compare(sys.argv[2])
+    # The later the clients boot, the fewer records nmbd has to lock.
+    for boot in "1min..10min", "1min..1h":
+        compare(sys.argv[2], boot)
     sys.exit()
 if sys.argv[1:] == ["twice"]:
     equal, runs = zip(*ThreadPoolExecutor(4).map(twice, range(1, 21)))
