@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # ISC dhcpd 4.4.3-P1: a failover server that has lost its lease file skips recovery if it starts before its partner.
 #
-# According to FAILOVER STARTUP in dhcpd.conf(5), such a server fetches all leases from its partner, and serves nobody
+# According to FAILOVER STARTUP in dhcpd.conf(5), such a server fetches all leases from its partner, and serves no client
 # for the maximum client lead time (MCLT). It does so if the partner is already running. If the partner was stopped in
 # the state normal and starts later, the pair goes through potential-conflict to normal within seconds, and the leases
 # are not copied. The server then grants addresses that are still leased according to the partner's intact file. The

@@ -96,6 +96,13 @@ def full_pipes_and_sockets():
         join()
 
 
+def full_event_counter():
+    counter = os.eventfd(1)
+    child(lambda: os.eventfd_read(counter))
+    with pause():
+        os.eventfd_write(counter, 2**64 - 2)
+
+
 def nearly_full_pipe():
     reader, writer = os.pipe()
     for _ in range(64):
@@ -127,6 +134,38 @@ def named_pipe():
         with pause():
             os.close(os.open("pipe", own))
         join()
+
+
+def named_pipe_by_other_paths():
+    os.mkfifo("pipe")
+    os.symlink(f"/proc/self/fd/{os.open('pipe', os.O_PATH)}", "link")
+    child(lambda: os.open("pipe", os.O_RDONLY))
+    with pause():
+        os.close(LIBC.creat(b"link", 0o600))
+    join()
+    if os.getuid() == 0:
+        os.chroot(".")
+        os.symlink("/pipe", "absolute")
+        child(lambda: os.open("pipe", os.O_WRONLY))
+        with pause():
+            os.open("absolute", os.O_RDONLY)
+
+
+def listing_while_deleting():
+    os.mkdir("many")
+    for number in range(400):
+        os.mknod(f"many/{number:0200}")
+    for entry in os.scandir("many"):
+        assert entry.is_file()
+        os.remove(entry.path)
+    os.rmdir("many")
+
+
+def links_to_descriptors():
+    reader, _ = os.pipe()
+    assert os.readlink(f"/proc/self/fd/{reader}") == f"pipe:[{os.stat(reader).st_ino}]"
+    assert os.readlink("/proc/thread-self") == "{0}/task/{0}".format(os.getpid())
+    assert str(reader) in os.listdir("/proc/thread-self/fd")
 
 
 def socket_timeouts():
@@ -187,7 +226,10 @@ def giving_up_root():
             os.setuid(os.getuid() + 1)
         return
     assert os.system(f"setpriv --reuid {NOBODY} --regid {NOBODY} --clear-groups true") == 0
+    privileged = child(lambda: None)
     os.setuid(NOBODY)
+    with fails(errno.EPERM):
+        os.kill(privileged, signal.SIGTERM)
     use_sockets()
     open(os.path.abspath("data")).close()
     open("/etc/hosts").close()
@@ -222,7 +264,10 @@ def simulated_only():
     time.sleep(PAUSE)
     assert os.stat("file").st_mtime_ns == os.stat(outside).st_mtime_ns == written
     assert round(os.stat(".").st_mtime + 2 * PAUSE) == round(time.time())
-    assert round(float(open("/proc/uptime").read().split()[0])) == round(time.monotonic())
+    os.symlink("/proc/uptime", "link")
+    for path in "/proc/uptime", "link", "/usr/../proc/uptime", "/proc/self/root/proc/uptime":
+        assert round(float(open(path).read().split()[0])) == round(time.monotonic()), path
+    os.remove("link")
     assert all(entry.inode() == os.stat(entry.path).st_ino for entry in os.scandir())
 
     file = open("file", "w")

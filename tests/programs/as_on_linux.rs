@@ -1,6 +1,6 @@
 //! What a program can observe is as on Linux, or is refused by name.
 
-use crate::support::{Workspace, host, output, printed, shell};
+use crate::support::{Workspace, host, output, printed, shell, subject};
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
@@ -35,7 +35,8 @@ macro_rules! checks {
 checks! {
     timed_wait shared_semaphore file_locks full_pipes_and_sockets named_pipe socket_timeouts
     full_backlog process_ids signal_senders giving_up_root changing_root nearly_full_pipe
-    waiting_for_all_bytes process_groups
+    waiting_for_all_bytes process_groups full_event_counter named_pipe_by_other_paths
+    listing_while_deleting links_to_descriptors
 }
 
 #[test]
@@ -50,6 +51,36 @@ fn descriptions_of_files_and_of_the_machine_repeat() {
     let script = "date >new; ls -li --full-time . /etc/hosts; stat -f .; cd /proc; cat sys/kernel/random/uuid";
     let folder = Workspace::new(&host("a", &shell(script)));
     assert_eq!(printed(&folder.run(1)), printed(&folder.run(1)));
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn the_order_of_a_directory_depends_only_on_its_names() {
+    let script = "mkdir x y; touch x/a x/b x/c y/c y/a y/b; echo $(ls -f x); echo $(ls -f y)";
+    let lines = printed(&Workspace::new(&host("a", &shell(script))).run(1));
+    assert_eq!(lines, ["30 . .. a b c"; 2]);
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn the_time_stamp_counter_counts_simulated_nanoseconds() {
+    let lines = printed(&Workspace::new(&host("a", &subject("cycles"))).run(1));
+    assert_eq!(lines, ["30 30", "90 90"]);
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn writing_outside_the_folder_of_the_host_has_a_warning() {
+    let outside = tempfile::tempdir().unwrap();
+    let outside = outside.path().display();
+    let script = format!("ln -s {outside} link; : >own >/dev/null >link/a >link/a >link/b");
+    let result = Workspace::new(&host("a", &shell(&script))).run(1);
+    let start = format!("sh opened a file in {outside} for writing;");
+    assert!(
+        matches!(&result.warnings[..], [only] if only.starts_with(&start)),
+        "{:?}",
+        result.warnings
+    );
 }
 
 #[test]
@@ -77,11 +108,16 @@ fn an_initial_file_that_replaces_another_one_survives_a_power_cut() {
 #[test]
 #[ignore = "needs ptrace"]
 fn requests_that_concern_the_real_machine_are_refused_by_name() {
-    let script = "cat /proc/net/dev /proc/$$/stat || dmesg --syslog || echo refused";
+    let script = "cat /proc/net/dev /proc/$$/stat /dev/fd/../status /dev/ptmx || dmesg --syslog || echo refused";
     let result = Workspace::new(&host("a", &shell(script))).run(1);
     assert_eq!(printed(&result).last().unwrap(), "30 refused");
-    for start in ["cat opened /proc/net/dev;", "cat opened /proc/PID/stat;", "dmesg called syslog;"]
-    {
+    for start in [
+        "cat opened /proc/net/dev;",
+        "cat opened /proc/PID/stat;",
+        "cat opened /proc/PID/status;",
+        "cat opened the device /dev/ptmx;",
+        "dmesg called syslog;",
+    ] {
         let count = result.warnings.iter().filter(|text| text.starts_with(start)).count();
         assert_eq!(count, 1, "{start} {:?}", result.warnings);
     }

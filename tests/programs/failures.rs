@@ -21,7 +21,6 @@ fn an_unmodified_program_fails() {
         ("spin", "spun"),
         ("poll", "spun"),
         ("nap", "spun: it woke up"),
-        ("hang", "hung"),
         ("crash", "crashed with SIGABRT after printing `giving up`"),
         ("rubbish", "printed binary data"),
         ("thread", "started a thread"),

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/syscall.h>
@@ -35,8 +34,11 @@ int main(int argc, char **argv) {
     MODE("spin") for (time_t start = time(NULL); time(NULL) == start;) {}
     MODE("poll") for (;;) poll(NULL, 0, 0);
     MODE("nap") for (;;) usleep(0);
-    // A write to a counter that is full waits in the kernel.
-    MODE("hang") eventfd_write(eventfd(1, 0), -2);
+    MODE("cycles") {
+        printf("%llu\n", __builtin_ia32_rdtsc() / 1000000000);
+        sleep(60);
+        printf("%llu\n", __builtin_ia32_rdtscp(&(unsigned){0}) / 1000000000);
+    }
     MODE("crash") sleep(60), puts("giving up"), abort();
     MODE("rubbish") fwrite(data, 1, 10, stdout);
     MODE("thread") pthread_create(&(pthread_t){0}, NULL, idle, NULL);

@@ -192,6 +192,12 @@ impl Call<'_> {
         })
     }
 
+    /// Returns whether the descriptor in the first argument has the `kind`, such as `eventfd`.
+    pub(super) fn is_anonymous(&self, kind: &str) -> bool {
+        let target = std::fs::read_link(self.path_of(self.arguments[0]));
+        target.is_ok_and(|target| target.ends_with(format!("anon_inode:[{kind}]")))
+    }
+
     /// Returns whether `poll` reports one of `events`, or an error, for a descriptor of the process.
     pub(super) fn is_ready(&mut self, descriptor: u64, events: i16) -> Answer<bool> {
         let request = u64::from(descriptor as u32) | (events as u64) << 32;

@@ -135,6 +135,7 @@ system_calls! {
         // Files and randomness.
         SYS_open => call.open(0),
         SYS_openat => call.open(1),
+        SYS_creat => call.create(),
         SYS_access => call.pass_on_with_own_path(0),
         SYS_faccessat | SYS_faccessat2 => call.pass_on_with_own_path(1),
         SYS_readlink => call.read_link(0),
@@ -143,7 +144,7 @@ system_calls! {
         SYS_newfstatat => call.path_status(1),
         SYS_fstat => call.status(call.arguments, b),
         SYS_statfs | SYS_fstatfs => call.file_system_status(),
-        SYS_getdents | SYS_getdents64 => call.directory_entries(),
+        SYS_getdents64 => call.directory_entries(),
         SYS_read => call.read_into(vec![[b, c]]),
         SYS_readv => call.read_into(call.read_buffers(b, c)?),
         SYS_pread64 => call.read_at_offset(&[[b, c]]),
@@ -153,14 +154,14 @@ system_calls! {
         SYS_sendfile => call.send_file(),
         // This error says that a file does not support splicing, so programs read and write instead.
         SYS_splice => Err(Errno::EINVAL.into()),
-        SYS_creat | SYS_pwrite64 | SYS_pwritev | SYS_copy_file_range | SYS_truncate | SYS_ftruncate
+        SYS_pwrite64 | SYS_pwritev | SYS_copy_file_range | SYS_truncate | SYS_ftruncate
         | SYS_fallocate | SYS_rename | SYS_renameat | SYS_renameat2 | SYS_mkdir | SYS_mkdirat
         | SYS_rmdir | SYS_link | SYS_linkat | SYS_unlink | SYS_unlinkat | SYS_symlink
         | SYS_symlinkat | SYS_mknod | SYS_mknodat | SYS_utime | SYS_utimes | SYS_futimesat
         | SYS_utimensat => call.modify_file(),
         SYS_getrandom => call.fill_randomly(&[[a, b]]),
         SYS_fsync | SYS_fdatasync => call.flush_file(),
-        SYS_sync | SYS_syncfs => call.flush_all(),
+        SYS_sync | SYS_syncfs => call.flush(None),
         SYS_msync => call.flush_mapping(),
 
         // Sockets.
@@ -259,6 +260,8 @@ system_calls! {
         SYS_timerfd_create SYS_timerfd_settime SYS_timerfd_gettime SYS_waitid SYS_futex_waitv
         SYS_tee SYS_vmsplice SYS_io_setup SYS_io_destroy SYS_io_submit SYS_io_cancel
         SYS_io_getevents SYS_rt_tgsigqueueinfo
+        // The C library has used `getdents64` instead since version 2.28.
+        SYS_getdents
         // Their objects would be shared by all hosts, and outlive the run.
         SYS_shmget SYS_shmat SYS_shmdt SYS_shmctl SYS_semget SYS_semop SYS_semtimedop SYS_semctl
         SYS_msgget SYS_msgsnd SYS_msgrcv SYS_msgctl SYS_mq_open SYS_mq_unlink SYS_mq_timedsend

@@ -1,7 +1,7 @@
 //! The system calls that open, read and flush files, and those that supply random bytes.
 
 use super::call::{Answer, Buffer, COPY_BYTES_MAX, Call, Outcome, SUCCESS, total_length};
-use super::paths::is_alias;
+use super::paths::Target;
 use super::system::Wait;
 use super::time_calls::Timeout;
 use nix::errno::Errno;
@@ -19,6 +19,11 @@ const OUTPUT_PATHS: [[&str; 3]; 2] = [
     ["/dev/stderr", "/dev/fd/2", "/proc/self/fd/2"],
 ];
 
+/// `/dev/null`, `/dev/zero`, `/dev/full`, and `/dev/tty`, which never opens because a program has no
+/// terminal.
+const CONSTANT_DEVICES: [u64; 4] =
+    [libc::makedev(1, 3), libc::makedev(1, 5), libc::makedev(1, 7), libc::makedev(5, 0)];
+
 impl Call<'_> {
     /// Handles `open` and `openat`, whose path is the argument at `index`.
     pub(super) fn open(&mut self, index: usize) -> Answer {
@@ -29,21 +34,40 @@ impl Call<'_> {
                 return Ok(Outcome::Return(self.execute(libc::SYS_dup, &[descriptor])? as i64));
             }
         }
-        if path == Path::new("/dev/ptmx") {
-            // Terminals have timers of their own, and the kernel moves their data in the background.
-            return self.deny("opened a pseudoterminal", Errno::ENOENT);
+        let base = self.base_of(index);
+        let absolute = self.absolute(base, &path);
+        let mut own = self.own_path(&absolute)?;
+        let target = self.find(base, own.as_ref().unwrap_or(&path), flags & libc::O_NOFOLLOW)?;
+        if let Some(Target { path: real, file }) = &target {
+            let never_waits = libc::O_NONBLOCK | libc::O_RDWR | libc::O_PATH | libc::O_DIRECTORY;
+            // The path of an anonymous pipe, which opens at once, is like `pipe:[7]`.
+            if file.file_type().is_fifo() && real.is_absolute() && flags & never_waits == 0 {
+                self.arguments = self.with_path(index, own)?;
+                return self.open_named_pipe(index + 1, file);
+            } else if is_real_device(file) {
+                return self.deny(&format!("opened the device {}", path.display()), Errno::ENOENT);
+            } else if *real != absolute {
+                // A symbolic link or `..` may have led into `/etc`, `/proc` or `/sys`.
+                own = self.own_path(real)?.or(own);
+            }
         }
-        let base = if index == 0 { libc::AT_FDCWD } else { self.arguments[0] as i32 };
-        let never_waits = libc::O_NONBLOCK | libc::O_RDWR | libc::O_PATH | libc::O_DIRECTORY;
-        if flags & never_waits == 0
-            && !is_alias(&path)
-            && let Ok(file) = fs::metadata(self.process.tracee.locate(base, &path))
-            && file.file_type().is_fifo()
-        {
-            return self.open_named_pipe(index + 1, &file);
+        if own.is_none() && flags & libc::O_ACCMODE != libc::O_RDONLY {
+            let parent = Path::new(".").join(&path).with_file_name(".");
+            match target {
+                // A file without a name, such as that of `memfd_create`, is private.
+                Some(Target { path, file }) if file.is_file() && file.nlink() > 0 => {
+                    self.warn_if_shared(path.parent().unwrap_or(&path));
+                }
+                None if flags & libc::O_CREAT != 0 => {
+                    if let Some(folder) = self.find(base, &parent, 0)? {
+                        self.warn_if_shared(&folder.path);
+                    }
+                }
+                _ => {}
+            }
         }
         self.system.has_modified_files |= flags & (libc::O_CREAT | libc::O_TRUNC) != 0;
-        let arguments = self.with_own_path(index, &self.absolute(base, &path))?;
+        let arguments = self.with_path(index, own)?;
         if flags & libc::O_DSYNC == 0 {
             return self.pass_on_with(arguments);
         }
@@ -52,6 +76,25 @@ impl Call<'_> {
             self.folder.write_through(File::open(self.path_of(descriptor))?)?;
         }
         Ok(Outcome::Return(descriptor as i64))
+    }
+
+    /// Handles `creat` as the equivalent `open`.
+    pub(super) fn create(&mut self) -> Answer {
+        let [path, mode, ..] = self.arguments;
+        let flags = libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC;
+        (self.number, self.arguments) = (libc::SYS_open, [path, flags as u64, mode, 0, 0, 0]);
+        self.open(0)
+    }
+
+    /// Warns if `folder`, in which the process is about to write, belongs to the real machine.
+    fn warn_if_shared(&mut self, folder: &Path) {
+        if !folder.starts_with(self.folder.root()) && !folder.starts_with("/proc") {
+            self.warn(format!(
+                "opened a file in {} for writing; that folder is real, so all hosts and runs share \
+                 it, and faults do not affect it",
+                folder.display()
+            ));
+        }
     }
 
     /// Opens one end of `pipe`, and waits until the other end is open too; see fifo(7). The flags
@@ -168,16 +211,19 @@ impl Call<'_> {
         SUCCESS
     }
 
-    pub(super) fn flush_all(&mut self) -> Answer {
-        self.flush(None)
-    }
-
-    fn flush(&mut self, only: Option<u64>) -> Answer {
+    /// Makes the file with the inode `only` durable, or else all files.
+    pub(super) fn flush(&mut self, only: Option<u64>) -> Answer {
         // The modification times become durable too.
         self.system.update_file_times(self.folder)?;
         self.folder.flush(only)?;
         SUCCESS
     }
+}
+
+/// Returns whether `file` is a device that could block, or reveal the real machine.
+fn is_real_device(file: &Metadata) -> bool {
+    let is_harmless = is_random_device(file) || CONSTANT_DEVICES.contains(&file.rdev());
+    file.file_type().is_block_device() || file.file_type().is_char_device() && !is_harmless
 }
 
 fn is_random_device(file: &Metadata) -> bool {

@@ -40,12 +40,14 @@ pub(super) fn launch(mut command: Command) -> io::Result<Tracee> {
     Tracee::new(child.id() as i32)
 }
 
-/// Makes a new process stop at each call for which `filter` has no rule.
+/// Makes a new process stop at each call for which `filter` has no rule, and whenever it reads the
+/// time stamp counter.
 ///
 /// The process installs the filter before its first call. Before `exec`, it could not report that
 /// `exec` has failed, because the filter also stops `write`.
 pub(super) fn confine(tracee: &mut Tracee, filter: Filter) -> io::Result<()> {
     tracee.run_to_first_call()?;
+    tracee.execute(libc::SYS_prctl, &[libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64])?;
     let code = filter.encode(Action::Trace);
     let (header, start) = (tracee.scratch(), tracee.scratch() - code.len() as u64);
     tracee.write(start, &code)?;

@@ -85,7 +85,7 @@ impl Call<'_> {
 
     /// Wakes at most `limit` of the processes that wait on the futex, and returns their number.
     fn wake_futex(&mut self, limit: u32) -> Answer {
-        // Without threads, nobody can be waiting on a private futex.
+        // Without threads, no other process can be waiting on a private futex.
         let Some(futex) = self.shared_futex() else { return SUCCESS };
         let mut woken = 0;
         for process in self.system.processes.values_mut() {

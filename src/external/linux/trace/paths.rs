@@ -3,9 +3,12 @@
 use super::call::{Answer, Call, Outcome};
 use data_encoding::HEXLOWER;
 use nix::errno::Errno;
+use nix::fcntl::{AT_FDCWD, OFlag, OpenHow, ResolveFlag, openat2};
 use std::ffi::OsString;
-use std::fs;
+use std::fs::{self, File, Metadata};
+use std::os::fd::AsRawFd;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// The entries of `/proc/PID` that contain no real time, process ID or network.
@@ -38,6 +41,13 @@ const CONSTANT_FILES: &[&str] = &[
     "/proc/sys/vm/overcommit_memory",
 ];
 
+/// The file to which a path leads.
+pub(super) struct Target {
+    /// The path on the real machine, without symbolic links.
+    pub path: PathBuf,
+    pub file: Metadata,
+}
+
 /// Returns whether `path` can mean another file to each process, as `/proc/self/exe` does.
 pub(super) fn is_alias(path: &Path) -> bool {
     ["/dev/fd", "/dev/stdin", "/proc"].iter().any(|top| path.starts_with(top))
@@ -49,40 +59,91 @@ impl Call<'_> {
         OsString::from_vec(self.process.tracee.read_string(self.arguments[index])).into()
     }
 
-    /// Returns the call's arguments. If the host has a file of its own for `path`, which is the
-    /// argument at `index`, that file takes its place.
-    pub(super) fn with_own_path(&mut self, index: usize, path: &Path) -> Answer<[u64; 6]> {
+    /// Returns the call's arguments. If the host has a file of its own for the path in the argument
+    /// at `index`, that file takes its place.
+    pub(super) fn with_own_path(&mut self, index: usize) -> Answer<[u64; 6]> {
+        let own = self.own_path(&self.path_argument(index))?;
+        self.with_path(index, own)
+    }
+
+    /// Returns the call's arguments, with `path`, if any, in place of the one at `index`.
+    pub(super) fn with_path(&self, index: usize, path: Option<PathBuf>) -> Answer<[u64; 6]> {
         let mut arguments = self.arguments;
-        if let Some(own) = self.own_path(path)? {
-            arguments[index] = self.stage_path(&own)?;
+        if let Some(path) = path {
+            arguments[index] = self.stage_path(&path)?;
         }
         Ok(arguments)
     }
 
     pub(super) fn pass_on_with_own_path(&mut self, index: usize) -> Answer {
-        let arguments = self.with_own_path(index, &self.path_argument(index))?;
+        let arguments = self.with_own_path(index)?;
         self.pass_on_with(arguments)
     }
 
     /// Handles `readlink` and `readlinkat`, whose path is the argument at `index`.
     pub(super) fn read_link(&mut self, index: usize) -> Answer {
-        if self.path_argument(index) != Path::new("/proc/self") {
+        let Some(text) = self.simulated_link(index)? else {
             return self.pass_on_with_own_path(index);
-        }
+        };
         let buffer = [self.arguments[index + 1], self.arguments[index + 2]];
-        let length = self.scatter(&[buffer], self.process.id.to_string().as_bytes())?;
-        Ok(Outcome::Return(length as i64))
+        Ok(Outcome::Return(self.scatter(&[buffer], text.as_bytes())? as i64))
     }
 
-    /// Returns the real path of the file that the process calls `path`, or `None` if there is none.
-    /// The process looks it up itself, because symbolic links depend on its root directory.
-    pub(super) fn resolve(&mut self, path: &Path) -> Answer<Option<PathBuf>> {
-        let arguments = [self.stage_path(path)?, libc::O_PATH as u64];
-        let opened = self.process.tracee.execute(libc::SYS_open, &arguments)?;
+    /// Returns the text of the link in the argument at `index`, if it has a process ID or an inode.
+    fn simulated_link(&mut self, index: usize) -> Answer<Option<String>> {
+        let path = self.absolute(self.base_of(index), &self.path_argument(index));
+        let id = self.process.id;
+        if !is_alias(&path) {
+            return Ok(None);
+        } else if path == Path::new("/proc/self") {
+            return Ok(Some(id.to_string()));
+        } else if path == Path::new("/proc/thread-self") {
+            return Ok(Some(format!("{id}/task/{id}")));
+        }
+        let path = self.own_path(&path)?.unwrap_or(path);
+        let Some(Target { path, file }) = self.resolve(libc::AT_FDCWD, &path, 0)? else {
+            return Ok(None);
+        };
+        let text = path.to_string_lossy();
+        let Some(kind) = text.strip_suffix(&format!(":[{}]", file.ino())) else { return Ok(None) };
+        Ok(Some(format!("{kind}:[{}]", self.folder.simulated_inode(file.dev(), file.ino()))))
+    }
+
+    /// Returns the descriptor at which a relative path in the argument at `index` starts.
+    pub(super) fn base_of(&self, index: usize) -> i32 {
+        if index == 0 { libc::AT_FDCWD } else { self.arguments[0] as i32 }
+    }
+
+    /// Makes the process look up `path`, and returns the file that it finds, if any. A relative path
+    /// starts at the descriptor `base`. `flags` is `O_NOFOLLOW` or 0.
+    pub(super) fn resolve(&mut self, base: i32, path: &Path, flags: i32) -> Answer<Option<Target>> {
+        let arguments = [base as u64, self.stage_path(path)?, (libc::O_PATH | flags) as u64];
+        let opened = self.process.tracee.execute(libc::SYS_openat, &arguments)?;
         let Ok(descriptor) = u64::try_from(opened) else { return Ok(None) };
-        let real = fs::read_link(self.path_of(descriptor))?;
+        let file = self.metadata(descriptor)?;
+        let path = fs::read_link(self.path_of(descriptor))?;
         self.execute(libc::SYS_close, &[descriptor])?;
-        Ok(Some(real))
+        Ok(Some(Target { path, file }))
+    }
+
+    /// Like [`Call::resolve`], but saves the stops of the process if `path` means the same to winstorm.
+    pub(super) fn find(&mut self, base: i32, path: &Path, flags: i32) -> Answer<Option<Target>> {
+        let absolute = self.absolute(base, path);
+        if !is_alias(&absolute) && !self.has_changed_root() {
+            // Magic links, such as those in `/proc/self/fd`, would lead to winstorm's own files.
+            let how = OpenHow::new()
+                .flags(OFlag::from_bits_retain(libc::O_PATH | libc::O_CLOEXEC | flags))
+                .resolve(ResolveFlag::RESOLVE_NO_MAGICLINKS);
+            if let Ok(handle) = openat2(AT_FDCWD, &absolute, how) {
+                let real = fs::read_link(format!("/proc/self/fd/{}", handle.as_raw_fd()))?;
+                if !is_alias(&real) {
+                    return Ok(Some(Target { path: real, file: File::from(handle).metadata()? }));
+                }
+            } else if absolute.symlink_metadata().is_err() {
+                return Ok(None);
+            }
+        }
+        self.resolve(base, path, flags)
     }
 
     /// Returns `path` as an absolute one. A relative path starts at the descriptor `base`.
@@ -98,7 +159,9 @@ impl Call<'_> {
         self.stage(&[path.as_os_str().as_bytes(), &[0]].concat())
     }
 
-    fn own_path(&mut self, path: &Path) -> Answer<Option<PathBuf>> {
+    /// Returns the file that the host has in place of the absolute `path`, if any. Refuses to open a
+    /// file of the kernel that would reveal the real machine.
+    pub(super) fn own_path(&mut self, path: &Path) -> Answer<Option<PathBuf>> {
         let is_special = ["/etc", "/proc", "/sys"].iter().any(|top| path.starts_with(top));
         if !is_special || self.has_changed_root() {
             return Ok(None);
@@ -118,6 +181,10 @@ impl Call<'_> {
             own = Some(Path::new("/proc").join(real.to_string()).join(parts.as_path()));
         }
         if own.is_some() || ["self", "thread-self"].contains(&first) {
+            // A process has only one thread, so `task/ID` has the same files again.
+            if parts.as_path().starts_with("task") {
+                parts.nth(1);
+            }
             is_harmless = PROCESS_FILES.iter().any(|file| parts.as_path().starts_with(file));
         }
         if !is_harmless && matches!(self.number, libc::SYS_open | libc::SYS_openat) {

@@ -168,6 +168,9 @@ impl System {
                     }
                 }
                 Stop::Executed => process.name = Some(self.prepare_image(process)?),
+                // Like every clock, the counter stands still during a turn. It counts nanoseconds.
+                Stop::Signal(libc::SIGSEGV)
+                    if process.tracee.answer_time_stamp(self.now.time.0)? => {}
                 Stop::Signal(number) => {
                     signal = number;
                     self.prepare_signal(process, number, &mut repeated)?;

@@ -58,12 +58,24 @@ impl Call<'_> {
             -1 => process.id != own,
             _ => process.id == target || -process.group == target,
         });
-        let mut result = Err(Errno::ESRCH.into());
-        for process in targets {
-            process.signal(signal, own);
-            result = SUCCESS;
+        let targets = Vec::from_iter(targets.map(|process| process.tracee.pid));
+        // The kernel checks the permissions. That comes first, because the caller can execute no
+        // further call once it has a signal itself.
+        let mut permitted = Vec::new();
+        for &pid in &targets {
+            if self.process.tracee.execute(libc::SYS_kill, &[pid as u64, 0])?
+                != i64::from(-libc::EPERM)
+            {
+                permitted.push(pid);
+            }
         }
-        result
+        if permitted.is_empty() {
+            return Err(if targets.is_empty() { Errno::ESRCH } else { Errno::EPERM }.into());
+        }
+        for process in self.processes().filter(|process| permitted.contains(&process.tracee.pid)) {
+            process.signal(signal, own);
+        }
+        SUCCESS
     }
 
     /// Handles `rt_sigtimedwait`.
@@ -82,9 +94,7 @@ impl Call<'_> {
 
     /// Returns whether the first argument was created by `signalfd`.
     pub(super) fn is_signal_descriptor(&self) -> bool {
-        self.system.has_signal_descriptor
-            && std::fs::read_link(self.path_of(self.arguments[0]))
-                .is_ok_and(|target| target.ends_with("anon_inode:[signalfd]"))
+        self.system.has_signal_descriptor && self.is_anonymous("signalfd")
     }
 
     /// Reads from a signal descriptor.

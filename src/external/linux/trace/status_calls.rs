@@ -1,20 +1,29 @@
-//! The system calls that describe files. Their times, inode numbers and free space are simulated.
+//! The system calls that describe files. Their times, inode numbers, order and free space are simulated.
 
 use super::call::{Answer, Call, Outcome, to_bytes};
 use super::vdso::timespec;
 use libc::{dirent64, stat, statfs};
+use nix::dir::{Dir, Type};
+use nix::errno::Errno;
+use nix::fcntl::OFlag;
+use nix::sys::stat::Mode;
+use std::ffi::{OsStr, OsString};
 use std::mem::offset_of;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
-use winstorm_base::WallTime;
+use std::path::Path;
+use winstorm_base::{SortedMap, WallTime, hash_bytes};
 
 /// The size of every file system, half of which is free.
 const DISK_BYTES: u64 = 64 << 30;
 const BLOCK_BYTES: u64 = 4096;
+/// The number of positions in a directory. Some file systems cannot seek beyond 31 bits.
+const POSITION_COUNT: u64 = 1 << 30;
 
 impl Call<'_> {
     /// Handles a call of the `stat` family whose path is the argument at `index`.
     pub(super) fn path_status(&mut self, index: usize) -> Answer {
-        let arguments = self.with_own_path(index, &self.path_argument(index))?;
+        let arguments = self.with_own_path(index)?;
         self.status(arguments, arguments[index + 1])
     }
 
@@ -51,19 +60,76 @@ impl Call<'_> {
         self.write(self.arguments[1] + offset_of!(statfs, f_bsize) as u64, &to_bytes(&fields))
     }
 
-    /// Handles `getdents` and `getdents64`, whose entries both begin with the inode number.
+    /// Handles `getdents64`.
+    ///
+    /// The kernel's order depends on the real file system. Here, as on ext4, the position of an entry
+    /// is a hash of its name, so it stays the same while other entries come and go.
     pub(super) fn directory_entries(&mut self) -> Answer {
-        let [descriptor, start, ..] = self.arguments;
-        let length = self.execute_unchanged()?;
-        let device = self.metadata(descriptor)?.dev();
-        let mut entries = self.read(start, length)?;
-        let mut offset = 0;
-        while let Some(entry) = entries.get_mut(offset..offset + offset_of!(dirent64, d_type)) {
-            let (inode, rest) = entry.split_first_chunk_mut().expect("an entry has an inode");
-            *inode = self.folder.simulated_inode(device, u64::from_le_bytes(*inode)).to_le_bytes();
-            offset += usize::from(u16::from_le_bytes(*rest.last_chunk().expect("and a length")));
+        let [descriptor, start, room, ..] = self.arguments;
+        let folder = self.metadata(descriptor)?;
+        if !folder.is_dir() {
+            return Err(Errno::ENOTDIR.into());
         }
-        self.write(start, &entries)?;
-        Ok(Outcome::Return(length as i64))
+        let mut next = self.execute(libc::SYS_lseek, &[descriptor, 0, libc::SEEK_CUR as u64])?;
+        let entries = list(Path::new(&self.path_of(descriptor)))?;
+        let mut bytes = Vec::new();
+        for (position, group) in entries.range(next..) {
+            // Entries with the same position must be returned together.
+            let mut records = Vec::new();
+            for (name, entry) in group {
+                let inode = self.folder.simulated_inode(folder.dev(), entry.inode);
+                let length = (offset_of!(dirent64, d_name) + name.len() + 1).next_multiple_of(8);
+                let end = records.len() + length;
+                records.extend(to_bytes(&[inode, position + 1]));
+                records.extend((length as u16).to_le_bytes());
+                records.push(entry.kind);
+                records.extend(name.as_bytes());
+                records.resize(end, 0);
+            }
+            if bytes.len() + records.len() <= room as u32 as usize {
+                bytes.extend(records);
+                next = position + 1;
+            } else if bytes.is_empty() {
+                return Err(Errno::EINVAL.into());
+            } else {
+                break;
+            }
+        }
+        self.write(start, &bytes)?;
+        self.execute(libc::SYS_lseek, &[descriptor, next, libc::SEEK_SET as u64])?;
+        Ok(Outcome::Return(bytes.len() as i64))
     }
+}
+
+struct DirectoryEntry {
+    inode: u64,
+    /// The value of `d_type`.
+    kind: u8,
+}
+
+/// Returns the entries of `folder`, by position and name.
+fn list(folder: &Path) -> Answer<SortedMap<u64, SortedMap<OsString, DirectoryEntry>>> {
+    let mut all: SortedMap<_, SortedMap<_, _>> = SortedMap::new();
+    for entry in Dir::open(folder, OFlag::O_RDONLY | OFlag::O_CLOEXEC, Mode::empty())? {
+        let entry = entry?;
+        let name = entry.file_name().to_bytes();
+        let position = match name {
+            b"." => 0,
+            b".." => 1,
+            _ => 2 + hash_bytes(name) % POSITION_COUNT,
+        };
+        let kind = match entry.file_type() {
+            Some(Type::BlockDevice) => libc::DT_BLK,
+            Some(Type::CharacterDevice) => libc::DT_CHR,
+            Some(Type::Directory) => libc::DT_DIR,
+            Some(Type::Fifo) => libc::DT_FIFO,
+            Some(Type::File) => libc::DT_REG,
+            Some(Type::Socket) => libc::DT_SOCK,
+            Some(Type::Symlink) => libc::DT_LNK,
+            None => libc::DT_UNKNOWN,
+        };
+        let group = all.entry(position).or_default();
+        group.insert(OsStr::from_bytes(name).into(), DirectoryEntry { inode: entry.ino(), kind });
+    }
+    Ok(all)
 }

@@ -188,6 +188,26 @@ impl Tracee {
         while signal == libc::SIGKILL && self.status.is_none() && self.wait().is_ok() {}
     }
 
+    /// If the process has stopped at `rdtsc` or `rdtscp`, completes that instruction with the result
+    /// `count`, and returns `true`.
+    pub(super) fn answer_time_stamp(&self, count: u64) -> io::Result<bool> {
+        let mut registers = self.current_registers()?;
+        let mut code = [0; 3];
+        // A process that has jumped to an invalid address has no instruction.
+        _ = self.read(registers.rip, &mut code);
+        match code {
+            [0x0F, 0x31, _] => registers.rip += 2,
+            [0x0F, 0x01, 0xF9] => {
+                registers.rip += 3;
+                // `rdtscp` also returns the number of the processor.
+                registers.rcx = 0;
+            }
+            _ => return Ok(false),
+        }
+        (registers.rdx, registers.rax) = (count >> 32, count & 0xFFFF_FFFF);
+        self.set_registers(registers).map(|()| true)
+    }
+
     /// Lets `edit` change the description of the signal that the process is about to receive.
     pub(super) fn edit_signal(&self, edit: impl FnOnce(&mut SignalInfo)) {
         let mut info = SignalInfo::default();

@@ -18,6 +18,11 @@ impl Call<'_> {
             self.write_to_socket(buffers)
         } else if file.file_type().is_fifo() && self.may_block(0) {
             self.transfer_all(buffers, Call::try_pipe)
+        } else if file.len() == 0 && self.is_anonymous("eventfd") && self.may_block(0) {
+            match self.execute_without_blocking(self.number, self.arguments)? {
+                WOULD_BLOCK => self.wait_for_peer(0),
+                result => Ok(Outcome::Return(result)),
+            }
         } else if file.is_file() && !self.folder.is_output(&file) {
             self.folder.times.note_write(file.ino(), self.system.now.wall);
             self.modify_file()

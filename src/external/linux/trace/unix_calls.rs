@@ -23,7 +23,8 @@ impl Call<'_> {
             // The socket does not exist yet.
             full.pop();
         }
-        if self.resolve(&full)?.is_some_and(|path| path.starts_with(self.folder.root())) {
+        let target = self.resolve(libc::AT_FDCWD, &full, 0)?;
+        if target.is_some_and(|target| target.path.starts_with(self.folder.root())) {
             Ok(())
         } else if is_binding {
             let what = format!("bound {}, which is not in the host's folder", path.display());
