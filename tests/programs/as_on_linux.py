@@ -165,7 +165,11 @@ def links_to_descriptors():
     reader, _ = os.pipe()
     assert os.readlink(f"/proc/self/fd/{reader}") == f"pipe:[{os.stat(reader).st_ino}]"
     assert os.readlink("/proc/thread-self") == "{0}/task/{0}".format(os.getpid())
-    assert str(reader) in os.listdir("/proc/thread-self/fd")
+    names = os.listdir(f"/proc/self/task/{os.getpid()}/fd")
+    assert str(reader) in names and names == sorted(names, key=int)
+    os.dup2(reader, 0)
+    assert os.readlink("/dev/stdin").endswith("fd/0")
+    assert os.path.islink("/proc/self")
 
 
 def socket_timeouts():

@@ -93,12 +93,12 @@ impl Call<'_> {
     fn simulated_link(&mut self, index: usize) -> Answer<Option<String>> {
         let path = self.absolute(self.base_of(index), &self.path_argument(index));
         let id = self.process.id;
-        if !is_alias(&path) {
-            return Ok(None);
-        } else if path == Path::new("/proc/self") {
+        if path == Path::new("/proc/self") {
             return Ok(Some(id.to_string()));
         } else if path == Path::new("/proc/thread-self") {
             return Ok(Some(format!("{id}/task/{id}")));
+        } else if !is_alias(&path) || !path.parent().is_some_and(|folder| folder.ends_with("fd")) {
+            return Ok(None);
         }
         let path = self.own_path(&path)?.unwrap_or(path);
         let Some(Target { path, file }) = self.resolve(libc::AT_FDCWD, &path, 0)? else {
@@ -115,28 +115,30 @@ impl Call<'_> {
     }
 
     /// Makes the process look up `path`, and returns the file that it finds, if any. A relative path
-    /// starts at the descriptor `base`. `flags` is `O_NOFOLLOW` or 0.
+    /// starts at the descriptor `base`. `flags` is `O_NOFOLLOW` or 0. A file whose path is too long
+    /// for this counts as not found.
     pub(super) fn resolve(&mut self, base: i32, path: &Path, flags: i32) -> Answer<Option<Target>> {
-        let arguments = [base as u64, self.stage_path(path)?, (libc::O_PATH | flags) as u64];
+        let Ok(address) = self.stage_path(path) else { return Ok(None) };
+        let arguments = [base as u64, address, (libc::O_PATH | flags) as u64];
         let opened = self.process.tracee.execute(libc::SYS_openat, &arguments)?;
         let Ok(descriptor) = u64::try_from(opened) else { return Ok(None) };
         let file = self.metadata(descriptor)?;
-        let path = fs::read_link(self.path_of(descriptor))?;
+        let path = fs::read_link(self.path_of(descriptor));
         self.execute(libc::SYS_close, &[descriptor])?;
-        Ok(Some(Target { path, file }))
+        Ok(path.ok().map(|path| Target { path, file }))
     }
 
     /// Like [`Call::resolve`], but saves the stops of the process if `path` means the same to winstorm.
     pub(super) fn find(&mut self, base: i32, path: &Path, flags: i32) -> Answer<Option<Target>> {
         let absolute = self.absolute(base, path);
-        if !is_alias(&absolute) && !self.has_changed_root() {
+        if absolute.is_absolute() && !is_alias(&absolute) && !self.has_changed_root() {
             // Magic links, such as those in `/proc/self/fd`, would lead to winstorm's own files.
             let how = OpenHow::new()
                 .flags(OFlag::from_bits_retain(libc::O_PATH | libc::O_CLOEXEC | flags))
                 .resolve(ResolveFlag::RESOLVE_NO_MAGICLINKS);
             if let Ok(handle) = openat2(AT_FDCWD, &absolute, how) {
-                let real = fs::read_link(format!("/proc/self/fd/{}", handle.as_raw_fd()))?;
-                if !is_alias(&real) {
+                let real = fs::read_link(format!("/proc/self/fd/{}", handle.as_raw_fd()));
+                if let Some(real) = real.ok().filter(|real| !is_alias(real)) {
                     return Ok(Some(Target { path: real, file: File::from(handle).metadata()? }));
                 }
             } else if absolute.symlink_metadata().is_err() {
@@ -171,20 +173,21 @@ impl Call<'_> {
             let name = path.file_name().expect("the paths of kernel files end in a name");
             return Ok(Some(self.folder.write_kernel_file(name, &text)?));
         }
-        let mut own = None;
         let mut is_harmless = CONSTANT_FILES.iter().any(|file| path == Path::new(file));
         let mut parts = path.strip_prefix("/proc").unwrap_or(path).iter();
         let first = parts.next().and_then(|part| part.to_str()).unwrap_or_default();
-        if let Ok(id) = first.parse() {
+        let process = match first.parse() {
             // A path that began at a descriptor has the real ID.
-            let real = self.system.real_id(self.system.simulated_id(id)).ok_or(Errno::ENOENT)?;
-            own = Some(Path::new("/proc").join(real.to_string()).join(parts.as_path()));
-        }
-        if own.is_some() || ["self", "thread-self"].contains(&first) {
+            Ok(id) => Some(self.system.real_id(self.system.simulated_id(id)).ok_or(Errno::ENOENT)?),
+            Err(_) => ["self", "thread-self"].contains(&first).then_some(self.process.tracee.pid),
+        };
+        let mut own = None;
+        if let Some(real) = process {
             // A process has only one thread, so `task/ID` has the same files again.
-            if parts.as_path().starts_with("task") {
+            if parts.as_path().parent().is_some_and(|folder| folder.starts_with("task")) {
                 parts.nth(1);
             }
+            own = Some(Path::new("/proc").join(real.to_string()).join(parts.as_path()));
             is_harmless = PROCESS_FILES.iter().any(|file| parts.as_path().starts_with(file));
         }
         if !is_harmless && matches!(self.number, libc::SYS_open | libc::SYS_openat) {
@@ -194,7 +197,8 @@ impl Call<'_> {
             };
             return self.deny(&format!("opened {}", shown.display()), Errno::ENOENT);
         }
-        Ok(own)
+        // `/proc/self` itself must remain a symbolic link.
+        Ok(own.filter(|_| !path.ends_with("self") && !path.ends_with("thread-self")))
     }
 
     /// Returns whether the process has called `chroot`, after which its paths are all its own.

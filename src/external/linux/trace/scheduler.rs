@@ -168,7 +168,7 @@ impl System {
                     }
                 }
                 Stop::Executed => process.name = Some(self.prepare_image(process)?),
-                // Like every clock, the counter stands still during a turn. It counts nanoseconds.
+                // Like every clock, the counter is stopped during a turn. It counts nanoseconds.
                 Stop::Signal(libc::SIGSEGV)
                     if process.tracee.answer_time_stamp(self.now.time.0)? => {}
                 Stop::Signal(number) => {

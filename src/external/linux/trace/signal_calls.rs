@@ -63,8 +63,10 @@ impl Call<'_> {
         // further call once it has a signal itself.
         let mut permitted = Vec::new();
         for &pid in &targets {
-            if self.process.tracee.execute(libc::SYS_kill, &[pid as u64, 0])?
-                != i64::from(-libc::EPERM)
+            // `SIGCONT` needs no permission within a session.
+            if signal == libc::SIGCONT
+                || self.process.tracee.execute(libc::SYS_kill, &[pid as u64, 0])?
+                    != i64::from(-libc::EPERM)
             {
                 permitted.push(pid);
             }

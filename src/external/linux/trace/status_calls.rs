@@ -71,9 +71,18 @@ impl Call<'_> {
             return Err(Errno::ENOTDIR.into());
         }
         let mut next = self.execute(libc::SYS_lseek, &[descriptor, 0, libc::SEEK_CUR as u64])?;
-        let entries = list(Path::new(&self.path_of(descriptor)))?;
+        // POSIX lets a reader miss the changes made since it began, so one listing serves all calls.
+        let is_current =
+            |kept: &Listing| next > 0 && kept.device == folder.dev() && kept.inode == folder.ino();
+        let listing = match self.process.listing.take().filter(is_current) {
+            Some(kept) => kept,
+            None => {
+                let entries = list(Path::new(&self.path_of(descriptor)))?;
+                Listing { device: folder.dev(), inode: folder.ino(), entries }
+            }
+        };
         let mut bytes = Vec::new();
-        for (position, group) in entries.range(next..) {
+        for (position, group) in listing.entries.range(next..) {
             // Entries with the same position must be returned together.
             let mut records = Vec::new();
             for (name, entry) in group {
@@ -95,11 +104,22 @@ impl Call<'_> {
                 break;
             }
         }
+        self.process.listing = Some(listing);
         self.write(start, &bytes)?;
         self.execute(libc::SYS_lseek, &[descriptor, next, libc::SEEK_SET as u64])?;
         Ok(Outcome::Return(bytes.len() as i64))
     }
 }
+
+/// The contents of the directory that a process is reading.
+pub(super) struct Listing {
+    device: u64,
+    inode: u64,
+    entries: Entries,
+}
+
+/// The entries of a directory, by position and name.
+type Entries = SortedMap<u64, SortedMap<OsString, DirectoryEntry>>;
 
 struct DirectoryEntry {
     inode: u64,
@@ -107,16 +127,17 @@ struct DirectoryEntry {
     kind: u8,
 }
 
-/// Returns the entries of `folder`, by position and name.
-fn list(folder: &Path) -> Answer<SortedMap<u64, SortedMap<OsString, DirectoryEntry>>> {
-    let mut all: SortedMap<_, SortedMap<_, _>> = SortedMap::new();
+fn list(folder: &Path) -> Answer<Entries> {
+    let mut all = Entries::new();
     for entry in Dir::open(folder, OFlag::O_RDONLY | OFlag::O_CLOEXEC, Mode::empty())? {
         let entry = entry?;
         let name = entry.file_name().to_bytes();
+        // Programs expect the descriptors in `/proc/self/fd` in ascending order.
+        let number = String::from_utf8_lossy(name).parse::<u16>().map(u64::from);
         let position = match name {
             b"." => 0,
             b".." => 1,
-            _ => 2 + hash_bytes(name) % POSITION_COUNT,
+            _ => 2 + number.unwrap_or(hash_bytes(name) % POSITION_COUNT),
         };
         let kind = match entry.file_type() {
             Some(Type::BlockDevice) => libc::DT_BLK,

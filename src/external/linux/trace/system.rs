@@ -2,6 +2,7 @@
 
 use super::lock_calls::SharedFutex;
 use super::sockets::Sockets;
+use super::status_calls::Listing;
 use super::tracee::Tracee;
 use crate::events::Incident;
 use crate::linux::supervision::Watchdog;
@@ -68,6 +69,7 @@ pub(super) struct Process {
     pub signal_senders: SortedMap<i32, i32>,
     /// The descriptor of a named pipe that `open` will return once the pipe has a writer.
     pub unfinished_open: Option<u64>,
+    pub listing: Option<Listing>,
     pub state: State,
     /// Whether anything has happened on the host since the process last ran.
     pub is_woken: bool,
@@ -181,6 +183,7 @@ impl System {
             niceness: parent.map_or(0, |parent| parent.niceness),
             signal_senders: SortedMap::new(),
             unfinished_open: None,
+            listing: None,
             state: State::Ready,
             is_woken: false,
             alarm: None,
