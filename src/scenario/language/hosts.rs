@@ -114,7 +114,8 @@ pub static HOST: Spec = spec(
             Duration,
             "How long the periodic timers of a server or cluster node, such as WINS pulls and \
              heartbeats, have already been running when it first starts. Default: `0s` if the \
-             scenario says when the host boots, and otherwise random.",
+             scenario says when the host boots or if the host is a `samba-ad` WINS server, and \
+             otherwise random.",
         ),
         key(
             "clock",

@@ -10,9 +10,10 @@ use super::samba::{refuse_nmbd, samba_server, without_windows_keys};
 use crate::nbt::model::client_config::scope_of_name;
 use crate::wins::{
     MEMBERS_MAX, PULL_INTERVAL, PullPartner, PushPartner, StaticMapping, StaticType, UPDATE_COUNT,
-    WinsProfile, lmhosts_warnings, parse_lmhosts,
+    WinsProfile, WinsVersion, lmhosts_warnings, parse_lmhosts,
 };
 use std::net::Ipv4Addr;
+use winstorm_base::TimerPhase;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SortedSet, keyword_of};
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
@@ -40,6 +41,14 @@ pub(crate) fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostId, table
     if let Some(version) = samba_server(profile, table) {
         wins.profile = WinsProfile::new(version, 0);
         wins.plain_profile = wins.profile.clone();
+        // The real program can only start its timers at boot. The model does the same, so that both
+        // pull at the same times when one replaces the other in a scenario.
+        if version == WinsVersion::SambaAd
+            && ["boot", "program"].iter().all(|key| table.get(key).is_none())
+        {
+            let group = builder.plan.hosts[host.index()].group;
+            builder.plan.groups[group.index()].timer_phase.get_or_insert(TimerPhase::ZERO);
+        }
     }
     builder.plan.set_part_of_group(host, wins);
     builder.plan.set_part_of_group(host, NeedsFixedAddress);
