@@ -67,7 +67,7 @@ impl BrowserHost {
                 role,
                 was_promoted: false,
                 has_wins: false,
-                domain_name_refused_by: None,
+                is_refused_domain_name: false,
                 runs: true,
                 booted: SimTime::ZERO,
                 rng,
@@ -110,9 +110,9 @@ impl BrowserHost {
         self.computer.leads_domain() && self.role(0) != BrowserRole::NonBrowser
     }
 
-    /// Returns the address that keeps nmbd from becoming the domain master browser, if any.
-    pub fn domain_name_refused_by(&self) -> Option<Ipv4Addr> {
-        self.computer.domain_name_refused_by
+    /// Returns `true` if nmbd has claimed the `<1B>` name in vain.
+    pub fn is_refused_domain_name(&self) -> bool {
+        self.computer.is_refused_domain_name
     }
 
     /// Returns a browse list of `adapter`, or `None` if there is no such adapter.

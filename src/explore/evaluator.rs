@@ -47,6 +47,9 @@ struct SuspectLookup {
     /// The lookup without its addresses, which it can only borrow.
     ended: CompletedLookup<'static>,
     found: Vec<Ipv4Addr>,
+    /// Whether the lookup counts toward a tally, or satisfies the condition. `None` if the condition
+    /// is not about this lookup.
+    result: Option<bool>,
 }
 
 /// Tracks and evaluates the expectations of a run.
@@ -184,25 +187,37 @@ impl Evaluator {
         self.on_lookups.for_each(host, |index| {
             let Expectation { plan, mode, tracking, suspect_lookups, .. } =
                 &mut self.expectations[index];
-            let may_violate = match (tracking, &plan.condition.evaluation) {
+            let (result, may_violate, is_decisive);
+            match (tracking, &plan.condition.evaluation) {
                 (Tracking::Tally(_, counted, intervals), ConditionEvaluation::Tally(tally)) => {
-                    let is_goal = matches!(mode, Mode::Goal { .. });
-                    count(tally, (host, at), (ended.lookup.answer, is_goal), intervals, counted)
+                    let (answer, is_goal) =
+                        (ended.lookup.answer, matches!(mode, Mode::Goal { .. }));
+                    result = Some((tally.counts)(answer));
+                    may_violate = count(tally, (host, at), (answer, is_goal), intervals, counted);
+                    is_decisive = may_violate;
                 }
                 (Tracking::Signal(signal), ConditionEvaluation::Lookup(_, test))
                     if ended.lookup.answer != LookupResult::ClientDown =>
                 {
-                    test(ended).into_iter().for_each(|good| signal.pulse(at, good));
-                    signal.may_cite(at)
+                    result = test(ended);
+                    result.into_iter().for_each(|good| signal.pulse(at, good));
+                    may_violate = signal.may_cite(at);
+                    is_decisive = result == Some(matches!(mode, Mode::Never));
                 }
-                _ => false,
-            };
-            if may_violate && suspect_lookups.last().is_none_or(|last| last.ended.lookup.ended < at)
-            {
+                _ => return,
+            }
+            if !may_violate {
+                return;
+            }
+            // Of the lookups that end at the same time, the first with the deciding result is kept.
+            suspect_lookups.pop_if(|last| {
+                last.ended.lookup.ended == at && is_decisive && last.result != result
+            });
+            if suspect_lookups.last().is_none_or(|last| last.ended.lookup.ended < at) {
                 suspect_lookups.truncate(OBSERVATIONS_MAX);
                 let (ended, found) =
                     (CompletedLookup { found: &[], ..*ended }, ended.found.to_vec());
-                suspect_lookups.push(SuspectLookup { ended, found });
+                suspect_lookups.push(SuspectLookup { ended, found, result });
             }
         });
     }

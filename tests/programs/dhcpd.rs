@@ -348,3 +348,23 @@ fn what_dhcpd_cannot_honor_is_refused() {
         assert!(error.contains(message), "{setting}: {error}");
     }
 }
+
+#[test]
+#[ignore = "needs dhcpd"]
+fn why_names_the_server_that_has_not_sent_an_option() {
+    let folder = Workspace::new(
+        "subnet.far = '10.2.0.0/24'
+         router.gate.on = ['lan', 'far']
+         host.wins = { on = 'far', wins = true, nbt.servers = ['wins'] }
+         host.pc = { on = 'lan', boot = '1min', dhcp = true }
+         step = [{ at = '4min', lookup = { on = 'pc', name = 'wins' } }]
+         expect = [{ always = 'found', lookup_success.at_least = '100%' }]
+         [host.server]
+         on = 'lan'
+         program = 'dhcpd'
+         dhcp_server.scopes = [{ subnet = 'lan', range = '10.1.0.50..10.1.0.60' }]",
+    );
+    let text = output(0, &mut folder.command("why test.toml --allow-programs"));
+    assert!(text.contains("from server, which sent no option 44"), "{text}");
+    assert!(text.contains("host.server.dhcp_server.wins="), "{text}");
+}

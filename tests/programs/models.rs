@@ -1,6 +1,6 @@
 //! Runs regression scenarios of the Samba models with the real programs in their place.
 
-use crate::support::{load, printed};
+use crate::support::{Workspace, load, output, printed};
 use winstorm::Verdict;
 
 #[test]
@@ -19,4 +19,14 @@ fn a_restored_controller_pulls_its_own_records() {
     let file = "scenarios/regressions/samba-controller-restored.toml";
     let scenario = load(file, &["host.wins.profile=", "host.wins.program=samba-ad"]).unwrap();
     assert_eq!(scenario.run(1).verdict(), Verdict::Pass);
+}
+
+#[test]
+#[ignore = "needs Samba"]
+fn a_program_is_a_member_of_its_domain() {
+    let folder = Workspace::new(
+        "domain.home = { name = 'HOME', workgroup = true }\nhost.a = { on = 'lan', nbt.domain = 'home', program = 'nmbd' }",
+    );
+    let text = output(0, &mut folder.command("check test.toml"));
+    assert!(!text.contains("no members"), "{text}");
 }

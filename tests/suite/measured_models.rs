@@ -69,6 +69,14 @@ fn windows_2000_and_later_stay_with_the_dns_server_that_answered() {
     let text = scenario("alternate-dns-server");
     let fix = assert_cause(&text, &[ALL_FOUND], "dns.alternate-server", "(KB 320760)");
     assert_contains(&fix, &["host.pc.dns.servers"]);
+    // The first lookup to fail is the one that finds the first server paused.
+    let found = findings(&text, &[ALL_FOUND, "expect.1.from=20min"]);
+    assert_eq!(found.causes[0].code, "host.paused");
+    assert_eq!(found.causes[1].code, "dns.alternate-server");
+    let unrouted =
+        [ALL_FOUND, "expect.1.from=20min", "fault=[]", "router.r.on=['lan', 'internet']"];
+    let found = findings(&text, &unrouted);
+    assert!(found.causes.iter().any(|cause| cause.code.contains("route")), "{found:?}");
     for profile in ["host.pc.profile=w2k", "host.pc.profile=w11"] {
         assert_cause(&text, &[ALL_FOUND, profile], "dns.alternate-server", "assumed");
     }
@@ -89,8 +97,9 @@ fn nmbd_is_no_domain_master_until_its_old_record_is_gone() {
         )
     };
     let soon = is_master("1h");
-    let code = "browser.stale-domain-master";
+    let code = "nbt.stale-domain-master";
     assert_cause(&text, &[&soon], code, "gave 10.1.0.102 for HOME<1B>");
+    assert_cause(&text, &[ALL_FOUND], code, "gave 10.1.0.102 for HOME<1B>");
     assert_passes(&text, &[&soon, "fault=[{ at = '45min', lasts = '1min', wipe = 'server' }]"]);
     let restart =
         "step=[{ at = '25min', shut_down = 'server' }, { at = '35min', boot = 'server' }]";
@@ -146,5 +155,24 @@ fn a_clock_jump_on_a_simulated_nmbd_points_to_the_real_program() {
         let summary = summary_of(&run_default(&try_load(&text, &[]).unwrap()), 200);
         assert_eq!(summary.contains("program = \"nmbd\""), has_caveat, "{summary}");
         assert_eq!(warnings_of(&text).contains("reads the date"), !has_caveat);
+    }
+}
+
+#[test]
+fn the_failed_lookup_is_explained_and_not_another_that_ends_with_it() {
+    let text = "title = 'two lookups at once'
+        duration = '30min'
+        subnet = { a = '10.1.0.0/24', b = '10.2.0.0/24' }
+        router.gate.on = ['a', 'b']
+        host.'wins-{1..2}' = { on = 'a', wins = true }
+        host.files = { on = 'a', boot = '1min', nbt.servers = ['wins-1'] }
+        host.lucky = { on = 'b', boot = '1min', nbt = { servers = ['wins-1'], node_type = 'P' } }
+        host.unlucky = { on = 'b', boot = '1min', nbt = { servers = ['wins-2'], node_type = 'P' } }
+        step = [{ at = '25min', lookup = { on = '*lucky', name = 'files' } }]";
+    for expect in
+        [ALL_FOUND, "expect=[{ always = 'found', answer = { name = 'files', count = 1 } }]"]
+    {
+        let found = findings(text, &[expect]);
+        assert!(found.causes.iter().any(|cause| cause.summary.contains("wins-2")), "{found:?}");
     }
 }

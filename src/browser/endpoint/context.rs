@@ -32,7 +32,7 @@ impl Computer {
     /// Returns `true` if the host is the primary domain controller, unless it is an nmbd that was
     /// refused the `<1B>` name.
     pub(crate) fn leads_domain(&self) -> bool {
-        self.role == DomainRole::PrimaryController && self.domain_name_refused_by.is_none()
+        self.role == DomainRole::PrimaryController && !self.is_refused_domain_name
     }
 
     /// Returns the NetBIOS names whose broadcasts a browser can subscribe to. The name at index `n`

@@ -166,11 +166,11 @@ impl BrowserContext<'_> {
     pub(crate) fn on_name_reply(&mut self, reply: &NameReply) {
         match *reply {
             NameReply::Held { name, .. } if name == self.group(Suffix::DOMAIN_MASTER) => {
-                self.host.domain_name_refused_by = None;
+                self.host.is_refused_domain_name = false;
                 return;
             }
-            NameReply::Refused { name, by, .. } if name == self.group(Suffix::DOMAIN_MASTER) => {
-                self.host.domain_name_refused_by = Some(by);
+            NameReply::Refused { name, .. } if name == self.group(Suffix::DOMAIN_MASTER) => {
+                self.host.is_refused_domain_name = true;
                 return;
             }
             NameReply::Held { name, adapter } if adapter == self.own.adapter => {

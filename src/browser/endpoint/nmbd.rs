@@ -216,7 +216,7 @@ impl BrowserContext<'_> {
         if self.is_primary() {
             self.call(NameCall::Claim { name, group: false, adapter });
         } else {
-            self.host.domain_name_refused_by = None;
+            self.host.is_refused_domain_name = false;
             self.call(NameCall::Release { name, adapter });
         }
     }

@@ -21,9 +21,8 @@ pub(crate) struct Computer {
     /// Whether the host has become the PDC since it started.
     pub was_promoted: bool,
     pub has_wins: bool,
-    /// The address that keeps nmbd from holding the `<1B>` name: that of the name's holder, or of
-    /// the server that refused the name.
-    pub domain_name_refused_by: Option<Ipv4Addr>,
+    /// Whether nmbd has claimed the `<1B>` name in vain.
+    pub is_refused_domain_name: bool,
     /// Whether the browser service is running in addition to the server service.
     pub runs: bool,
     pub booted: SimTime,

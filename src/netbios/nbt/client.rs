@@ -148,7 +148,7 @@ impl NbtClient {
 
     /// Returns whether the client holds `name` on `adapter`, or on any adapter if `adapter` is
     /// `None`.
-    pub fn holds_on(&self, name: &NetbiosName, adapter: Option<u8>) -> bool {
+    pub(crate) fn holds_on(&self, name: &NetbiosName, adapter: Option<u8>) -> bool {
         let adapter = adapter.unwrap_or(ALL_ADAPTERS);
         self.names.iter().any(|held| held.name == *name && held.is_on(adapter) && held.is_held())
     }

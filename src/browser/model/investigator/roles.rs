@@ -11,9 +11,9 @@ use crate::{
     BrowserProfile, BrowserRole, DomainRole, ElectionGround, ElectionStep, MaintainServerList,
 };
 use winstorm_base::{SortedMap, keyword_of};
-use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_netbios::nbt::Role;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::nbt::model::questions::RefusedName;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::{Port, Suspect, host_name_at, unavailable_reason};
 use winstorm_sim::{HostId, StopKind};
@@ -418,28 +418,9 @@ impl Case<'_, '_> {
 
     /// Reports that nmbd on `host` was refused the `<1B>` name. Returns `None` if it was not.
     fn domain_name_refused(&mut self, host: HostId) -> Option<()> {
-        let address = machine_of(host, self.world)?.domain_name_refused_by()?;
         let name = self.plan.workgroup_of(host).with_suffix(Suffix::DOMAIN_MASTER);
-        let lead = format!(
-            "nmbd on {} does not become the domain master browser",
-            self.inquiry.name(host)
-        );
-        let other =
-            winstorm_scenario::host_at(address, self.world).map(|other| self.world.host(other));
-        let holds_name =
-            other.and_then(|other| other.nbt()).is_some_and(|nbt| nbt.holds_on(&name, None));
-        let server = self.world.host(host).nbt()?.current_server();
-        if let Some(server) = server.filter(|&server| server != address && !holds_name) {
-            let summary = format!(
-                "{lead}, because WINS on {} gave {address} for {name}. No host has the name there, \
-                 but nmbd waits until the record expires or is deleted.",
-                host_name_at(self.plan, self.world, server)
-            );
-            return self.report(host, Event, "browser.stale-domain-master", summary, None);
-        }
-        let other = host_name_at(self.plan, self.world, address);
-        let summary = format!("{lead}, because {other} keeps it from registering {name}.");
-        self.report(host, Event, "browser.domain-name-taken", summary, None)
+        machine_of(host, self.world).filter(|browser| browser.is_refused_domain_name())?;
+        self.inquiry.ask(&RefusedName { host, name }).map(drop)
     }
 
     /// Returns a suspect that makes `host` the domain master browser.

@@ -39,15 +39,33 @@ impl Case<'_, '_> {
                 || self.plan.hosts[it.server.index()].has_address(lease.server)
                 || cluster.is_some_and(|it| it.addresses.contains(&lease.server))
         };
-        let known = OPTIONS.into_iter().find(|it| it.0 == option);
-        let Some((&scope, (_, key, meaning))) = scopes.iter().find(is_lessor).zip(known) else {
+        let Some((_, key, meaning)) = OPTIONS.into_iter().find(|it| it.0 == option) else { return };
+        let what = format!("option {option} ({meaning})");
+        let Some(&scope) = scopes.iter().find(is_lessor) else {
+            // The scopes of an external program are not known, but the lease shows what it has sent.
+            let Some(server) = lessor.filter(|&server| self.plan.runs_program(server)) else {
+                return;
+            };
+            let (code, sent) = match self.leased_value(lease, option) {
+                Some(value) => ("dhcp.option-value", format!("{value} as {what}")),
+                None => ("dhcp.option-missing", format!("no {what}")),
+            };
+            let (who, whom) = (self.inquiry.name(host), self.inquiry.name(server));
+            let summary = format!("{who} took its lease from {whom}, which sent {sent}.");
+            let path = self.path(server, &format!("dhcp_server.{key}"));
+            let has_keys = self.inquiry.is_set(&self.path(server, "dhcp_server"));
+            let fixes =
+                wanted.iter().filter(|_| has_keys).map(|value| vec![format!("{path}={value}")]);
+            self.inquiry
+                .stopped(server, CauseKind::Setting, code, summary)
+                .candidates
+                .extend(fixes);
             return;
         };
         let (server, who, whom) =
             (scope.server, self.inquiry.name(host), self.inquiry.name(scope.server));
         let (held, offered) = (self.leased_value(lease, option), self.offered_value(scope, option));
         let describe = |value: &Option<String>| value.clone().unwrap_or("empty".into());
-        let what = format!("option {option} ({meaning})");
         if let Some(changed) = self.changed_at(scope, option) {
             if held != offered {
                 let summary = format!(

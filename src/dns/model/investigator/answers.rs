@@ -114,7 +114,7 @@ impl Case<'_, '_> {
         false
     }
 
-    /// Reports that `query` skipped the client's first server, which has a better answer than the
+    /// Reports that `query` went past the client's first server, which has a better answer than the
     /// alternate server gave along `trail`. Returns `false` if that is not so.
     pub(super) fn alternate_server(
         &mut self,
@@ -122,23 +122,21 @@ impl Case<'_, '_> {
         query: &Query,
         trail: &Trail,
     ) -> bool {
-        let (Some(preferred), QueryStep::Answered(responder, _)) = (query.preferred, query.step)
-        else {
-            return false;
-        };
-        let first = lookup.resolver.servers().first().and_then(|&address| self.server_at(address));
+        let QueryStep::Answered(responder, _) = query.step else { return false };
+        let life = lookup.resolver.config.profile.server_priority_life;
+        let first = lookup.resolver.servers().first().filter(|&&first| first != responder);
+        let first = first.and_then(|&address| self.server_at(address));
         let Some(first) = first.filter(|&server| self.world.host(server).is_up()) else {
             return false;
         };
         let end = self.follow(first, &query.name, query.started).end;
-        if responder != preferred.address
-            || end == trail.end
-            || !matches!(end, End::Record(_) | End::Wins)
-        {
+        if life.is_zero() || end == trail.end || !matches!(end, End::Record(_) | End::Wins) {
             return false;
         }
         let (client, key) = (lookup.client, "dns.server_priority_life");
-        let life = lookup.resolver.config.profile.server_priority_life;
+        // The query may be the very one that has made the alternate server preferred.
+        let preferred = query.preferred.filter(|preferred| preferred.address == responder);
+        let since = preferred.map_or(query.step_at, |preferred| preferred.since);
         let is_known =
             self.plan.group_of(client).profile == HostProfile::Xp || self.is_set(client, key);
         let source = if is_known { "KB 320760" } else { "assumed from Windows XP, KB 320760" };
@@ -150,11 +148,20 @@ impl Case<'_, '_> {
             self.inquiry.name(client),
             self.names_at(&[responder]),
             query.name,
-            clock(preferred.since)
+            clock(since)
         );
         let blame =
             Blame::key(SERVERS).wanted(quoted_list([first])).or(self.set(client, key, "0s"));
         self.blame(client, "dns.alternate-server", summary, blame);
+        if query.preferred.is_none() {
+            // This query did try the first server, whose silence has a cause of its own.
+            self.silent_server(
+                client,
+                lookup.resolver.servers()[0],
+                &query.name,
+                lookup.period(query),
+            );
+        }
         true
     }
 

@@ -27,6 +27,12 @@ pub struct MissingRecord {
     pub name: NetbiosName,
 }
 
+/// The question why `host` could not register `name`.
+pub struct RefusedName {
+    pub host: HostId,
+    pub name: NetbiosName,
+}
+
 /// The question whether an address that a lookup returned has passed to another computer.
 pub struct ReusedAddress(pub FailedLookup);
 

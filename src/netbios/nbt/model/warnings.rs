@@ -1,7 +1,7 @@
 //! Warnings about NetBT settings that have no effect and about rival master browsers. A warning
 //! does not prevent the scenario from running.
 
-use super::plan::{DomainRef, NbtPlanExt};
+use super::plan::NbtPlanExt;
 use super::possible_holders::LookedUpNames;
 use super::targets::warn_unheld_names;
 use crate::nbt::Role;
@@ -39,10 +39,13 @@ pub(crate) fn warn_about_clients(builder: &mut PlanBuilder<'_>) {
     warn_names_without_netbios(builder);
     warn_misplaced_users(builder);
     warn_idle_lookups(builder);
-    let groups = builder.plan.by_group();
-    let used = SortedSet::from_iter(groups.filter_map(|it| builder.plan.nbt_of(it.0)?.domain));
-    for (domain, entry) in (0..).map(DomainRef).zip(builder.named("domain")) {
-        if !used.contains(&domain) && !builder.is_varied("host.") {
+    // The entries decide, because an external program has no simulated client.
+    let entries = builder.first_hosts();
+    let used = SortedSet::from_iter(
+        entries.iter().filter_map(|(_, host)| host.inner("nbt").text("domain")),
+    );
+    for entry in builder.named("domain") {
+        if !used.contains(&entry.key.as_str()) && !builder.is_varied("host.") {
             let name = &entry.key;
             let message = format!("`{name}` has no members: no host refers to it in `nbt.domain`");
             builder.out.warn(Diagnostic::new(entry.key_span, message));

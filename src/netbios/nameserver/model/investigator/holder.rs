@@ -10,11 +10,12 @@ use crate::nbt::model::possible_holders::{Assignee, NameAssignment, NameHoldersE
 use crate::nbt::model::targets::nearest_held_name;
 use crate::nbt::{NameState, NameUse, Registrar};
 use crate::wins::model::plan::WinsPlanExt;
+use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedSet, keyword_of};
 use winstorm_scenario::document::quoted_list;
 use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{LeaseOption, MissingName, Unreachable};
+use winstorm_scenario::{LeaseOption, MissingName, Unreachable, host_at};
 use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -189,10 +190,47 @@ impl Case<'_, '_> {
         self.report(reason(host, Timer, "nbt.still-registering", summary))
     }
 
+    /// Reports why nmbd on `host` has left the `<1B>` name `name` to `address`.
+    fn yielded_domain(&mut self, host: HostId, name: NetbiosName, address: Ipv4Addr) -> bool {
+        let lead = format!(
+            "nmbd on {} does not become the domain master browser",
+            self.inquiry.name(host)
+        );
+        // The names of an external program cannot be seen.
+        let may_be_held = host_at(address, self.world).is_some_and(|other| {
+            self.plan.runs_program(other)
+                || self.world.host(other).nbt().is_some_and(|nbt| nbt.holds_on(&name, None))
+        });
+        let own = self.world.host(host);
+        let server = own.nbt().and_then(|nbt| host_at(nbt.current_server()?, self.world));
+        let has_record = |&server: &HostId| {
+            let record = self.active_record(server, name, &own.netbios_scope());
+            record.is_some_and(|record| record.addresses().any(|stored| stored == address))
+        };
+        let Some(server) = server.filter(has_record).filter(|_| !may_be_held) else {
+            let other = self.describe([address]);
+            let summary = format!("{lead}, because {name} led to {other} when it last checked.");
+            return self.report(reason(host, Event, "nbt.name-conflict", summary));
+        };
+        let summary = format!(
+            "{lead}, because WINS on {} gave {address} for {name}. No host has the name there, but \
+             nmbd waits until the record expires or is deleted.",
+            self.inquiry.name(server)
+        );
+        self.report(reason(host, Event, "nbt.stale-domain-master", summary))
+    }
+
     /// Reports who refused `name` to `host`, and what was in the way.
     pub(super) fn refused(&mut self, host: HostId, name: NetbiosName) -> bool {
         let Some(conflict) = self.clients.conflicts.get(&(host, name)) else { return false };
         let (who, at) = (self.inquiry.name(host), clock(conflict.at));
+        // nmbd asks for the `<1B>` name before it claims it, so no server need have refused it.
+        let has_yielded = self.world.host(host).nbt().is_some_and(|nbt| {
+            nbt.config().profile.daemon.is_some() && nbt.current_server() != Some(conflict.by)
+        });
+        if has_yielded && name.suffix() == Suffix::DOMAIN_MASTER {
+            return self.yielded_domain(host, name, conflict.by);
+        }
         let rivals = self
             .holders(name)
             .into_iter()

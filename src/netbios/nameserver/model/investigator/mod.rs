@@ -41,7 +41,9 @@ pub use client_details::Success;
 pub(crate) use server_details::WinsDetails;
 
 use crate::nbt::model::history::NbtHistory;
-use crate::nbt::model::questions::{MissingRecord, ReusedAddress, UnresolvedName, WrongAddress};
+use crate::nbt::model::questions::{
+    MissingRecord, RefusedName, ReusedAddress, UnresolvedName, WrongAddress,
+};
 use case::Case;
 use std::any::Any;
 use winstorm_scenario::{FailedLookup, FailedMetric, Inquiry, MissingName, UnexpectedEvent};
@@ -57,6 +59,8 @@ pub(crate) fn answer(history: &NbtHistory, question: &dyn Any, inquiry: &mut Inq
         if let Some(attempt) = case.attempt(client, name, None) {
             case.wrong_address(attempt, source, address);
         }
+    } else if let Some(&RefusedName { host, name }) = question.downcast_ref() {
+        case.refused(host, name);
     } else if let Some(&MissingRecord { server, name }) = question.downcast_ref() {
         case.missing_record(server, name, &Default::default());
     } else if let Some(ReusedAddress(lookup)) = question.downcast_ref() {
