@@ -32,8 +32,16 @@ pub(crate) fn check_scenario(
     out: &mut Diagnostics,
 ) {
     let page = code_page(root).unwrap_or_default();
-    Checker { vocabulary, page, templates: HostTemplates::of(root.inner("host")), out }
-        .check_table(root, &SCENARIO, "", start);
+    let hosts = root.inner("host");
+    Checker {
+        vocabulary,
+        page,
+        hosts,
+        templates: HostTemplates::of(hosts),
+        inherited: Vec::new(),
+        out,
+    }
+    .check_table(root, &SCENARIO, "", start);
     if let Err(error) = code_page(root) {
         // This error lists the code pages, so it replaces one that only gives their range.
         let span = root.span_or("code_page", start);
@@ -146,7 +154,10 @@ fn belongs_in(
 struct Checker<'a> {
     vocabulary: &'a Vocabulary,
     page: CodePage,
+    hosts: &'a Table,
     templates: HostTemplates,
+    /// The tables of host templates with which the value being checked will be merged.
+    inherited: Vec<&'a Table>,
     out: &'a mut Diagnostics,
 }
 
@@ -155,13 +166,30 @@ impl Checker<'_> {
     /// `span`.
     fn check_table(&mut self, table: &Table, spec: &'static Spec, name: &str, span: Span) {
         let vocabulary = self.vocabulary;
+        // An entry for some members of a template inherits the template's keys, also nested ones.
+        let mut inherited = std::mem::take(&mut self.inherited);
+        let (mut entry, mut entry_name) = (table, name);
+        while std::ptr::eq(spec, &HOST)
+            && entry.get("on").is_none()
+            && let Some(index) = self.templates.enclosing(entry_name)
+        {
+            let template = &self.hosts.entries[index];
+            inherited.push(template.node.keys());
+            (entry, entry_name) = (template.node.keys(), &template.key);
+        }
         // Keys that were probably misspelled are not also reported as missing.
         let mut meant = Vec::new();
         // An unknown key that resembles no valid key could stand for any missing one.
         let mut is_unclear = false;
         for Entry { key, key_span, node } in &table.entries {
             if let Some(known) = spec.find(vocabulary, key) {
+                self.inherited = inherited
+                    .iter()
+                    .filter_map(|outer| outer.get(key))
+                    .map_while(Item::table)
+                    .collect();
                 self.check(node, &known.kind, key, *key_span);
+                self.inherited.clear();
                 continue;
             }
             let (diagnostic, near) = unknown_key(vocabulary, key, *key_span, spec, table);
@@ -170,10 +198,7 @@ impl Checker<'_> {
             is_unclear |= near.is_none() && belongs_in(vocabulary, key, spec, table).is_none();
         }
         let may_be_meant = |key: &Key| is_unclear || meant.contains(&key.name);
-        // An entry for some members of a template inherits the template's required keys.
-        let inherits = std::ptr::eq(spec, &HOST)
-            && table.get("on").is_none()
-            && self.templates.enclosing(name).is_some();
+        let inherits = !inherited.is_empty();
         let required = spec.required(vocabulary, inherits || table.get(EACH_OF).is_some());
         for key in required.filter(|key| table.get(key.name).is_none() && !may_be_meant(key)) {
             let error = Diagnostic::new(
@@ -205,12 +230,14 @@ impl Checker<'_> {
             (Kind::Any | Kind::Vary, _) => {}
             (Kind::Table(spec), Toml::Table(table)) => self.check_table(table, spec, key, key_span),
             (Kind::List(item), Toml::List(items)) => {
+                self.inherited.clear();
                 items.iter().for_each(|node| self.check(node, item, key, node.span))
             }
             (Kind::Hosts | Kind::Refs(_), Toml::List(_)) => {
                 self.check(node, &Kind::List(&Kind::Text), key, key_span)
             }
             (Kind::Named(what, item), Toml::Table(table)) => {
+                self.inherited.clear();
                 for Entry { key, key_span, node } in &table.entries {
                     if key.trim().is_empty() {
                         self.out.add(Diagnostic::new(*key_span, format!("a {what} needs a name")));

@@ -424,3 +424,22 @@ fn likely_errors_cause_one_warning() {
     }
     assert_eq!(plan("vary.title = ['1..3']").notes, []);
 }
+
+#[test]
+fn a_member_of_a_template_inherits_the_required_keys_of_nested_tables() {
+    let text = "title = 'a pair'
+        duration = '1h'
+        subnet.lan = '10.1.0.0/24'
+        host.'pc-{1..2}'.on = 'lan'
+        [host.'dhcp-{1..2}']
+        on = 'lan'
+        dhcp_server.scopes = [{ subnet = 'lan', range = '10.1.0.50..10.1.0.60' }]";
+    for (setting, is_valid) in [
+        ("host.dhcp-2.dhcp_server.lease=1h", true),
+        ("host.pc-2.dhcp_server.lease=1h", false),
+        ("host.dhcp-2.dhcp_server.scopes=[{ subnet = 'lan' }]", false),
+    ] {
+        let result = crate::support::runs::try_load(text, &[setting]).map(drop);
+        assert_eq!(result.is_ok(), is_valid, "{setting}: {result:?}");
+    }
+}

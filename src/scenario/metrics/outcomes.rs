@@ -20,8 +20,8 @@ pub struct ProgramIdentity {
 
 impl std::fmt::Display for ProgramIdentity {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let version = self.version.as_deref().unwrap_or("version unknown");
-        write!(f, "program {}: {version}, SHA-256 {:.16}", self.name, self.sha256)
+        let version = self.version.as_ref().map_or(String::new(), |version| format!("{version}, "));
+        write!(f, "program {}: {version}SHA-256 {:.16}", self.name, self.sha256)
     }
 }
 
