@@ -71,7 +71,10 @@ impl_anonymize! {
     RecordFact { at name scope addresses owner; kind state is_static node_type version expires }
     WinsServerFact { at name address settings partners persona_non_grata; is_samba software is_silent }
     PartnerFact { at partner; pull push }
-    DhcpServerFact { at server suggested_servers options scopes reservations statements stand_ins; software }
+    DhcpServerFact {
+        at server suggested_servers options scopes reservations statements stand_ins;
+        software other_leases
+    }
     ScopeFact { at subnet name origin ranges excluded options; kind active }
     StatementFact { at origin options; syntax }
     Origin { name vdom network address; level vpn }

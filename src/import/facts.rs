@@ -183,6 +183,8 @@ pub struct DhcpServerFact {
     pub reservations: Vec<ReservationFact>,
     /// The statements from which the options come, including those that others override.
     pub statements: Vec<StatementFact>,
+    /// The lease durations that only some clients get, such as those of a pool or a class.
+    pub other_leases: Vec<SimDuration>,
     /// The hosts that the file refers to without an address. Each has a stand-in address in
     /// 0.0.0.0/8, which the options and reservations use, and a DNS name, or `None` for the DHCP
     /// server itself.

@@ -86,12 +86,13 @@ UNUSUAL = {
         '# option netbios-name-servers is set below\noption domain-name "a.test";',
         "scope": "option netbios-name-servers 10.9.0.1, # first; then\n 10.9.0.2; option netbios-node-type 2;",
         "pool": 'option netbios-scope "# option wins 1;"; option wins 10.9.0.3; option wins 10.9.0.4;',
-        "reservation": "supersede netbios-name-servers 10.9.0.5;",
+        "reservation": "supersede dhcp.netbios-name-servers 10.9.0.5;",
         "included": "option wins 10.9.0.6;",
     },
     "dnsmasq": {
         "server": f"dhcp-optsfile={INCLUDED}\ndhcp-option-force=23,44\ndhcp-option=vendor:MSFT,44,1",
         "scope": "  dhcp-option = hall, option:netbios-ns, 10.9.0.1 # old\ndhcp-option=46,2 # P",
+        "class": "dhcp-option=set:old,44,10.9.0.2",
         "reservation": "dhcp-option-force=net:own,tag:!old,44,0.0.0.0",
         "included": "44,10.9.0.6\n",
     },
@@ -100,6 +101,9 @@ UNUSUAL = {
         "scope": '{ "code": 46, "data": "2" }, // a {\n{ "data": "0A090001", /* } */\n"csv-format": false, "code": 44 }',
         "pool": '{ "code": 44, "data": "10.9.0.2", "user-context": { "a": { "b": "}" } } },'
         '{ "code": 15, /* "code": 44 */ "data": "a.test" }',
+        # `config-write` lists the empty fields too.
+        "dynamic": '{ "hw-address": "02:00:00:00:01:02", "hostname": "", "user-context": { "a": { "b": 1 } },'
+        '"client-classes": [ ], "option-data": [{ "code": 44, "data": "10.9.0.3" }] }',
         "included": '{ "code": 44, "data": "10.9.0.6" }',
     },
 }

@@ -297,6 +297,19 @@ static SERVER: Spec = Spec {
                  affect the simulation. Default: unknown.",
             ),
             key(
+                "other_leases",
+                List(&Interval),
+                "The lease durations of the real server's reservations, pools and classes; `999d` \
+                 stands for a lease that never expires. `winstorm retire` waits for them; they do \
+                 not affect the simulation. Default: none.",
+            ),
+            key(
+                "missing_partners",
+                List(&Text),
+                "The real server's failover partners that the scenario lacks. `winstorm retire` \
+                 adds a step for them; they do not affect the simulation. Default: none.",
+            ),
+            key(
                 "lease",
                 Interval,
                 "The duration of a lease. Default: 3 or 8 days, depending on the Windows version.",

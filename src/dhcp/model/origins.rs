@@ -22,7 +22,7 @@ pub enum OriginLevel {
     Scope,
     /// The settings of VPN or dial-in clients.
     Vpn,
-    /// One address range of a subnet.
+    /// An address range of a subnet.
     Pool,
     /// A client class, user class, tag or condition.
     Class,
@@ -51,7 +51,7 @@ pub enum VpnKind {
     SslPortal,
     /// An OpenVPN server.
     OpenVpn,
-    /// The overrides for one OpenVPN client.
+    /// An OpenVPN client's own file, or its overrides on a firewall.
     OpenVpnClient,
 }
 

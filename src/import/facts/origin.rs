@@ -81,6 +81,9 @@ impl DhcpServerFact {
         origin: &Origin,
         options: &OptionFacts,
     ) {
+        if origin.level >= OriginLevel::Pool {
+            self.other_leases.extend(options.lease);
+        }
         let OptionFacts { wins, node_type, dns, domain, .. } = options.clone();
         let options = OptionFacts { wins, node_type, dns, domain, ..OptionFacts::default() };
         if options != OptionFacts::default() {

@@ -70,6 +70,8 @@ const HARMLESS_NAMES: &str = "agent.* all-subnets-local arp-* auto-config bcms-*
 pub(super) const WINDOWS_DNS_UPDATES: LineIssue = LineIssue::left_out(
     "the settings for DNS updates are not imported; the exported zones show their result",
 );
+pub(super) const UNSIMULATED_SEARCH_LIST: LineIssue =
+    LineIssue::warning("DNS search lists assigned by DHCP are not simulated");
 /// The notice for an option that only some clients receive.
 pub(super) const OF_UNKNOWN_CLASS: &str = "the setting applies only to a client class or pool whose \
     members are unknown; it is treated as an alternative";
@@ -157,11 +159,7 @@ impl OptionFacts {
             {
                 self.netbios = Some(false);
             }
-            SEARCH_LIST => {
-                return Err(LineIssue::warning(
-                    "DNS search lists assigned by DHCP are not simulated",
-                ));
-            }
+            SEARCH_LIST => return Err(UNSIMULATED_SEARCH_LIST),
             // Microsoft's NetBIOS option stands among other vendor options.
             VENDOR_OPTIONS
                 if values_of_hex(code, first()?)

@@ -262,7 +262,13 @@ impl<'a> Policy<'a> {
     }
 
     /// Reports the settings that the typical client does not receive, and any limit that was hit.
-    pub(super) fn report(self, server: &DhcpServerFact, export: &mut Export) {
+    /// Adds the lease durations among those settings to `server`.
+    pub(super) fn report(self, server: &mut DhcpServerFact, export: &mut Export) {
+        for (_, setting, reach) in &self.settings {
+            if let (Setting::Option(_, options), Reach::Others) = (setting, reach) {
+                server.other_leases.extend(options.lease);
+            }
+        }
         if self.is_incomplete {
             let why = "the DHCP configuration has too many conditions; some were not evaluated";
             export.warn_on_file(why.into());

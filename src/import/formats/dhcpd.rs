@@ -26,7 +26,7 @@ const HARMLESS: &str = "abandon-lease-time adaptive-lease-time-threshold always-
     dynamic-bootp-lease-* echo-client-id filename fixed-*6 get-lease-hostnames \
     hardware host-identifier ignore-client-uids infinite-is-reserved interface lease+limit \
     lease-file-name lease-id-format local-port log log(* log-facility log-threshold-* \
-    max-ack-delay max-lease-time min-lease-time min-secs next-server not+authoritative omapi-key \
+    max-ack-delay max-lease-time min-secs next-server not+authoritative omapi-key \
     omapi-port one-lease-per-client pid-file-name ping-check ping-cltt-secs ping-timeout* \
     remote-port server-duid server-id-check server-name set site-option-space stash-agent-options \
     update-conflict-detection update-optimization update-static-leases use-host-decl-names \
@@ -143,7 +143,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         conf.export.warn(line, "unmatched closing brace".into());
     }
     conf.evaluate();
-    conf.policy.report(&conf.server, conf.export);
+    conf.policy.report(&mut conf.server, conf.export);
     conf.export.dhcp.push(conf.server);
     conf.export.failover.extend(conf.failover.into_values());
 }
@@ -330,6 +330,12 @@ impl<'a> DhcpdConf<'a, '_> {
             }
             ("vendor-option-space", [name]) => setting = Some(Setting::Space(self.space(name))),
             ("default-lease-time", time) => setting = Some(Setting::option(code::LEASE, time)?),
+            // The minimum overrides a shorter default.
+            ("min-lease-time", [time]) => {
+                self.server
+                    .other_leases
+                    .extend(Some(fields::duration(time)?).filter(|time| !time.is_zero()));
+            }
             ("range", ["dynamic-bootp", ends @ ..] | ends) => match ends {
                 [first, last] | [first @ last] => {
                     self.ranges.push((line, first.to_string(), last.to_string(), context.block));
@@ -395,6 +401,8 @@ impl<'a> DhcpdConf<'a, '_> {
     }
 
     fn option(&mut self, name: &str, values: &[&str]) -> LineResult<Setting> {
+        // `dhcp` is the name of the standard option space.
+        let name = name.strip_prefix("dhcp.").unwrap_or(name);
         let code = self.codes.get(name).copied().or(code::by_name(name));
         let code = code.ok_or_else(|| code::other_option(name))?;
         match (name.split_once('.'), code) {

@@ -7,7 +7,7 @@
 
 use super::dhcp_policy::{ALWAYS, Condition, ConditionId, Policy, Pool, Rule, Setting};
 use super::dnsmasq_dns::LocalNames;
-use super::fields::{address, before_comment, is_among, starts_with_any};
+use super::fields::{address, is_among, starts_with_any};
 use super::lines::{ExportLine, LineIssue, LineResult};
 use super::{dhcp_options as code, fields};
 use crate::facts::{
@@ -92,7 +92,9 @@ pub(super) fn read(text: &str, export: &mut Export) {
     let server = DhcpServerFact::of_file(export, "dnsmasq");
     let (mut conf, mut later) = (DnsmasqConf { server, ..Default::default() }, Vec::new());
     export.each_line(text, &['#'], |line, export| {
-        let setting = before_comment(line.text, '#');
+        // A comment needs a space before it, because `#` also negates a tag in old versions.
+        let comment = [" #", "\t#"].iter().filter_map(|start| line.text.find(start)).min();
+        let setting = &line.text[..comment.unwrap_or(line.text.len())];
         let (key, value) = setting.split_once('=').unwrap_or((setting, ""));
         let parts = value.split(',').map(|part| part.trim().trim_matches('"'));
         let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
@@ -128,7 +130,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         conf.name_hosts();
     }
     conf.names.finish(is_queried, export);
-    conf.policy.report(&conf.server, export);
+    conf.policy.report(&mut conf.server, export);
     export.dhcp.push(conf.server);
 }
 
@@ -281,11 +283,14 @@ impl<'a> DnsmasqConf<'a> {
                 setters.insert(self.policy.unknown_if_dynamic(name));
             }
         }
+        let lease = parts.iter().find(|part| is_lease(part));
+        let lease = lease.map(|it| Setting::option(code::LEASE, &[it])).transpose()?;
+        if let Some(Setting::Option(_, options)) = &lease {
+            self.server.other_leases.extend(options.lease);
+        }
         let Some(reserved) = reserved.filter(|_| !parts.contains(&"ignore")) else {
             return Err(LineIssue::left_out("the host has no fixed address"));
         };
-        let lease = parts.iter().find(|part| is_lease(part));
-        let lease = lease.map(|it| Setting::option(code::LEASE, &[it])).transpose()?;
         let lease = lease.map(|it| self.policy.rule(line, ALWAYS, it));
         let name = parts.iter().rfind(|p| !p.contains(':') && address(p).is_err() && !is_lease(p));
         self.server.reserve(export.cite(line), reserved, name.unwrap_or(&""));
@@ -347,7 +352,7 @@ impl<'a> DnsmasqConf<'a> {
 
     /// Returns the place of an option that requires `tags`.
     fn origin(&self, tags: &[&str]) -> Origin {
-        let name = Vec::from_iter(tags.iter().map(|part| tag(part))).join(",");
+        let name = Vec::from_iter(tags.iter().map(|part| tag(part))).join(",").replace('#', "!");
         match self.scope_tags.get(&name) {
             _ if tags.is_empty() => Origin::new(OriginLevel::Server),
             Some(scope) => scope.clone(),

@@ -132,7 +132,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         export.warn(line_of(first), LineIssue::left_out("global reservations are not enabled"));
     }
     conf.evaluate(&global, export);
-    conf.policy.report(&conf.server, export);
+    conf.policy.report(&mut conf.server, export);
     export.dhcp.push(conf.server);
 }
 

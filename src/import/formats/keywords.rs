@@ -19,7 +19,11 @@ impl LineIssue {
     ///
     /// A public resolver knows none of the site's names, so nothing is lost without it.
     pub(super) fn of_forwarders(servers: &[&str]) -> LineIssue {
-        let is_public = |server: &&str| server.parse().is_ok_and(is_public_resolver);
+        let is_public = |server: &&str| {
+            // dnsmasq appends a port with `#`.
+            let address = server.split_once('#').map_or(*server, |(address, _)| address);
+            address.parse().is_ok_and(is_public_resolver)
+        };
         if servers.iter().all(is_public) {
             return LineIssue::IRRELEVANT;
         }

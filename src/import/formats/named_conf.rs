@@ -24,7 +24,7 @@ const STATEMENTS: [&str; 12] = [
     "dnssec-validation",
 ];
 /// The statements that do not change the answers about the site's names, whatever they contain.
-const HARMLESS: &str = "acl allow-notify allow-query* allow-recursion* allow-transfer \
+const HARMLESS: &str = "acl allow-notify allow-query-cache* allow-recursion* allow-transfer \
     allow-update* also-notify auth-nxdomain auto-dnssec check-* controls *directory dnssec-* \
     edns-udp-size empty-zones-enable *file forward hostname inline-signing ixfr-* journal key \
     listen-on* logging managed-keys masterfile-format masters max-* minimal-* notify* primaries \
@@ -60,12 +60,14 @@ pub(super) fn read(text: &str, export: &mut Export) {
     for statement in &statements(&bare) {
         let words = statement.text.split_whitespace();
         let words = Vec::from_iter(words.map(|word| word.trim_matches('"')));
-        let is_entered = skipped == 0 && is_listed(&words, "options zone view forwarders");
+        let is_entered =
+            skipped == 0 && is_listed(&words, "options zone view forwarders allow-query");
         if skipped == 0 && !is_entered && !words.is_empty() {
             let issue = match words[..] {
                 [server, ..] if open.last() == Some(&"forwarders") => {
                     LineIssue::of_forwarders(&[server])
                 }
+                ["any"] if open.last() == Some(&"allow-query") => LineIssue::IRRELEVANT,
                 ["include", file] if is_listed(&[file], HARMLESS_FILES) => LineIssue::IRRELEVANT,
                 ["include", _] => LineIssue::INCLUDE,
                 _ => LineIssue::unless_listed(&words, HARMLESS),

@@ -235,6 +235,9 @@ impl ImportedNetwork {
             if partner.is_empty() {
                 partner = format!("of the relationship in {}", facts[0].at);
             }
+            if let Some(&server) = imported.first() {
+                self.missing_partners.entry(server).or_default().insert(partner.clone());
+            }
             incomplete.entry(partner).or_default().push(network);
         }
         for (partner, networks) in incomplete {
@@ -243,8 +246,8 @@ impl ImportedNetwork {
                  scope for {}",
                 abbreviate_list(networks)
             );
-            let remedy = "import it too, or repeat each DHCP step on that server, because partners \
-                          do not share their options";
+            let remedy = "import it too, because partners do not share their options, and its clients may \
+                          need other steps";
             self.findings.warnings.push(format!("{what}; {remedy}"));
             self.findings.unchecked.push((what, remedy));
         }

@@ -13,6 +13,9 @@ use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix, is_host_address};
 /// (RFC 2544).
 const FIRST_PLACEHOLDER_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 10);
 
+/// The duration with which a scenario says "never" or "forever".
+pub(crate) const FOREVER: SimDuration = SimDuration::from_days(999);
+
 /// Returns `true` if `address` stands for an address that no source gives.
 pub(crate) fn is_placeholder_address(address: &Ipv4Addr) -> bool {
     matches!(address.octets(), [198, 18 | 19, ..])
@@ -46,6 +49,8 @@ pub(crate) struct ImportedNetwork {
     /// The DHCP servers of all sources, with their stand-in addresses resolved. Once a server's
     /// scopes have been added to `subnets`, its `server` is the address of its host.
     pub dhcp_facts: Vec<DhcpServerFact>,
+    /// The failover partners of each DHCP server whose configurations were not imported.
+    pub missing_partners: SortedMap<Ipv4Addr, SortedSet<String>>,
     /// The program that each DHCP server runs, if known.
     pub dhcp_software: SortedMap<Ipv4Addr, &'static str>,
     /// The DNS servers, beginning with the primary servers of the zones.

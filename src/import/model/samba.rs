@@ -51,9 +51,16 @@ impl ImportedNetwork {
             replicating.extend(others.flat_map(|&other| [own, other]));
         }
         for address in Vec::from_iter(self.servers.keys().copied()) {
-            if self.machine(address).profile == Some("samba")
-                && self.server(address).software.is_none()
-            {
+            let is_unix = matches!(
+                self.dhcp_software.get(&address),
+                Some(&("dhcpd" | "dnsmasq" | "kea" | "udhcpd"))
+            );
+            let host = self.machine(address);
+            if is_unix && host.profile.is_none() && !host.is_windows {
+                host.profile = Some("samba");
+                host.guessed.insert("profile", "its DHCP server does not run on Windows");
+            }
+            if host.profile == Some("samba") && self.server(address).software.is_none() {
                 let software = if replicating.contains(&address) { SAMBA_AD } else { NMBD };
                 self.server(address).software = Some(software);
                 self.machine(address).guessed.insert("wins.software", "import its smb.conf");

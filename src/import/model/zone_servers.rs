@@ -123,7 +123,10 @@ impl ImportedNetwork {
             let keys = keys.chain((!is_shown || is_all_shown).then_some(None));
             let mut kinds =
                 SortedSet::from_iter(keys.filter_map(|it| shown.get(&it)).flatten().copied());
-            let is_linux = !is_shown && self.machines[&server].profile == Some("samba");
+            let dhcp = self.dhcp_software.get(&server);
+            let excludes_windows = self.machines[&server].profile == Some("samba")
+                || !matches!(dhcp, None | Some(&("windows" | "openvpn")));
+            let is_linux = !is_shown && excludes_windows;
             kinds.retain(|it| !is_linux || *it != "windows");
             // Among several kinds, assume one without GlobalNames, unless clients depend on WINS
             // lookup.

@@ -32,10 +32,8 @@ impl Alternative {
             hosts.get(&**id).is_some_and(|&host| guesses().any(|it| it.0.concerns(host, *name)))
         });
         let sources = unique_in_order(guesses().map(|it| &*it.0.settled_by)).join("; ");
-        let unknown = match chosen {
-            [(guess, _)] => &plan.impact_guesses[*guess].unknown,
-            _ => "several guesses at once",
-        };
+        let unknown =
+            unique_in_order(guesses().map(|(guess, _)| &*guess.unknown)).join(", together with ");
         // If two guesses set the same key, the later one wins, as in `Plan::with_alternatives`.
         let path = |text: &str| text.split_once('=').map(|it| it.0.to_string());
         let mut overrides: Vec<String> = Vec::new();

@@ -39,7 +39,7 @@ pub(super) struct Step {
     pub phase: Phase,
     pub title: String,
     /// The hosts on which to run the commands, by their names in the scenario. A placeholder is
-    /// replaced by a phrase that begins with "each".
+    /// replaced by a phrase that begins with "each", and a missing partner by one with "the".
     pub hosts: Vec<String>,
     #[serde(flatten)]
     pub script: Script,

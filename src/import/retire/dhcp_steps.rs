@@ -6,15 +6,16 @@
 
 use super::changes::{Change, Changes, ScopeChange, StatementChange};
 use super::checklist::{Phase, Step};
-use super::commands::Shell;
 use super::commands::dhcp::{self, DhcpOption, Edit, Place, Value};
+use super::commands::{Script, Shell};
 use super::origins::Statement;
 use super::site::{Scope, Site};
 use crate::facts::{OptionFacts, OptionSyntax, OriginLevel};
-use crate::model::is_placeholder_address;
+use crate::model::{FOREVER, is_placeholder_address};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_base::{SortedMap, sort_by_key, unique_in_order};
+use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key, unique_in_order};
+use winstorm_scenario::parse_interval;
 
 const P_NODE_NOTE: &str = "This step also changes the node type (option 46) from P to H, because a \
                            P-node without WINS does not broadcast.";
@@ -22,6 +23,9 @@ const UNKNOWN_ORIGIN_NOTE: &str = "The scenario does not say where the option is
     reservations, classes and included files too, or import the server's configuration.";
 const PARTNER_NOTE: &str =
     "This step restarts the server. Check first that its partner is serving.";
+const ON_MISSING_PARTNER: &str = "This server was not imported, and may have other options, at other \
+    places. Check that it sends the same DNS servers and domain (options 6 and 15) as its partner, and \
+    then repeat the previous change. If its leases are longer, extend the wait below.";
 const LEASE_NOTE: &str = "Running clients renew after half of this time. `ipconfig /renew` renews \
                           at once. VPN clients get the new settings when they reconnect.";
 
@@ -77,7 +81,7 @@ pub(super) fn dhcp_steps(
             _ => {}
         }
     }
-    let (mut steps, mut lease) = (Vec::new(), None);
+    let (mut steps, mut leases) = (Vec::new(), SortedSet::new());
     for ((server, action, guess), mut work) in by_server {
         let own = Vec::from_iter(site.scopes.iter().filter(|scope| scope.server == *server));
         let Some(first) = own.first() else { continue };
@@ -86,16 +90,21 @@ pub(super) fn dhcp_steps(
             |edit: &Edit| matches!(edit.place.origin.level, OriginLevel::Scope | OriginLevel::Vpn);
         let is_limited = !work.scopes.is_empty() && work.edits.iter().all(is_for_scopes);
         let renewing = if is_limited { &work.scopes } else { &own };
-        lease = lease.max(renewing.iter().map(|scope| scope.lease).max());
+        leases.extend(renewing.iter().map(|scope| scope.lease));
+        for text in site.texts(server, "dhcp_server.other_leases") {
+            leases.insert(parse_interval(text).expect("the scenario is valid"));
+        }
 
-        let is_changed =
-            |scope: &Scope| work.scopes.iter().any(|other| other.number == scope.number);
+        let changed = SortedSet::from_iter(work.scopes.iter().map(|scope| scope.number));
         let ends_wins = action == Action::RemoveWins
-            && own.iter().all(|scope| scope.wins.is_empty() || is_changed(scope));
+            && own.iter().all(|scope| scope.wins.is_empty() || changed.contains(&scope.number));
         // The widest level comes first, so that no client gets an overridden value in between.
         sort_by_key(&mut work.edits, |edit| edit.place.origin.level);
         let mut others = site.scopes.iter().filter(|other| other.server != *server);
-        let has_partner = others.any(|other| own.iter().any(|scope| scope.subnet == other.subnet));
+        let subnets = SortedSet::from_iter(own.iter().map(|scope| &scope.subnet));
+        let missing = site.texts(server, "dhcp_server.missing_partners");
+        let has_partner =
+            !missing.is_empty() || others.any(|other| subnets.contains(&&other.subnet));
         let scripts = dhcp::scripts(&first.software, &work.edits, ends_wins);
         for (number, script) in scripts.into_iter().enumerate() {
             let mut step =
@@ -110,12 +119,35 @@ pub(super) fn dhcp_steps(
             }
             steps.push(Step { guess: guess.clone(), ..step });
         }
+        if !missing.is_empty() {
+            let hosts = missing.iter().map(|name| format!("the failover partner {name}")).collect();
+            let script =
+                Script::single(Shell::Manual, ON_MISSING_PARTNER, "Restore the previous settings.");
+            steps.push(Step {
+                guess,
+                ..Step::new(action.phase(), work.title(action), hosts, script)
+            });
+        }
     }
-    steps.extend(
-        lease.map(|time| {
-            Step::wait(Phase::Leases, time, "until every lease is renewed", LEASE_NOTE)
-        }),
-    );
+    steps.extend(renewal_steps(&leases));
+    steps
+}
+
+/// Returns the steps after which the clients with these lease durations have the new options.
+fn renewal_steps(leases: &SortedSet<SimDuration>) -> Vec<Step> {
+    let mut steps = Vec::new();
+    if leases.iter().any(|&lease| lease >= FOREVER) {
+        let renew = "Run `ipconfig /renew`, or restart the computer.";
+        steps.push(Step::new(
+            Phase::Leases,
+            "Renew the leases that never expire".into(),
+            vec!["each computer with an infinite lease".into()],
+            Script::single(Shell::Manual, renew, "Renew again once the options are restored."),
+        ));
+    }
+    if let Some(&longest) = leases.range(..FOREVER).max() {
+        steps.push(Step::wait(Phase::Leases, longest, "until every lease is renewed", LEASE_NOTE));
+    }
     steps
 }
 
@@ -171,7 +203,7 @@ impl Work<'_> {
         let places = unique_in_order(known.clone().map(|edit| edit.place.to_string()));
         // All other scripts name the places themselves.
         if shell == Shell::Sh && !places.is_empty() {
-            notes.push(format!("The command changes {}.", abbreviate_list(places)));
+            notes.push(format!("The command changes {}.", places.join("; ")));
         }
         if self.edits.iter().any(|edit| !edit.place.is_known && edit.option == DhcpOption::Wins) {
             notes.push(UNKNOWN_ORIGIN_NOTE.into());

@@ -48,6 +48,9 @@ pub struct Fix {
     pairs: Vec<PairRow>,
     #[serde(skip)]
     caveats: Vec<String>,
+    /// The addresses or files of the hosts whose names an import may have invented.
+    #[serde(skip)]
+    identifications: SortedMap<String, String>,
     /// The overrides that turn the scenario into the one that was verified.
     #[serde(skip)]
     pub overrides: Vec<String>,
@@ -178,6 +181,11 @@ impl Fix {
                     .map(|it| it.0.description.clone()),
             ),
             exceptions: exceptions(&outcome, &goal),
+            identifications: site
+                .hosts
+                .keys()
+                .filter_map(|id| Some((id.clone(), site.identification(id)?)))
+                .collect(),
             caveats: impact.caveats.clone(),
             overrides: settings,
             remaining,
@@ -241,7 +249,11 @@ impl Fix {
         }
         for (number, step) in (1..).zip(&self.steps) {
             text += &format!("\n## {number}. {}\n", markdown_text(&step.title));
-            let hosts = (!step.hosts.is_empty()).then(|| format!("On {}.", step.hosts.join(", ")));
+            let names = step.hosts.iter().map(|id| match self.identifications.get(id) {
+                Some(identification) => format!("{id} ({identification})"),
+                None => id.clone(),
+            });
+            let hosts = (!step.hosts.is_empty()).then(|| format!("On {}.", join(names, ", ")));
             let guess =
                 step.guess.iter().map(|it| format!("Needed only if this guess is wrong: {it}."));
             for paragraph in hosts.into_iter().chain(guess).chain(step.notes.iter().cloned()) {

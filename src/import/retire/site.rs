@@ -218,6 +218,22 @@ impl Site {
         self.statements.insert(server, statements);
     }
 
+    /// Returns the items of the setting `key` of the host `id`, which is a list of strings.
+    pub(super) fn texts(&self, id: &str, key: &str) -> Vec<&str> {
+        self.setting(id, key).into_iter().flat_map(Item::items).filter_map(Item::text).collect()
+    }
+
+    /// Returns how an administrator can recognize the host `id`, if an import may have invented its name.
+    pub(super) fn identification(&self, id: &str) -> Option<String> {
+        let host = self.hosts.get(id).filter(|host| host.is_appliance || self.has_no_name(id))?;
+        match host.address.filter(|address| !is_placeholder_address(address)) {
+            Some(address) => Some(address.to_string()),
+            None => {
+                Some(format!("the server of {}", self.statements_of(id).first()?.source.as_ref()?))
+            }
+        }
+    }
+
     pub(super) fn statements_of(&self, server: &str) -> &[Statement] {
         self.statements.get(server).map_or(&[], Vec::as_slice)
     }

@@ -1,6 +1,8 @@
-//! Writes `dhcp_server.origins`: the places at which a DHCP or VPN server sets its options.
+//! Writes what only a checklist needs to know about a DHCP or VPN server: the places at which it sets
+//! its options, its other lease durations and its missing partners.
 
 use super::page::{TomlWriter, toml_array, toml_string};
+use super::services::bounded;
 use crate::facts::{DhcpServerFact, MachineRef, OptionFacts, OptionSyntax, Origin, StatementFact};
 use crate::model::{ImportedNetwork, PlacedScope};
 use std::net::Ipv4Addr;
@@ -9,15 +11,33 @@ use winstorm_base::{SortedMap, SortedSet, keyword_of};
 use winstorm_wire::name_service::NodeType;
 
 impl ImportedNetwork {
-    /// Writes the origins of the server at `server`, unless its configuration was not imported.
-    pub(super) fn write_origins(&self, server: Ipv4Addr, page: &mut TomlWriter) {
+    /// Writes those keys for the server at `server`, unless its configuration was not imported.
+    /// `scopes` are those of all servers.
+    pub(super) fn write_origins(
+        &self,
+        server: Ipv4Addr,
+        scopes: &[PlacedScope<'_>],
+        page: &mut TomlWriter,
+    ) {
         let facts = self.configurations_of(server);
         if facts.is_empty() {
             return;
         }
+        let partners = self.missing_partners.get(&server).into_iter().flatten();
+        page.list("missing_partners", partners.map(toml_string));
+
+        let mut leases = SortedSet::new();
+        for fact in &facts {
+            leases.extend(fact.other_leases.iter().copied());
+            leases.extend(fact.reservations.iter().filter_map(|host| host.options.lease));
+        }
+        page.list("other_leases", leases.into_iter().map(bounded).map(toml_string));
+
         let mut definitions: SortedMap<&Origin, Vec<String>> = SortedMap::new();
-        for PlacedScope { subnet, server: own, scope, .. } in self.placed_scopes() {
-            if let Some(origin) = scope.origin.as_ref().filter(|_| own == server) {
+        for PlacedScope { subnet, scope, .. } in
+            scopes.iter().filter(|placed| placed.server == server)
+        {
+            if let Some(origin) = &scope.origin {
                 definitions.entry(origin).or_default().push(toml_string(&subnet.id));
             }
         }

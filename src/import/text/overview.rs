@@ -27,11 +27,18 @@ impl ImportedNetwork {
 
     fn odd_rows(&self, entries: &[HostEntry]) -> Vec<[String; 1]> {
         let mut odd: SortedMap<&str, Vec<String>> = SortedMap::new();
+        let reservations = self.dhcp_facts.iter().flat_map(|server| &server.reservations);
+        let reservations = SortedSet::from_iter(reservations.map(|reservation| &reservation.at));
         for entry in entries {
-            let is_manual = entry.section != HostSection::Servers
-                && self.machines[&entry.template.hosts[0]].has_manual_wins_servers();
-            let manual = (is_manual && self.scopes().next().is_some())
-                .then_some("WINS is configured manually, not by DHCP");
+            let host = &self.machines[&entry.template.hosts[0]];
+            let has_own = entry.section != HostSection::Servers && host.has_manual_wins_servers();
+            let why = match &host.settings_at {
+                Some(at) if reservations.contains(&at) => {
+                    "its DHCP reservation has other WINS servers"
+                }
+                _ => "WINS is configured manually, not by DHCP",
+            };
+            let manual = (has_own && self.scopes().next().is_some()).then_some(why);
             for why in entry.oddities.iter().map(String::as_str).chain(manual) {
                 odd.entry(why).or_default().push(entry.template.text.clone());
             }

@@ -5,7 +5,7 @@ use super::page::{TomlWriter, address_texts, name_text, range_text, toml_array, 
 use super::templates::templates;
 use crate::facts::{RecordFact, ScopeFact, SettingValue};
 use crate::model::{
-    Forwarder, Forwarding, ImportedName, ImportedNetwork, ImportedSubnet, PartnerSettings,
+    FOREVER, Forwarder, Forwarding, ImportedName, ImportedNetwork, ImportedSubnet, PartnerSettings,
     PlacedScope, merge_ranges, subtract_ranges,
 };
 use std::net::Ipv4Addr;
@@ -14,8 +14,6 @@ use winstorm_netbios::wins::NameKind;
 use winstorm_scenario::document::quoted_key;
 use winstorm_wire::{CodePage, Suffix};
 
-/// A duration longer than any run.
-const FOREVER: SimDuration = SimDuration::from_days(999);
 /// Settings that have no effect on a server without partners.
 const PARTNER_ONLY_SETTINGS: [&str; 2] = ["pull_retries", "persistent_associations"];
 
@@ -74,11 +72,12 @@ impl ImportedNetwork {
             page.heading("DHCP (`reserve` keeps each computer at its current address)");
         }
         let mut software = self.dhcp_software.clone();
-        for PlacedScope { subnet, server, scope, is_active, .. } in self.placed_scopes() {
+        let scopes = self.placed_scopes();
+        for &PlacedScope { subnet, server, scope, is_active, .. } in &scopes {
             if let Some(software) = software.remove(&server) {
                 page.line(format_args!("\n[host.{}.dhcp_server]", self.machines[&server].id));
                 page.string("software", software);
-                self.write_origins(server, page);
+                self.write_origins(server, &scopes, page);
             }
             page.line(format_args!("\n[[host.{}.dhcp_server.scopes]]", self.machines[&server].id));
             self.write_scope(subnet, scope, is_active, page);
@@ -191,7 +190,7 @@ impl ImportedNetwork {
 }
 
 /// Formats `time`, limited to [`FOREVER`].
-fn bounded(time: SimDuration) -> String {
+pub(super) fn bounded(time: SimDuration) -> String {
     FOREVER.min(time).to_exact_string()
 }
 

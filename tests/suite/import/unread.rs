@@ -210,11 +210,15 @@ fn known_settings_that_are_not_imported_are_listed() {
         ("ipconfig.txt", "   DNS-Suffixsuchliste . . . : elsewhere.test\n"),
         ("mikrotik.rsc", "/ip dhcp-server add address-pool=remote name=bare\n"),
         ("named.conf", "zone \"yonder.test\" { type forward; };\n"),
+        ("fortigate.conf", "config vpn ssl settings\nset dns-suffix \"a.test;b.test\"\nend\n"),
+        ("openvpn.conf", "pull-filter ignore \"dhcp-option DNS\"\n"),
+        ("openvpn.conf", "route-nopull\n"),
+        ("named.conf", "options { allow-query { 10.7.9.0/24; }; };\n"),
         ("named.conf", "options { forwarders { 10.7.9.53; }; };\n"),
     ] {
         let text = sample(name);
         let listed = unread_lines(&file(name, &(text.clone() + more)));
-        assert!(listed.contains(&(text.lines().count() + 1)), "{more}");
+        assert!(listed.iter().any(|&line| line > text.lines().count()), "{more}");
     }
 }
 

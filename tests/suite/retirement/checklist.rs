@@ -353,7 +353,7 @@ fn the_fix_covers_guesses_that_matter_only_together() {
     let guesses =
         guess("the system", "'host.press.profile' = 'nt40'") + &guess("the device", silent);
     let retired = retire(0, &[&site, near, &press().replace("ARCHIVE", "NEAR"), &guesses], &[]);
-    assert_contains(retired.step("LMHOSTS")["guess"].as_str().unwrap(), &["several guesses"]);
+    assert_contains(retired.step("LMHOSTS")["guess"].as_str().unwrap(), &[", together with "]);
 }
 
 #[test]

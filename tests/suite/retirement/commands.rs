@@ -123,7 +123,7 @@ fn no_line_to_apply_has_an_invented_address() {
 }
 
 /// Runs `commands` against the stand-ins for the Windows cmdlets, and returns their output.
-fn run_with_state(commands: &str) -> String {
+pub(super) fn run_with_state(commands: &str) -> String {
     let (_folder, input) = temp_file("commands.ps1", commands);
     let output = Command::new("pwsh")
         .args(["-NoProfile", "-NonInteractive", "-File"])

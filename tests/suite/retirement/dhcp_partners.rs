@@ -188,28 +188,34 @@ fn the_vendor_option_is_used_only_if_every_server_can_send_it() {
 fn the_lease_of_either_server_is_no_manual_setting() {
     for wins in ["10.7.9.1", "10.7.9.2"] {
         let mut exports = pair(&[WINS], &[(44, "10.7.9.2")]);
-        let record = format!("{wins},\"DESK\",32,17,0,0,0,1,0,1800000000,1,10.7.3.120\n");
+        let record = format!("{wins},\"PRESS\",32,17,0,0,0,1,0,1800000000,1,10.7.3.120\n");
         exports.push(file("records.txt", &record));
         let plan = try_load(&import(&exports).toml, &[]).unwrap();
-        assert!(plan.source.get("host.desk.dhcp").is_some());
-        assert!(plan.source.get("host.desk.nbt.servers").is_none(), "{wins}");
+        assert!(plan.source.get("host.press.dhcp").is_some());
+        assert!(plan.source.get("host.press.nbt.servers").is_none(), "{wins}");
     }
 }
 
 #[test]
-fn the_checklist_names_a_partner_that_was_not_imported() {
+fn the_checklist_has_a_step_for_a_partner_that_was_not_imported() {
     let listed = file("pair.txt", &relationship("south", "Active"));
-    for (exports, partner) in [
-        (vec![file("a", &windows(1, &[WINS])), listed], "SOUTH"),
-        (vec![file("a", &dhcpd(1, &[WINS]))], "10.7.9.12"),
-        (vec![file("b", &kea(2, &[WINS]))], "10.7.9.11"),
+    for (exports, own, partner) in [
+        (vec![file("a", &windows(1, &[WINS])), listed], "the server of a:4", "SOUTH"),
+        (vec![file("a", &dhcpd(1, &[WINS]))], "10.7.9.11", "10.7.9.12"),
+        (vec![file("b", &kea(2, &[WINS]))], "10.7.9.12", "10.7.9.11"),
     ] {
         let ImportedScenario { toml, summary } = import(&exports);
         let (folder, scenario) = temp_file("site.toml", &toml);
         let out = folder.path().join("fix");
         expect_code(5, &["retire", arg(&scenario), "--runs", "1", "--out", arg(&out)]);
-        for text in [summary, std::fs::read_to_string(out.join("checklist.md")).unwrap()] {
-            assert_contains(&text, &[&format!("{partner} is missing"), "repeat each DHCP step"]);
+        let checklist = std::fs::read_to_string(out.join("checklist.md")).unwrap();
+        let (_, step) = checklist.split_once("(option 44) from DHCP").unwrap();
+        let (before_wait, _) = step.split_once("until every lease is renewed").unwrap();
+        assert_contains(before_wait, &[&format!("\nOn the failover partner {partner}.\n")]);
+        // The name `dhcp-1` is invented, so it does not tell the reader which server is meant.
+        assert_contains(before_wait, &[&format!("\nOn dhcp-1 ({own}).\n")]);
+        for text in [summary, checklist] {
+            assert_contains(&text, &[&format!("{partner} is missing"), "may need other steps"]);
         }
     }
 }

@@ -137,6 +137,7 @@ fn with_order(order: &str) -> String {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn the_recorded_rehearsal_is_predicted() {
     let plan = try_load(&recorded_scenario(), &["vary.plan=switch-off"]).unwrap();
     let mut result = run_default(&plan);

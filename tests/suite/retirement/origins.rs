@@ -1,13 +1,12 @@
 //! Tests that the checklist changes a DHCP or VPN option at the place where it is set.
 //! `tests/dhcp/checklist.py` runs the commands for dhcpd, dnsmasq and Kea on the real servers.
 
+use super::commands::{lines_of, run_with_state};
 use crate::formats::imported;
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_file};
 use crate::support::program::{expect_code, output_of};
 use serde_json::Value;
-use std::io::Write;
-use std::process::{Command, Stdio};
 
 const ZONE: &str = "$ORIGIN corp.example.\n@ IN SOA dc admin 1 900 600 86400 3600\n@ NS dc\n\
                     dc A 10.1.0.5\nfiles A 10.1.0.20\n";
@@ -51,8 +50,7 @@ impl Steps {
     /// Returns the lines under `key` of all steps whose title contains `title`.
     fn lines(&self, title: &str, key: &str) -> String {
         let steps = self.0.iter().filter(|step| step["title"].as_str().unwrap().contains(title));
-        let lines = steps.flat_map(|step| step[key].as_array().unwrap());
-        Vec::from_iter(lines.map(|line| line.as_str().unwrap())).join("\n")
+        String::from_iter(steps.map(|step| lines_of(step, key))).trim_end().into()
     }
 }
 
@@ -78,14 +76,7 @@ fn on_windows(steps: &Steps, values: &[&str]) -> String {
     let [commands, undo] = ["commands", "undo"].map(|key| steps.lines("option 44", key));
     let script = [setup, format!("{commands}\n{commands}"), undo, String::new()]
         .join("\nShow-DhcpOptions\n");
-    let mut child = Command::new("pwsh")
-        .args(["-NoProfile", "-File", "src/import/retire/commands/stand_ins.ps1", "-KeepState"])
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .expect("pwsh is installed");
-    child.stdin.take().unwrap().write_all(script.as_bytes()).unwrap();
-    let output = String::from_utf8(child.wait_with_output().unwrap().stdout).unwrap();
+    let output = run_with_state(&script);
     let [before, changed, undone] = Vec::from_iter(output.lines())[..] else {
         panic!("{script}\n{output}")
     };
@@ -115,7 +106,9 @@ fn each_level_of_a_windows_server_is_changed_and_restored() {
 
 #[test]
 fn a_reservation_is_changed_on_the_server_and_not_on_its_client() {
-    let steps = Steps::of(&import(NETSH, &[]), &[]);
+    let scenario = import(NETSH, &[]);
+    assert_contains(&scenario, &["press: its DHCP reservation has other WINS servers"]);
+    let steps = Steps::of(&scenario, &[]);
     assert_contains(
         &steps.lines("option 44", "commands"),
         &["Remove-DhcpServerv4OptionValue -ReservedIP 10.2.0.110 -OptionId 44"],
@@ -211,6 +204,10 @@ fn a_pool_or_tag_that_is_not_simulated_is_still_changed() {
             "the DHCP pool at 10.7.3.210",
         ),
         (
+            read_file("tests/exports/openwrt.txt") + &tag.replace("tag 'old'", "vendorclass"),
+            "uci del_list 'dhcp.@vendorclass[0].dhcp_option=44,10.7.9.7'",
+        ),
+        (
             read_file("tests/exports/openwrt.txt") + tag,
             "uci del_list 'dhcp.old.dhcp_option=44,10.7.9.7'",
         ),
@@ -224,11 +221,16 @@ fn a_pool_or_tag_that_is_not_simulated_is_still_changed() {
 fn names_with_spaces_and_modifiers_of_a_statement_are_kept() {
     let asa = "group-policy \"Remote Staff\" attributes\n wins-server value 10.7.9.1\n";
     let ppp = "interface Dialer1\n ppp ipcp wins 10.1.0.2 accept\n";
+    let profile = "/ppp profile\nadd name=\"B\\FCro\\_1\" wins-server=10.1.0.2\n";
+    let client = "client\ndev tun\ndhcp-option WINS 10.1.0.2\n";
     let forced = "dhcp-range=10.2.0.9,10.2.0.99\ndhcp-option-force=44,10.1.0.2,10.1.0.3\n";
     for (configuration, plan, expected) in [
         (IOS.replace("SITE", "Floor 1").replace("OFFICE", "Floor 2"), "switch-off", "`Floor 1`"),
         (read_file("tests/exports/cisco-asa.txt") + asa, "switch-off", "`Remote Staff`"),
         ([IOS, ppp].concat(), "switch-off", "In the PPP settings `Dialer1`"),
+        (forced.replace("=44", "=net:#a,44"), "without-wins-1", "=tag:!a,option:netbios-ns"),
+        (profile.into(), "switch-off", r"`B\FCro 1`"),
+        (client.into(), "switch-off", "add:\n    dhcp-option WINS 10.1.0.2"),
         (forced.into(), "without-wins-1", "with\n    dhcp-option-force="),
     ] {
         let steps = Steps::of(&import(&configuration, &[]), &["--plan", plan]);
@@ -252,9 +254,56 @@ fn contradictory_origins_are_refused() {
     for (old, new, message) in [
         ("\"parent\"", "\"vpn\"", "needs the key `vpn`"),
         ("defines = [\"office\"]", "defines = [\"hall\"]", "no scope for this subnet"),
-        ("defines = [\"office\"]", "hosts = [\"nobody\"]", "nobody"),
+        ("defines = [\"office\"]", "hosts = [\"missing-host\"]", "missing-host"),
     ] {
         let (_folder, file) = temp_file("site.toml", &scenario.replace(old, new));
         assert_contains(&output_of(2, &["check", arg(&file)]), &[message]);
     }
+}
+
+#[test]
+fn the_wait_covers_the_leases_of_reservations_pools_and_classes() {
+    const DAY: u64 = 86_400;
+    let dnsmasq = "dhcp-range=10.2.0.100,10.2.0.200,1d\ndhcp-option=44,10.1.0.2\n";
+    let dhcpd = "option netbios-name-servers 10.1.0.2; default-lease-time 600;
+        subnet 10.2.0.0 netmask 255.255.255.0 { range 10.2.0.100 10.2.0.150; }\n";
+    let mikrotik = read_file("tests/exports/mikrotik.rsc");
+    for (base, more, days, has_endless) in [
+        (dnsmasq, "dhcp-host=press,10.2.0.9,20d\ndhcp-host=kiln,infinite", 20, true),
+        (dnsmasq, "dhcp-range=10.2.0.10,10.2.0.20,20d", 20, false),
+        (dhcpd, "host press { fixed-address 10.2.0.9; default-lease-time 1728000; }", 20, false),
+        (&dnsmasq.replace("1d", "infinite"), "dhcp-host=press,10.2.0.9,20d", 20, true),
+        (dhcpd, "min-lease-time 1728000;", 20, false),
+        (dhcpd, "if exists user-class { default-lease-time 1728000; }", 20, false),
+        (NETSH, r#"Dhcp Server \\10.1.0.5 set optionvalue 51 DWORD user="a" "1728000""#, 20, false),
+        (&mikrotik, "/ip dhcp-server lease\nadd address=10.7.3.9 lease-time=20d", 20, false),
+        (IOS, "ip dhcp pool PRESS\n host 10.2.1.9 255.255.255.0\n lease infinite", 1, true),
+    ] {
+        let steps = Steps::of(&import(&format!("{base}{more}\n"), &[]), &[]);
+        assert_eq!(
+            steps.0.iter().find_map(|step| step["wait_s"].as_u64()),
+            Some(days * DAY),
+            "{more}"
+        );
+        assert_eq!(
+            steps.lines("never expire", "commands").contains("/renew"),
+            has_endless,
+            "{more}"
+        );
+    }
+}
+
+#[test]
+fn a_dhcp_server_that_is_not_windows_gets_no_powershell_for_its_other_services() {
+    let dnsmasq = "dhcp-range=10.2.0.100,10.2.0.200\ndhcp-option=44,0.0.0.0\n";
+    let openwrt = read_file("tests/exports/openwrt.txt").replace("10.7.9.1,10.7.9.2", "0.0.0.0");
+    for (configuration, expected) in
+        [(dnsmasq, "wins support = no"), (&openwrt, "device's settings")]
+    {
+        let steps = Steps::of(&import(configuration, &[]), &[]);
+        assert_contains(&steps.lines("Stop the WINS service", "commands"), &[expected]);
+    }
+    let (_folder, file) = temp_file("dnsmasq.conf", &dnsmasq.replace("0.0.0.0", "10.1.0.2"));
+    let (_folder, scenario) = imported(&[arg(&file), "tests/exports/zone.dns"]);
+    assert_contains(&read_file(scenario), &["[host.dhcp-1.dns_server]\nsoftware = \"other\""]);
 }

@@ -9,7 +9,9 @@ use super::router::{
 use super::sections::{Section, of_kind, shell_words};
 use super::unread::Harmless;
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
-use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, ROUTERS, WINS_SERVERS};
+use crate::formats::dhcp_options::{
+    DNS_SERVERS, DOMAIN, LEASE, ROUTERS, UNSIMULATED_SEARCH_LIST, WINS_SERVERS,
+};
 use crate::formats::fields::{address, number, starts_with_any};
 use crate::formats::lines::{LineIssue, lines};
 use crate::formats::zone::UNUSED_TYPE;
@@ -288,9 +290,13 @@ fn options(router: &mut Router, section: &Section, origin: &Origin, prefix: &str
     keys.extend(lists.iter().map(|(key, code)| (key.as_str(), *code)));
     let mut options = router.options(section, &keys);
     for (line, values) in section.all("dns-suffix") {
-        // The value is a list of suffixes, of which the first is used.
-        if let Some(first) = values.concat().split(';').next().filter(|it| !it.is_empty()) {
+        let list = values.concat();
+        let mut suffixes = list.split(';').filter(|suffix| !suffix.is_empty());
+        if let Some(first) = suffixes.next() {
             router.add_option(&mut options, line, DOMAIN, &[first]);
+        }
+        if suffixes.next().is_some() {
+            router.export.warn(line, UNSIMULATED_SEARCH_LIST);
         }
     }
     router.record(OptionSyntax::Keyword, section.line, origin, &options);

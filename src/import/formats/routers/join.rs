@@ -1,7 +1,7 @@
 //! Joins the files of an OpenWrt router, whose pools and interfaces are in different files.
 
 use super::router::{OTHER_DNS_SERVER, is_first_dns_server};
-use crate::facts::{DhcpServerFact, Export, OptionFacts, ScopeFact, ScopeKind};
+use crate::facts::{DhcpServerFact, Export, MachineRef, OptionFacts, ScopeFact, ScopeKind};
 use crate::formats::lines::LineIssue;
 use crate::model::move_scope;
 use std::borrow::Cow;
@@ -77,6 +77,10 @@ pub(super) fn resolve_own_address(server: &mut DhcpServerFact, interfaces: &[Sco
                     replace(&mut statement.options, Some(own));
                 }
             }
+        }
+        // Otherwise the WINS server would be taken for a computer of its own.
+        if scope.options.wins.iter().flatten().any(|&wins| wins == own) {
+            server.server = Some(MachineRef::Address(own));
         }
     }
     let Some(fallback) = first else { return };

@@ -90,13 +90,9 @@ fn read_device(text: &str, export: &mut Export) {
     // The ranges of the DHCP servers by their first address, each with its server's name and options.
     let mut leased = SortedMap::new();
     for server in enabled("ip dhcp-server") {
-        let mut options =
-            custom.read(&mut router, server, &Origin::named(OriginLevel::Parent, &server.name));
-        for (line, values) in server.all("lease-time") {
-            // The time is written as `1d2h` or as `1d02:00:00`.
-            let time = values.concat().replacen(':', "h", 1).replacen(':', "m", 1);
-            router.add_option(&mut options, line, LEASE, &[&time]);
-        }
+        let origin = Origin::named(OriginLevel::Parent, &server.name);
+        let options =
+            lease_time(&mut router, server).or(&custom.read(&mut router, server, &origin));
         for range in pools.get(server.text("address-pool")).into_iter().flatten() {
             leased.insert(range.0, (*range, &*server.name, options.clone()));
         }
@@ -146,7 +142,7 @@ fn read_device(text: &str, export: &mut Export) {
         enabled("ip dhcp-server lease").filter(|it| !pools.contains_key(it.text("address")))
     {
         let origin = Origin::reservation("", lease.text("address").parse().ok());
-        let options = custom.read(&mut router, lease, &origin);
+        let options = lease_time(&mut router, lease).or(&custom.read(&mut router, lease, &origin));
         router.reserve(lease.line, lease.text("address"), "", options);
     }
     for profile in enabled("ppp profile") {
@@ -168,6 +164,34 @@ fn read_device(text: &str, export: &mut Export) {
     router.finish(text, &all, HARMLESS);
 }
 
+/// Reads `lease-time`, which is written as `1d2h` or as `1d02:00:00`.
+fn lease_time(router: &mut Router, section: &Section) -> OptionFacts {
+    let mut options = OptionFacts::default();
+    for (line, values) in section.all("lease-time") {
+        let time = values.concat().replacen(':', "h", 1).replacen(':', "m", 1);
+        router.add_option(&mut options, line, LEASE, &[&time]);
+    }
+    options
+}
+
+/// Splits a command into words. `\_` is a space. A byte such as `\FC` stays as it is written,
+/// because its code page is unknown.
+fn command_words(command: &str) -> Vec<String> {
+    let mut escaped = String::new();
+    let mut letters = command.chars();
+    while let Some(letter) = letters.next() {
+        escaped.push(letter);
+        if letter == '\\' {
+            match letters.next() {
+                Some('_') => escaped.push(' '),
+                Some(digit @ ('0'..='9' | 'A'..='F')) => escaped.extend(['\\', digit]),
+                other => escaped.extend(other),
+            }
+        }
+    }
+    shell_words(&escaped, &['"'])
+}
+
 /// Returns one section for each `add` or `set` command. The kind of a section is its menu.
 fn sections<'a>(text: &'a str, export: &mut Export) -> Vec<Section<'a>> {
     let (mut all, mut menu, mut command, mut first) =
@@ -178,7 +202,7 @@ fn sections<'a>(text: &'a str, export: &mut Export) -> Vec<Section<'a>> {
         if line.text.ends_with('\\') {
             continue;
         }
-        let words = shell_words(&std::mem::take(&mut command), &['"']);
+        let words = command_words(&std::mem::take(&mut command));
         first = None;
         let is_verb = |word: &String| is_among(word, "add set") || word.contains('=');
         let (path, arguments) =

@@ -6,6 +6,7 @@ use super::unread::Harmless;
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, VpnKind};
 use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, NETBIOS_SCOPE, NODE_TYPE, WINS_SERVERS};
 use crate::formats::fields::starts_with_any;
+use crate::formats::keywords::mentions_dhcp_or_dns;
 use crate::formats::lines::{ExportLine, LineIssue, lines};
 
 pub(super) const HARMLESS: Harmless = &[(
@@ -58,8 +59,16 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
     for line in ["config", "client-config-dir"].into_iter().filter_map(first_line) {
         router.export.warn(line, LineIssue::INCLUDE);
     }
+    // These directives make a client drop DNS and WINS servers that are pushed to it.
+    let mut filters = section.all("pull-filter");
+    filters.retain(|(_, words)| mentions_dhcp_or_dns(&words.concat()));
+    for (line, _) in filters.into_iter().chain(section.all("route-nopull")) {
+        router.export.warn(line, LineIssue::UNSUPPORTED);
+    }
     if let Some(line) = start {
-        let origin = Origin { network: pool.subnet, ..Origin::vpn(VpnKind::OpenVpn, "") };
+        let is_client = line.text.starts_with("dhcp-option");
+        let kind = if is_client { VpnKind::OpenVpnClient } else { VpnKind::OpenVpn };
+        let origin = Origin { network: pool.subnet, ..Origin::vpn(kind, "") };
         router.record(OptionSyntax::Keyword, ExportLine::default(), &origin, &pool.options);
         router.add_vpn_pool(Pool { line, origin: Some(origin), ..pool });
     }

@@ -22,6 +22,8 @@ const LEASE_HOURS: u64 = 12;
 /// The kinds of sections that occur in the package `dhcp`.
 const DHCP_KINDS: &str = "circuitid cname dhcp dnsmasq domain host hostrecord mac match mxhost \
     odhcpd relay remoteid srvhost subscrid tag userclass vendorclass";
+/// The kinds of sections that hold the options of a tag.
+const TAG_KINDS: &str = "circuitid mac match remoteid subscrid tag userclass vendorclass";
 /// The kinds of sections with which the other usual packages begin.
 const OTHER_KINDS: &str = "bridge-vlan core defaults device dropbear globals interface route* \
     rpcd rule* switch* system uhttpd wifi-* zone";
@@ -114,8 +116,10 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
         }
         router.reserve(host.line, host.text("ip"), host.text("name"), own);
     }
-    for (name, section) in tags {
-        if !of_tags.contains_key(name) && options(&mut router, section) != OptionFacts::default() {
+    for section in all.iter().filter(|section| is_among(&section.kind, TAG_KINDS)) {
+        if !of_tags.contains_key(&*section.name)
+            && options(&mut router, section) != OptionFacts::default()
+        {
             let why = "the options of a tag are simulated only for hosts with a fixed address";
             router.export.warn(section.line, why.into());
         }

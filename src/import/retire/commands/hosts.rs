@@ -188,6 +188,11 @@ pub(in crate::retire) fn make_hybrid_node(host: &Host) -> Script {
 }
 
 pub(in crate::retire) fn stop_wins(host: &Host) -> Script {
+    if host.is_appliance {
+        let action =
+            "In the device's settings, switch off the WINS server (in Samba, `wins support`).";
+        return Script::single(Shell::Manual, action, "Switch the WINS server on again.");
+    }
     if host.is_samba() {
         return set_samba_parameter("wins support = no".into()).then(
             "case $(testparm -s --parameter-name='server role' 2>/dev/null) in \

@@ -28,7 +28,7 @@ const DHCPD: Dialect = Dialect {
     includes: r#"push @ARGV, /#.*(*SKIP)(*F)|\binclude\s+"([^"]+)"/gi;"#,
     // A file may give an option another name, as in `option wins code 44 = ...`.
     remove_wins: r#"$alias{"code$2"} .= "|$1" while /#.*(*SKIP)(*F)|\boption\s+([\w-]+)\s+code\s+(\d+)/gi;
-$set = qr/(?:#.*|"(?:\\.|[^"\\])*")(*SKIP)(*F)|(?<![\w-])(?:option|supersede|default|append|prepend)\s+/i;
+$set = qr/(?:#.*|"(?:\\.|[^"\\])*")(*SKIP)(*F)|(?<![\w-])(?:option|supersede|default|append|prepend)\s+(?:dhcp\.)?/i;
 s/$set(?:netbios-name-servers$alias{code44})(?![\w-]|\s+code\s)(?:#.*|[^;{}])*+;\R?/off($&)/gie;"#,
     end_p_node: r"s/$set(?:netbios-node-type$alias{code46})[\s=]+(?:0x)?0*\K2(\s*;)\R?/hybrid($1)/gie;",
 };
@@ -41,7 +41,7 @@ const DNSMASQ: Dialect = Dialect {
     // Only tags may precede the code: 44 after a code is a value, and after `vendor:` a suboption.
     // The lines of a `dhcp-optsfile` have no key.
     remove_wins: r"$key = $bare{$file} ? qr/(?!#)/ : qr/dhcp-option(?:-force)?\h*=\h*/;
-$set = qr/^\h*+$key(?:(?:(?:tag|net):[^,\s]+|(?!\d+\h*,)[^,:\s]+)\h*,\h*)*/m;
+$set = qr/^\h*+$key(?:(?:(?:tag|net|set):[^,\s]+|(?!\d+\h*,)[^,:\s]+)\h*,\h*)*/m;
 s/$set(?:44|option:netbios-ns)\h*,.*\n?/off($&)/gie;",
     end_p_node: r"s/$set(?:46|option:netbios-nodetype)\h*,\h*0*\K2(b?)(?!\S)\R?/hybrid($1)/gie;",
 };
@@ -53,7 +53,8 @@ $text = qr/$comment|"(?:\\.|[^"\\])*"/;
 push @ARGV, /$text(*SKIP)(*F)|<\?\s*include\s*"([^"]+)"/g;"#,
     // An entry takes the comma after it along, or else the one before it.
     // Kea refuses a reservation that reserves nothing, so one that has lost its only option gets the
-    // class that every reserved client has anyway.
+    // class that every reserved client has anyway. The last statement moves that class into the
+    // empty list that the reservation may already have.
     remove_wins: r#"sub is {
     my ($json, $id) = @_;
     $json =~ s/$comment|($text)/$1/g;
@@ -67,10 +68,11 @@ sub is_emptied {
     my $json = shift;
     $json =~ /#winstorm# / and $json =~ s/$comment|($text)/$1/g
         and $json =~ /"(hw-address|duid|client-id|circuit-id|flex-id)"\s*:/
-        and $json !~ /"(reservations|ip-address|hostname|client-classes|data)"\s*:/;
+        and $json !~ /"(reservations|ip-address|hostname|client-classes|data)"\s*:(?!\s*(""|\[\s*\]))/;
 }
 s/$text(*SKIP)(*F)|\{(?=((?:$text|[^{}]|\{(?1)\})*+))/
-    is_emptied($1) ? qq({ "client-classes": ["KNOWN"], #winstorm: added\n) : "{"/ge;"#,
+    is_emptied($1) ? qq({ "client-classes": ["KNOWN"], #winstorm: added\n) : "{"/ge;
+s/ "client-classes": \["KNOWN"\],( #winstorm: added\n)((?>$text|[^{}]|(\{(?:$text|[^{}]|(?-1))*+\}))*?"client-classes"\s*:\s*\[)/$2"KNOWN"$1/g;"#,
     end_p_node: r#"s{$text(*SKIP)(*F)|$entry}{
     my $json = $&;
     $json =~ s/$comment(*SKIP)(*F)|"data"\s*:\s*"(?:0x)?0*\K2(",?)\R?/hybrid($1)/e if is($json, "46|netbios-node-type");
@@ -81,7 +83,7 @@ s/$text(*SKIP)(*F)|\{(?=((?:$text|[^{}]|\{(?1)\})*+))/
 const OFF: &str =
     r#"sub off { my $lines = shift; chomp $lines; $lines =~ s/^/#winstorm# /gmr . "\n" }"#;
 const UNDO_OFF: &str = "s/#winstorm# //g;";
-const UNDO_ADDED: &str = r#"s/ "client-classes": \["KNOWN"\], #winstorm: added\n//g;"#;
+const UNDO_ADDED: &str = r#"s/( "client-classes": \["KNOWN"\],|"KNOWN") #winstorm: added\n//g;"#;
 const HYBRID: &str = r#"sub hybrid { "8$_[0] #winstorm: was 2\n" }"#;
 const UNDO_HYBRID: &str = "s/8([^8]*) #winstorm: was 2/2$1/g;";
 

@@ -12,6 +12,7 @@ pub(super) fn script(software: &str, edit: &Edit) -> Script {
     let (place, action) = (&edit.place, action(software, edit));
     let start = match menu(software, &place.origin) {
         Some(menu) => format!("Under {menu}, in"),
+        None if software == "kea" => "In the `option-data` of".into(),
         None => "In".into(),
     };
     if !place.is_known && edit.old.is_some() {
@@ -110,8 +111,12 @@ fn line(software: &str, edit: &Edit, values: &[Value]) -> Option<String> {
         ("udhcpd", NodeType) => format!("option 46 {list:0>2}"),
         ("udhcpd", _) => format!("option {short} {}", join(values, " ")),
         ("openvpn", _) => {
-            let push = |value| format!("push \"dhcp-option {} {value}\"", short.to_uppercase());
-            join(values.iter().map(push), "\n    ")
+            let is_client = edit.place.origin.vpn == Some(VpnKind::OpenVpnClient);
+            let directive = |value| {
+                let option = format!("dhcp-option {} {value}", short.to_uppercase());
+                if is_client { option } else { format!("push \"{option}\"") }
+            };
+            join(values.iter().map(directive), "\n    ")
         }
         _ => return None,
     })
