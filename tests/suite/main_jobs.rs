@@ -128,6 +128,7 @@ fn a_host_pattern_in_a_path_stands_for_each_host_that_it_matches() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn why_explains_a_figure_of_a_run_that_passes() {
     for (name, metric, cause) in [
         ("failover", "failover.time", "server_timeout"),
@@ -164,6 +165,7 @@ fn every_shipped_example_can_be_copied_with_its_files() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn why_measures_its_improvement_and_names_the_name_that_was_missing() {
     let folder = Workspace::with(&["failover", "storm"]);
     // Three tries of 500 ms instead of 1.5 s.
@@ -322,6 +324,7 @@ fn a_curve_that_moves_against_its_trend_comes_with_a_command_that_explains_it() 
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn the_job_and_the_headline_of_a_storm_select_its_metric() {
     let folder = Workspace::with(&["storm"]);
     for name in ["storm", "Time~until~every~host~can~be~found"] {

@@ -313,6 +313,7 @@ fn relays_and_all_potential_browsers_are_single_points() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn a_write_of_several_operations_is_cut_between_them() {
     let search = prepare(&read_file("scenarios/swarms/cluster.toml"), &[], DEFAULT).unwrap();
     assert!(search.outline().classes.iter().any(|it| it.description.ends_with("is incomplete")));
@@ -386,6 +387,7 @@ fn each_protocol_survives_a_search() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn documented_behavior_is_listed_apart_from_bugs() {
     let tries_pairs = !cfg!(debug_assertions);
     let options = SearchOptions { tries_pairs, ..DEFAULT };

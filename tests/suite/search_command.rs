@@ -260,6 +260,7 @@ fn the_first_finding_does_not_depend_on_threads_and_the_search_resumes_after_it(
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn an_interrupted_search_resumes_and_keeps_other_searches_out() {
     let here = Workspace::new();
     // The search must last long enough to be interrupted twice.

@@ -65,6 +65,7 @@ fn run_suggestions(folder: &Path, text: &str) -> usize {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn every_template_passes_without_warnings_and_each_expectation_can_fail() {
     let folder = temp_dir();
     let list = run_in(folder.path(), 0, &["new", "--list"]).stdout;

@@ -14,6 +14,7 @@ fn passed_on(command: &str) -> Workspace {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn every_command_repeats_the_stored_run_and_checks_its_digest() {
     for command in [
         "run main.toml --seed 7",

@@ -224,6 +224,7 @@ fn verbose_prints_what_the_short_summary_omits() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn the_retirement_sweep_names_hosts_and_names_in_a_short_summary() {
     let folder = temp_dir();
     let exports = files_in(&["docs/retire"], &["txt"]);

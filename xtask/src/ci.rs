@@ -63,10 +63,11 @@ const STEPS: &[Step] = &[
     step("faults", Always, Background(&["tests/faults/run.sh"])),
     step("scenarios", Always, Foreground(scenarios::run_twice)),
     step("snapshots", Always, Foreground(crate::snapshots::check)),
-    step("pages", Always, Foreground(pages)),
-    step("view", Always, Foreground(view)),
+    step("pages", Full, Foreground(pages)),
+    step("view", Full, Foreground(view)),
     step("tables", Always, Foreground(tables)),
-    step("test-release", Always, Foreground(test_release)),
+    step("test-ignored", Always, Foreground(test_ignored)),
+    step("test-release", Full, Foreground(test_release)),
     step("unit-release", Full, Foreground(unit_release)),
     step("benches", Full, Foreground(benches)),
     step("playground", Full, Foreground(web::check_playground)),
@@ -248,12 +249,27 @@ fn unit_release(sh: &Shell) -> Result<()> {
     Ok(cmd!(sh, "cargo test {RELEASE_TESTS...} --lib -- --include-ignored").run()?)
 }
 
-/// Runs all integration tests, including those that need outside programs or many seeds.
+/// Runs the integration tests that `cargo test` ignores, and those that compare generated files.
+fn test_ignored(sh: &Shell) -> Result<()> {
+    // Some tests are ignored only in a debug build, so that build has to name them.
+    let list = cmd!(sh, "cargo test --test '*' -- --ignored --list").read()?;
+    let mut names = Vec::from_iter(list.lines().filter_map(|line| line.strip_suffix(": test")));
+    ensure!(!names.is_empty(), "`cargo test` lists no ignored tests");
+    names.push("generated_");
+    run_integration_tests(sh, &names)
+}
+
+/// Runs all integration tests, with the seeds and sizes that a debug build leaves out.
 fn test_release(sh: &Shell) -> Result<()> {
-    let test = cmd!(sh, "cargo test {RELEASE_TESTS...} --test '*' -- --include-ignored");
-    Ok(test
-        .args(["--skip", "needs_captures", "--skip", "on_request", "--skip", "growth::"])
-        .run()?)
+    run_integration_tests(sh, &[])
+}
+
+/// Runs the integration tests that match one of `filters`, or else all, in a release build.
+fn run_integration_tests(sh: &Shell, filters: &[&str]) -> Result<()> {
+    let test =
+        cmd!(sh, "cargo test {RELEASE_TESTS...} --test '*' -- --include-ignored {filters...}");
+    let skipped = ["--skip", "needs_captures", "--skip", "on_request", "--skip", "growth::"];
+    Ok(test.args(skipped).quiet().run()?)
 }
 
 /// Runs each benchmark once at a small size, without optimization.
