@@ -6,6 +6,7 @@
 //! without a suspect, such as a misconfiguration, is never charged to a fault.
 
 use super::suspects::{FaultView, Involvement, Suspects};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::LostName;
@@ -41,9 +42,25 @@ pub(super) struct Damage {
 pub(super) struct Episodes {
     /// The current episodes, by name, of each client up to the last that has had one.
     current: Vec<SortedMap<NetbiosName, Episode>>,
+    /// The names that are slow without any fault, so that no later fault is charged with them.
+    /// They are kept out of `current`, because every correct answer visits its client's episodes.
+    always_slow: BTreeSet<ClientName>,
     /// The damage of each fault occurrence.
     damage: Vec<Damage>,
     suspects: Suspects,
+}
+
+/// A name that a client looks up.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct ClientName {
+    client: u32,
+    name: NetbiosName,
+}
+
+impl ClientName {
+    fn of(completed: &CompletedLookup<'_>) -> ClientName {
+        ClientName { client: completed.lookup.client, name: completed.name }
+    }
 }
 
 #[derive(Clone)]
@@ -107,6 +124,7 @@ impl Episodes {
     pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Episodes {
         Episodes {
             current: Vec::new(),
+            always_slow: BTreeSet::new(),
             damage: vec![Damage::default(); occurrences.len()],
             suspects: Suspects::new(plan, occurrences),
         }
@@ -163,6 +181,9 @@ impl Episodes {
             _ => {
                 if lookup.answer == LookupResult::Right && !is_local {
                     self.suspects.answered(lookup);
+                }
+                if !is_local {
+                    self.always_slow.remove(&ClientName::of(completed));
                 }
                 if has_episodes { self.end_episode(completed, is_local) } else { None }
             }
@@ -245,6 +266,12 @@ impl Episodes {
         faults: FaultView<'_>,
     ) -> Option<Episode> {
         let CompletedLookup { lookup, name, .. } = completed;
+        let client_name = ClientName::of(completed);
+        if harm != Harm::Slow {
+            self.always_slow.remove(&client_name);
+        } else if self.always_slow.contains(&client_name) {
+            return None;
+        }
         let (mut continued, mut ended) = (None, None);
         if let Some(episode) = self.of_client(lookup).remove(name) {
             if episode.harm == harm || episode.harm.is_failure() && harm.is_failure() {
@@ -278,9 +305,8 @@ impl Episodes {
                 Harm::ClientDown => unreachable!("missed lookups form no episodes"),
             }
         }
-        // A slow lookup is a complete episode. It is kept only to recognize a name that is always
-        // slow, without any fault.
-        if harm != Harm::Slow || causes.is_empty() {
+        // A slow lookup is a complete episode.
+        if harm != Harm::Slow {
             let episode = Episode {
                 harm,
                 first_cause: first_cause.or(causes.first().copied()),
@@ -292,6 +318,8 @@ impl Episodes {
                 repair,
             };
             self.of_client(lookup).insert(*name, episode);
+        } else if causes.is_empty() {
+            self.always_slow.insert(client_name);
         }
         ended
     }
