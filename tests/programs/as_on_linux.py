@@ -161,6 +161,14 @@ def listing_while_deleting():
     os.rmdir("many")
 
 
+def listing_without_permission():
+    os.makedirs("locked/inner")
+    folder = os.open("locked", os.O_RDONLY)
+    os.chmod(folder, 0)
+    assert os.listdir(folder) == ["inner"]
+    os.chmod(folder, 0o700)
+
+
 def links_to_descriptors():
     reader, _ = os.pipe()
     assert os.readlink(f"/proc/self/fd/{reader}") == f"pipe:[{os.stat(reader).st_ino}]"

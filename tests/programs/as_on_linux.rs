@@ -36,7 +36,7 @@ checks! {
     timed_wait shared_semaphore file_locks full_pipes_and_sockets named_pipe socket_timeouts
     full_backlog process_ids signal_senders giving_up_root changing_root nearly_full_pipe
     waiting_for_all_bytes process_groups full_event_counter named_pipe_by_other_paths
-    listing_while_deleting links_to_descriptors
+    listing_while_deleting listing_without_permission links_to_descriptors
 }
 
 #[test]
@@ -64,8 +64,22 @@ fn the_order_of_a_directory_depends_only_on_its_names() {
 #[test]
 #[ignore = "needs ptrace"]
 fn the_time_stamp_counter_counts_simulated_nanoseconds() {
-    let lines = printed(&Workspace::new(&host("a", &subject("cycles"))).run(1));
-    assert_eq!(lines, ["30 30", "90 90"]);
+    let result = Workspace::new(&host("a", &subject("cycles"))).run(1);
+    assert_eq!(printed(&result), ["30 30", "90 90"]);
+    assert!(
+        matches!(&result.warnings[..], [only] if only.starts_with("subject read the time stamp"))
+    );
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn starting_with_sigsegv_blocked_or_ignored_has_a_warning() {
+    for (option, count) in
+        [("block-signal=SEGV", 1), ("ignore-signal=SEGV", 1), ("block-signal=BUS", 0)]
+    {
+        let result = Workspace::new(&host("a", &shell(&format!("env --{option} true")))).run(1);
+        assert_eq!(result.warnings.len(), count, "{option}: {:?}", result.warnings);
+    }
 }
 
 #[test]

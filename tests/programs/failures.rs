@@ -1,6 +1,8 @@
 //! A program that misbehaves ends the run with a sentence that names it and the cause.
 
 use crate::support::{Workspace, host, metric, output, shell, subject};
+use std::io::Read;
+use std::process::Stdio;
 
 fn assert_fails(folder: &Workspace, sentence: &str) {
     let result = folder.run(1);
@@ -36,6 +38,28 @@ fn an_unmodified_program_fails() {
     let folder = Workspace::new(&host("a", &subject("clocks")));
     folder.compile(&["-static"]);
     assert_fails(&folder, "subject on a cannot run, because `subject` is linked statically");
+}
+
+#[test]
+#[ignore = "needs ptrace and Python"]
+fn an_unmodified_program_hangs() {
+    // While a process outside the simulation holds a lease on a file, opening it waits in the kernel.
+    const HOLD_LEASE: &str = "import fcntl, signal, sys
+signal.signal(signal.SIGIO, signal.SIG_IGN)
+file = open(sys.argv[1], 'w')
+fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+print(flush=True)
+sys.stdin.read()";
+    let outside = tempfile::tempdir().unwrap();
+    let file = outside.path().join("leased");
+    let mut holder = std::process::Command::new("python3");
+    holder.args(["-c", HOLD_LEASE]).arg(&file).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut holder = holder.spawn().unwrap();
+    holder.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+
+    let program = shell(&format!(": <{}", file.display())) + limit("hung");
+    assert_fails(&Workspace::new(&host("a", &program)), "sh on a hung");
+    holder.wait().unwrap();
 }
 
 #[test]

@@ -11,6 +11,7 @@ use super::sockets::Sockets;
 use super::system::{ID_MIN, Process, Progress, State, System, Wait, Zombie};
 use super::tracee::{Stop, Tracee};
 use super::vdso;
+use crate::events::Incident;
 use crate::linux::folder::Folder;
 use crate::linux::supervision::{Failure, Watchdog, is_crash};
 use crate::plan::ProgramPlan;
@@ -168,9 +169,7 @@ impl System {
                     }
                 }
                 Stop::Executed => process.name = Some(self.prepare_image(process)?),
-                // Like every clock, the counter is stopped during a turn. It counts nanoseconds.
-                Stop::Signal(libc::SIGSEGV)
-                    if process.tracee.answer_time_stamp(self.now.time.0)? => {}
+                Stop::Signal(libc::SIGSEGV) if self.answer_time_stamp(process)? => {}
                 Stop::Signal(number) => {
                     signal = number;
                     self.prepare_signal(process, number, &mut repeated)?;
@@ -192,6 +191,22 @@ impl System {
                 }
             }
         }
+    }
+
+    /// Returns whether `process` has stopped to read the time stamp counter, and answers it if so.
+    fn answer_time_stamp(&mut self, process: &Process) -> Result<bool, Failure> {
+        // Like every clock, the counter is stopped during a turn. It counts nanoseconds.
+        let Some(address) = process.tracee.answer_time_stamp(self.now.time.0)? else {
+            return Ok(false);
+        };
+        // By now, Linux has discarded the earlier treatment of the signal. For the loader,
+        // `prepare_image` has seen that treatment.
+        if !process.loader.contains(&address) {
+            let text =
+                "read the time stamp counter, which resets SIGSEGV if it is blocked or ignored";
+            self.refusals.insert(Incident { executable: process.name.clone(), text: text.into() });
+        }
+        Ok(true)
     }
 
     fn record_end(&mut self, process: &Process) {
@@ -232,8 +247,7 @@ impl System {
     ) -> Result<(), Failure> {
         process.tracee.edit_signal(|info| SIGINFO.translate(info, process, self));
         let tracee = &mut process.tracee;
-        let handled = || tracee.proc_field("status", "SigCgt:", 16).unwrap_or(0);
-        let Some(wait) = repeated.take_if(|_| handled() >> (signal - 1) & 1 == 1) else {
+        let Some(wait) = repeated.take_if(|_| tracee.has_signal("SigCgt:", signal)) else {
             return Ok(());
         };
         if let Some(deadline) = wait.deadline.filter(|_| wait.remaining != 0) {
@@ -257,12 +271,18 @@ impl System {
         let words = Vec::from_iter(vector.as_chunks().0.iter().copied().map(u64::from_le_bytes));
         let entry =
             |key| words.chunks_exact(2).find(|it| it[0] == key && it[1] != 0).map(|it| it[1]);
-        if entry(libc::AT_BASE).is_none() {
+        let Some(loader_start) = entry(libc::AT_BASE) else {
             let file = fs::read_link(format!("/proc/{}/exe", tracee.pid))?;
             let name = file.file_name().unwrap_or_default().display();
             return Err(Failure::Program(format!(
                 "cannot run, because `{name}` is linked statically"
             )));
+        };
+        let mut mappings = tracee.mappings().into_iter();
+        let loader = mappings.find(|mapping| mapping.addresses.start == loader_start);
+        if let Some(first) = loader {
+            let last = mappings.rfind(|mapping| mapping.inode == first.inode).unwrap_or(first);
+            process.loader = loader_start..last.addresses.end;
         }
         if let Some(address) = entry(libc::AT_RANDOM) {
             tracee.write(address, &self.random_bytes(16)).map_err(std::io::Error::from)?;
@@ -274,6 +294,14 @@ impl System {
         let path = tracee.read_string(entry(libc::AT_EXECFN).unwrap_or_default());
         let path = PathBuf::from(OsString::from_vec(path));
         let name = path.file_name().unwrap_or_default().display().to_string();
+        // The loader reads the time stamp counter. Linux reports that to winstorm by forcing `SIGSEGV`.
+        for set in ["SigBlk:", "SigIgn:"] {
+            if tracee.has_signal(set, libc::SIGSEGV) {
+                let text = "was started with SIGSEGV blocked or ignored, which is not simulated";
+                self.refusals
+                    .insert(Incident { executable: Some(name.clone()), text: text.into() });
+            }
+        }
         self.record_loaded(tracee, path)?;
         Ok(name)
     }

@@ -1,17 +1,14 @@
 //! The system calls that describe files. Their times, inode numbers, order and free space are simulated.
 
 use super::call::{Answer, Call, Outcome, to_bytes};
+use super::tracee::SCRATCH_BYTES;
 use super::vdso::timespec;
 use libc::{dirent64, stat, statfs};
-use nix::dir::{Dir, Type};
 use nix::errno::Errno;
-use nix::fcntl::OFlag;
-use nix::sys::stat::Mode;
-use std::ffi::{OsStr, OsString};
+use std::ffi::{CStr, OsStr, OsString};
 use std::mem::offset_of;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
 use winstorm_base::{SortedMap, WallTime, hash_bytes};
 
 /// The size of every file system, half of which is free.
@@ -77,7 +74,8 @@ impl Call<'_> {
         let listing = match self.process.listing.take().filter(is_current) {
             Some(kept) => kept,
             None => {
-                let entries = list(Path::new(&self.path_of(descriptor)))?;
+                let entries = self.list(descriptor)?;
+                self.execute(libc::SYS_lseek, &[descriptor, next, libc::SEEK_SET as u64])?;
                 Listing { device: folder.dev(), inode: folder.ino(), entries }
             }
         };
@@ -87,7 +85,7 @@ impl Call<'_> {
             let mut records = Vec::new();
             for (name, entry) in group {
                 let inode = self.folder.simulated_inode(folder.dev(), entry.inode);
-                let length = (offset_of!(dirent64, d_name) + name.len() + 1).next_multiple_of(8);
+                let length = record_length(name.as_bytes());
                 let end = records.len() + length;
                 records.extend(to_bytes(&[inode, position + 1]));
                 records.extend((length as u16).to_le_bytes());
@@ -109,6 +107,42 @@ impl Call<'_> {
         self.execute(libc::SYS_lseek, &[descriptor, next, libc::SEEK_SET as u64])?;
         Ok(Outcome::Return(bytes.len() as i64))
     }
+
+    /// Reads a whole directory, which moves the position of `descriptor`.
+    ///
+    /// The process does the reading, because winstorm may lack the permission to open the directory.
+    fn list(&mut self, descriptor: u64) -> Answer<Entries> {
+        let buffer = self.process.tracee.scratch();
+        let mut entries = Entries::new();
+        self.execute(libc::SYS_lseek, &[descriptor, 0, libc::SEEK_SET as u64])?;
+        loop {
+            let filled =
+                self.execute(libc::SYS_getdents64, &[descriptor, buffer, SCRATCH_BYTES as u64])?;
+            if filled == 0 {
+                return Ok(entries);
+            }
+            let bytes = self.read(buffer, filled)?;
+            let mut record = &bytes[..];
+            while let Some(&inode) = record.first_chunk() {
+                let name = CStr::from_bytes_until_nul(&record[offset_of!(dirent64, d_name)..]);
+                let name = name.expect("the kernel terminates each name").to_bytes();
+                let entry = DirectoryEntry {
+                    inode: u64::from_le_bytes(inode),
+                    kind: record[offset_of!(dirent64, d_type)],
+                };
+                entries
+                    .entry(position_of(name))
+                    .or_default()
+                    .insert(OsStr::from_bytes(name).into(), entry);
+                record = &record[record_length(name)..];
+            }
+        }
+    }
+}
+
+/// Returns the length of the `dirent64` for the entry `name`.
+fn record_length(name: &[u8]) -> usize {
+    (offset_of!(dirent64, d_name) + name.len() + 1).next_multiple_of(8)
 }
 
 /// The contents of the directory that a process is reading.
@@ -127,30 +161,13 @@ struct DirectoryEntry {
     kind: u8,
 }
 
-fn list(folder: &Path) -> Answer<Entries> {
-    let mut all = Entries::new();
-    for entry in Dir::open(folder, OFlag::O_RDONLY | OFlag::O_CLOEXEC, Mode::empty())? {
-        let entry = entry?;
-        let name = entry.file_name().to_bytes();
-        // Programs expect the descriptors in `/proc/self/fd` in ascending order.
-        let number = String::from_utf8_lossy(name).parse::<u16>().map(u64::from);
-        let position = match name {
-            b"." => 0,
-            b".." => 1,
-            _ => 2 + number.unwrap_or(hash_bytes(name) % POSITION_COUNT),
-        };
-        let kind = match entry.file_type() {
-            Some(Type::BlockDevice) => libc::DT_BLK,
-            Some(Type::CharacterDevice) => libc::DT_CHR,
-            Some(Type::Directory) => libc::DT_DIR,
-            Some(Type::Fifo) => libc::DT_FIFO,
-            Some(Type::File) => libc::DT_REG,
-            Some(Type::Socket) => libc::DT_SOCK,
-            Some(Type::Symlink) => libc::DT_LNK,
-            None => libc::DT_UNKNOWN,
-        };
-        let group = all.entry(position).or_default();
-        group.insert(OsStr::from_bytes(name).into(), DirectoryEntry { inode: entry.ino(), kind });
+/// Returns the position of the entry `name` in its directory.
+fn position_of(name: &[u8]) -> u64 {
+    // Programs expect the descriptors in `/proc/self/fd` in ascending order.
+    let number = String::from_utf8_lossy(name).parse::<u16>().map(u64::from);
+    match name {
+        b"." => 0,
+        b".." => 1,
+        _ => 2 + number.unwrap_or(hash_bytes(name) % POSITION_COUNT),
     }
-    Ok(all)
 }

@@ -77,6 +77,8 @@ pub(super) struct Process {
     pub alarm: Option<(SimTime, SimDuration)>,
     /// The address from which the process reads the clocks, if the kernel has a vDSO.
     pub clock_table: Option<u64>,
+    /// The addresses of the dynamic loader. They are empty until the process loads an executable.
+    pub loader: std::ops::Range<u64>,
     /// Whether the process was created by `vfork` and still uses its parent's memory.
     pub suspends_parent: bool,
     pub processor: Option<usize>,
@@ -187,6 +189,7 @@ impl System {
             state: State::Ready,
             is_woken: false,
             alarm: None,
+            loader: 0..0,
             clock_table: parent.and_then(|it| it.clock_table),
             suspends_parent: false,
             id_address: parent.and_then(|it| it.id_address),

@@ -189,8 +189,8 @@ impl Tracee {
     }
 
     /// If the process has stopped at `rdtsc` or `rdtscp`, completes that instruction with the result
-    /// `count`, and returns `true`.
-    pub(super) fn answer_time_stamp(&self, count: u64) -> io::Result<bool> {
+    /// `count`, and returns the address of the next instruction.
+    pub(super) fn answer_time_stamp(&self, count: u64) -> io::Result<Option<u64>> {
         let mut registers = self.current_registers()?;
         let mut code = [0; 3];
         // A process that has jumped to an invalid address has no instruction.
@@ -202,10 +202,10 @@ impl Tracee {
                 // `rdtscp` also returns the number of the processor.
                 registers.rcx = 0;
             }
-            _ => return Ok(false),
+            _ => return Ok(None),
         }
         (registers.rdx, registers.rax) = (count >> 32, count & 0xFFFF_FFFF);
-        self.set_registers(registers).map(|()| true)
+        self.set_registers(registers).map(|()| Some(registers.rip))
     }
 
     /// Lets `edit` change the description of the signal that the process is about to receive.
@@ -245,6 +245,11 @@ impl Tracee {
     pub(super) fn proc_field(&self, file: &str, name: &str, radix: u32) -> Option<u64> {
         let text = std::fs::read_to_string(format!("/proc/{}/{file}", self.pid)).ok()?;
         u64::from_str_radix(text.lines().find_map(|it| it.strip_prefix(name))?.trim(), radix).ok()
+    }
+
+    /// Returns whether `signal` is in one of the sets of `/proc/PID/status`, such as `SigBlk:`.
+    pub(super) fn has_signal(&self, set: &str, signal: c_int) -> bool {
+        self.proc_field("status", set, 16).unwrap_or(0) >> (signal - 1) & 1 == 1
     }
 
     /// Returns whether one of the process's descriptors is readable, or `None` if the system does not let
