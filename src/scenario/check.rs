@@ -315,6 +315,11 @@ impl Checker<'_> {
             let is_entry = top_level.is_some_and(|outer| std::ptr::eq(&outer.kind, kind));
             let hint = match node.table() {
                 Some(_) if is_entry => Some(format!("write [[{key}]] above each entry")),
+                None if is_entry
+                    && matches!((kind, &node.value), (Kind::Named(..), Toml::List(_))) =>
+                {
+                    Some(format!("write [{key}.NAME] above each entry"))
+                }
                 _ => self.wrapped(node, kind).map(|right| format!("write {right}")),
             };
             return Diagnostic { hint, ..diagnostic };

@@ -29,6 +29,13 @@ fn read_file(name: &str) -> Result<String, String> {
 }
 
 #[test]
+fn a_list_of_hosts_is_told_to_name_them() {
+    let text = "title = 't'\nduration = '1h'\nsubnet.a = '10.1.0.0/24'\n[[host]]\non = 'a'";
+    let errors = load(&winstorm::plugins(), "a.toml", text, &[], &read_file).unwrap_err();
+    assert!(errors.to_string().contains("write [host.NAME] above each entry"), "{errors}");
+}
+
+#[test]
 fn every_case_has_its_diagnostics() {
     let cases = include_str!("data/scenario_errors.toml");
     let found = diagnostics::of_cases(&winstorm::plugins(), BASE, cases, &read_file);
