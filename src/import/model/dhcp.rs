@@ -11,7 +11,26 @@ use winstorm_base::{SortedMap, SortedSet};
 /// The maximum number of DNS aliases that are followed to resolve one name.
 const ALIASES_MAX: usize = 8;
 
+/// The kind of system on which a DHCP server runs.
+#[derive(Copy, Clone, PartialEq)]
+pub(super) enum Platform {
+    Windows,
+    Unix,
+    Appliance,
+}
+
 impl ImportedNetwork {
+    /// Returns the platform of the machine `server`, if its DHCP program reveals it.
+    pub(super) fn dhcp_platform(&self, server: Ipv4Addr) -> Option<Platform> {
+        match *self.dhcp_software.get(&server)? {
+            "windows" => Some(Platform::Windows),
+            "dhcpd" | "dnsmasq" | "kea" | "udhcpd" => Some(Platform::Unix),
+            // OpenVPN runs everywhere.
+            "openvpn" => None,
+            _ => Some(Platform::Appliance),
+        }
+    }
+
     pub(super) fn add_dhcp_servers(&mut self, exports: &[Export]) {
         let facts = || exports.iter().flat_map(|it| &it.dhcp);
         let reserved = facts().flat_map(|it| &it.reservations).filter(|it| is_usable(it.address));

@@ -1,6 +1,7 @@
 //! Adapts the model to Samba's WINS servers: which of the two a host runs, what it cannot be
 //! configured to do, its static records, and the names that it takes from DNS.
 
+use super::dhcp::Platform;
 use super::network::{ImportedNetwork, ImportedServer};
 use crate::facts::{Citation, Export, NMBD, RecordFact, SAMBA_AD, SettingValue};
 use crate::traffic::is_host_name;
@@ -51,10 +52,7 @@ impl ImportedNetwork {
             replicating.extend(others.flat_map(|&other| [own, other]));
         }
         for address in Vec::from_iter(self.servers.keys().copied()) {
-            let is_unix = matches!(
-                self.dhcp_software.get(&address),
-                Some(&("dhcpd" | "dnsmasq" | "kea" | "udhcpd"))
-            );
+            let is_unix = self.dhcp_platform(address) == Some(Platform::Unix);
             let host = self.machine(address);
             if is_unix && host.profile.is_none() && !host.is_windows {
                 host.profile = Some("samba");

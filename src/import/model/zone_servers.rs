@@ -5,6 +5,7 @@
 //! replication.
 
 use super::clients::MODERN_SERVER_PROFILES;
+use super::dhcp::Platform;
 use super::network::{ImportedNetwork, ImportedZone, is_usable};
 use super::zones::{GLOBAL_NAMES, is_public_resolver};
 use crate::facts::{Export, MachineRef, ZoneFact};
@@ -123,9 +124,8 @@ impl ImportedNetwork {
             let keys = keys.chain((!is_shown || is_all_shown).then_some(None));
             let mut kinds =
                 SortedSet::from_iter(keys.filter_map(|it| shown.get(&it)).flatten().copied());
-            let dhcp = self.dhcp_software.get(&server);
             let excludes_windows = self.machines[&server].profile == Some("samba")
-                || !matches!(dhcp, None | Some(&("windows" | "openvpn")));
+                || matches!(self.dhcp_platform(server), Some(Platform::Unix | Platform::Appliance));
             let is_linux = !is_shown && excludes_windows;
             kinds.retain(|it| !is_linux || *it != "windows");
             // Among several kinds, assume one without GlobalNames, unless clients depend on WINS

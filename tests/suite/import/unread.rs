@@ -218,7 +218,9 @@ fn known_settings_that_are_not_imported_are_listed() {
     ] {
         let text = sample(name);
         let listed = unread_lines(&file(name, &(text.clone() + more)));
-        assert!(listed.iter().any(|&line| line > text.lines().count()), "{more}");
+        // FortiGate's setting follows the line that opens its block.
+        let line = text.lines().count() + if name == "fortigate.conf" { 2 } else { 1 };
+        assert!(listed.contains(&line), "{more}");
     }
 }
 
