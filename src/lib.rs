@@ -72,11 +72,15 @@ pub mod sim {
 /// The keys of the scenario language, the parsed document and errors about it.
 pub mod language {
     pub use winstorm_base::parse::ParseError;
+    pub use winstorm_language::PluginKeys as Keys;
+    #[doc(hidden)]
+    pub use winstorm_language::keys::__derive;
+    pub use winstorm_language::keys::{Keys, Spanned, Value};
+    pub use winstorm_language::parameters::{EnumKind, keyword_enum};
     pub use winstorm_scenario::document::{Entry, Item, Span, Table, Toml};
     pub use winstorm_scenario::grammar::{
         Choice, ContributedKeys, Key, Kind, Spec, Synonyms, key, required_key, spec,
     };
-    pub use winstorm_scenario::parameters::Setting;
     pub use winstorm_scenario::{Diagnostic, Keyword, KeywordReader, keyword, table_keyword};
 
     /// Parsers for scenario values such as addresses, sizes and times. Each parses the values of

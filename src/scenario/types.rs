@@ -1,9 +1,11 @@
-//! Small types shared by the parts of a plan: indices, ranges and source spans.
+//! Small types shared by the parts of a plan: indices and ranges.
 //!
 //! This module depends on no other part of the scenario language, so that every part can use it.
 
 pub use winstorm_base::DurationRange;
 use winstorm_base::{SortedSet, index_type};
+pub(crate) use winstorm_language::document::Span;
+pub use winstorm_language::parameters::ParameterOverride;
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -28,27 +30,6 @@ index_type!(
     /// An index into [`Plan::workloads`](super::Plan::workloads).
     WorkloadRef
 );
-
-/// A byte range in the scenario file, in an override, or in an included file.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub struct Span {
-    /// The source text: 0 for the file, n for the n-th override, and a number above those of all
-    /// overrides for an included file.
-    pub source: u32,
-    /// The offset of the first byte.
-    pub start: u32,
-    /// The offset just past the last byte.
-    pub end: u32,
-}
-
-/// A profile parameter that the file sets to a value other than the version's default.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ParameterOverride {
-    /// The parameter's key, such as `renewal_interval`.
-    pub key: String,
-    /// The value as written in the file.
-    pub value: String,
-}
 
 /// A file entry that expands to several faults or several steps.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -17,6 +17,7 @@ pub(crate) fn check(sh: &Shell) -> Result<()> {
     for name in PROTOCOLS {
         forbid(sh, name, "--no-default-features", &SIMULATOR)?;
     }
+    forbid(sh, "language", "--all-features", &SIMULATOR)?;
     forbid(sh, "serve", "--all-features", &SIMULATOR)
 }
 

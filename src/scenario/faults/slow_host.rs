@@ -2,21 +2,34 @@
 //! overlap, the largest factor applies.
 
 use super::*;
+use winstorm_language::Keys;
+use winstorm_language::document::Item;
 
 const SLOW: &str = "slow host";
+
+#[derive(Keys)]
+#[keys(table = "a slow host")]
+struct SlowHostKeys<'a> {
+    /// The servers whose processors are slow.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+    /// The factor by which processing times are multiplied.
+    #[key(required, range = 2..=100_000)]
+    factor: Option<u32>,
+}
 
 pub(super) const SLOW_HOST: Keyword<Fault> = table_keyword(
     key(
         "slow_host",
-        Table(&SLOWER),
+        Table(SlowHostKeys::SPEC),
         "Multiplies the processing times of servers, which the host key `cpu` sets.",
     ),
     "A runaway process or a virus scan takes most of the processor, or a virtual machine shares an \
      overloaded host. The server still responds, but late, and its queues grow.",
     |builder, table| {
-        let hosts = builder.target(table.get("on")?);
-        let factor = u32::try_from(table.count("factor")?).ok()?;
-        let hosts = hosts?;
+        let keys = SlowHostKeys::read(table);
+        let hosts = builder.target(keys.on?)?;
+        let factor = keys.factor?;
         let who = builder.describer().target(&hosts);
         let description = format!("the processor of {who} is {factor} times slower");
         let candidates = hosts.hosts.clone();
@@ -43,16 +56,4 @@ pub(super) const SLOW_HOST: Keyword<Fault> = table_keyword(
         });
         Some(Fault { hosts: Some(hosts), ..fault })
     },
-);
-
-static SLOWER: Spec = spec(
-    "a slow host",
-    &[
-        required_key("on", Hosts, "The servers whose processors are slow."),
-        required_key(
-            "factor",
-            Number(2, 100_000),
-            "The factor by which processing times are multiplied.",
-        ),
-    ],
 );

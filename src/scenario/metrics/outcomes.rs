@@ -6,6 +6,7 @@ use super::violation::Violation;
 use serde::{Deserialize, Serialize};
 use winstorm_base::SimTime;
 use winstorm_base::figures::pluralize;
+pub use winstorm_language::diagnose::Note;
 
 /// The build of an external program. A run repeats only with the same builds.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -23,35 +24,6 @@ impl std::fmt::Display for ProgramIdentity {
         let version = self.version.as_ref().map_or(String::new(), |version| format!("{version}, "));
         write!(f, "program {}: {version}SHA-256 {:.16}", self.name, self.sha256)
     }
-}
-
-/// A warning or an error about a scenario or a file that it refers to.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, ts_rs::TS)]
-pub struct Note {
-    /// The file name, or the command-line option.
-    pub file: String,
-    /// The line, counted from 1.
-    pub line: u32,
-    /// The column in characters, counted from 1.
-    pub column: u32,
-    /// The number of characters to underline, at least 1.
-    pub length: u32,
-    /// The text of the warning.
-    pub message: String,
-    /// A suggested fix or an explanation, if any.
-    pub hint: Option<String>,
-    /// Further lines, such as the allowed values.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub details: Vec<String>,
-    /// The warning as rendered for a terminal, with the source line underlined.
-    #[serde(skip)]
-    pub rendered: String,
-    /// The source text that is underlined, such as `"files#1c"`.
-    #[serde(skip)]
-    pub underlined: String,
-    /// Whether the warning is about a setting that a real system obeys and the simulation ignores.
-    #[serde(skip)]
-    pub is_about_unsimulated_setting: bool,
 }
 
 /// The outcome of an expectation or of a whole run.

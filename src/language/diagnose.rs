@@ -6,10 +6,9 @@
 //! ([`Diagnostics::warn`]), after which commands continue. The format is that of rustc, so tools
 //! may parse `--> path:line:column` from the second line.
 
-use super::sources::Sources;
-use super::types::Span;
-use crate::metrics::Note;
+use super::sources::{Sources, Span};
 use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
+use serde::Serialize;
 use std::fmt::{self, Write};
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
@@ -74,10 +73,39 @@ pub struct FileLine {
     pub text: String,
 }
 
+/// A warning or an error about a scenario or a file that it refers to.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, ts_rs::TS)]
+pub struct Note {
+    /// The file name, or the command-line option.
+    pub file: String,
+    /// The line, counted from 1.
+    pub line: u32,
+    /// The column in characters, counted from 1.
+    pub column: u32,
+    /// The number of characters to underline, at least 1.
+    pub length: u32,
+    /// The text of the warning.
+    pub message: String,
+    /// A suggested fix or an explanation, if any.
+    pub hint: Option<String>,
+    /// Further lines, such as the allowed values.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub details: Vec<String>,
+    /// The warning as rendered for a terminal, with the source line underlined.
+    #[serde(skip)]
+    pub rendered: String,
+    /// The source text that is underlined, such as `"files#1c"`.
+    #[serde(skip)]
+    pub underlined: String,
+    /// Whether the warning is about a setting that a real system obeys and the simulation ignores.
+    #[serde(skip)]
+    pub is_about_unsimulated_setting: bool,
+}
+
 /// The errors and warnings for one scenario file and its overrides.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Diagnostics {
-    pub(crate) sources: Box<Sources>,
+    pub sources: Box<Sources>,
     list: Vec<Diagnostic>,
     warnings: Vec<Diagnostic>,
 }
@@ -183,7 +211,7 @@ impl Diagnostic {
 
 impl Diagnostics {
     /// Converts the names in all messages and hints to the characters of `page`.
-    pub(crate) fn decode_names(&mut self, page: CodePage) {
+    pub fn decode_names(&mut self, page: CodePage) {
         let all = self.list.iter_mut().chain(&mut self.warnings);
         all.flat_map(|it| [&mut it.message].into_iter().chain(&mut it.hint))
             .for_each(|text| page.decode_escapes(text));
@@ -197,7 +225,7 @@ impl Diagnostics {
     }
 
     /// Returns the number of the line in which `span` starts.
-    pub(crate) fn line_of(&self, span: Span) -> usize {
+    pub fn line_of(&self, span: Span) -> usize {
         self.span_location(span).line
     }
 
@@ -487,7 +515,7 @@ pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&
 /// Like [`nearest`], for the keys of a table. A key of which `word` is a whole word, such as
 /// `set_registry` for `registry`, is nearer than any key that is more than one edit away. Of several
 /// such keys, the shortest is chosen.
-pub(crate) fn nearest_key<'a>(word: &str, keys: &[&'a str]) -> Option<&'a str> {
+pub fn nearest_key<'a>(word: &str, keys: &[&'a str]) -> Option<&'a str> {
     let misspelled = nearest(word, keys.iter().copied());
     if misspelled.is_some_and(|key| distance(word, key) <= 1) {
         return misspelled;
@@ -497,7 +525,7 @@ pub(crate) fn nearest_key<'a>(word: &str, keys: &[&'a str]) -> Option<&'a str> {
 }
 
 /// Returns `true` if `word` is one of the words that underscores join in `key`, or several in a row.
-pub(crate) fn has_word(key: &str, word: &str) -> bool {
+pub fn has_word(key: &str, word: &str) -> bool {
     format!("_{key}_").contains(&format!("_{word}_"))
 }
 

@@ -11,7 +11,7 @@ use winstorm_base::SortedMap;
 /// The maximum number of names that one template may expand to.
 pub const NAMES_MAX: usize = 1_000_000;
 /// The maximum number of bytes that a template, or a whole scenario, may expand to.
-pub(crate) const TEXT_BYTES_MAX: usize = 64 << 20;
+pub const TEXT_BYTES_MAX: usize = 64 << 20;
 /// The maximum number of brace groups in a template. Each group copies all names once.
 const GROUPS_MAX: usize = 16;
 /// The maximum width to which the numbers of a range are padded with zeros.
@@ -38,7 +38,7 @@ pub fn expand(template: &str) -> Result<Vec<ExpandedName>, ParseError> {
 }
 
 /// Like [`expand`], but returns only the first `wanted` names. The whole template is validated.
-pub(crate) fn expand_first(template: &str, wanted: usize) -> Result<Vec<ExpandedName>, ParseError> {
+pub fn expand_first(template: &str, wanted: usize) -> Result<Vec<ExpandedName>, ParseError> {
     let bad = |why: String| ParseError { why, meant: None };
     let mut names = vec![ExpandedName { name: String::new(), number: String::new() }];
     let (mut rest, mut total) = (template, 1usize);
@@ -77,7 +77,7 @@ pub(crate) fn expand_first(template: &str, wanted: usize) -> Result<Vec<Expanded
 }
 
 /// Returns the number of names in a template without creating them, or `None` if it is invalid.
-pub(crate) fn size(template: &str) -> Option<usize> {
+pub fn size(template: &str) -> Option<usize> {
     if template.matches('{').count() > GROUPS_MAX {
         return None;
     }
@@ -97,7 +97,7 @@ pub(crate) fn size(template: &str) -> Option<usize> {
 }
 
 /// Returns an upper bound on the length in bytes of the names of a template.
-pub(crate) fn longest(template: &str) -> usize {
+pub fn longest(template: &str) -> usize {
     let word = |word: &str| word.split("..").map(str::len).max().unwrap_or(0);
     let parts = template.split(['{', '}']).enumerate();
     let lengths = parts.map(|(index, part)| match index % 2 {
@@ -108,7 +108,7 @@ pub(crate) fn longest(template: &str) -> usize {
 }
 
 /// Returns `true` if `name` is one of the names of the valid template `template`.
-pub(crate) fn covers(template: &str, name: &str) -> bool {
+pub fn covers(template: &str, name: &str) -> bool {
     let Some((fixed, rest)) = template.split_once('{') else { return template == name };
     let (Some(name), Some((inner, rest))) = (name.strip_prefix(fixed), rest.split_once('}')) else {
         return false;
@@ -127,7 +127,7 @@ pub(crate) fn covers(template: &str, name: &str) -> bool {
 
 /// Returns `false` if the text before the first brace shows that two templates have no name in
 /// common. This is much cheaper than expanding a large template.
-pub(crate) fn may_overlap(a: &str, b: &str) -> bool {
+pub fn may_overlap(a: &str, b: &str) -> bool {
     let fixed = |template: &str| template.find('{').unwrap_or(template.len());
     let common = fixed(a).min(fixed(b));
     a.as_bytes()[..common] == b.as_bytes()[..common]
@@ -135,7 +135,7 @@ pub(crate) fn may_overlap(a: &str, b: &str) -> bool {
 
 /// An index of templates and plain names by the start of their names.
 #[derive(Clone)]
-pub(crate) struct PrefixIndex(SortedMap<Vec<u8>, Vec<usize>>);
+pub struct PrefixIndex(SortedMap<Vec<u8>, Vec<usize>>);
 
 impl PrefixIndex {
     /// The number of leading bytes that are indexed. It bounds the cost of a search.
@@ -147,7 +147,7 @@ impl PrefixIndex {
     const WORDS_MAX: usize = 256;
 
     /// Creates an index of `templates`, each of which comes with the number that identifies it.
-    pub(crate) fn new(templates: &mut dyn Iterator<Item = (usize, &str)>) -> Self {
+    pub fn new(templates: &mut dyn Iterator<Item = (usize, &str)>) -> Self {
         let mut index = SortedMap::<Vec<u8>, Vec<_>>::new();
         for (number, template) in templates {
             let sharing = index.entry(Self::prefix(template).to_vec()).or_default();
@@ -168,7 +168,7 @@ impl PrefixIndex {
 
     /// Returns the numbers of the templates that have a name in common with `template`, and
     /// possibly of others, in ascending order.
-    pub(crate) fn candidates(&self, template: &str) -> Vec<usize> {
+    pub fn candidates(&self, template: &str) -> Vec<usize> {
         let prefix = Self::prefix(template);
         let shorter = (0..prefix.len()).filter_map(|length| self.0.get(&prefix[..length]));
         let longer = self.0.range::<[u8]>((Bound::Included(prefix), Bound::Unbounded));
@@ -185,7 +185,7 @@ impl PrefixIndex {
 }
 
 /// Returns `true` if two templates have a name in common. Expands at most the smaller one.
-pub(crate) fn overlaps(a: &str, b: &str) -> bool {
+pub fn overlaps(a: &str, b: &str) -> bool {
     let (a, b) = if size(a) <= size(b) { (a, b) } else { (b, a) };
     let has_common_name =
         || expand(a).is_ok_and(|names| names.iter().any(|it| covers(b, &it.name)));

@@ -82,7 +82,7 @@ pub enum Kind {
 
 impl Kind {
     /// Returns `true` if a value may be a range, from which each run draws at random.
-    pub(crate) fn is_range(&self) -> bool {
+    pub fn is_range(&self) -> bool {
         matches!(self, Kind::Range | Kind::SignedRange | Kind::Drift | Kind::TimeRange)
     }
 }
@@ -159,14 +159,14 @@ pub enum KeywordKind {
 /// The keys that a list of plugins adds to the fixed tables of the scenario language.
 #[derive(Default)]
 pub struct Vocabulary {
-    pub(crate) keywords: Vec<(KeywordKind, Vec<&'static Key>)>,
-    pub(crate) contributed: Vec<&'static ContributedKeys>,
-    pub(crate) synonyms: Vec<Synonyms>,
+    pub keywords: Vec<(KeywordKind, Vec<&'static Key>)>,
+    pub contributed: Vec<&'static ContributedKeys>,
+    pub synonyms: Vec<Synonyms>,
 }
 
 impl Vocabulary {
     /// Iterates over the keys that the plugins add to `table`.
-    pub(crate) fn added_to(&self, table: &Spec) -> impl Iterator<Item = &'static Key> {
+    pub fn added_to(&self, table: &Spec) -> impl Iterator<Item = &'static Key> {
         let kinds = table.choices.iter().map(|choice| choice.keywords).chain([table.services]);
         let contributed = self.contributed.iter().filter(|keys| keys.to == table.what);
         kinds.flat_map(|kind| self.keywords_of(kind)).chain(contributed.flat_map(|it| it.keys))

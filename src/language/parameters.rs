@@ -8,7 +8,6 @@
 use super::document::{Entry, Item, Table, Toml, write_value};
 use super::grammar::{Key, Kind, key};
 use super::limits::{Figure, LimitValue};
-use super::types::ParameterOverride;
 use super::values;
 use winstorm_base::{DurationRange, EnumNames, SimDuration};
 use winstorm_wire::name_calls::CallerKind;
@@ -37,6 +36,15 @@ impl<P> Parameters<P> {
         let place = self.keys.iter().position(|known| known.name == key);
         place.is_some_and(|place| self.setters[place](profile, node).is_some())
     }
+}
+
+/// A profile parameter that the file sets to a value other than the version's default.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ParameterOverride {
+    /// The parameter's key, such as `renewal_interval`.
+    pub key: String,
+    /// The value as written in the file.
+    pub value: String,
 }
 
 /// A type that a parameter can have.

@@ -5,11 +5,10 @@
 //! one is evident.
 
 use super::limits::{Amount, LimitValue};
-use super::types::DurationRange;
 use chrono::{Datelike, NaiveDate};
 use std::net::Ipv4Addr;
 use winstorm_base::parse::{Parsed, decimal, parse_error, split_unit};
-use winstorm_base::{Odds, Prefix, SimDuration, SimTime};
+use winstorm_base::{DurationRange, Odds, Prefix, SimDuration, SimTime};
 
 pub use winstorm_base::parse::{ParseError, duration};
 
@@ -78,7 +77,7 @@ fn sign(text: &str) -> (i64, &str) {
 /// # Errors
 ///
 /// Returns an error if either end is invalid or the range is reversed.
-pub(crate) fn signed_range(text: &str) -> Parsed<(i64, i64)> {
+pub fn signed_range(text: &str) -> Parsed<(i64, i64)> {
     pair(text, "the range ends before it starts", signed)
 }
 
@@ -87,7 +86,7 @@ pub(crate) fn signed_range(text: &str) -> Parsed<(i64, i64)> {
 /// # Errors
 ///
 /// Returns an error if either end is malformed or exceeds 100,000 ppm, or the range is reversed.
-pub(crate) fn drift_range(text: &str) -> Parsed<(i64, i64)> {
+pub fn drift_range(text: &str) -> Parsed<(i64, i64)> {
     pair(text, "the range ends before it starts", |text| {
         let text = text.trim();
         let Some(number) = text.strip_suffix("ppm") else {
@@ -253,7 +252,7 @@ pub fn limit(text: &str) -> Parsed<LimitValue> {
 
 /// The bandwidth units, largest first. Each entry holds the unit's symbol, its value in bits per
 /// second, and other accepted spellings in lowercase.
-pub(crate) const BANDWIDTHS: [(&str, u64, &[&str]); 4] = [
+pub const BANDWIDTHS: [(&str, u64, &[&str]); 4] = [
     ("Gbit/s", 1_000_000_000, &["gbit", "gbps", "gb/s", "gbit/s"]),
     ("Mbit/s", 1_000_000, &["mbit", "mbps", "mb/s", "mbit/s"]),
     ("kbit/s", 1_000, &["kbit", "kbps", "kb/s", "kbit/s"]),
@@ -261,8 +260,7 @@ pub(crate) const BANDWIDTHS: [(&str, u64, &[&str]); 4] = [
 ];
 
 /// The size units, largest first, each with its number of bytes.
-pub(crate) const SIZES: [(&str, u64); 4] =
-    [("GB", 1 << 30), ("MB", 1 << 20), ("KB", 1 << 10), ("B", 1)];
+pub const SIZES: [(&str, u64); 4] = [("GB", 1 << 30), ("MB", 1 << 20), ("KB", 1 << 10), ("B", 1)];
 
 /// Parses a bandwidth such as `64kbit/s` into bits per second.
 ///
@@ -392,7 +390,7 @@ pub fn cidr(text: &str) -> Parsed<Prefix> {
 ///
 /// Returns an error if the date is invalid or outside 1980 to 2100, or a time other than midnight
 /// is given.
-pub(crate) fn calendar(text: &str) -> Parsed<u64> {
+pub fn calendar(text: &str) -> Parsed<u64> {
     let (date, clock) = text.trim().split_once([' ', 'T']).unwrap_or((text.trim(), "00:00"));
     let fields: Vec<i64> = date.split('-').filter_map(|f| f.parse().ok()).collect();
     let &[year, month, day] = fields.as_slice() else {

@@ -8,7 +8,7 @@ use toml::de::{DeTable, DeValue};
 use toml_writer::{ToTomlKey, ToTomlValue, TomlKeyBuilder, TomlStringBuilder};
 use winstorm_base::{SortedMap, sort_by_key};
 
-pub use super::types::Span;
+pub use super::sources::Span;
 
 /// A TOML value with its source location.
 #[derive(Clone, Debug)]
@@ -57,6 +57,12 @@ pub struct Entry {
 
 static EMPTY: Table = Table { entries: Vec::new() };
 
+impl Default for &Table {
+    fn default() -> Self {
+        &EMPTY
+    }
+}
+
 impl Item {
     /// Returns the value as a table, or an empty table if it has another type.
     pub fn keys(&self) -> &Table {
@@ -68,7 +74,7 @@ impl Item {
         self.table().map_or(Some(self), |table| table.get(key))
     }
     /// Parses the value with `read`. Returns `None` if the value is not a string or is invalid.
-    pub(crate) fn parse<T>(&self, read: impl Fn(&str) -> Result<T, ParseError>) -> Option<T> {
+    pub fn parse<T>(&self, read: impl Fn(&str) -> Result<T, ParseError>) -> Option<T> {
         read(self.text()?).ok()
     }
     /// Returns the value as a string, if it is one.
@@ -76,7 +82,7 @@ impl Item {
         if let Toml::Text(text) = &self.value { Some(text) } else { None }
     }
     /// Returns the location that diagnostics about the whole item point to: its first key, if any.
-    pub(crate) fn start(&self) -> Span {
+    pub fn start(&self) -> Span {
         self.keys().entries.first().map_or(self.span, |entry| entry.key_span)
     }
     /// Returns the value as a table, if it is one.
@@ -88,14 +94,14 @@ impl Item {
         if let Toml::List(items) = &self.value { items } else { std::slice::from_ref(self) }
     }
     /// Like [`Item::items`], but mutable.
-    pub(crate) fn items_mut(&mut self) -> &mut [Item] {
+    pub fn items_mut(&mut self) -> &mut [Item] {
         match self {
             Item { value: Toml::List(items), .. } => items,
             single => std::slice::from_mut(single),
         }
     }
     /// Sets the location of the value, and of all keys and values in it, to `span`.
-    pub(crate) fn relocate(&mut self, span: Span) {
+    pub fn relocate(&mut self, span: Span) {
         self.span = span;
         match &mut self.value {
             Toml::List(items) => items.iter_mut().for_each(|item| item.relocate(span)),
@@ -131,7 +137,7 @@ pub fn with_unix_lines(text: &str) -> String {
 }
 
 /// Like [`parse`], for the text of source number `source`.
-pub(crate) fn parse_source(source: u32, text: &str, diagnostics: &mut Diagnostics) -> Table {
+pub fn parse_source(source: u32, text: &str, diagnostics: &mut Diagnostics) -> Table {
     let (table, errors) = DeTable::parse_recoverable(text);
     for error in errors {
         let range = error.span().unwrap_or(0..0);
@@ -157,7 +163,7 @@ pub(crate) fn parse_source(source: u32, text: &str, diagnostics: &mut Diagnostic
 
 /// Formats a value for an override, omitting the quotes of a string if that does not change its
 /// meaning.
-pub(crate) fn bare_value(node: &Item) -> String {
+pub fn bare_value(node: &Item) -> String {
     match &node.value {
         Toml::Text(text)
             if matches!(&override_value(0, 0, text).value, Toml::Text(same) if same == text)
@@ -258,6 +264,10 @@ fn convert_table(place: &dyn Fn(Range<usize>) -> Span, table: &DeTable<'_>) -> T
 }
 
 impl Table {
+    /// Returns `key` with its value, if it is present.
+    pub fn entry(&self, key: &str) -> Option<&Entry> {
+        self.entries.iter().find(|entry| entry.key == key)
+    }
     /// Returns the location of `key` itself, if it is present.
     pub fn key_span(&self, key: &str) -> Option<Span> {
         self.entries.iter().find(|entry| entry.key == key).map(|entry| entry.key_span)
@@ -267,7 +277,7 @@ impl Table {
         self.get(key).map_or(&EMPTY, Item::keys)
     }
     /// Returns the nested table at `key` mutably, if there is one.
-    pub(crate) fn inner_mut(&mut self, key: &str) -> Option<&mut Table> {
+    pub fn inner_mut(&mut self, key: &str) -> Option<&mut Table> {
         let entry = self.entries.iter_mut().find(|entry| entry.key == key)?;
         if let Toml::Table(table) = &mut entry.node.value { Some(table) } else { None }
     }
@@ -284,7 +294,7 @@ impl Table {
         self.entries.first().map(|entry| entry.key_span).unwrap_or_default()
     }
     /// Returns the value of `key` mutably, first inserting `new` at `span` if the key is absent.
-    pub(super) fn or_insert(&mut self, key: &str, span: Span, new: Toml) -> &mut Item {
+    pub fn or_insert(&mut self, key: &str, span: Span, new: Toml) -> &mut Item {
         let place = self.entries.iter().position(|entry| entry.key == key).unwrap_or_else(|| {
             let node = Item { span, value: new };
             self.entries.push(Entry { key: key.to_string(), key_span: span, node });
@@ -293,12 +303,12 @@ impl Table {
         &mut self.entries[place].node
     }
     /// Removes the entry `key` and returns it.
-    pub(crate) fn remove(&mut self, key: &str) -> Option<Entry> {
+    pub fn remove(&mut self, key: &str) -> Option<Entry> {
         let index = self.entries.iter().position(|entry| entry.key == key)?;
         Some(self.entries.remove(index))
     }
     /// Merges `later` into this table. Nested tables are merged, and other values are replaced.
-    pub(crate) fn merge(&mut self, later: Table) {
+    pub fn merge(&mut self, later: Table) {
         let places = SortedMap::from_iter(self.entries.iter().map(|it| it.key.as_str()).zip(0..));
         let places = Vec::from_iter(later.entries.iter().map(|it| places.get(&*it.key).copied()));
         for (entry, place) in later.entries.into_iter().zip(places) {

@@ -5,13 +5,13 @@ use crate::expand::{PrefixIndex, covers, expand, expand_first, may_overlap, size
 
 /// An index of the templates among the entries of a `host` table.
 #[derive(Clone)]
-pub(crate) struct HostTemplates {
+pub struct HostTemplates {
     keys: Vec<String>,
     index: PrefixIndex,
 }
 
 impl HostTemplates {
-    pub(crate) fn of(hosts: &Table) -> Self {
+    pub fn of(hosts: &Table) -> Self {
         let keys = Vec::from_iter(hosts.entries.iter().map(|entry| entry.key.clone()));
         let all = keys.iter().map(String::as_str).enumerate();
         HostTemplates { index: PrefixIndex::new(&mut all.filter(|it| it.1.contains('{'))), keys }
@@ -19,7 +19,7 @@ impl HostTemplates {
 
     /// Returns the entry index of the smallest template that has all the names of `key` and more.
     /// A plain name also belongs to a template that has no other name.
-    pub(crate) fn enclosing(&self, key: &str) -> Option<usize> {
+    pub fn enclosing(&self, key: &str) -> Option<usize> {
         // One name narrows the search more than the text before the first brace does.
         let first = expand_first(key, 1).ok().and_then(|mut names| names.pop());
         let candidates = self.index.candidates(first.as_ref().map_or(key, |it| &it.name));
@@ -28,7 +28,7 @@ impl HostTemplates {
 }
 
 /// Returns [`HostTemplates::enclosing`] for a single key, without building the index.
-pub(crate) fn enclosing_template(hosts: &Table, key: &str) -> Option<usize> {
+pub fn enclosing_template(hosts: &Table, key: &str) -> Option<usize> {
     smallest_enclosing(&mut hosts.entries.iter().map(|it| &*it.key).enumerate(), key)
 }
 

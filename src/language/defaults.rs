@@ -16,7 +16,7 @@ pub trait ToScenarioValue {
 }
 
 /// The words with which the description of a default says that the profiles differ.
-pub(crate) const DEPENDS_ON_PROFILE: &str = "depends on the profile";
+pub const DEPENDS_ON_PROFILE: &str = "depends on the profile";
 
 /// Returns the default of one parameter as the end of the sentence "Default: ...".
 ///

@@ -1,0 +1,25 @@
+//! The derive macros for the keys of scenario files. `winstorm-language` documents and tests them.
+
+mod field;
+mod keys;
+
+use proc_macro::TokenStream;
+use quote::quote;
+use syn::{DeriveInput, Error, parse_macro_input};
+
+/// Declares each field of a struct as a key of a scenario table. See the trait `Keys`.
+#[proc_macro_derive(Keys, attributes(keys, key))]
+pub fn derive_keys(input: TokenStream) -> TokenStream {
+    let input = parse_macro_input!(input as DeriveInput);
+    let support = quote!(::winstorm_language::keys::__derive);
+    keys::expand(&input, &support).unwrap_or_else(Error::into_compile_error).into()
+}
+
+/// Declares each field of a struct as a key of a scenario table, in a crate that depends only on
+/// `winstorm`. See the trait `Keys`.
+#[proc_macro_derive(PluginKeys, attributes(keys, key))]
+pub fn derive_plugin_keys(input: TokenStream) -> TokenStream {
+    let input = parse_macro_input!(input as DeriveInput);
+    let support = quote!(::winstorm::language::__derive);
+    keys::expand(&input, &support).unwrap_or_else(Error::into_compile_error).into()
+}
