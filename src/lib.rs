@@ -101,9 +101,9 @@ pub mod plugin {
         FaultPlan, History, HostHistory, HostOutage, HostPlan, HostTarget, HostView, IdleService,
         InstalledPlan, InstalledService, Instrumentation, IntervalCondition, Invariant,
         InvariantLog, InvariantSet, KeywordMatch, Keywords, Level, MemoryUse, MetricCondition,
-        NextWork, Occurrence, PerHostCondition, Plan, PlanBuilder, PlanPart, Plugin, Port, Probe,
-        ProbeSource, ReadPass, Recording, RegistryValues, Reporting, Selection, Setup, Step, Tally,
-        Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan, host_at,
+        NextWork, Occurrence, PaceKeys, PerHostCondition, Plan, PlanBuilder, PlanPart, Plugin,
+        Port, Probe, ProbeSource, ReadPass, Recording, RegistryValues, Reporting, Selection, Setup,
+        Step, Tally, Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan, host_at,
     };
     pub use winstorm_scenario::{
         Assumption, EntryDescription, ExportedFile, NameServer, PacketFormat, ServiceDescription,

@@ -132,7 +132,7 @@ pub use memory::MemoryEstimate;
 pub use memory_use::MemoryUse;
 pub use metrics::lookups::FailedLookup;
 pub use occurrence::{Occurrence, Undo};
-pub use pace::WorkPace;
+pub use pace::{PaceKeys, WorkPace};
 pub use plan::Plan;
 pub use plugin_conflicts::PluginError;
 pub use plugins::Plugins;

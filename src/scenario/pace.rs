@@ -1,13 +1,11 @@
 //! The rate at which each host of a workload acts: its scenario keys, its description and the
 //! intervals drawn.
 
-use super::document::Table;
 use super::explain::amounts;
-use super::grammar::Kind::*;
-use super::grammar::{Key, key, required_key};
 use super::lower::PlanBuilder;
-use super::values;
 use winstorm_base::{RngStream, SimDuration, SimTime};
+use winstorm_language::parameters::keyword_enum;
+use winstorm_language::{Keys, Spanned};
 
 /// The timing of a workload's requests.
 #[derive(Copy, Clone)]
@@ -20,7 +18,7 @@ pub struct WorkPace {
 }
 
 /// The distribution of the intervals between requests.
-#[derive(Copy, Clone)]
+#[derive(Copy, Clone, PartialEq)]
 enum GapDistribution {
     /// Exponential, which models independent users.
     Exponential,
@@ -30,28 +28,44 @@ enum GapDistribution {
     Fixed,
 }
 
-impl WorkPace {
-    /// The scenario keys that configure the pace.
-    pub const KEYS: &[Key] = &[
-        required_key("every", Interval, "The mean time between two requests of one host."),
-        key(
-            "distribution",
-            Keyword(&["exponential", "uniform", "fixed"]),
-            "The distribution of the time between two requests. Default: `exponential`.",
-        ),
-        key("from", Time, "The time at which the workload starts. Default: `00:00`."),
-        key("until", Time, "The time at which the workload ends. Default: the end of the run."),
-    ];
+keyword_enum! { GapDistribution {
+    "exponential" => Exponential,
+    "uniform" => Uniform,
+    "fixed" => Fixed,
+} }
 
-    /// Reads [`WorkPace::KEYS`] from `table`. Returns `None` if `every` is missing or invalid.
-    pub fn read(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<WorkPace> {
-        let (from, until) = builder.window(table);
-        let law = match table.text("distribution") {
-            Some("uniform") => GapDistribution::Uniform,
-            Some("fixed") => GapDistribution::Fixed,
-            _ => GapDistribution::Exponential,
-        };
-        Some(WorkPace { law, every: table.parse("every", values::interval)?, from, until })
+/// The keys of a [`WorkPace`]. A workload adds them to its own with `#[key(flatten)]`.
+#[derive(Keys, Copy, Clone)]
+pub struct PaceKeys<'a> {
+    /// The mean time between two requests of one host.
+    #[key(required, kind = Interval)]
+    every: Option<SimDuration>,
+    /// The distribution of the time between two requests.
+    #[key(default = "exponential")]
+    distribution: GapDistribution,
+    /// The time at which the workload starts. Default: `00:00`.
+    from: Spanned<'a, Option<SimTime>>,
+    /// The time at which the workload ends. Default: the end of the run.
+    until: Spanned<'a, Option<SimTime>>,
+}
+
+impl WorkPace {
+    /// Checks `keys` against the duration of the run. Returns `None` if `every` is missing or invalid.
+    pub fn new(builder: &mut PlanBuilder<'_>, keys: PaceKeys<'_>) -> Option<WorkPace> {
+        let period = builder.window(keys.from, keys.until);
+        Some(WorkPace {
+            law: keys.distribution,
+            every: keys.every?,
+            from: period.start,
+            until: period.end,
+        })
+    }
+
+    /// Legacy.
+    pub const KEYS: &[crate::grammar::Key] = PaceKeys::KEYS;
+    /// Legacy.
+    pub fn read(builder: &mut PlanBuilder<'_>, table: &crate::document::Table) -> Option<WorkPace> {
+        Self::new(builder, PaceKeys::read(table))
     }
 
     /// Describes the pace, as in `each every 5min on average, from 08:00 to 17:00`.

@@ -146,7 +146,7 @@ fn warn_unused_keys(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) 
         } else {
             continue;
         };
-        builder.warn_no_effect(table, key, why);
+        builder.legacy_warn_no_effect(table, key, why);
     }
 }
 

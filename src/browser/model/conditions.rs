@@ -481,7 +481,7 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
 }
 
 fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let range = builder.count_range(table, ["at_least", "at_most"], true);
+    let range = builder.legacy_count_range(table, ["at_least", "at_most"], true);
     let hosts = named_browsers(builder, table.get("hosts")?)?;
     let (who, many) = (builder.describer().hosts(&hosts), range.describe(|n| n.to_string()));
     let description =

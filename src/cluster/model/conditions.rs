@@ -113,7 +113,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         "A large group, such as a file server with a thousand shares, comes online gradually. \
          This condition checks how far it has progressed.",
         |builder, table| {
-            let range = builder.count_range(table, ["at_least", "at_most"], true);
+            let range = builder.legacy_count_range(table, ["at_least", "at_most"], true);
             let (cluster, group) = group_named(builder, table.get("group")?)?;
             let there = move |site: &ClusterSite, world: &World| {
                 at_owner(group, site, world)
@@ -554,7 +554,7 @@ fn nodes_that_are_up(site: &ClusterSite, world: &World) -> impl Iterator<Item = 
 
 fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Condition> {
     let nodes = table.get("nodes");
-    let range = builder.count_range(table, ["at_least", "at_most"], false);
+    let range = builder.legacy_count_range(table, ["at_least", "at_most"], false);
     if nodes.is_none() && range.is_open() {
         let hint = "add `nodes`, `at_least` or `at_most`";
         builder.out.refuse(

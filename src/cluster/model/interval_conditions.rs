@@ -32,7 +32,7 @@ pub(super) struct ExpectedQuirks(pub ClusterRef, pub Vec<String>);
 pub(super) fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let node = table.get("group")?;
     let found = group_named(builder, node);
-    let range = builder.bounds(table, "a downtime", node.span);
+    let range = builder.legacy_bounds(table, "a downtime", node.span);
     let (cluster, group) = found?;
     let (who, long) = (describe_group(builder, cluster, group), range.describe(amounts::time));
     let description = format!("the longest downtime of {who} is {long}");
@@ -46,7 +46,7 @@ pub(super) fn lost_changes(
     span: Span,
 ) -> Option<Condition> {
     let found = table.optional("resource", |node| resource_named(builder, node))?;
-    let range = builder.count_range(table, ["at_least", "at_most"], true);
+    let range = builder.legacy_count_range(table, ["at_least", "at_most"], true);
     let (cluster, resource) = match found {
         Some((cluster, id)) => (cluster, Some(id)),
         None => (cluster_named(builder, table.get("cluster"), span)?, None),

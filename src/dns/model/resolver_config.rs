@@ -50,7 +50,7 @@ pub(super) fn read_resolver(
 ) -> ResolverConfig {
     let version = builder.plan.group_of(host).profile;
     if version != HostProfile::Samba {
-        builder.warn_no_effect(table, "library", "the key applies only to Samba hosts");
+        builder.legacy_warn_no_effect(table, "library", "the key applies only to Samba hosts");
     }
     let mut defaults = profile_of(version, table.text("library"));
     if let Some(nbt) = builder.plan.nbt_of(host).filter(|_| version == HostProfile::Samba) {
@@ -138,8 +138,9 @@ fn warn_unused_resolver_keys(
 ) {
     let ResolverConfig { profile, servers, domain, search, .. } = config;
     let has_lease = builder.plan.hosts[host.index()].address.is_unspecified();
-    let mut warn =
-        |keys: &[&str], why| keys.iter().for_each(|key| builder.warn_no_effect(table, key, why));
+    let mut warn = |keys: &[&str], why| {
+        keys.iter().for_each(|key| builder.legacy_warn_no_effect(table, key, why))
+    };
     if !has_lease && servers.is_empty() {
         warn(&SERVER_KEYS, "the host has no DNS server");
     }

@@ -66,7 +66,11 @@ pub(super) fn dns_server(
         needs_windows(builder, software, "GlobalNames", table.key_span(key));
     }
     if !table.items("forwarders").is_empty() {
-        builder.warn_no_effect(table, "reaches_internet", "the server asks only its `forwarders`");
+        builder.legacy_warn_no_effect(
+            table,
+            "reaches_internet",
+            "the server asks only its `forwarders`",
+        );
     }
     let (mut zones, mut names) = (ZoneList::default(), SortedSet::new());
     for node in table.items("zones") {
@@ -80,7 +84,7 @@ pub(super) fn dns_server(
     }
     if table.items("zones").is_empty() {
         let why = "GlobalNames is searched only for names in the server's own zones";
-        builder.warn_no_effect(table, "global_names", why);
+        builder.legacy_warn_no_effect(table, "global_names", why);
     }
     let mut config = DnsServerConfig {
         software,
@@ -178,12 +182,12 @@ fn read_zone(
     zone.wins.is_local = table.is_on("wins_local");
     if table.get("wins").is_none() {
         for key in ["wins_timeout", "wins_cache", "wins_local"] {
-            builder.warn_no_effect(table, key, "the zone has no `wins`");
+            builder.legacy_warn_no_effect(table, key, "the zone has no `wins`");
         }
     }
     if !zone.forwarders.is_empty() {
         for key in ["records", "wins", "ttl", "dynamic_update"] {
-            builder.warn_no_effect(table, key, "the zone is forwarded to its `forwarders`");
+            builder.legacy_warn_no_effect(table, key, "the zone is forwarded to its `forwarders`");
         }
     }
     Some(zone)

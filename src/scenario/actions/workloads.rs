@@ -93,14 +93,14 @@ enum Arrivals {
 }
 
 fn boot_storm(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
-    let at = builder.start(table, "at");
+    let at = builder.legacy_start(table, "at");
     let within = table.parse("within", values::duration);
     if let (Some(at), Some(within), Some(node)) = (at, within, table.get("within"))
         && at <= SimTime::ZERO + builder.plan.duration
     {
         builder.check_within_run(at + within, node.span);
     }
-    let hosts = builder.clients_in(table)?;
+    let hosts = builder.legacy_clients_in(table)?;
     let workload = WorkloadRef(builder.plan.workloads.len() as u32);
     for &host in &hosts {
         let plan = &mut builder.plan.hosts[host.index()];
@@ -140,8 +140,8 @@ fn arrival(law: Arrivals, within: SimDuration, stream: &mut RngStream) -> SimDur
 }
 
 fn churn(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
-    let (from, until) = builder.window(table);
-    let hosts = builder.clients_in(table)?;
+    let (from, until) = builder.legacy_window(table);
+    let hosts = builder.legacy_clients_in(table)?;
     let every = table.parse("every", values::interval)?;
     let off_for = table.parse("off_for", values::range)?;
     let clean = table.switch("clean").unwrap_or(true);
@@ -183,8 +183,8 @@ fn churn(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
 }
 
 fn roaming(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
-    let (from, until) = builder.window(table);
-    let hosts = builder.clients_in(table);
+    let (from, until) = builder.legacy_window(table);
+    let hosts = builder.legacy_clients_in(table);
     let to: Vec<_> = table.items("to").iter().filter_map(|n| builder.subnet(n)).collect();
     let every = table.parse("every", values::interval)?;
     let hosts = hosts?;

@@ -93,7 +93,7 @@ pub fn plural(count: usize, word: &str) -> String {
 }
 
 /// Formats a range of counts, such as `at least 2`.
-pub fn count_range(within: &CountRange) -> String {
+pub fn legacy_count_range(within: &CountRange) -> String {
     match (within.at_least, within.at_most) {
         (Some(low), Some(high)) if low == high => format!("exactly {low}"),
         (Some(low), Some(high)) => format!("{low} to {high}"),
@@ -127,7 +127,7 @@ pub(crate) fn metric_limit(metric: &MetricCondition) -> String {
 pub fn limits(within: CountRange, what: &str) -> String {
     match (within.at_least, within.at_most) {
         (None, Some(0)) => format!("no {what}"),
-        (_, Some(1)) | (Some(1), None) => format!("{} {what}", count_range(&within)),
-        _ => format!("{} {what}s", count_range(&within)),
+        (_, Some(1)) | (Some(1), None) => format!("{} {what}", legacy_count_range(&within)),
+        _ => format!("{} {what}s", legacy_count_range(&within)),
     }
 }

@@ -12,6 +12,7 @@ use crate::types::Span;
 use crate::values;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_language::Spanned;
 
 impl PlanBuilder<'_> {
     pub(super) fn expects(&mut self) {
@@ -117,9 +118,51 @@ impl PlanBuilder<'_> {
         Some(ExpectKind::Goal { after, within, stays })
     }
 
+    /// Combines the keys of two bounds. If both are missing, reports at `span` that `what` needs a
+    /// limit.
+    pub fn bounds<T>(
+        &mut self,
+        low: Spanned<'_, Option<T>>,
+        high: Spanned<'_, Option<T>>,
+        what: &str,
+        span: Span,
+    ) -> Bounds<T> {
+        if !low.is_present() && !high.is_present() {
+            let hint = format!("add `{}` or `{}`", high.name, low.name);
+            self.out.refuse_literal(span, format!("{what} needs a limit"), hint);
+        }
+        Bounds { at_least: low.value, at_most: high.value }
+    }
+
+    /// Combines the keys of two bounds on a count, and reports an error if they are reversed.
+    ///
+    /// If one of the keys is required, `needed_at` is the place of the error that both are missing.
+    pub fn count_range(
+        &mut self,
+        low: Spanned<'_, Option<u64>>,
+        high: Spanned<'_, Option<u64>>,
+        needed_at: Option<Span>,
+    ) -> CountRange {
+        if let (Some(at_least), Some(at_most)) = (low.value, high.value)
+            && at_least > at_most
+        {
+            let message = format!("`{}` is less than `{}`", high.name, low.name);
+            self.out.refuse_literal(high.span(), message, "no count can satisfy both");
+        }
+        match needed_at {
+            Some(span) => self.bounds(low, high, "the count", span),
+            None => CountRange { at_least: low.value, at_most: high.value },
+        }
+    }
+
     /// Reads `at_least` and `at_most`. If both are missing, reports at `span` that `what` needs a
     /// limit.
-    pub fn bounds<T: Setting>(&mut self, table: &Table, what: &str, span: Span) -> Bounds<T> {
+    pub fn legacy_bounds<T: Setting>(
+        &mut self,
+        table: &Table,
+        what: &str,
+        span: Span,
+    ) -> Bounds<T> {
         if table.get("at_least").or(table.get("at_most")).is_none() {
             self.out.refuse_literal(
                 span,
@@ -135,7 +178,12 @@ impl PlanBuilder<'_> {
     ///
     /// Reports an error if the upper bound is below the lower bound. If `needed` is `true`, also
     /// reports an error if both keys are missing.
-    pub fn count_range(&mut self, table: &Table, keys: [&str; 2], needed: bool) -> CountRange {
+    pub fn legacy_count_range(
+        &mut self,
+        table: &Table,
+        keys: [&str; 2],
+        needed: bool,
+    ) -> CountRange {
         let [low, high] = keys;
         let within = CountRange { at_least: table.count(low), at_most: table.count(high) };
         if needed && table.get(low).is_none() && table.get(high).is_none() {

@@ -162,7 +162,7 @@ impl PlanBuilder<'_> {
 
     /// Reads the times at which a fault begins or, if it `waits` for an event, begins to wait.
     fn schedule(&mut self, node: &Item, table: &Table, waits: bool) -> Option<FaultSchedule> {
-        let at = self.start(table, "at");
+        let at = self.legacy_start(table, "at");
         let at_range = table.get("at").filter(|it| it.text().is_some_and(|it| it.contains("..")));
         let start_range = table.get("between").or(at_range);
         let between = start_range.and_then(|n| {

@@ -21,7 +21,7 @@ impl<'a> PlanBuilder<'a> {
                     if table.get(needs).is_none()
                         && !self.is_varied(&format!("{kind}.{}", entry.key))
                     {
-                        self.warn_no_effect(table, key, why);
+                        self.legacy_warn_no_effect(table, key, why);
                     }
                 }
             }
@@ -29,25 +29,37 @@ impl<'a> PlanBuilder<'a> {
         for (host, table) in self.unchanging_hosts() {
             let HostPlan { name, has_server, .. } = self.plan.hosts[host.index()].clone();
             if !has_server && !self.plan.has_registry(host) {
-                self.warn_no_effect(table, "disk", &format!("`{name}` never writes to its disk"));
+                self.legacy_warn_no_effect(
+                    table,
+                    "disk",
+                    &format!("`{name}` never writes to its disk"),
+                );
             }
             if !has_server {
                 let why = format!("`{name}` runs no server, and only servers use processor time");
-                self.warn_no_effect(table, "cpu", &why);
+                self.legacy_warn_no_effect(table, "cpu", &why);
             }
             let own = &self.plan.hosts[host.index()];
             if !own.has_timers() {
                 let why = format!("`{name}` is neither a server nor a cluster node");
-                self.warn_no_effect(table, "timer_phase", &why);
+                self.legacy_warn_no_effect(table, "timer_phase", &why);
             } else if own.boot == Boot::Off {
                 let why = "the timers of a host that a step boots follow that boot";
-                self.warn_no_effect(table, "timer_phase", why);
+                self.legacy_warn_no_effect(table, "timer_phase", why);
             }
         }
     }
 
+    /// Warns that the key of `entry` has no effect, if the scenario has that key.
+    pub fn warn_no_effect(&mut self, entry: Option<&crate::document::Entry>, why: &str) {
+        if let Some(entry) = entry {
+            let message = format!("`{}` has no effect: {why}", entry.key);
+            self.out.warn(Diagnostic::new(entry.key_span, message));
+        }
+    }
+
     /// Warns that `key` has no effect, if `table` contains it.
-    pub fn warn_no_effect(&mut self, table: &Table, key: &str, why: &str) {
+    pub fn legacy_warn_no_effect(&mut self, table: &Table, key: &str, why: &str) {
         if let Some(span) = table.key_span(key) {
             self.out.warn(Diagnostic::new(span, format!("`{key}` has no effect: {why}")));
         }

@@ -21,7 +21,7 @@ impl PlanBuilder<'_> {
         let node = table.get("name")?;
         let name = node.text()?;
         let figure = table.value("figure").unwrap_or_default();
-        let given = self.bounds(table, "a metric", table.start());
+        let given = self.legacy_bounds(table, "a metric", table.start());
         let definition = self.metric_named(name, node)?;
         if let (false, Some(node)) = (definition.each, table.get("figure")) {
             let message = format!("`{name}` is a single number, not a distribution");

@@ -101,8 +101,12 @@ impl PlanBuilder<'_> {
     }
 
     /// Reads the `hosts` key of a workload.
-    pub fn clients_in(&mut self, table: &Table) -> Option<Vec<HostId>> {
-        let node = table.get("hosts")?;
+    pub fn legacy_clients_in(&mut self, table: &Table) -> Option<Vec<HostId>> {
+        self.clients(table.get("hosts")?)
+    }
+
+    /// Resolves the hosts of a workload. Returns `None` if there are none.
+    pub fn clients(&mut self, node: &Item) -> Option<Vec<HostId>> {
         let hosts = self.host_set(node);
         self.plugins.setups().for_each(|setup| setup.check_workload_hosts(self, &hosts, node.span));
         (!hosts.is_empty()).then_some(hosts)

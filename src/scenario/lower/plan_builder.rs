@@ -12,6 +12,7 @@ use crate::values::{self, is_article};
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use winstorm_base::{Digest, SimTime, SortedMap, SortedSet, sorted_by_key};
+use winstorm_language::Spanned;
 use winstorm_sim::HostId;
 
 /// The number of bytes after which a scenario cannot read further files.
@@ -284,8 +285,35 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
+    /// Returns the time of `key`, and reports an error unless it is before the end of the run.
+    pub fn start(&mut self, key: Spanned<'_, Option<SimTime>>) -> Option<SimTime> {
+        let time = key.value?;
+        self.check_within_run(time, key.span());
+        if time == SimTime::ZERO + self.plan.duration {
+            let message = "this start time is at the very end of the run";
+            self.out.refuse_literal(key.span(), message, format!("the run ends at {time}"));
+        }
+        Some(time)
+    }
+
+    /// Returns the period between two keys, which default to the start and the end of the run.
+    pub fn window(
+        &mut self,
+        from: Spanned<'_, Option<SimTime>>,
+        until: Spanned<'_, Option<SimTime>>,
+    ) -> std::ops::Range<SimTime> {
+        let start = self.start(from).unwrap_or(SimTime::ZERO);
+        let end = until.value.unwrap_or(SimTime::ZERO + self.plan.duration);
+        self.check_within_run(end, until.span());
+        if until.is_present() && end <= start {
+            let hint = format!("it starts at {start}");
+            self.out.refuse_literal(until.span(), "the period ends before it starts", hint);
+        }
+        start..end
+    }
+
     /// Reads the start time at `key`, and reports an error unless it is before the end of the run.
-    pub fn start(&mut self, table: &Table, key: &str) -> Option<SimTime> {
+    pub fn legacy_start(&mut self, table: &Table, key: &str) -> Option<SimTime> {
         let time = self.time(table, key)?;
         if let (true, Some(node)) = (time == SimTime::ZERO + self.plan.duration, table.get(key)) {
             let message = "this start time is at the very end of the run";
@@ -295,8 +323,8 @@ impl<'a> PlanBuilder<'a> {
     }
 
     /// Reads `from` and `until`, which default to the start and end of the run.
-    pub fn window(&mut self, table: &Table) -> (SimTime, SimTime) {
-        let from = self.start(table, "from").unwrap_or(SimTime::ZERO);
+    pub fn legacy_window(&mut self, table: &Table) -> (SimTime, SimTime) {
+        let from = self.legacy_start(table, "from").unwrap_or(SimTime::ZERO);
         let until = self.time(table, "until").unwrap_or(SimTime::ZERO + self.plan.duration);
         if let Some(node) = table.get("until")
             && until <= from

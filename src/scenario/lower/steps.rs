@@ -26,7 +26,7 @@ impl PlanBuilder<'_> {
             if trigger.is_some() {
                 self.check_trigger_count(&node);
             }
-            let at = self.start(table, "at").or(trigger.as_ref().map(|_| SimTime::ZERO));
+            let at = self.legacy_start(table, "at").or(trigger.as_ref().map(|_| SimTime::ZERO));
             if action(table).is_none() {
                 continue;
             }

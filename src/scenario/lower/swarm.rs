@@ -67,7 +67,7 @@ impl PlanBuilder<'_> {
             let message = "`beyond` requires a budget";
             self.out.refuse(table.span("beyond"), message, "add `budget`");
         }
-        let heal_at = self.start(table, "heal_at");
+        let heal_at = self.legacy_start(table, "heal_at");
         for (fault, plan) in
             (0..).map(FaultRef).zip(&self.plan.faults).filter(|it| !it.1.is_manual())
         {

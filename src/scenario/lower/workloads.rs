@@ -18,7 +18,7 @@ impl PlanBuilder<'_> {
     /// Reads the `impact` table: when the change under study begins, and what is not known.
     pub(super) fn impact(&mut self) {
         let table = self.root.inner("impact");
-        self.plan.impact_since = self.start(table, "since");
+        self.plan.impact_since = self.legacy_start(table, "since");
         let caveats = table.items("caveats").iter();
         self.plan.impact_caveats = caveats.filter_map(|node| Some(node.text()?.into())).collect();
         let text = |table: &Table, key| table.text(key).unwrap_or_default().to_string();

@@ -161,7 +161,7 @@ fn received(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let from = sender.and_then(|host| Some(builder.plan.identity(host).ok()?.computer));
     let counted = CountedDatagrams { from, to, span: table.span_or("to", table.start()) };
     builder.plan.parts.of_mut().push(counted);
-    let mut within = builder.count_range(table, ["at_least", "at_most"], false);
+    let mut within = builder.legacy_count_range(table, ["at_least", "at_most"], false);
     if within.is_open() {
         within.at_least = Some(1);
     }

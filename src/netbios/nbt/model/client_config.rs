@@ -180,7 +180,7 @@ pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostId, table: &T
 fn read_tags(builder: &mut PlanBuilder<'_>, nbt: &NbtPlan, table: &Table) -> Vec<Vec<Ipv4Addr>> {
     let mut tags: Vec<Vec<Ipv4Addr>> = Vec::new();
     if nbt.profile.daemon.is_none() {
-        builder.warn_no_effect(table, "tags", "the key applies only to Samba hosts");
+        builder.legacy_warn_no_effect(table, "tags", "the key applies only to Samba hosts");
         return tags;
     }
     for tag in table.items("tags") {

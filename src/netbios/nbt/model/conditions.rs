@@ -107,7 +107,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         "How long users wait before a folder opens or an error message appears.",
         |builder, table| {
             let name = table.optional("name", |node| Some(lookup_target(builder, node)?.name))?;
-            let within = builder.bounds(table, "the duration of a lookup", table.start());
+            let within = builder.legacy_bounds(table, "the duration of a lookup", table.start());
             let hosts = querying_hosts(builder, table);
             let what = name.map_or("lookups".into(), |name| format!("lookups of {name}"));
             let who = builder.describer().hosts(&hosts);

@@ -181,7 +181,7 @@ fn program(
         );
     }
     if hosts.iter().all(|&host| builder.plan.part_of_group::<ResolverHook>(host).is_none()) {
-        builder.warn_no_effect(table, "by", "none of these hosts has `dns`");
+        builder.legacy_warn_no_effect(table, "by", "none of these hosts has `dns`");
     }
     Some(by)
 }
@@ -204,7 +204,7 @@ fn is_own_domain(plan: &WorldPlan, world: &World, host: HostId, target: LookupTa
 
 fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
     let pace = WorkPace::read(builder, table);
-    let hosts = builder.clients_in(table);
+    let hosts = builder.legacy_clients_in(table);
     let mut targets: Vec<LookupTarget> = Vec::new();
     for node in table.items("names") {
         if let Some(text) = node.text() {

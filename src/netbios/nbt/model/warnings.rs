@@ -83,7 +83,11 @@ fn warn_misplaced_users(builder: &mut PlanBuilder<'_>) {
         for entry in &users.entries {
             let template = |host: &HostId| &builder.plan.group_of(*host).template;
             if builder.hosts_by_name.get(&entry.key).map(template) != Some(template(&first)) {
-                builder.warn_no_effect(users, &entry.key, "this entry has no host of that name");
+                builder.legacy_warn_no_effect(
+                    users,
+                    &entry.key,
+                    "this entry has no host of that name",
+                );
             }
         }
     }
@@ -142,9 +146,9 @@ fn warn_unused_node_settings(builder: &mut PlanBuilder<'_>, host: HostId, table:
         _ => return,
     };
     if nbt.node_type == NodeType::B && !nbt.server_addresses.is_empty() {
-        builder.warn_no_effect(table, "servers", why);
+        builder.legacy_warn_no_effect(table, "servers", why);
     }
-    keys.iter().for_each(|key| builder.warn_no_effect(table, key, why));
+    keys.iter().for_each(|key| builder.legacy_warn_no_effect(table, key, why));
 }
 
 /// Warns about NetBT settings that have no effect because the client lacks the feature that they
@@ -164,7 +168,7 @@ fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostId, table: &Tab
         (is_multihomed, MULTIHOMED_KEYS, "the host has only one adapter"),
     ];
     for (_, keys, why) in needs.into_iter().filter(|(has, ..)| !has) {
-        keys.iter().for_each(|key| builder.warn_no_effect(table, key, why));
+        keys.iter().for_each(|key| builder.legacy_warn_no_effect(table, key, why));
     }
 }
 

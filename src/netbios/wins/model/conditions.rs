@@ -119,7 +119,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         |builder, table| {
             let servers = table.get("server").map(|n| wins_hosts(builder, n));
             let owner = table.optional("owner", |node| Some(builder.address_of(node)?.0));
-            let within = builder.count_range(table, ["at_least", "at_most"], true);
+            let within = builder.legacy_count_range(table, ["at_least", "at_most"], true);
             let (servers, owner, state) = (servers?, owner?, table.value("state"));
             let have = if servers.len() == 1 { "has" } else { "have" };
             let adjective = table.text("state").map_or(String::new(), |s| format!(" {s}"));
@@ -127,7 +127,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let whose = owner
                 .map_or(String::new(), |o| format!(" owned by {}", name_of_address(&describer, o)));
             let (who, range) =
-                (describe_servers(&describer, &servers), amounts::count_range(&within));
+                (describe_servers(&describer, &servers), amounts::legacy_count_range(&within));
             let description = format!("{who} {have} {range}{adjective} records{whose}");
             let count = move |wins: &WinsServer| record_count(wins, owner, state);
             let what =
@@ -152,12 +152,12 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         |builder, table| {
             let servers = table.get("server").map(|n| wins_hosts(builder, n));
             let owner = table.get("owner").and_then(|n| builder.address_of(n)).map(|(a, _)| a);
-            let within = builder.count_range(table, ["at_least", "at_most"], true);
+            let within = builder.legacy_count_range(table, ["at_least", "at_most"], true);
             let (servers, owner) = (servers?, owner?);
             let know = if servers.len() == 1 { "knows" } else { "know" };
             let who = describe_servers(&builder.describer(), &servers);
             let whom = name_of_address(&builder.describer(), owner);
-            let range = amounts::count_range(&within);
+            let range = amounts::legacy_count_range(&within);
             let description = format!("{who} {know} the records of {whom} up to version {range}");
             let known = move |wins: &WinsServer| match wins.core() {
                 core if core.own == Owner(owner) => core.own_maximum().0,
@@ -390,7 +390,7 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     let target = table.get("name").and_then(|n| lookup_target(builder, n));
     let addresses = table.get("addresses").map(|n| builder.addresses_of(n.items()));
     let owner = table.get("owner").and_then(|n| wins_host(builder, n));
-    let version = builder.count_range(table, ["version_min", "version_max"], false);
+    let version = builder.legacy_count_range(table, ["version_min", "version_max"], false);
     let (servers, name) = (servers?, target?.name);
     // A domain name is an internet group in the database.
     let kind = table.get("kind").map(|_| table.value("kind").unwrap_or(NameKind::InternetGroup));
@@ -411,7 +411,7 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
         description.push_str(&format!(", owned by {}", describer.host(owner)));
     }
     if !version.is_open() {
-        description.push_str(&format!(", version {}", amounts::count_range(&version)));
+        description.push_str(&format!(", version {}", amounts::legacy_count_range(&version)));
     }
     let sorted = |mut addresses: Vec<Ipv4Addr>| {
         addresses.sort();

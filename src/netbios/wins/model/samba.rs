@@ -57,7 +57,7 @@ pub(super) fn without_windows_keys(
     supported.entries.retain(|it| {
         let is_known = SAMBA_PARTNER_KEYS.contains(&it.key.as_str());
         if !is_known {
-            builder.warn_no_effect(entry, &it.key, "Samba has no such setting");
+            builder.legacy_warn_no_effect(entry, &it.key, "Samba has no such setting");
         }
         is_known
     });

@@ -58,7 +58,7 @@ pub fn warn_unused_partner_settings(builder: &mut PlanBuilder<'_>, host: HostId,
         ("persistent_associations", replicates, "the server has no partners"),
     ];
     let idle = keys.into_iter().filter(|(_, used, _)| !used);
-    idle.for_each(|(key, _, why)| builder.warn_no_effect(table, key, why));
+    idle.for_each(|(key, _, why)| builder.legacy_warn_no_effect(table, key, why));
 }
 
 fn warn_citing_article(
