@@ -33,8 +33,10 @@ pub mod host_templates;
 pub mod keys;
 pub mod limits;
 pub mod parameters;
+pub mod profile;
 pub mod sources;
 pub mod values;
 
 pub use keys::{Keys, Spanned, Value};
+pub use profile::{Overrides, Profile};
 pub use winstorm_derive::{Keys, PluginKeys};

@@ -131,6 +131,10 @@ pub(super) const PARAMETERS: Parameters<BrowserProfile> = parameters! {
     }
 };
 
+impl winstorm_language::Profile for BrowserProfile {
+    const PARAMETERS: Parameters<Self> = PARAMETERS;
+}
+
 impl EnumKind for BrowserRole {}
 impl EnumKind for ElectionCause {}
 impl EnumKind for FrameKind {}

@@ -181,6 +181,10 @@ pub const PARAMETERS: Parameters<ClusterProfile> = parameters! {
     }
 };
 
+impl winstorm_language::Profile for ClusterProfile {
+    const PARAMETERS: Parameters<Self> = PARAMETERS;
+}
+
 /// The values with which a scenario can select a cluster: the cluster's name, or `true` if the
 /// scenario has only one cluster.
 pub(super) const ANY_CLUSTER: &[Kind] = &[Kind::Switch, Kind::Ref("cluster")];

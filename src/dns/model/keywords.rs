@@ -126,6 +126,10 @@ pub(super) const PARAMETERS: Parameters<ResolverProfile> = parameters! {
     }
 };
 
+impl winstorm_language::Profile for ResolverProfile {
+    const PARAMETERS: Parameters<Self> = PARAMETERS;
+}
+
 const RECORDS: Kind = Named("record", &Either(&[Text, List(&Address)]));
 
 static SERVER: Spec = spec(

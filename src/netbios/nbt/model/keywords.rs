@@ -161,6 +161,10 @@ pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
     }
 };
 
+impl winstorm_language::Profile for NbtProfile {
+    const PARAMETERS: Parameters<Self> = PARAMETERS;
+}
+
 /// The keys of a host's `nbt` table.
 pub static CLIENT: Spec = Spec {
     more: PARAMETERS.keys,

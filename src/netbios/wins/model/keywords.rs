@@ -300,6 +300,10 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
     }
 };
 
+impl winstorm_language::Profile for WinsProfile {
+    const PARAMETERS: Parameters<Self> = PARAMETERS;
+}
+
 /// The keys of a pull partner entry.
 pub static PULL: Spec = spec(
     "a pull partner entry",
