@@ -166,7 +166,6 @@ pub use keyword::{
 pub use observations::{Annotation, CompletedLookup, host_at, host_name_at};
 pub use suspect::Suspect;
 pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
-pub(crate) use target::CONDITION_NODES_HELP;
 pub use target::{DynamicTarget, HostTarget, NODES_HELP, Selection};
 pub use trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, WriteKind, ordinal};
 pub use types::{

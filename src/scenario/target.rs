@@ -10,13 +10,6 @@ use winstorm_sim::{Host, HostId, World};
 pub const NODES_HELP: &str = "The hosts to act on. Cluster nodes can also be selected as `quorum-owner`, \
                               `owner-of GROUP`, `both-nodes` or `all but owner-of GROUP`.";
 
-/// Help text for a key that selects cluster nodes in a condition. While a group is failing over,
-/// `owner-of` selects no node until the group is online again.
-pub(crate) const CONDITION_NODES_HELP: &str = "The hosts to check. Cluster nodes can also be \
-                                               selected as `quorum-owner`, \
-                                               `owner-of GROUP` (while the group is online \
-                                               there), `both-nodes` or `all but owner-of GROUP`.";
-
 /// How hosts are selected from a set.
 #[derive(Clone, PartialEq)]
 pub enum Selection {

@@ -1,17 +1,18 @@
 //! Protocol-independent conditions on metrics, event logs, registries and services.
 
+use super::shared_keys::RegistryPathKeys;
 use crate::causes::ServiceRuns;
 use crate::document::{Item, Table};
 use crate::facts::DependsOnHistory;
 use crate::grammar::Kind::*;
-use crate::grammar::{REGISTRY_KEY, Spec, data, key, required_key, spec};
+use crate::grammar::{Spec, key, required_key, spec};
 use crate::metrics::catalogue;
 use crate::parameters::EnumKind;
 use crate::{
-    CONDITION_NODES_HELP, Condition, ConditionEvaluation, Edits, Figure, HostTarget, Keyword,
-    Offenders, PlanBuilder, Selection, View, amounts, data_of, first_mismatch, keyword,
-    table_keyword, value_name,
+    Condition, ConditionEvaluation, Edits, Figure, HostTarget, Keyword, Offenders, PlanBuilder,
+    Selection, View, amounts, data_of, first_mismatch, keyword, table_keyword, value_name,
 };
+use winstorm_language::{Keys, Spanned};
 use winstorm_registry::{KeyPath, Value as Data};
 use winstorm_sim::HostEventKind::{Down, Program, Registry, Up};
 use winstorm_sim::{Host, HostEventKind, ProgramSpec, ProgramState};
@@ -29,28 +30,9 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         },
     ),
     table_keyword(
-        key("event_logged", Table(&EVENT), "Checks that a host has logged an event."),
+        key("event_logged", Table(EventKeys::SPEC), "Checks that a host has logged an event."),
         "An administrator looks for the event in Event Viewer.",
-        |builder, table| {
-            let id = u32::try_from(table.count("id")?).ok()?;
-            check_event_id(builder, id, table.get("id")?);
-            let hosts = table.get("hosts").map(|node| builder.host_set(node));
-            let hosts = hosts.unwrap_or_else(|| builder.plan.host_refs().collect());
-            let on = builder.describer().hosts(&hosts);
-            let (plugins, plan) = (builder.plugins.iter(), &builder.plan);
-            let used = plugins.filter(|plugin| plugin.setup.is_none_or(|it| it.is_used_by(plan)));
-            let events = catalogue::sorted_events(used.flat_map(|it| (it.reporting.events)()));
-            let any = if hosts.len() == 1 { "" } else { "at least one of " };
-            let description =
-                format!("{} is logged on {any}{on}", catalogue::describe_event(id, &events));
-            let condition =
-                Condition::new(description, hosts.clone(), ConditionEvaluation::Event(hosts, id));
-            if table.get("hosts").is_some() {
-                return Some(condition);
-            }
-            // If any host may log the event, no particular one is to blame for its absence.
-            Some(condition.with_offenders(|_| Offenders::default()))
-        },
+        event_logged,
     ),
     keyword(
         key(
@@ -69,39 +51,22 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
 /// The conditions on registries and services.
 pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
-        key("registry_value", Table(&REGISTRY_VALUE), "Checks a registry key or value on hosts."),
+        key(
+            "registry_value",
+            Table(RegistryValueKeys::SPEC),
+            "Checks a registry key or value on hosts.",
+        ),
         "An administrator inspects the registry of these computers with regedit.",
         registry_value,
     ),
     table_keyword(
-        key("service_runs", Table(&SERVICE_RUNS), "Checks that a service is running on hosts."),
+        key(
+            "service_runs",
+            Table(ServiceRunsKeys::SPEC),
+            "Checks that a service is running on hosts.",
+        ),
         "The Services console shows the service as \"Started\".",
-        |builder, table| {
-            let hosts = table.get("on").and_then(|n| builder.step_hosts(n))?;
-            let service = table.get("service")?;
-            let program = service.text()?.to_string();
-            let is_built_in = builder.require_service(&hosts.hosts, &program, service.span);
-            let description =
-                format!("{program} is running on {}", builder.describer().target(&hosts));
-            let question = ServiceRuns(hosts.clone(), program.clone());
-            let (wanted, object) = (program.clone(), program.clone());
-            let concerns = move |what: &HostEventKind| {
-                matches!(what, Program { .. } | Up | Down(_))
-                    || what.moves_roles()
-                    || is_built_in && matches!(what, HostEventKind::Protocol(..))
-            };
-            let holds = move |host: &Host| runs(host, &wanted) && !host.is_hung(&wanted);
-            let found = move |host: &Host, name: &str| match runs(host, &program) {
-                true if host.is_hung(&program) => format!("{program} is hung on {name}"),
-                true => format!("{program} is running on {name}"),
-                false if !host.is_running() => format!("{name} is paused"),
-                false => format!("{program} is not running on {name}"),
-            };
-            let condition = host_condition(description, hosts, concerns, holds, found)
-                .with_objects([object])
-                .with_fact(DependsOnHistory);
-            Some(Condition { watches_routine_events: is_built_in, ..condition.with_fact(question) })
-        },
+        service_runs,
     ),
 ];
 
@@ -118,38 +83,42 @@ static METRIC: Spec = spec(
         key("at_most", Limit, "The highest value that passes. Default: no upper limit."),
     ],
 );
-static EVENT: Spec = spec(
-    "a logged event",
-    &[
-        required_key("id", Number(1, 65_535), "The event ID, such as 4319."),
-        key(
-            "hosts",
-            Hosts,
-            "The hosts of which at least one must log the event. Default: all hosts.",
-        ),
-    ],
-);
-static REGISTRY_VALUE: Spec = spec(
-    "a registry value",
-    &[
-        required_key("on", Hosts, CONDITION_NODES_HELP),
-        REGISTRY_KEY,
-        key(
-            "value",
-            Text,
-            "The name of the registry value to check. Default: the key itself is checked.",
-        ),
-        data("data", "The data that the value must have. Default: any data."),
-        key("absent", Switch, "Whether the key or value must not exist. Default: `false`."),
-    ],
-);
-static SERVICE_RUNS: Spec = spec(
-    "a running service",
-    &[
-        required_key("on", Hosts, CONDITION_NODES_HELP),
-        required_key("service", Text, "The name of the service or program."),
-    ],
-);
+
+#[derive(Keys)]
+#[keys(table = "a logged event")]
+struct EventKeys<'a> {
+    /// The event ID, such as 4319.
+    #[key(required, range = 1..=65_535)]
+    id: Spanned<'a, Option<u32>>,
+    /// The hosts of which at least one must log the event. Default: all hosts.
+    #[key(kind = Hosts)]
+    hosts: Option<&'a Item>,
+}
+
+fn event_logged(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = EventKeys::read(table);
+    let id = keys.id.value?;
+    check_event_id(builder, id, keys.id.item()?);
+    let hosts = match keys.hosts {
+        Some(selector) => builder.host_set(selector),
+        None => builder.plan.host_refs().collect(),
+    };
+    let on = builder.describer().hosts(&hosts);
+    let used = builder
+        .plugins
+        .iter()
+        .filter(|plugin| plugin.setup.is_none_or(|setup| setup.is_used_by(&builder.plan)));
+    let events = catalogue::sorted_events(used.flat_map(|plugin| (plugin.reporting.events)()));
+    let any = if hosts.len() == 1 { "" } else { "at least one of " };
+    let description = format!("{} is logged on {any}{on}", catalogue::describe_event(id, &events));
+    let condition =
+        Condition::new(description, hosts.clone(), ConditionEvaluation::Event(hosts, id));
+    if keys.hosts.is_some() {
+        return Some(condition);
+    }
+    // If any host may log the event, no particular one is to blame for its absence.
+    Some(condition.with_offenders(|_| Offenders::default()))
+}
 
 /// Reports an error if no simulated component ever logs event `id`. An expectation about such an
 /// event would test nothing.
@@ -214,32 +183,56 @@ impl ValueTest {
 /// The question why a `registry_value` condition has the unwanted result.
 pub(super) struct RegistryCheck(pub HostTarget, pub ValueTest);
 
+/// The hosts of a condition. While a group is failing over, `owner-of` selects no node.
+#[derive(Keys)]
+struct CheckedHostKeys<'a> {
+    /// The hosts to check. Cluster nodes can also be selected as `quorum-owner`, `owner-of GROUP`
+    /// (while the group is online there), `both-nodes` or `all but owner-of GROUP`.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+}
+
+#[derive(Keys)]
+#[keys(table = "a registry value")]
+struct RegistryValueKeys<'a> {
+    #[key(flatten)]
+    hosts: CheckedHostKeys<'a>,
+    #[key(flatten)]
+    path: RegistryPathKeys<'a>,
+    /// The name of the registry value to check. Default: the key itself is checked.
+    value: Option<String>,
+    /// The data that the value must have. Default: any data.
+    data: Option<&'a Item>,
+    /// Whether the key or value must not exist.
+    #[key(default = false)]
+    absent: bool,
+}
+
 fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let hosts = table.get("on").and_then(|n| builder.step_hosts(n));
+    let keys = RegistryValueKeys::read(table);
+    let hosts = keys.hosts.on.and_then(|on| builder.step_hosts(on));
     // A condition on a host without a registry cannot be evaluated.
     let mut all = hosts.iter().flat_map(|hosts| &hosts.hosts);
     let bare = all.find(|host| !builder.plan.has_registry(**host));
-    if let (Some(bare), Some(on)) = (bare, table.get("on")) {
+    if let (Some(bare), Some(on)) = (bare, keys.hosts.on) {
         let message = format!("`{}` has no registry", builder.plan.name_of(*bare));
         builder.out.refuse(on.span, message, "add a `registry` or a `service` to the host");
     }
-    let path = table.get("key").and_then(|n| builder.registry_key(n));
-    let value = table.text("value").map(str::to_string);
-    let absent = table.is_on("absent");
-    let wanted = match table.get("data") {
-        Some(node) if absent => {
+    let path = keys.path.key.and_then(|path| builder.registry_key(path));
+    let wanted = match keys.data {
+        Some(node) if keys.absent => {
             let message = "`data` cannot be combined with `absent`";
             builder.out.refuse(node.span, message, "remove `data` or `absent`");
             WantedData::Absent
         }
         Some(node) => WantedData::Equals(builder.registry_data(node)?),
-        None if absent => WantedData::Absent,
+        None if keys.absent => WantedData::Absent,
         None => WantedData::Present,
     };
     // Data always belongs to a value. Without a name, that is the key's default value.
     let value = match &wanted {
-        WantedData::Equals(_) => Some(value.unwrap_or_default()),
-        _ => value,
+        WantedData::Equals(_) => Some(keys.value.unwrap_or_default()),
+        _ => keys.value,
     };
     let (hosts, path) = (hosts?, path?);
     let test = ValueTest { key: path.clone(), name: value.clone(), wanted };
@@ -254,9 +247,10 @@ fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
     let concerns = move |what: &HostEventKind| {
         matches!(what, Up | Down(_) | Registry) || moves && what.moves_roles()
     };
-    let (same, check) = (hosts.clone(), RegistryCheck(hosts.clone(), test.clone()));
+    let checked = hosts.clone();
+    let check = RegistryCheck(hosts.clone(), test.clone());
     let has = move |host: &Host| {
-        host.is_up() && host.system().is_some_and(|it| test.holds(it.registry()))
+        host.is_up() && host.system().is_some_and(|system| test.holds(system.registry()))
     };
     let (key, name) = (path.clone(), value.clone());
     let found =
@@ -268,12 +262,11 @@ fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
             .with_fact(DependsOnHistory)
             .echoes(move |step| {
                 step.facts.of::<Edits>().any(|Edits(written, set)| {
-                    let here = same.selection == written.selection
-                        && same.hosts.iter().all(|host| written.hosts.contains(host));
-                    let is_it = |(k, v): &(KeyPath, String)| {
-                        *k == key && name.as_ref().is_none_or(|n| n == v)
-                    };
-                    here && set.as_ref().is_some_and(is_it)
+                    let Some((written_key, written_name)) = set else { return false };
+                    checked.selection == written.selection
+                        && checked.hosts.iter().all(|host| written.hosts.contains(host))
+                        && *written_key == key
+                        && name.as_ref().is_none_or(|name| name == written_name)
                 })
             }),
     )
@@ -289,6 +282,47 @@ fn describe_registry_value(host: &Host, name: &str, key: &KeyPath, value: Option
         (true, None) if value.is_some() => format!("the value does not exist on {name}"),
         (true, None) => format!("the key exists on {name}"),
     }
+}
+
+#[derive(Keys)]
+#[keys(table = "a running service")]
+struct ServiceRunsKeys<'a> {
+    #[key(flatten)]
+    hosts: CheckedHostKeys<'a>,
+    /// The name of the service or program.
+    #[key(required)]
+    service: Spanned<'a, Option<&'a str>>,
+}
+
+fn service_runs(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = ServiceRunsKeys::read(table);
+    let hosts = builder.step_hosts(keys.hosts.on?)?;
+    let program = keys.service.value?.to_string();
+    let is_built_in = builder.require_service(&hosts.hosts, &program, keys.service.span());
+    let description = format!("{program} is running on {}", builder.describer().target(&hosts));
+    let question = ServiceRuns(hosts.clone(), program.clone());
+    let (wanted, object) = (program.clone(), program.clone());
+    let concerns = move |what: &HostEventKind| {
+        matches!(what, Program { .. } | Up | Down(_))
+            || what.moves_roles()
+            || is_built_in && matches!(what, HostEventKind::Protocol(..))
+    };
+    let holds = move |host: &Host| runs(host, &wanted) && !host.is_hung(&wanted);
+    let found = move |host: &Host, name: &str| {
+        if !host.is_running() {
+            format!("{name} is paused")
+        } else if !runs(host, &program) {
+            format!("{program} is not running on {name}")
+        } else if host.is_hung(&program) {
+            format!("{program} is hung on {name}")
+        } else {
+            format!("{program} is running on {name}")
+        }
+    };
+    let condition = host_condition(description, hosts, concerns, holds, found)
+        .with_objects([object])
+        .with_fact(DependsOnHistory);
+    Some(Condition { watches_routine_events: is_built_in, ..condition.with_fact(question) })
 }
 
 /// Returns whether a service or program is running on `host`.

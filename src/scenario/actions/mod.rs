@@ -5,6 +5,7 @@ mod invariants;
 mod investigator;
 mod questions;
 mod registry;
+mod shared_keys;
 mod steps;
 mod workloads;
 
@@ -12,6 +13,7 @@ pub(crate) use conditions::{ValueTest, WantedData, runs};
 pub(crate) use investigator::running_offender;
 pub(crate) use questions::MissingValue;
 pub use questions::{FailedService, UnreplicatedValue, UnstartedService, VacantRole};
+pub(crate) use shared_keys::TargetKeys;
 
 use crate::{Instrumentation, Keywords, PacketFormat, Plugin, Reporting};
 

@@ -1,26 +1,81 @@
 //! Steps that edit registries, as an administrator would with `regedit`.
 
-use crate::document::Table;
+use super::shared_keys::{RegistryPathKeys, TargetKeys};
+use crate::document::Item;
 use crate::grammar::Kind::*;
-use crate::grammar::{REGISTRY_KEY, Spec, key, required_key, spec};
+use crate::grammar::key;
 use crate::{
-    Edits, HostTarget, Keyword, NODES_HELP, PlanBuilder, RegistryOrigin, RegistryValues, Step,
-    data_of, known_key, table_keyword, unavailable_reason, value_name,
+    Edits, HostTarget, Keyword, PlanBuilder, RegistryOrigin, RegistryValues, Step, data_of,
+    known_key, table_keyword, unavailable_reason, value_name,
 };
+use winstorm_language::Keys;
 use winstorm_registry::services::SERVICES;
 use winstorm_registry::{KeyPath, Registry, RegistryError, Rights, SecurityDescriptor};
+
+/// The hosts and the registry key that a step edits.
+#[derive(Keys)]
+struct PlaceKeys<'a> {
+    #[key(flatten)]
+    hosts: TargetKeys<'a>,
+    #[key(flatten)]
+    path: RegistryPathKeys<'a>,
+}
+
+#[derive(Keys)]
+#[keys(table = "a registry edit")]
+struct SetKeys<'a> {
+    #[key(flatten)]
+    place: PlaceKeys<'a>,
+    /// The name of the registry value to set. Default: the key's default value.
+    value: Option<String>,
+    /// The data to write, such as `7`, `"text"`, `["a", "b"]` or `{ hex = "0a ff" }`.
+    #[key(required)]
+    data: Option<&'a Item>,
+}
+
+#[derive(Keys)]
+#[keys(table = "a registry deletion")]
+struct DeleteKeys<'a> {
+    #[key(flatten)]
+    place: PlaceKeys<'a>,
+    /// The name of the registry value to delete. Default: the key itself is deleted, with all of
+    /// its subkeys and values.
+    value: Option<String>,
+}
+
+#[derive(Keys)]
+#[keys(table = "a registry permission change")]
+struct ProtectKeys<'a> {
+    #[key(flatten)]
+    place: PlaceKeys<'a>,
+    /// The accounts that get full control of the key; all other accounts lose access. The Cluster
+    /// Service's account is "Cluster Service".
+    #[key(required)]
+    accounts: Vec<String>,
+}
+
+#[derive(Keys)]
+#[keys(table = "a registry import")]
+struct ImportKeys<'a> {
+    #[key(flatten)]
+    hosts: TargetKeys<'a>,
+    /// The path of a `.reg` file, or its contents as a multi-line string.
+    #[key(required, kind = Text)]
+    file: Option<&'a Item>,
+}
 
 /// The registry step keywords, most common first.
 pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
-        key("set_registry", Table(&SET), "Sets a registry value on hosts."),
+        key("set_registry", Table(SetKeys::SPEC), "Sets a registry value on hosts."),
         "An administrator changes a value with regedit, or a setup program changes it.",
         |builder, table| {
-            let place = hosts_and_key(builder, table);
-            let name = table.text("value").unwrap_or_default().to_string();
-            let node = table.get("data")?;
-            let data = builder.registry_data(node);
-            let ((hosts, path), data) = (place?, data?);
+            let keys = SetKeys::read(table);
+            let place = keys.place.resolve(builder);
+            let name = keys.value.unwrap_or_default();
+            let node = keys.data?;
+            let data = builder.registry_data(node)?;
+            let Place { hosts, path } = place?;
             let mut written = Registry::new();
             if written.set(&path, &name, data.clone()).is_ok() {
                 let origin = RegistryOrigin::Step(node, None);
@@ -33,14 +88,15 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     table_keyword(
-        key("delete_registry", Table(&DELETE), "Deletes a registry value or key."),
+        key("delete_registry", Table(DeleteKeys::SPEC), "Deletes a registry value or key."),
         "An administrator cleans up with regedit, or an uninstaller removes a program's keys.",
         |builder, table| {
-            let (hosts, path) = hosts_and_key(builder, table)?;
-            let name = table.text("value").map(str::to_string);
-            let of =
-                name.as_ref().map_or(String::new(), |name| format!("{} in ", value_name(name)));
-            let description = format!("{of}{path} deleted");
+            let DeleteKeys { place, value: name } = DeleteKeys::read(table);
+            let Place { hosts, path } = place.resolve(builder)?;
+            let description = match &name {
+                Some(name) => format!("{} in {path} deleted", value_name(name)),
+                None => format!("{path} deleted"),
+            };
             let change = move |registry: &mut Registry| match &name {
                 Some(name) => registry.delete_value(&path, name).map(|_| ()),
                 None => registry.delete_tree(&path),
@@ -51,33 +107,39 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key(
             "protect_registry",
-            Table(&PROTECT),
+            Table(ProtectKeys::SPEC),
             "Replaces the security descriptor of a registry key.",
         ),
         "An administrator hardens a server by restricting access to a key. A service that needs \
          the key fails the next time it starts.",
         |builder, table| {
-            let (hosts, path) = hosts_and_key(builder, table)?;
-            let accounts = table.items("accounts").iter().filter_map(|node| node.text());
-            let accounts: Vec<String> = accounts.map(str::to_string).collect();
-            let (what, alone) = (format!("access to {path}"), accounts.join(", "));
+            let ProtectKeys { place, accounts } = ProtectKeys::read(table);
+            let Place { hosts, path } = place.resolve(builder)?;
+            let what = format!("access to {path}");
+            let allowed = accounts.join(", ");
             let change = move |registry: &mut Registry| {
                 let grants = accounts.iter().map(|account| (account.as_str(), Rights::FULL));
                 registry.set_security(&path, Some(SecurityDescriptor::from_grants(grants)))
             };
-            let description = |on: &str| format!("{what} on {on} restricted to {alone}");
+            let description = |on: &str| format!("{what} on {on} restricted to {allowed}");
             Some(edit(builder, hosts, description, change))
         },
     ),
     table_keyword(
-        key("import_reg", Table(&IMPORT), "Imports a `.reg` file into the registry of hosts."),
+        key(
+            "import_reg",
+            Table(ImportKeys::SPEC),
+            "Imports a `.reg` file into the registry of hosts.",
+        ),
         "An administrator double-clicks a .reg file, which sets all of its values at once.",
         |builder, table| {
-            let hosts = table.get("on").and_then(|n| builder.step_hosts(n));
-            let node = table.get("file")?;
-            let file = builder.reg_text(node);
-            let (hosts, file) = (hosts?, file?);
-            let (mut written, services) = (Registry::new(), known_key(SERVICES));
+            let keys = ImportKeys::read(table);
+            let hosts = keys.hosts.on.and_then(|on| builder.step_hosts(on));
+            let node = keys.file?;
+            let file = builder.reg_text(node)?;
+            let hosts = hosts?;
+            let mut written = Registry::new();
+            let services = known_key(SERVICES);
             written.apply_where(&file.contents, |at| at.is_within(&services));
             let origin = RegistryOrigin::Step(node, Some(&file));
             builder.check_edit(&hosts.hosts, &RegistryValues { registry: written, origin });
@@ -91,70 +153,19 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
 ];
 
-static SET: Spec = spec(
-    "a registry edit",
-    &[
-        required_key("on", Hosts, NODES_HELP),
-        REGISTRY_KEY,
-        key(
-            "value",
-            Text,
-            "The name of the registry value to set. Default: the key's default value.",
-        ),
-        required_key(
-            "data",
-            Any,
-            "The data to write, such as `7`, `\"text\"`, `[\"a\", \"b\"]` or `{ hex = \"0a ff\" \
-             }`.",
-        ),
-    ],
-);
+/// A registry key on some hosts.
+struct Place {
+    hosts: HostTarget,
+    path: KeyPath,
+}
 
-static DELETE: Spec = spec(
-    "a registry deletion",
-    &[
-        required_key("on", Hosts, NODES_HELP),
-        REGISTRY_KEY,
-        key(
-            "value",
-            Text,
-            "The name of the registry value to delete. Default: the key itself is deleted, with \
-             all of its subkeys and values.",
-        ),
-    ],
-);
-
-static PROTECT: Spec = spec(
-    "a registry permission change",
-    &[
-        required_key("on", Hosts, NODES_HELP),
-        REGISTRY_KEY,
-        required_key(
-            "accounts",
-            List(&Text),
-            "The accounts that get full control of the key; all other accounts lose access. The \
-             Cluster Service's account is \"Cluster Service\".",
-        ),
-    ],
-);
-
-static IMPORT: Spec = spec(
-    "a registry import",
-    &[
-        required_key("on", Hosts, NODES_HELP),
-        required_key(
-            "file",
-            Text,
-            "The path of a `.reg` file, or its contents as a multi-line string.",
-        ),
-    ],
-);
-
-/// Reads the target hosts (`on`) and the registry key (`key`) from `table`.
-fn hosts_and_key(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<(HostTarget, KeyPath)> {
-    let hosts = table.get("on").and_then(|n| builder.step_hosts(n));
-    let path = table.get("key").and_then(|n| builder.registry_key(n));
-    Some((hosts?, path?))
+impl PlaceKeys<'_> {
+    /// Resolves the hosts and the path, and reports the errors of both.
+    fn resolve(&self, builder: &mut PlanBuilder<'_>) -> Option<Place> {
+        let hosts = self.hosts.on.and_then(|on| builder.step_hosts(on));
+        let path = builder.registry_key(self.path.key?);
+        Some(Place { hosts: hosts?, path: path? })
+    }
 }
 
 /// Creates a step that applies `change` to the registries of `hosts`. If the change fails on a

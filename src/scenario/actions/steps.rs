@@ -1,19 +1,18 @@
 //! Steps that boot, shut down and move hosts.
 
-use crate::document::Table;
+use crate::document::{Item, Table};
 use crate::grammar::Kind::*;
-use crate::grammar::{Spec, key, required_key, spec};
+use crate::grammar::key;
 use crate::lower::AddressOwner;
-use crate::{
-    Boots, Keyword, Moves, PlanBuilder, Step, keyword, table_keyword, unavailable_reason, values,
-};
+use crate::{Boots, Keyword, Moves, PlanBuilder, Step, keyword, table_keyword, unavailable_reason};
 use std::net::Ipv4Addr;
+use winstorm_language::{Keys, Spanned};
 use winstorm_sim::{HostId, HostState, World};
 
 /// The host step keywords, most common first.
 pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
-        key("roam", Table(&ROAM), "Moves hosts to another subnet."),
+        key("roam", Table(RoamKeys::SPEC), "Moves hosts to another subnet."),
         "A user carries a laptop to another building, or an office moves. The computer gets a new \
          IP address, and clients that cached the old address cannot reach it.",
         roam,
@@ -31,7 +30,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let step = Step::at_each(&hosts, description, why_not, |host, context| {
                 context.world.shut_down(host, context.sched);
             });
-            let all_down = move |world: &World| hosts.iter().all(|it| !world.host(*it).is_up());
+            let all_down = move |world: &World| hosts.iter().all(|&host| !world.host(host).is_up());
             Some(step.with_removal_check(all_down))
         },
     ),
@@ -49,27 +48,27 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
 ];
 
-static ROAM: Spec = spec(
-    "a move",
-    &[
-        required_key("on", Hosts, "The hosts to move to another subnet."),
-        required_key("to", Ref("subnet"), "The subnet to which the hosts move."),
-        key(
-            "address",
-            Address,
-            "The new IP address, if only one host moves. Default: the next free address.",
-        ),
-    ],
-);
+#[derive(Keys)]
+#[keys(table = "a move")]
+struct RoamKeys<'a> {
+    /// The hosts to move to another subnet.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+    /// The subnet to which the hosts move.
+    #[key(required, kind = Ref("subnet"))]
+    to: Option<&'a Item>,
+    /// The new IP address, if only one host moves. Default: the next free address.
+    address: Spanned<'a, Option<Ipv4Addr>>,
+}
 
 fn roam(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let hosts = builder.host_set(table.get("on")?);
-    let to_node = table.get("to")?;
+    let keys = RoamKeys::read(table);
+    let hosts = builder.host_set(keys.on?);
+    let to_node = keys.to?;
     let to = builder.subnet(to_node)?;
     let mut addresses = Vec::new();
-    let given = table.get("address");
-    if let Some(node) = given {
-        let address = node.parse(values::address)?;
+    if let Some(node) = keys.address.item() {
+        let address = keys.address.value?;
         if hosts.len() > 1 {
             builder.report_error(node.span, "`address` cannot be used when several hosts move");
         }
@@ -84,17 +83,20 @@ fn roam(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             builder.take_address(to, address, &owner, node.span);
         }
         addresses.push(address);
-    }
-    for host in hosts.iter().filter(|_| given.is_none()) {
-        if builder.plan.hosts[host.index()].address.is_unspecified() {
-            // The host obtains its own address on the new subnet.
-            addresses.push(Ipv4Addr::UNSPECIFIED);
-            continue;
+    } else {
+        for host in &hosts {
+            if builder.plan.hosts[host.index()].address.is_unspecified() {
+                // The host obtains its own address on the new subnet.
+                addresses.push(Ipv4Addr::UNSPECIFIED);
+                continue;
+            }
+            let owner = format!("host `{}` after its move", builder.plan.hosts[host.index()].name);
+            let owner = AddressOwner::Other(owner.into());
+            let Some(address) = builder.require_free_address(to, owner, to_node.span) else {
+                break;
+            };
+            addresses.push(address);
         }
-        let owner = format!("host `{}` after its move", builder.plan.hosts[host.index()].name);
-        let owner = AddressOwner::Other(owner.into());
-        let Some(address) = builder.require_free_address(to, owner, to_node.span) else { break };
-        addresses.push(address);
     }
     let subnet = &builder.plan.subnets[to.index()].name;
     let there = match addresses.as_slice() {

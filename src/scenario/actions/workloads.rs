@@ -1,84 +1,58 @@
 //! Workloads that boot, shut down and move clients. Each host has its own random number stream.
 
-use crate::document::Table;
+use crate::document::{Item, Table};
 use crate::grammar::Kind::*;
-use crate::grammar::{Spec, key, required_key, spec};
+use crate::grammar::key;
+use crate::parameters::keyword_enum;
 use crate::workload::Work;
 use crate::{
     Boot, Keyword, Moves, NextWork, PlanBuilder, Workload, WorkloadRef, amounts, table_keyword,
-    values,
 };
-use winstorm_base::{RngStream, SimDuration, SimTime};
+use std::ops;
+use winstorm_base::{DurationRange, RngStream, SimDuration, SimTime};
+use winstorm_language::{Keys, Spanned};
 use winstorm_sim::{HostState, StopKind};
 
 /// The built-in workload keywords, most common first.
 pub(super) static WORKLOADS: &[Keyword<Workload>] = &[
     table_keyword(
-        key("boot_storm", Table(&BOOT_STORM), "Powers on many hosts within a short time."),
+        key("boot_storm", Table(BootStormKeys::SPEC), "Powers on many hosts within a short time."),
         "On Monday morning, or just after a power failure, all computers start together and \
          register their names with the same server.",
         boot_storm,
     ),
     table_keyword(
-        key("churn", Table(&CHURN), "Repeatedly powers hosts off and on at random times."),
+        key("churn", Table(ChurnKeys::SPEC), "Repeatedly powers hosts off and on at random times."),
         "Users come and go: they shut down computers over lunch, close laptops, or let batteries \
          run out.",
         churn,
     ),
     table_keyword(
-        key("roaming", Table(&ROAMING), "Repeatedly moves hosts between subnets at random times."),
+        key(
+            "roaming",
+            Table(RoamingKeys::SPEC),
+            "Repeatedly moves hosts between subnets at random times.",
+        ),
         "Users carry laptops from meeting to meeting, and each laptop gets a new IP address on \
          every subnet.",
         roaming,
     ),
 ];
 
-static BOOT_STORM: Spec = spec(
-    "a boot storm",
-    &[
-        required_key("hosts", Hosts, "The hosts that take part in the workload."),
-        required_key("at", Time, "The earliest time at which a host is powered on."),
-        required_key(
-            "within",
-            Duration,
-            "The period within which all of the hosts are powered on.",
-        ),
-        key(
-            "distribution",
-            Keyword(&["uniform", "exponential", "burst-front"]),
-            "How the boot times are distributed: `uniform` spreads them evenly, `exponential` \
-             makes early times more likely, and `burst-front` puts half of them in the first \
-             tenth of the period. Default: `uniform`.",
-        ),
-    ],
-);
+#[derive(Keys)]
+struct ClientKeys<'a> {
+    /// The hosts that take part in the workload.
+    #[key(required, kind = Hosts)]
+    hosts: Option<&'a Item>,
+}
 
-static CHURN: Spec = spec(
-    "a churn workload",
-    &[
-        required_key("hosts", Hosts, "The hosts that take part in the workload."),
-        required_key("every", Interval, "The mean time for which a host stays on."),
-        required_key("off_for", Range, "How long a host stays off."),
-        key(
-            "clean",
-            Switch,
-            "Whether hosts shut down cleanly instead of losing power. Default: `true`.",
-        ),
-        key("from", Time, "The time at which the workload starts. Default: `00:00`."),
-        key("until", Time, "The time at which the workload ends. Default: the end of the run."),
-    ],
-);
-
-static ROAMING: Spec = spec(
-    "a roaming workload",
-    &[
-        required_key("hosts", Hosts, "The hosts that take part in the workload."),
-        required_key("to", Refs("subnet"), "The subnets between which the hosts move."),
-        required_key("every", Interval, "The mean time for which a host stays on one subnet."),
-        key("from", Time, "The time at which the workload starts. Default: `00:00`."),
-        key("until", Time, "The time at which the workload ends. Default: the end of the run."),
-    ],
-);
+#[derive(Keys)]
+struct PeriodKeys<'a> {
+    /// The time at which the workload starts. Default: `00:00`.
+    from: Spanned<'a, Option<SimTime>>,
+    /// The time at which the workload ends. Default: the end of the run.
+    until: Spanned<'a, Option<SimTime>>,
+}
 
 /// The distribution of arrival times over a period.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -92,33 +66,61 @@ enum Arrivals {
     BurstFront,
 }
 
+keyword_enum! { Arrivals {
+    "uniform" => Uniform,
+    "exponential" => Exponential,
+    "burst-front" => BurstFront,
+} }
+
+#[derive(Keys)]
+#[keys(table = "a boot storm")]
+struct BootStormKeys<'a> {
+    #[key(flatten)]
+    clients: ClientKeys<'a>,
+    /// The earliest time at which a host is powered on.
+    #[key(required)]
+    at: Spanned<'a, Option<SimTime>>,
+    /// The period within which all of the hosts are powered on.
+    #[key(required)]
+    within: Spanned<'a, Option<SimDuration>>,
+    /// How the boot times are distributed: `uniform` spreads them evenly, `exponential` makes early
+    /// times more likely, and `burst-front` puts half of them in the first tenth of the period.
+    #[key(default = "uniform")]
+    distribution: Arrivals,
+}
+
 fn boot_storm(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
-    let at = builder.legacy_start(table, "at");
-    let within = table.parse("within", values::duration);
-    if let (Some(at), Some(within), Some(node)) = (at, within, table.get("within"))
+    let keys = BootStormKeys::read(table);
+    let at = builder.start(keys.at);
+    let within = keys.within.value;
+    // A start after the end of the run has been reported already.
+    if let (Some(at), Some(within)) = (at, within)
         && at <= SimTime::ZERO + builder.plan.duration
     {
-        builder.check_within_run(at + within, node.span);
+        builder.check_within_run(at + within, keys.within.span());
     }
-    let hosts = builder.legacy_clients_in(table)?;
+    let selector = keys.clients.hosts?;
+    let hosts = builder.clients(selector)?;
     let workload = WorkloadRef(builder.plan.workloads.len() as u32);
     for &host in &hosts {
         let plan = &mut builder.plan.hosts[host.index()];
         if let Boot::ByWorkload(_) = plan.boot {
             let message = format!("`{}` is already part of a boot storm", plan.name);
-            builder.report_error(table.span("hosts"), message);
+            builder.report_error(selector.span, message);
             break;
         }
         plan.boot = Boot::ByWorkload(workload);
     }
-    let (law, spread) = match table.text("distribution") {
-        Some("exponential") => (Arrivals::Exponential, "at a decreasing rate"),
-        Some("burst-front") => (Arrivals::BurstFront, "half of them in the first tenth"),
-        _ => (Arrivals::Uniform, "spread evenly"),
+    let law = keys.distribution;
+    let spread = match law {
+        Arrivals::Uniform => "spread evenly",
+        Arrivals::Exponential => "at a decreasing rate",
+        Arrivals::BurstFront => "half of them in the first tenth",
     };
     let (at, within) = (at?, within?);
     let who = builder.describer().hosts(&hosts);
-    let (begins, all) = (amounts::clock(at), amounts::time(within));
+    let begins = amounts::clock(at);
+    let all = amounts::time(within);
     let description = format!("{who} powered on within {all} of {begins}, {spread}");
     let workload =
         Workload::new(description, hosts, move |stream| at + arrival(law, within, stream), None);
@@ -139,15 +141,36 @@ fn arrival(law: Arrivals, within: SimDuration, stream: &mut RngStream) -> SimDur
     }
 }
 
+#[derive(Keys)]
+#[keys(table = "a churn workload")]
+struct ChurnKeys<'a> {
+    #[key(flatten)]
+    clients: ClientKeys<'a>,
+    /// The mean time for which a host stays on.
+    #[key(required, kind = Interval)]
+    every: Option<SimDuration>,
+    /// How long a host stays off.
+    #[key(required)]
+    off_for: Option<DurationRange>,
+    /// Whether hosts shut down cleanly instead of losing power.
+    #[key(default = true)]
+    clean: bool,
+    #[key(flatten)]
+    period: PeriodKeys<'a>,
+}
+
 fn churn(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
-    let (from, until) = builder.legacy_window(table);
-    let hosts = builder.legacy_clients_in(table)?;
-    let every = table.parse("every", values::interval)?;
-    let off_for = table.parse("off_for", values::range)?;
-    let clean = table.switch("clean").unwrap_or(true);
-    let (who, how) =
-        (builder.describer().hosts(&hosts), if clean { "shut down cleanly" } else { "lose power" });
-    let (on, off) = (amounts::time(every), amounts::drawn(off_for));
+    let keys = ChurnKeys::read(table);
+    let ops::Range { start: from, end: until } =
+        builder.window(keys.period.from, keys.period.until);
+    let hosts = builder.clients(keys.clients.hosts?)?;
+    let every = keys.every?;
+    let off_for = keys.off_for?;
+    let clean = keys.clean;
+    let who = builder.describer().hosts(&hosts);
+    let how = if clean { "shut down cleanly" } else { "lose power" };
+    let on = amounts::time(every);
+    let off = amounts::drawn(off_for);
     let when = amounts::span(from, until);
     let description = format!("{who} {how} after {on} on average and stay off for {off}, {when}");
     let first = move |stream: &mut RngStream| from + stream.exponential(every);
@@ -182,20 +205,39 @@ fn churn(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
     Some(Workload::new(description, hosts, first, Some(work)))
 }
 
+#[derive(Keys)]
+#[keys(table = "a roaming workload")]
+struct RoamingKeys<'a> {
+    #[key(flatten)]
+    clients: ClientKeys<'a>,
+    /// The subnets between which the hosts move.
+    #[key(required, kind = Refs("subnet"))]
+    to: Spanned<'a, &'a [Item]>,
+    /// The mean time for which a host stays on one subnet.
+    #[key(required, kind = Interval)]
+    every: Option<SimDuration>,
+    #[key(flatten)]
+    period: PeriodKeys<'a>,
+}
+
 fn roaming(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
-    let (from, until) = builder.legacy_window(table);
-    let hosts = builder.legacy_clients_in(table);
-    let to: Vec<_> = table.items("to").iter().filter_map(|n| builder.subnet(n)).collect();
-    let every = table.parse("every", values::interval)?;
+    let keys = RoamingKeys::read(table);
+    let ops::Range { start: from, end: until } =
+        builder.window(keys.period.from, keys.period.until);
+    let hosts = keys.clients.hosts.and_then(|hosts| builder.clients(hosts));
+    let to: Vec<_> = keys.to.value.iter().filter_map(|name| builder.subnet(name)).collect();
+    let every = keys.every?;
     let hosts = hosts?;
-    let stuck = hosts.iter().find(|h| to == [builder.plan.hosts[h.index()].subnet]);
-    if let (Some(host), Some(node)) = (stuck, table.get("to")) {
+    let stuck = hosts.iter().find(|host| to == [builder.plan.hosts[host.index()].subnet]);
+    if let Some(host) = stuck {
         let message = format!("`{}` is already on this subnet", builder.plan.name_of(*host));
-        builder.out.refuse(node.span, message, "add another subnet to `to`");
+        builder.out.refuse(keys.to.span(), message, "add another subnet to `to`");
     }
-    let names = Vec::from_iter(to.iter().map(|it| &*builder.plan.subnets[it.index()].name));
-    let (who, between) = (builder.describer().hosts(&hosts), names.join(", "));
-    let (mean, when) = (amounts::time(every), amounts::span(from, until));
+    let names = Vec::from_iter(to.iter().map(|subnet| &*builder.plan.subnets[subnet.index()].name));
+    let who = builder.describer().hosts(&hosts);
+    let between = names.join(", ");
+    let mean = amounts::time(every);
+    let when = amounts::span(from, until);
     let description = format!("{who} move between {between} every {mean} on average, {when}");
     let first = move |stream: &mut RngStream| from + stream.exponential(every);
     let work: Work = Box::new(move |host, context, stream| {

@@ -2,14 +2,16 @@
 //! passes everything else.
 
 use super::partition::Side;
-use super::*;
-use crate::parameters::Setting;
-use winstorm_sim::net::PacketFilter;
+use crate::document::{Item, Table};
+use crate::grammar::{Kind, key};
+use crate::{Fault, Keyword, PlanBuilder, Undo, table_keyword};
+use winstorm_language::Keys;
+use winstorm_sim::net::{PacketFilter, RuleEffect};
 
 pub(super) const BLOCK: Keyword<Fault> = table_keyword(
     key(
         "block",
-        Table(&FILTER),
+        Kind::Table(BlockKeys::SPEC),
         "Drops broadcasts, or packets sent to certain ports. As in `partition`, a side can be a role.",
     ),
     "A firewall blocks a port, or a computer with the wrong subnet mask ignores its neighbors' \
@@ -17,30 +19,27 @@ pub(super) const BLOCK: Keyword<Fault> = table_keyword(
     block,
 );
 
-static FILTER: Spec = spec(
-    "a packet filter",
-    &[
-        required_key("to", Hosts, "The subnets or hosts that do not receive the packets."),
-        key("from", Hosts, "The subnets or hosts whose packets are dropped. Default: all senders."),
-        key(
-            "ports",
-            List(&Number(1, 65_535)),
-            "The UDP and TCP destination ports to block. Default: all ports.",
-        ),
-        key(
-            "only_broadcasts",
-            Switch,
-            "Whether only broadcasts are dropped, while unicast packets pass. Default: `false`.",
-        ),
-    ],
-);
+#[derive(Keys)]
+#[keys(table = "a packet filter")]
+struct BlockKeys<'a> {
+    /// The subnets or hosts that do not receive the packets.
+    #[key(required, kind = Hosts)]
+    to: Option<&'a Item>,
+    /// The subnets or hosts whose packets are dropped. Default: all senders.
+    #[key(kind = Hosts)]
+    from: Option<&'a Item>,
+    /// The UDP and TCP destination ports to block. Default: all ports.
+    #[key(kind = List(&Number(1, 65_535)))]
+    ports: Vec<u16>,
+    /// Whether only broadcasts are dropped, while unicast packets pass.
+    #[key(default = false)]
+    only_broadcasts: bool,
+}
 
 fn block(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Fault> {
-    let to = Side::read(builder, table.get("to")?);
-    let from = table.get("from").map(|node| Side::read(builder, node));
-    let ports =
-        Vec::from_iter(table.items("ports").iter().filter_map(u32::read).map(|port| port as u16));
-    let only_broadcasts = table.is_on("only_broadcasts");
+    let BlockKeys { to, from, ports, only_broadcasts } = BlockKeys::read(table);
+    let to = Side::read(builder, to?);
+    let from = from.map(|node| Side::read(builder, node));
     if ports.is_empty() && !only_broadcasts {
         let hint = "add `ports` or `only_broadcasts`, or use `partition` to block all traffic";
         builder.out.refuse(
@@ -55,6 +54,7 @@ fn block(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Fault> {
         .as_ref()
         .map(|from| format!(" from {}", from.describe(&describer)))
         .unwrap_or_default();
+    // Reports append the hosts that had a role, so the role must end the description.
     let names_senders_last = from.as_ref().is_some_and(Side::has_role);
     if !names_senders_last {
         description += &senders;
@@ -67,7 +67,8 @@ fn block(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Fault> {
     if names_senders_last {
         description += &senders;
     }
-    let (parts, hosts) = (to.parts(), Side::first_role(from.iter().chain([&to])));
+    let parts = to.parts();
+    let hosts = Side::first_role(from.iter().chain([&to]));
     let fault = Fault::new(description, move |hit, context| {
         let from = from.as_ref().map(|side| side.members(context.world));
         let filter = PacketFilter {

@@ -1,20 +1,39 @@
 //! The `clock_jump` fault (Q246568). The jump is instantaneous; if the fault has a duration, the
 //! jump is reversed at its end.
 
-use super::*;
+use crate::document::Item;
+use crate::grammar::{Kind, key};
 use crate::serving::ClockChanged;
+use crate::{Fault, Keyword, amounts, table_keyword};
 use winstorm_base::Scheduler;
+use winstorm_language::Keys;
+
+#[derive(Keys)]
+#[keys(table = "a clock jump")]
+struct ClockJumpKeys<'a> {
+    /// The hosts whose clocks jump.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+    /// The size and direction of the jump, such as `+2h` or `-30min`.
+    #[key(required)]
+    by: Option<i64>,
+}
 
 pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
-    key("clock_jump", Table(&JUMP), "Sets the clocks of hosts forward or back."),
+    key(
+        "clock_jump",
+        Kind::Table(ClockJumpKeys::SPEC),
+        "Sets the clocks of hosts forward or back.",
+    ),
     "An administrator sets the clock manually, or the clock battery is dead. Records and \
      leases then expire immediately or much too late.",
     |builder, table| {
-        let hosts = builder.target(table.get("on")?);
-        let by = table.parse("by", values::signed)?;
-        let who = builder.describer().target(hosts.as_ref()?);
+        let keys = ClockJumpKeys::read(table);
+        let hosts = builder.target(keys.on?)?;
+        let by = keys.by?;
+        let who = builder.describer().target(&hosts);
         let description = format!("the clock of {who} jumps by {}", amounts::signed(by));
-        let candidates = hosts.as_ref()?.hosts.clone();
+        let candidates = hosts.hosts.clone();
         let fact = crate::SetsClocks(candidates.clone());
         builder.warn_no_effect_if(move |builder| {
             let mut services = candidates.iter().flat_map(|&host| builder.plan.services_of(host));
@@ -22,22 +41,10 @@ pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
             let hint = "a jump moves no timer; use `clock_drift` for that";
             services.all(|service| !service.reads_date).then(|| (message.into(), hint))
         });
-        let fault = Fault::for_each_host(hosts?, description, move |host, begins, context| {
+        let fault = Fault::for_each_host(hosts, description, move |host, begins, context| {
             context.world.clock_jump(host, if begins { by } else { -by }, context.sched);
             context.world.events.emit(context.sched.now(), host, ClockChanged);
         });
         Some(fault.instantaneous().with_facts(vec![fact]))
     },
-);
-
-static JUMP: Spec = spec(
-    "a clock jump",
-    &[
-        required_key("on", Hosts, "The hosts whose clocks jump."),
-        required_key(
-            "by",
-            Signed,
-            "The size and direction of the jump, such as `+2h` or `-30min`.",
-        ),
-    ],
 );

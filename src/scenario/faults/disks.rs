@@ -1,77 +1,77 @@
 //! The `slow_disk` and `full_disk` faults, for the local disks of hosts and for shared disks.
 
-use super::*;
-use crate::DiskImpairment;
-use crate::document::Span;
+use crate::document::{Item, Span};
+use crate::grammar::{Kind, key};
+use crate::{DiskImpairment, Fault, HostTarget, Keyword, PlanBuilder, keyword, table_keyword};
+use winstorm_language::Keys;
 
 const SLOW: &str = "slow disk";
 const FULL: &str = "full disk";
 
+/// The disks of either fault. `full_disk` has no other keys.
+#[derive(Keys)]
+#[keys(table = "a full disk")]
+struct AffectedDiskKeys<'a> {
+    /// The hosts whose local disks are affected. Specify either `on` or `disk`. Default: none.
+    #[key(kind = Hosts)]
+    on: Option<&'a Item>,
+    /// The shared disks that are affected. Specify either `on` or `disk`. Default: none.
+    #[key(kind = Refs("disk"))]
+    disk: Option<&'a Item>,
+}
+
+#[derive(Keys)]
+#[keys(table = "a slow disk")]
+struct SlowDiskKeys<'a> {
+    #[key(flatten)]
+    disks: AffectedDiskKeys<'a>,
+    /// The factor by which disk operations are slowed down. If several faults overlap, the largest
+    /// factor applies.
+    #[key(required, range = 2..=100_000)]
+    factor: Option<u32>,
+}
+
 pub(super) const SLOW_DISK: Keyword<Fault> = table_keyword(
     key(
         "slow_disk",
-        Table(&SLOWER),
+        Kind::Table(SlowDiskKeys::SPEC),
         "Makes every read and write on a local or shared disk take longer.",
     ),
     "A backup is running, a RAID array is rebuilding, or the disk is failing. Every write is many \
      times slower, and so is every response that waits for a write. An operation that has \
      begun keeps its duration when the fault ends.",
     |builder, table| {
-        let factor = u32::try_from(table.count("factor")?).ok()?;
-        read_table(builder, table, table.start(), DiskImpairment::Slow { factor })
+        let keys = SlowDiskKeys::read(table);
+        let impairment = DiskImpairment::Slow { factor: keys.factor? };
+        on_disks(builder, &keys.disks, table.start(), impairment)
     },
 );
 
 pub(super) const FULL_DISK: Keyword<Fault> = keyword(
     key(
         "full_disk",
-        Either(FULL_KINDS),
+        Kind::Either(FULL_KINDS),
         "Makes every write fail that needs more space on a local or shared disk.",
     ),
     "Log files have used up the free space. A database that needs to grow stops working until an \
      administrator frees some space.",
     |builder, entry| match entry.node.table() {
-        Some(table) => read_table(builder, table, entry.node.span, DiskImpairment::Full),
+        Some(table) => {
+            on_disks(builder, &AffectedDiskKeys::read(table), entry.node.span, DiskImpairment::Full)
+        }
         None => fill_by_name(builder, &entry.node),
     },
 );
 
-const FULL_KINDS: &[Kind] = &[Hosts, Refs("disk"), Table(&FILLED)];
+const FULL_KINDS: &[Kind] = &[Kind::Hosts, Kind::Refs("disk"), Kind::Table(AffectedDiskKeys::SPEC)];
 
-const HOSTS: Key = key(
-    "on",
-    Hosts,
-    "The hosts whose local disks are affected. Specify either `on` or `disk`. Default: none.",
-);
-const DISK: Key = key(
-    "disk",
-    Refs("disk"),
-    "The shared disks that are affected. Specify either `on` or `disk`. Default: none.",
-);
-
-static FILLED: Spec = spec("a full disk", &[HOSTS, DISK]);
-
-static SLOWER: Spec = spec(
-    "a slow disk",
-    &[
-        HOSTS,
-        DISK,
-        required_key(
-            "factor",
-            Number(2, 100_000),
-            "The factor by which disk operations are slowed down. If several faults overlap, the \
-             largest factor applies.",
-        ),
-    ],
-);
-
-fn read_table(
+fn on_disks(
     builder: &mut PlanBuilder<'_>,
-    table: &Table,
+    keys: &AffectedDiskKeys<'_>,
     span: Span,
     impairment: DiskImpairment,
 ) -> Option<Fault> {
-    match (table.get("on"), table.get("disk")) {
+    match (keys.on, keys.disk) {
         (Some(hosts), None) => on_local_disks(builder, hosts, impairment),
         (None, Some(disks)) => on_shared_disks(builder, disks, impairment),
         _ => {
@@ -149,7 +149,7 @@ fn unused_disk_warning(
     hosts: &HostTarget,
     builder: &PlanBuilder<'_>,
 ) -> Option<(String, &'static str)> {
-    if let Some(&host) = hosts.hosts.iter().find(|&&it| builder.plan.runs_program(it)) {
+    if let Some(&host) = hosts.hosts.iter().find(|&&host| builder.plan.runs_program(host)) {
         let name = builder.plan.name_of(host);
         let message = format!("this fault has no effect on the external program of `{name}`");
         return Some((

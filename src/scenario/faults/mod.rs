@@ -19,15 +19,7 @@ mod service_crash;
 mod slow_host;
 mod switch_down;
 
-use crate::document::{Entry, Item, Table};
-use crate::grammar::Kind::*;
-use crate::grammar::{Key, Kind, Spec, key, required_key, spec};
-use crate::{
-    Describer, Fault, HostTarget, Keyword, NODES_HELP, PlanBuilder, Undo, amounts, keyword,
-    off_already, table_keyword, values,
-};
-use winstorm_sim::HostId;
-use winstorm_sim::net::{Carrier, RuleEffect};
+use crate::{Fault, Keyword};
 
 /// The built-in fault keywords, most common first.
 pub(crate) static FAULTS: &[Keyword<Fault>] = &[

@@ -1,20 +1,19 @@
 //! The `crash`, `power_cut`, `reboot` and `wipe` faults: hosts go down, and boot again when the
 //! fault ends.
 
-use super::*;
-use crate::grammar::{
-    Kind::{self, Either, Table},
-    Spec, required_key, spec,
-};
-use crate::{ActionContext, Occurrence};
-use winstorm_base::SimDuration;
+use crate::document::{Entry, Item};
+use crate::grammar::{Kind, key};
+use crate::parameters::keyword_enum;
+use crate::{ActionContext, Fault, Keyword, Occurrence, PlanBuilder, Undo, keyword};
+use winstorm_base::{SimDuration, keyword_of};
+use winstorm_language::Keys;
 use winstorm_sim::StopKind;
 use winstorm_sim::disk::PendingWrites;
 
 pub(super) const CRASH: Keyword<Fault> = keyword(
     key(
         "crash",
-        Hosts,
+        Kind::Hosts,
         "Crashes the operating system; the disk keeps all writes that it has accepted.",
     ),
     "A server shows a blue screen, or hangs until it is reset. It does not release its names, so \
@@ -22,10 +21,37 @@ pub(super) const CRASH: Keyword<Fault> = keyword(
     |builder, entry| outage(builder, entry, StopKind::Crash, ["crashes", "crash"]),
 );
 
+#[derive(Keys)]
+#[keys(table = "a power cut")]
+struct PowerCutKeys<'a> {
+    /// The hosts that lose power.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+    /// What happens to all the disk writes that are not yet durable. A write of a single sector
+    /// cannot be torn, and is kept or lost at random. Default: each write is lost, kept or torn at
+    /// random.
+    #[key(kind = Kind::Keyword(&["lost", "kept", "torn"]))]
+    writes: Option<UnflushedWrites>,
+}
+
+/// The keywords for [`PendingWrites`], whose crate does not know the scenario language.
+#[derive(Copy, Clone, PartialEq)]
+enum UnflushedWrites {
+    Lost,
+    Kept,
+    Torn,
+}
+
+keyword_enum! { UnflushedWrites {
+    "lost" => Lost,
+    "kept" => Kept,
+    "torn" => Torn,
+} }
+
 pub(super) const POWER_CUT: Keyword<Fault> = keyword(
     key(
         "power_cut",
-        Either(CUT_SYNTAXES),
+        Kind::Either(CUT_SYNTAXES),
         "Cuts the power; each unflushed disk write is lost, kept or torn.",
     ),
     "The power fails, or the plug is pulled. Each write that the disk had not finished may be \
@@ -33,31 +59,17 @@ pub(super) const POWER_CUT: Keyword<Fault> = keyword(
     |builder, entry| outage(builder, entry, StopKind::PowerCut, ["loses power", "lose power"]),
 );
 
-const CUT_SYNTAXES: &[Kind] = &[Hosts, Table(&CUT)];
-
-static CUT: Spec = spec(
-    "a power cut",
-    &[
-        required_key("on", Hosts, "The hosts that lose power."),
-        key(
-            "writes",
-            Kind::Keyword(&["lost", "kept", "torn"]),
-            "What happens to all the disk writes that are not yet durable. A write of a single sector \
-             cannot be torn, and is kept or lost at random. Default: each write is lost, kept or torn \
-             at random.",
-        ),
-    ],
-);
+const CUT_SYNTAXES: &[Kind] = &[Kind::Hosts, Kind::Table(PowerCutKeys::SPEC)];
 
 pub(super) const REBOOT: Keyword<Fault> = keyword(
-    key("reboot", Hosts, "Shuts hosts down cleanly and restarts them."),
+    key("reboot", Kind::Hosts, "Shuts hosts down cleanly and restarts them."),
     "An update requires a restart. Services stop in order, names are released, and the computer \
      starts again a minute later.",
     |builder, entry| outage(builder, entry, StopKind::ShutDown, ["reboots", "reboot"]),
 );
 
 pub(super) const WIPE: Keyword<Fault> = keyword(
-    key("wipe", Hosts, "Cuts the power and erases the disk."),
+    key("wipe", Kind::Hosts, "Cuts the power and erases the disk."),
     "A computer is replaced or reinstalled. It has the same name and IP address, but an empty \
      disk.",
     |builder, entry| {
@@ -80,19 +92,30 @@ fn outage(
     how: StopKind,
     predicate: [&str; 2],
 ) -> Option<Fault> {
-    let hosts = builder.target(entry.node.or_key("on")?)?;
+    // Only `power_cut` has a long form. The short form is the value of `on`.
+    let keys = match entry.node.table() {
+        Some(table) => PowerCutKeys::read(table),
+        None => PowerCutKeys { on: Some(&entry.node), writes: None },
+    };
+    let hosts = builder.target(keys.on?)?;
     let mut description = builder.describer().clause(&hosts, predicate);
-    let word = entry.node.keys().text("writes");
-    description.extend(word.map(|word| format!(", and unflushed writes are {word}")));
-    let writes = word.map(|word| match word {
-        "lost" => PendingWrites::Lost,
-        "kept" => PendingWrites::Kept,
-        _ => PendingWrites::Torn,
-    });
+    let mut writes = None;
+    if let Some(fate) = keys.writes {
+        description += &format!(", and unflushed writes are {}", keyword_of(fate));
+        writes = Some(match fate {
+            UnflushedWrites::Lost => PendingWrites::Lost,
+            UnflushedWrites::Kept => PendingWrites::Kept,
+            UnflushedWrites::Torn => PendingWrites::Torn,
+        });
+    }
     let fault = Fault::new(description, move |hit, context| {
-        hit.hosts.iter().for_each(|host| context.world.set_pending_writes(*host, writes));
+        for &host in &hit.hosts {
+            context.world.set_pending_writes(host, writes);
+        }
         let undo = stop_hosts(hit, how, context);
-        hit.hosts.iter().for_each(|host| context.world.set_pending_writes(*host, None));
+        for &host in &hit.hosts {
+            context.world.set_pending_writes(host, None);
+        }
         undo
     });
     let default_duration = (how == StopKind::ShutDown).then_some(REBOOT_TAKES);

@@ -1,78 +1,103 @@
 //! The `loss`, `delay` and `duplicate` faults: datagrams are impaired on some links, on some
 //! subnets, or to and from some hosts.
 
-use super::*;
-use crate::AffectedPart;
 use crate::diagnose::{Diagnostic, nearest};
-use winstorm_base::{ActorId, Odds};
-use winstorm_sim::net::{BurstLoss, Impairment, RuleScope};
+use crate::document::Item;
+use crate::grammar::{Kind, key};
+use crate::{AffectedPart, Fault, Keyword, PlanBuilder, Undo, amounts, table_keyword};
+use winstorm_base::{ActorId, DurationRange, Odds};
+use winstorm_language::{Keys, Spanned};
+use winstorm_sim::HostId;
+use winstorm_sim::net::{BurstLoss, Carrier, Impairment, RuleEffect, RuleScope};
+
+#[derive(Keys)]
+struct PlaceKeys<'a> {
+    /// The links, subnets or hosts whose packets are affected.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+}
+
+#[derive(Keys)]
+#[keys(table = "a packet loss fault")]
+struct LossKeys<'a> {
+    #[key(flatten)]
+    place: PlaceKeys<'a>,
+    /// The probability that a packet is lost.
+    #[key(required)]
+    odds: Option<Odds>,
+    /// The mean number of consecutive packets that are lost together; `odds` remains the overall
+    /// share of lost packets. Default: each packet is lost independently.
+    #[key(range = 2..=1_000_000)]
+    burst: Spanned<'a, Option<u32>>,
+}
 
 pub(super) const LOSS: Keyword<Fault> = table_keyword(
     key(
         "loss",
-        Table(&LOSS_WINDOW),
+        Kind::Table(LossKeys::SPEC),
         "Drops packets with a given probability, singly or in bursts.",
     ),
     "A bad cable, a congested link or a weak wireless signal loses some packets, so senders must \
      retransmit.",
-    |builder, table| match table.get("burst") {
-        None => by_odds(builder, table, Impairment::Loss, "are lost"),
-        Some(_) => {
-            let effect = bursts(builder, table);
-            impaired(builder, table, effect)
-        }
+    |builder, table| {
+        let keys = LossKeys::read(table);
+        let effect = if keys.burst.is_present() {
+            bursts(builder, &keys)
+        } else {
+            keys.odds.map(|odds| by_odds(odds, Impairment::Loss, "are lost"))
+        };
+        impaired(builder, &keys.place, effect)
     },
 );
 
-static LOSS_WINDOW: Spec = spec(
-    "a packet loss fault",
-    &[
-        required_key("on", Hosts, "The links, subnets or hosts whose packets are affected."),
-        required_key("odds", Odds, "The probability that a packet is lost."),
-        key(
-            "burst",
-            Number(2, 1_000_000),
-            "The mean number of consecutive packets that are lost together; `odds` remains the \
-             overall share of lost packets. Default: each packet is lost independently.",
-        ),
-    ],
-);
-
-static ODDS_WINDOW: Spec = spec(
-    "a packet duplication fault",
-    &[
-        required_key("on", Hosts, "The links, subnets or hosts whose packets are affected."),
-        required_key("odds", Odds, "The probability that a packet is affected."),
-    ],
-);
+#[derive(Keys)]
+#[keys(table = "a packet delay fault")]
+struct DelayKeys<'a> {
+    #[key(flatten)]
+    place: PlaceKeys<'a>,
+    /// The delay that is added to each packet.
+    #[key(required)]
+    by: Option<DurationRange>,
+}
 
 pub(super) const DELAY: Keyword<Fault> = table_keyword(
-    key("delay", Table(&DELAY_WINDOW), "Adds a delay to every packet."),
+    key("delay", Kind::Table(DelayKeys::SPEC), "Adds a delay to every packet."),
     "Traffic takes a longer route because the direct link is down, or a backup saturates the \
      link. All packets arrive, but late.",
     |builder, table| {
-        let effect = table.parse("by", values::range).map(|by| Effect {
+        let keys = DelayKeys::read(table);
+        let effect = keys.by.map(|by| Effect {
             impairment: Impairment::Delay(by.low, by.high),
             subject: "packets".into(),
             fate: format!("are delayed by {}", amounts::drawn(by)),
         });
-        impaired(builder, table, effect)
+        impaired(builder, &keys.place, effect)
     },
 );
 
-static DELAY_WINDOW: Spec = spec(
-    "a packet delay fault",
-    &[
-        required_key("on", Hosts, "The links, subnets or hosts whose packets are affected."),
-        required_key("by", Range, "The delay that is added to each packet."),
-    ],
-);
+#[derive(Keys)]
+#[keys(table = "a packet duplication fault")]
+struct DuplicateKeys<'a> {
+    #[key(flatten)]
+    place: PlaceKeys<'a>,
+    /// The probability that a packet is affected.
+    #[key(required)]
+    odds: Option<Odds>,
+}
 
 pub(super) const DUPLICATE: Keyword<Fault> = table_keyword(
-    key("duplicate", Table(&ODDS_WINDOW), "Duplicates packets with a given probability."),
+    key(
+        "duplicate",
+        Kind::Table(DuplicateKeys::SPEC),
+        "Duplicates packets with a given probability.",
+    ),
     "Two switches are connected in a loop, or a wireless bridge retransmits packets that had \
      already arrived. Servers then respond twice.",
-    |builder, table| by_odds(builder, table, Impairment::Duplicate, "are duplicated"),
+    |builder, table| {
+        let keys = DuplicateKeys::read(table);
+        let effect = keys.odds.map(|odds| by_odds(odds, Impairment::Duplicate, "are duplicated"));
+        impaired(builder, &keys.place, effect)
+    },
 );
 
 /// An impairment, and the phrases that describe it.
@@ -86,10 +111,14 @@ struct Effect {
 
 /// Creates a fault that impairs datagrams on the links, subnets or hosts named by the key `on`.
 ///
-/// `how` is `None` if the fault's own keys are invalid; `on` is checked all the same.
-fn impaired(builder: &mut PlanBuilder<'_>, table: &Table, how: Option<Effect>) -> Option<Fault> {
-    let (scopes, on) = scopes(builder, table.get("on")?)?;
-    let Effect { impairment, subject, fate } = how?;
+/// `effect` is `None` if the fault's own keys are invalid; `on` is checked all the same.
+fn impaired(
+    builder: &mut PlanBuilder<'_>,
+    place: &PlaceKeys<'_>,
+    effect: Option<Effect>,
+) -> Option<Fault> {
+    let (scopes, on) = scopes(builder, place.on?)?;
+    let Effect { impairment, subject, fate } = effect?;
     let parts = Vec::from_iter(scopes.iter().filter_map(|scope| match *scope {
         RuleScope::Link(link) => Some(AffectedPart::Carrier(Carrier::Link(link))),
         RuleScope::Subnet(subnet) => Some(AffectedPart::Subnet(subnet)),
@@ -105,23 +134,16 @@ fn impaired(builder: &mut PlanBuilder<'_>, table: &Table, how: Option<Effect>) -
     Some(fault.with_facts(parts))
 }
 
-/// Creates a fault that affects datagrams at random, with the probability given by the key `odds`
-/// in `table`. `how` builds the impairment, and `fate` describes it for the user.
-fn by_odds(
-    builder: &mut PlanBuilder<'_>,
-    table: &Table,
-    how: fn(Odds) -> Impairment,
-    fate: &str,
-) -> Option<Fault> {
-    let subject = |odds| format!("{} of packets", amounts::odds(odds));
-    let effect = |odds| Effect { impairment: how(odds), subject: subject(odds), fate: fate.into() };
-    impaired(builder, table, table.parse("odds", values::odds).map(effect))
+/// Returns an effect that hits each datagram with the probability `odds`.
+fn by_odds(odds: Odds, impairment: fn(Odds) -> Impairment, fate: &str) -> Effect {
+    let subject = format!("{} of packets", amounts::odds(odds));
+    Effect { impairment: impairment(odds), subject, fate: fate.into() }
 }
 
 /// Reads the effect of a `loss` fault that has the key `burst`.
-fn bursts(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Effect> {
-    let odds = table.parse("odds", values::odds)?;
-    let length = u32::try_from(table.count("burst")?).ok().filter(|&length| length >= 2)?;
+fn bursts(builder: &mut PlanBuilder<'_>, keys: &LossKeys<'_>) -> Option<Effect> {
+    let odds = keys.odds?;
+    let length = keys.burst.value?;
     let share = amounts::odds(odds);
     let Some(model) = BurstLoss::new(odds, length) else {
         let message = format!("bursts of {length} packets cannot lose {share} of all packets");
@@ -129,7 +151,7 @@ fn bursts(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Effect> {
             "at least one packet passes between two bursts, so `odds` can be at most {length}/{}",
             u64::from(length) + 1
         );
-        builder.out.refuse(table.span("burst"), message, hint);
+        builder.out.refuse(keys.burst.span(), message, hint);
         return None;
     };
     Some(Effect {

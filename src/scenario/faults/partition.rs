@@ -1,17 +1,20 @@
 //! The `partition` fault: nothing passes between two sides, in both directions or in one.
 
-use super::*;
-use crate::document::Toml;
+use crate::document::{Item, Toml};
 use crate::facts::PartitionedHosts;
-use crate::{AffectedPart, Selection};
+use crate::grammar::{Kind, key};
+use crate::{
+    AffectedPart, Describer, Fault, HostTarget, Keyword, PlanBuilder, Selection, Undo, keyword,
+};
 use winstorm_base::ActorId;
-use winstorm_sim::World;
-use winstorm_sim::net::{SideMembers, SubnetId};
+use winstorm_language::Keys;
+use winstorm_sim::net::{RuleEffect, SideMembers, SubnetId};
+use winstorm_sim::{HostId, World};
 
 pub(super) const PARTITION: Keyword<Fault> = keyword(
     key(
         "partition",
-        Either(SYNTAXES),
+        Kind::Either(SYNTAXES),
         "Drops all packets between two groups of hosts. A side can also be a role, such as \
          `owner-of GROUP` or `all but owner-of GROUP`, for the hosts that have it when the fault begins.",
     ),
@@ -21,20 +24,21 @@ pub(super) const PARTITION: Keyword<Fault> = keyword(
 );
 
 /// The accepted syntaxes: a list of two sides, or a table.
-const SYNTAXES: &[Kind] = &[List(&Hosts), Table(&SIDES)];
+const SYNTAXES: &[Kind] = &[Kind::List(&Kind::Hosts), Kind::Table(PartitionKeys::SPEC)];
 
-static SIDES: Spec = spec(
-    "a partition",
-    &[
-        required_key("from", Hosts, "The subnets or hosts on one side of the partition."),
-        required_key("to", Hosts, "The subnets or hosts on the other side of the partition."),
-        key(
-            "one_way",
-            Switch,
-            "Whether only packets from `from` to `to` are dropped. Default: `false`.",
-        ),
-    ],
-);
+#[derive(Keys)]
+#[keys(table = "a partition")]
+struct PartitionKeys<'a> {
+    /// The subnets or hosts on one side of the partition.
+    #[key(required, kind = Hosts)]
+    from: Option<&'a Item>,
+    /// The subnets or hosts on the other side of the partition.
+    #[key(required, kind = Hosts)]
+    to: Option<&'a Item>,
+    /// Whether only packets from `from` to `to` are dropped.
+    #[key(default = false)]
+    one_way: bool,
+}
 
 /// One side of a network partition or packet filter. The side consists of the hosts that are
 /// currently on one of `subnets`, and of the hosts in the sorted list `hosts` regardless of their
@@ -47,23 +51,26 @@ pub(super) struct Side {
 }
 
 fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
-    let (from_node, to_node, one_way) = match &node.value {
+    let PartitionKeys { from, to, one_way } = match &node.value {
         Toml::List(items) => {
             let [from, to] = items.as_slice() else {
                 builder.report_error(node.span, "a partition must have exactly two sides");
                 return None;
             };
-            (from, to, false)
+            PartitionKeys { from: Some(from), to: Some(to), one_way: false }
         }
-        Toml::Table(table) => (table.get("from")?, table.get("to")?, table.is_on("one_way")),
+        Toml::Table(table) => PartitionKeys::read(table),
         _ => return None,
     };
-    let (from, to) = (Side::read(builder, from_node), Side::read(builder, to_node));
+    let (from_node, to_node) = (from?, to?);
+    let from = Side::read(builder, from_node);
+    let to = Side::read(builder, to_node);
     // Unless the sides share a subnet, a host that is on both is named by at least one.
     let shares_subnet = from.subnets.iter().any(|subnet| to.subnets.contains(subnet));
     let named = from.hosts.iter().chain(&to.hosts).copied();
     let hosts = named.chain(builder.plan.host_refs().take_while(|_| shares_subnet));
-    if let Some(host) = hosts.filter(|&it| from.has(it, builder) && to.has(it, builder)).min() {
+    let on_both_sides = hosts.filter(|&host| from.has(host, builder) && to.has(host, builder));
+    if let Some(host) = on_both_sides.min() {
         let name = builder.plan.name_of(host);
         builder.report_error(to_node.span, format!("host `{name}` is on both sides"));
     }
@@ -72,14 +79,16 @@ fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
     if from.role.is_some() && senders == receivers {
         builder.report_error(to_node.span, "both sides have the same role");
     }
-    let description = match from.hosts.len() + from.subnets.len() {
-        _ if from.role.is_some() && one_way => {
-            format!("no packets reach {receivers} from {senders}")
-        }
-        _ if from.role.is_some() => format!("the network separates {receivers} from {senders}"),
-        _ if one_way => format!("{senders} cannot reach {receivers}"),
-        1 => format!("{senders} is cut off from {receivers}"),
-        _ => format!("{senders} are cut off from {receivers}"),
+    let description = if from.has_role() && one_way {
+        format!("no packets reach {receivers} from {senders}")
+    } else if from.has_role() {
+        format!("the network separates {receivers} from {senders}")
+    } else if one_way {
+        format!("{senders} cannot reach {receivers}")
+    } else if from.hosts.len() + from.subnets.len() == 1 {
+        format!("{senders} is cut off from {receivers}")
+    } else {
+        format!("{senders} are cut off from {receivers}")
     };
     let parts = [from.parts(), to.parts()].concat();
     let named = PartitionedHosts([&from.hosts[..], &to.hosts].concat());

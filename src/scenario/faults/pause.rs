@@ -1,15 +1,15 @@
 //! The `pause` fault: a host freezes, and later resumes where it stopped.
 
-use super::*;
-use crate::ActionContext;
-use winstorm_sim::HostState;
+use crate::grammar::{Kind, key};
+use crate::{ActionContext, Fault, Keyword, keyword};
+use winstorm_sim::{HostId, HostState};
 
 const PAUSED: &str = "paused";
 
 pub(super) const PAUSE: Keyword<Fault> = keyword(
     key(
         "pause",
-        Hosts,
+        Kind::Hosts,
         "Pauses hosts, which later resume with their state intact. A host that is off or booting \
          is paused when it comes up.",
     ),

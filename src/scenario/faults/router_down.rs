@@ -1,11 +1,11 @@
 //! The `router_down` fault: a router forwards nothing.
 
-use super::*;
-use crate::AffectedPart;
-use winstorm_sim::net::RouterId;
+use crate::grammar::{Kind, key};
+use crate::{AffectedPart, Fault, Keyword, Undo, keyword};
+use winstorm_sim::net::{Carrier, RouterId};
 
 pub(super) const ROUTER_DOWN: Keyword<Fault> = keyword(
-    key("router_down", Refs("router"), "Stops routers from forwarding any packets."),
+    key("router_down", Kind::Refs("router"), "Stops routers from forwarding any packets."),
     "A router loses power or its configuration, which isolates the subnets that it connects.",
     |builder, entry| {
         let routers = builder.network_parts_in(&entry.node, "router");
@@ -14,7 +14,7 @@ pub(super) const ROUTER_DOWN: Keyword<Fault> = keyword(
         let description = format!("router {} is down", names.join(", "));
         let parts = routers
             .iter()
-            .map(|&it| AffectedPart::Carrier(Carrier::Router(RouterId(it))))
+            .map(|&router| AffectedPart::Carrier(Carrier::Router(RouterId(router))))
             .collect();
         let fault = Fault::new(description, move |hit, context| {
             for &router in &routers {

@@ -1,9 +1,10 @@
 //! The `slow_host` fault: a server's processor takes longer by a factor. If several such faults
 //! overlap, the largest factor applies.
 
-use super::*;
+use crate::document::Item;
+use crate::grammar::{Kind, key};
+use crate::{Fault, Keyword, table_keyword};
 use winstorm_language::Keys;
-use winstorm_language::document::Item;
 
 const SLOW: &str = "slow host";
 
@@ -21,7 +22,7 @@ struct SlowHostKeys<'a> {
 pub(super) const SLOW_HOST: Keyword<Fault> = table_keyword(
     key(
         "slow_host",
-        Table(SlowHostKeys::SPEC),
+        Kind::Table(SlowHostKeys::SPEC),
         "Multiplies the processing times of servers, which the host key `cpu` sets.",
     ),
     "A runaway process or a virus scan takes most of the processor, or a virtual machine shares an \

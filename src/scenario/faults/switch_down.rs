@@ -1,15 +1,15 @@
 //! The `switch_down` fault: the hosts on a switch can reach no other host, including each other.
 
-use super::*;
-use crate::AffectedPart;
-use crate::FailureDomainKind;
+use crate::grammar::{Kind, key};
+use crate::{AffectedPart, FailureDomainKind, Fault, Keyword, Undo, keyword};
 use winstorm_base::{ActorId, SortedSet};
-use winstorm_sim::net::{SideMembers, SubnetId};
+use winstorm_sim::HostId;
+use winstorm_sim::net::{RuleEffect, SideMembers, SubnetId};
 
 pub(super) const SWITCH_DOWN: Keyword<Fault> = keyword(
     key(
         "switch_down",
-        Refs("switch"),
+        Kind::Refs("switch"),
         "Disconnects the hosts whose key `switch` names this switch from all other hosts, \
          including each other.",
     ),
@@ -27,7 +27,7 @@ pub(super) const SWITCH_DOWN: Keyword<Fault> = keyword(
             builder.report_error(entry.node.span, "expected at least one switch");
         }
         let subnets = (0..builder.plan.subnets.len() as u32).map(SubnetId).collect();
-        let parts = vec![AffectedPart::Hosts(hosts.iter().map(|it| HostId(it.0)).collect())];
+        let parts = vec![AffectedPart::Hosts(hosts.iter().map(|host| HostId(host.0)).collect())];
         let from = SideMembers { hosts, ..SideMembers::default() };
         let to = SideMembers { subnets, ..SideMembers::default() };
         let effect = RuleEffect::Partition { from, to, both_ways: true };
