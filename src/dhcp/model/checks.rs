@@ -1,6 +1,7 @@
 //! Validation of DHCP across the whole plan, such as clients that no server serves and settings
 //! that apply to no host.
 
+use super::keys::ScopeKeys;
 use crate::{ConfigError, Options, ScopeConfig, ScopeSubnet};
 use std::any::Any;
 use std::net::Ipv4Addr;
@@ -60,40 +61,43 @@ pub(super) fn facts<T: Any>(plan: &Plan) -> impl Iterator<Item = (&[HostId], &T)
     installed.flat_map(|one| one.what.facts.of().map(|fact| (&*one.hosts, fact)))
 }
 
-/// Returns the diagnostic for `error`, which was found in the scope that `table` defines.
-pub(super) fn diagnose(error: &ConfigError, scope: Span, table: &Table) -> Diagnostic {
-    let (key, hint) = match error {
-        ConfigError::NoSubnet(_) => ("subnet", None),
+/// Returns the diagnostic for `error`, which was found in the scope that `keys` define.
+pub(super) fn diagnose(error: &ConfigError, scope: Span, keys: &ScopeKeys<'_>) -> Diagnostic {
+    let (item, hint) = match error {
+        ConfigError::NoSubnet(_) => (keys.subnet, None),
         ConfigError::SubnetsOverlap(..) => (
-            "subnet",
+            keys.subnet,
             Some(
                 "a subnet can have only one scope; write one range and use `exclude` for the gaps",
             ),
         ),
-        ConfigError::EmptyRange { .. } => ("range", Some("write the lower address first")),
-        ConfigError::RangeOutside { .. } if table.get("foreign_network").is_none() => (
-            "range",
+        ConfigError::EmptyRange { .. } => (keys.range, Some("write the lower address first")),
+        ConfigError::RangeOutside { .. } if !keys.foreign_network.is_present() => (
+            keys.range,
             Some(
                 "correct the range; for a rogue server, add its network, as in \
                  `foreign_network = \"192.168.0.0/24\"`",
             ),
         ),
-        ConfigError::RangeOutside { .. } | ConfigError::NoHost { .. } => ("range", None),
+        ConfigError::RangeOutside { .. } | ConfigError::NoHost { .. } => (keys.range, None),
         ConfigError::ExclusionOutside { .. } | ConfigError::ExclusionsOverlap { .. } => {
-            ("exclude", None)
+            (keys.exclude.item(), None)
         }
         ConfigError::ReservationExcluded { .. } => {
-            ("reserve", Some("a reserved address does not need to be excluded"))
+            (keys.reserve.item(), Some("a reserved address does not need to be excluded"))
         }
         ConfigError::ReservationOutside { .. } | ConfigError::ReservedTwice { .. } => {
-            ("reserve", None)
+            (keys.reserve.item(), None)
         }
         ConfigError::NodeType { .. }
         | ConfigError::OptionLength { .. }
         | ConfigError::OwnOption { .. } => return Diagnostic::new(scope, error.to_string()),
     };
-    let diagnostic = Diagnostic::new(table.span_or(key, scope), error.to_string());
-    hint.into_iter().fold(diagnostic, Diagnostic::hint)
+    let diagnostic = Diagnostic::new(item.map_or(scope, |item| item.span), error.to_string());
+    match hint {
+        Some(hint) => diagnostic.hint(hint),
+        None => diagnostic,
+    }
 }
 
 /// Validates the finished plan, emitting errors and warnings.
@@ -148,7 +152,8 @@ fn static_address_conflicts(
     let (mut found, clients) = (Vec::new(), by_host::<ClientFact>(&builder.plan));
     for (host, table) in builder.first_hosts() {
         let Some(ClientFact(span)) = clients.get(&host) else { continue };
-        if let Some(node) = table.get("address") {
+        let address = table.get("address"); // TODO(55)
+        if let Some(node) = address {
             let diagnostic =
                 Diagnostic::new(node.span, "a host cannot have both `address` and `dhcp`");
             found.push(

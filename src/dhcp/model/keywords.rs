@@ -2,19 +2,22 @@
 
 use super::checks::{ClientFact, OptionChange, RelayFact, ServerFact, diagnose};
 use super::client::install_client;
+use super::keys::{OptionKeys, SERVER_KEY, ScopeKeys, ServerKeys};
 use super::origins;
 use super::relay::relay;
 use super::server::{ServerService, install_server};
+use super::software::DhcpSoftware;
 use crate::{
-    AddressRange, DhcpClientInjectedBug, DhcpConfig, DhcpProfile, DhcpServerInjectedBug,
-    OptionCode, Options, Reservation, ScopeConfig, ScopeSubnet,
+    AddressRange, DhcpClientInjectedBug, DhcpConfig, DhcpProfile, OptionCode, Options, Reservation,
+    ScopeConfig, ScopeSubnet,
 };
 use std::net::Ipv4Addr;
-
+use winstorm_base::{Prefix, SortedSet};
+use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::document::{Entry, Item, Span, Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
-use winstorm_scenario::parameters::{EnumKind, keyword_enum};
+use winstorm_scenario::grammar::key;
+use winstorm_scenario::parameters::keyword_enum;
 use winstorm_scenario::{
     HostProfile, InstalledService, Keyword, PlanBuilder, PropagationDelay, RelaysRequests, Step,
     keyword, values,
@@ -22,43 +25,29 @@ use winstorm_scenario::{
 use winstorm_sim::{HostContext, HostId};
 use winstorm_wire::name_service::NodeType;
 
-keyword_enum! { DhcpServerInjectedBug {
-    "lease-not-written" => LeaseNotWritten,
-    "acks-before-write" => AcksBeforeWrite,
-    "acks-taken-address" => AcksTakenAddress,
-    "forgets-decline" => ForgetsDecline,
-} }
 keyword_enum! { DhcpClientInjectedBug {
     "keeps-expired-address" => KeepsExpiredAddress,
 } }
 
-const INJECTED_BUGS_HELP: &str = "Bugs to inject that no real version had, to test that \
-                                  `invariants_hold` detects them. Default: none.";
+pub(super) const CLIENT_KEY: &str = "dhcp";
+pub(super) const RELAY_KEY: &str = "dhcp_relay";
 
 /// The DHCP keywords of a host entry.
 pub(super) static HOSTS: &[Keyword<InstalledService>] = &[
     keyword(
         key(
-            "dhcp",
-            Either(&[Switch, Table(&CLIENT)]),
+            CLIENT_KEY,
+            Either(&[Switch, Table(ClientKeys::SPEC)]),
             "Whether the host gets its address, WINS servers and node type from DHCP. Default: \
              `false`.",
         ),
         "\"Obtain an IP address automatically\" is selected in the computer's network settings.",
-        |_, entry| {
-            let table = entry.node.table();
-            let releases = table.and_then(|table| table.switch("release_at_shutdown"));
-            let injected = table.and_then(|table| table.value("injected_bugs")).unwrap_or_default();
-            let mut installed =
-                is_on(&entry.node).then(|| install_client(releases.unwrap_or(false), injected))?;
-            installed.facts.add(ClientFact(entry.key_span));
-            Some(installed)
-        },
+        client,
     ),
     keyword(
         key(
-            "dhcp_server",
-            Table(&SERVER),
+            SERVER_KEY,
+            Table(ServerKeys::SPEC),
             "Runs the DHCP service on this host, with the given scopes.",
         ),
         "The server that assigns addresses to other computers and supplies their WINS server \
@@ -68,21 +57,47 @@ pub(super) static HOSTS: &[Keyword<InstalledService>] = &[
     RELAY,
 ];
 
+#[derive(Keys)]
+#[keys(table = "a DHCP client")]
+struct ClientKeys {
+    /// Whether the client releases its lease when it shuts down (Q271455).
+    #[key(default = false)]
+    release_at_shutdown: bool,
+    /// Bugs to inject that no real version had, to test that `invariants_hold` detects them.
+    /// Default: none.
+    injected_bugs: Vec<DhcpClientInjectedBug>,
+}
+
+fn client(_: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledService> {
+    if !is_on(&entry.node) {
+        return None;
+    }
+    let keys = ClientKeys::read(entry.node.keys());
+    let mut installed = install_client(keys.release_at_shutdown, keys.injected_bugs);
+    installed.facts.add(ClientFact(entry.key_span));
+    Some(installed)
+}
+
 fn is_on(dhcp: &Item) -> bool {
     matches!(dhcp.value, Toml::Table(_) | Toml::Switch(true))
 }
 
 /// Returns `true` if a host entry obtains its address by DHCP.
 pub(super) fn is_client(host: &Table) -> bool {
-    host.get("dhcp").is_some_and(is_on)
+    host.get(CLIENT_KEY).is_some_and(is_on)
 }
 
 /// Returns the first and last address of each range that a host entry leases.
 pub(super) fn ranges(host: &Table) -> Vec<(Ipv4Addr, Ipv4Addr)> {
-    let server = host.get("dhcp_server").and_then(Item::table);
-    let scopes = server.into_iter().flat_map(|server| server.items("scopes"));
-    let ranges = scopes.filter_map(|scope| range_of(scope.table()?.text("range")?));
-    ranges.map(|range| (range.first, range.last)).collect()
+    let mut ranges = Vec::new();
+    let Some(server) = host.get(SERVER_KEY) else { return ranges };
+    for scope in ServerKeys::read(server.keys()).scopes {
+        let text = ScopeKeys::read(scope.keys()).range.and_then(Item::text);
+        if let Some(range) = text.and_then(values::address_range) {
+            ranges.push(range);
+        }
+    }
+    ranges
 }
 
 /// The DHCP keywords of a router entry.
@@ -90,7 +105,7 @@ pub(super) static ROUTERS: &[Keyword<InstalledService>] = &[RELAY];
 
 const RELAY: Keyword<InstalledService> = keyword(
     key(
-        "dhcp_relay",
+        RELAY_KEY,
         List(&HostOrAddress),
         "Runs a relay agent that forwards client broadcasts to these DHCP servers.",
     ),
@@ -114,7 +129,7 @@ const RELAY: Keyword<InstalledService> = keyword(
 pub(super) static STEPS: &[Keyword<Step>] = &[keyword(
     key(
         "set_dhcp_options",
-        Table(&CHANGE),
+        Table(ChangeKeys::SPEC),
         "Changes the options that a DHCP server sends to its clients.",
     ),
     "An administrator changes option 44 or 46 in DHCP Manager. Clients receive the change when \
@@ -122,19 +137,34 @@ pub(super) static STEPS: &[Keyword<Step>] = &[keyword(
     set_options,
 )];
 
+#[derive(Keys)]
+#[keys(table = "a change of DHCP options")]
+struct ChangeKeys<'a> {
+    /// The DHCP server to change; for a clustered server, any of its nodes.
+    #[key(required, kind = Ref("host"))]
+    on: Option<&'a Item>,
+    /// Changes only the scope of this subnet. Default: all scopes.
+    #[key(kind = Ref("subnet"))]
+    subnet: Spanned<'a, Option<&'a str>>,
+    #[key(flatten)]
+    options: OptionKeys<'a>,
+}
+
 fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     let table = entry.node.table()?;
-    let host = builder.host(table.get("on")?)?;
-    let options = options(builder, table);
+    let keys = ChangeKeys::read(table);
+    let on = keys.on?;
+    let host = builder.host(on)?;
+    let options = options(builder, &keys.options);
     let name = builder.plan.name_of(host).to_string();
     if builder.plan.part_of_group::<ExternalServer>(host).is_some() {
         let message = format!("a step cannot change the options of the program on `{name}`");
-        builder.report_error(table.span("on"), message);
+        builder.report_error(on.span, message);
         return None;
     }
     let Some(server) = ServerFact::on(&builder.plan, host) else {
         let hint = "add `dhcp_server` to that host, or specify another host";
-        builder.out.refuse(table.span("on"), format!("`{name}` is not a DHCP server"), hint);
+        builder.out.refuse(on.span, format!("`{name}` is not a DHCP server"), hint);
         return None;
     };
     let cluster = server.clustered.and(builder.plan.failover_set_of(host));
@@ -142,17 +172,18 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     let hosts = cluster.map_or(vec![host], |cluster| cluster.hosts.clone());
     let scopes =
         Vec::from_iter(server.scopes.iter().map(|(_, scope)| (scope.served_subnet(), scope.lease)));
-    let subnet = table.get("subnet").and_then(|node| builder.subnet(node));
+    let subnet = keys.subnet.item().and_then(|node| builder.subnet(node));
     let scope = subnet.map(|subnet| scope_subnet(builder, subnet));
     let changed = scopes.iter().filter(|(own, _)| scope.is_none_or(|scope| scope == *own));
+    // Clients renew, and so learn of the change, after half of their lease.
     let renewal = changed.clone().filter_map(|(_, lease)| *lease).max().unwrap_or_default() / 2;
     if scope.is_some() && changed.count() == 0 {
         let message = format!("`{name}` has no scope for this subnet");
-        builder.report_error(table.span("subnet"), message);
+        builder.report_error(keys.subnet.span(), message);
     } else if scope.is_some() && is_clustered {
         let message =
             "the options of a clustered server can only be changed for all scopes at once";
-        builder.report_error(table.span("subnet"), message);
+        builder.report_error(keys.subnet.span(), message);
     }
     if options.is_empty() {
         builder.out.refuse(
@@ -166,12 +197,13 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
         builder.report_error(entry.key_span, error.to_string());
         return None;
     }
-    let there = table.text("subnet").map_or(String::new(), |subnet| format!(" on {subnet}"));
+    let there = keys.subnet.value.map_or(String::new(), |subnet| format!(" on {subnet}"));
     let description = format!("{name}: DHCP options{there} set to {}", describe_options(table));
     let change = OptionChange { servers: hosts.clone(), scope, options: options.clone() };
     let step = Step::new(description, move |context| {
-        let set =
-            |it: &mut ServerService, cx: &mut HostContext<'_>| it.set_options(&options, scope, cx);
+        let set = |server: &mut ServerService, cx: &mut HostContext<'_>| {
+            server.set_options(&options, scope, cx)
+        };
         if !hosts.iter().any(|on| context.world.with(*on, context.sched, set) == Some(true)) {
             context.note("no effect: the DHCP server is not running");
         }
@@ -185,194 +217,6 @@ fn without_scopes(profile: DhcpProfile, options: &Options) -> DhcpConfig {
     config.change_options(options, None);
     config
 }
-
-static CLIENT: Spec = spec(
-    "a DHCP client",
-    &[
-        key(
-            "release_at_shutdown",
-            Switch,
-            "Whether the client releases its lease when it shuts down (Q271455). Default: `false`.",
-        ),
-        key("injected_bugs", List(&DhcpClientInjectedBug::KIND), INJECTED_BUGS_HELP),
-    ],
-);
-
-const OPTIONS: &[Key] = &[
-    key(
-        "wins",
-        List(&HostOrAddress),
-        "The WINS servers for clients, with the primary first, or `[]` for none (option 44). \
-         Default: \
-         unset (a scope uses its server's value, and a step keeps the current value).",
-    ),
-    key(
-        "node_type",
-        NodeType::KIND,
-        "The NetBIOS node type for clients (option 46). Default: \
-         unset (a scope uses its server's value, and a step keeps the current value).",
-    ),
-    key(
-        "dns",
-        List(&HostOrAddress),
-        "The DNS servers for clients (option 6). Default: \
-         unset (a scope uses its server's value, and a step keeps the current value).",
-    ),
-    key(
-        "domain",
-        Text,
-        "The DNS domain name for clients (option 15). Default: \
-         unset (a scope uses its server's value, and a step keeps the current value).",
-    ),
-    key(
-        "netbios_scope",
-        Text,
-        "The NetBIOS scope for clients (option 47). Default: \
-         unset (a scope uses its server's value, and a step keeps the current value).",
-    ),
-    key(
-        "netbios",
-        Switch,
-        "If `false`, clients with Windows 2000 or later disable NetBIOS (vendor option 1, \
-         KB 313314). Default: \
-         unset (a scope uses its server's value, and a step keeps the current value).",
-    ),
-];
-
-static CHANGE: Spec = Spec {
-    more: OPTIONS,
-    ..spec(
-        "a change of DHCP options",
-        &[
-            required_key(
-                "on",
-                Ref("host"),
-                "The DHCP server to change; for a clustered server, any of its nodes.",
-            ),
-            key(
-                "subnet",
-                Ref("subnet"),
-                "Changes only the scope of this subnet. Default: all scopes.",
-            ),
-        ],
-    )
-};
-
-static SERVER: Spec = Spec {
-    more: OPTIONS,
-    ..spec(
-        "a DHCP server",
-        &[
-            required_key(
-                "scopes",
-                List(&Table(&SCOPE)),
-                "The scopes from which the server leases addresses.",
-            ),
-            key(
-                "software",
-                Keyword(&[
-                    "windows",
-                    "dhcpd",
-                    "kea",
-                    "dnsmasq",
-                    "udhcpd",
-                    "cisco-ios",
-                    "cisco-asa",
-                    "fortigate",
-                    "mikrotik",
-                    "openwrt",
-                    "opnsense",
-                    "pfsense",
-                    "openvpn",
-                    "other",
-                ]),
-                "The program that serves DHCP. It selects the commands that `winstorm retire` \
-                 prints, and does not affect the simulation. Default: `other`.",
-            ),
-            key(
-                "origins",
-                List(&Table(&origins::ORIGIN)),
-                "The places in the real server's configuration that set options, including \
-                 overridden ones. `winstorm retire` addresses its commands to them; they do not \
-                 affect the simulation. Default: unknown.",
-            ),
-            key(
-                "other_leases",
-                List(&Interval),
-                "The lease durations of the real server's reservations, pools and classes; `999d` \
-                 stands for a lease that never expires. `winstorm retire` waits for them; they do \
-                 not affect the simulation. Default: none.",
-            ),
-            key(
-                "missing_partners",
-                List(&Text),
-                "The real server's failover partners that the scenario lacks. `winstorm retire` \
-                 adds a step for them; they do not affect the simulation. Default: none.",
-            ),
-            key(
-                "lease",
-                Interval,
-                "The duration of a lease. Default: 3 or 8 days, depending on the Windows version.",
-            ),
-            key(
-                "conflict_detection",
-                Number(0, 5),
-                "The number of pings sent to check that an address is unused before it is \
-                 offered. Default: 0.",
-            ),
-            key(
-                "clustered",
-                Switch,
-                "Whether the server runs as a resource of its host's cluster. Default: `false`.",
-            ),
-            key("injected_bugs", List(&DhcpServerInjectedBug::KIND), INJECTED_BUGS_HELP),
-        ],
-    )
-};
-
-static SCOPE: Spec = Spec {
-    more: OPTIONS,
-    ..spec(
-        "a scope",
-        &[
-            required_key("subnet", Ref("subnet"), "The subnet whose clients this scope serves."),
-            required_key("range", Text, "The first and the last address: 10.1.0.100..10.1.0.200."),
-            key(
-                "foreign_network",
-                Cidr,
-                "Makes this the scope of a rogue server: `range` lies in this network, such as \
-                 `192.168.0.0/24`, which no router serves. Its clients reach only each other. \
-                 Default: `range` lies in `subnet`.",
-            ),
-            key(
-                "exclude",
-                List(&Text),
-                "The addresses or ranges within `range` that are never leased. Default: none.",
-            ),
-            key(
-                "reserve",
-                Named("host", &Either(&[Address, List(&Text)])),
-                "The addresses reserved for specific hosts. For a host template, write them as in \
-                 its `address` key. Default: none.",
-            ),
-            key(
-                "router",
-                HostOrAddress,
-                "The default gateway for clients (option 3). Default: the subnet's router.",
-            ),
-            key(
-                "lease",
-                Interval,
-                "The duration of a lease in this scope. Default: the server's `lease`.",
-            ),
-            key(
-                "active",
-                Switch,
-                "Whether the scope is active and leases addresses. Default: `true`.",
-            ),
-        ],
-    )
-};
 
 /// A marker on a group of hosts whose `dhcp_server` configures an external program.
 #[derive(Debug)]
@@ -388,9 +232,8 @@ pub fn replace_server(
     entry: &Table,
 ) -> Option<DhcpConfig> {
     builder.plan.set_part_of_group(host, ExternalServer);
-    let table = entry.get("dhcp_server")?.table()?;
-    let (config, _) = server_config(builder, table, DhcpProfile::w2k3());
-    Some(config)
+    let table = entry.get(SERVER_KEY)?.table()?;
+    Some(server_config(builder, &ServerKeys::read(table), DhcpProfile::w2k3()).config)
 }
 
 fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledService> {
@@ -399,6 +242,9 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
     if builder.plan.part_of_group::<ExternalServer>(host).is_some() {
         return None;
     }
+    let keys = ServerKeys::read(table);
+    let names_other_software =
+        keys.software.is_present() && keys.software.value != DhcpSoftware::Windows;
     let profile = match builder.plan.group_of(host).profile {
         HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => DhcpProfile::nt351(),
         HostProfile::Nt40 { sp } => DhcpProfile::nt40_sp(sp),
@@ -406,20 +252,18 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
         HostProfile::W2k3 => DhcpProfile::w2k3(),
         HostProfile::Later(later) if later.is_server() => DhcpProfile::w2k3(),
         // `software` does not change how the server behaves.
-        HostProfile::Samba if table.text("software").is_some_and(|it| it != "windows") => {
-            DhcpProfile::w2k3()
-        }
+        HostProfile::Samba if names_other_software => DhcpProfile::w2k3(),
         other => {
             builder.report_error(entry.key_span, other.why_unsupported("DHCP server")?);
             return None;
         }
     };
-    let (config, spans) = server_config(builder, table, profile);
+    let CheckedConfig { config, range_spans } = server_config(builder, &keys, profile);
     let ranges = config.scopes.iter().map(|scope| scope.range);
     let description =
         Vec::from_iter(ranges.map(|range| format!("{} to {}", range.first, range.last)));
-    let clustered = table.is_on("clustered").then(|| table.span_or("clustered", entry.key_span));
-    let scopes = spans.into_iter().zip(config.scopes.clone()).collect();
+    let clustered = keys.clustered.value.then_some(keys.clustered.span());
+    let scopes = range_spans.into_iter().zip(config.scopes.clone()).collect();
     let mut description = format!("DHCP server for {}", description.join(" and "));
     if !config.options.is_empty() {
         description += &format!(", with {}", describe_options(table));
@@ -429,63 +273,80 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
     Some(installed)
 }
 
-/// Returns the configuration in a `dhcp_server` table, and the location of each scope's range.
-fn server_config(
-    builder: &mut PlanBuilder<'_>,
-    table: &Table,
-    mut profile: DhcpProfile,
-) -> (DhcpConfig, Vec<Span>) {
-    profile.lease = table.parse("lease", values::interval).unwrap_or(profile.lease);
-    profile.injected_bugs = table.value("injected_bugs").unwrap_or_default();
-    profile.probes = table.count("conflict_detection").map_or(profile.probes, |n| n as u8);
-    let mut config = without_scopes(profile, &options(builder, table));
-    let mut spans = Vec::new();
-    for node in table.items("scopes") {
-        let Some(table) = node.table() else { continue };
-        let Some(scope) = scope(builder, table, &config) else { continue };
-        config.scopes.push(scope);
-        let errors = config.check_last_scope();
-        errors.iter().for_each(|error| builder.out.add(diagnose(error, node.span, table)));
-        match errors.is_empty() {
-            true => spans.push(table.span_or("range", node.span)),
-            false => drop(config.scopes.pop()),
-        }
-    }
-    origins::check(builder, table);
-    (config, spans)
+/// The configuration of a server, without the scopes that have errors.
+struct CheckedConfig {
+    config: DhcpConfig,
+    /// The location of the range of each scope in `config`.
+    range_spans: Vec<Span>,
 }
 
-fn scope(builder: &mut PlanBuilder<'_>, table: &Table, config: &DhcpConfig) -> Option<ScopeConfig> {
-    let subnet = builder.subnet(table.get("subnet")?)?;
+fn server_config(
+    builder: &mut PlanBuilder<'_>,
+    keys: &ServerKeys<'_>,
+    mut profile: DhcpProfile,
+) -> CheckedConfig {
+    profile.lease = keys.lease.unwrap_or(profile.lease);
+    profile.injected_bugs.clone_from(&keys.injected_bugs);
+    profile.probes = keys.conflict_detection;
+    let mut config = without_scopes(profile, &options(builder, &keys.options));
+    let mut range_spans = Vec::new();
+    let mut subnets = SortedSet::new();
+    for node in keys.scopes {
+        let scope_keys = ScopeKeys::read(node.keys());
+        subnets.insert(scope_keys.subnet.and_then(Item::text));
+        let Some(scope) = scope(builder, &scope_keys, &config) else { continue };
+        config.scopes.push(scope);
+        let errors = config.check_last_scope();
+        for error in &errors {
+            builder.out.add(diagnose(error, node.span, &scope_keys));
+        }
+        if errors.is_empty() {
+            range_spans.push(scope_keys.range.unwrap_or(node).span);
+        } else {
+            // An invalid scope would cause further errors in the scopes that follow.
+            config.scopes.pop();
+        }
+    }
+    origins::check(builder, keys.origins, &subnets);
+    CheckedConfig { config, range_spans }
+}
+
+fn scope(
+    builder: &mut PlanBuilder<'_>,
+    keys: &ScopeKeys<'_>,
+    config: &DhcpConfig,
+) -> Option<ScopeConfig> {
+    let subnet_name = keys.subnet?;
+    let subnet = builder.subnet(subnet_name)?;
     let served = scope_subnet(builder, subnet);
-    let own = match table.get("foreign_network") {
-        Some(node) => foreign_network(builder, node)?,
+    let own = match keys.foreign_network.item() {
+        Some(node) => foreign_network(builder, keys.foreign_network.value?, node.span)?,
         None => served,
     };
-    let range = range(builder, table.get("range")?)?;
+    let range = range(builder, keys.range?)?;
     let mut scope = ScopeConfig::new(own, range, &config.profile);
     scope.rogue_on = (own != served).then_some(served);
     scope.exclusions =
-        table.items("exclude").iter().filter_map(|n| self::range(builder, n)).collect();
-    scope.options = options(builder, table);
+        keys.exclude.value.iter().filter_map(|node| self::range(builder, node)).collect();
+    scope.options = options(builder, &keys.options);
     if scope.options.iter().any(|(_, value)| value.is_empty()) {
         let hint = "remove the option here and from the server, and set it only in the scopes \
                     that need it";
-        builder.out.refuse(table.get("subnet")?.span, "this scope has an empty option", hint);
+        builder.out.refuse(subnet_name.span, "this scope has an empty option", hint);
         return None;
     }
-    scope.lease = table.parse("lease", values::interval).or(scope.lease);
-    scope.is_active = table.switch("active").unwrap_or(true);
+    scope.lease = keys.lease.or(scope.lease);
+    scope.is_active = keys.active;
     let mut routers = builder.plan.routers.iter().flat_map(|router| &router.attached);
     let usual = routers.find(|(on, _)| *on == subnet).map(|(_, address)| *address);
-    let router = match table.get("router") {
+    let router = match keys.router {
         Some(node) => builder.address_of(node).map(|(address, _)| address),
         None => usual.filter(|&router| own.contains(router)),
     };
     if let Some(router) = router {
         scope.options.set_addresses(OptionCode::Router, &[router]);
     }
-    for entry in &table.inner("reserve").entries {
+    for entry in &keys.reserve.value.entries {
         let Some(hosts) = builder.select(&entry.key, entry.key_span) else { continue };
         let addresses = builder.addresses_for_hosts(&entry.node, hosts.len(), false);
         for (host, address) in hosts.iter().zip(addresses) {
@@ -505,13 +366,16 @@ fn scope(builder: &mut PlanBuilder<'_>, table: &Table, config: &DhcpConfig) -> O
     Some(scope)
 }
 
-/// Reads the network of a rogue scope. Reports an error if it overlaps a subnet, because an address
+/// Checks the network of a rogue scope. It must not overlap a subnet, because an address
 /// identifies one interface in the whole simulation.
-fn foreign_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<ScopeSubnet> {
-    let network = values::cidr(node.text()?).ok()?;
+fn foreign_network(
+    builder: &mut PlanBuilder<'_>,
+    network: Prefix,
+    span: Span,
+) -> Option<ScopeSubnet> {
     if let Some(subnet) = builder.plan.subnets.iter().find(|own| own.prefix.overlaps(network)) {
         let message = format!("the foreign network {network} overlaps subnet `{}`", subnet.name);
-        builder.out.refuse(node.span, message, "choose a network that no subnet uses");
+        builder.out.refuse(span, message, "choose a network that no subnet uses");
         return None;
     }
     Some(ScopeSubnet::new(network.network(), network.bits()))
@@ -524,44 +388,40 @@ fn scope_subnet(builder: &PlanBuilder<'_>, subnet: winstorm_sim::net::SubnetId) 
 
 fn range(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<AddressRange> {
     let text = node.text()?;
-    let range = range_of(text);
-    if range.is_none() {
+    let Some((first, last)) = values::address_range(text) else {
         let message = format!("`{text}` is not a range of addresses");
         builder.out.refuse(node.span, message, "write 10.1.0.100..10.1.0.200");
-    }
-    range
+        return None;
+    };
+    Some(AddressRange::new(first, last))
 }
 
-fn range_of(text: &str) -> Option<AddressRange> {
-    values::address_range(text).map(|(first, last)| AddressRange::new(first, last))
-}
-
-fn options(builder: &mut PlanBuilder<'_>, table: &Table) -> Options {
+fn options(builder: &mut PlanBuilder<'_>, keys: &OptionKeys<'_>) -> Options {
     let mut options = Options::default();
-    for (key, code) in
-        [("wins", OptionCode::NetBiosNameServers), ("dns", OptionCode::DomainNameServer)]
+    for (servers, code) in
+        [(keys.wins, OptionCode::NetBiosNameServers), (keys.dns, OptionCode::DomainNameServer)]
     {
-        let addresses = builder.addresses_of(table.items(key));
+        let Some(servers) = servers else { continue };
+        let addresses = builder.addresses_of(servers);
         // Unknown servers have already been reported as errors.
-        if table.get(key).is_some() && addresses.len() == table.items(key).len() {
+        if addresses.len() == servers.len() {
             options.set_addresses(code, &addresses);
         }
     }
-    let is_meant = |&number: &u8| NodeType::from_number(number.into()) == table.value("node_type");
+    let is_meant = |&number: &u8| NodeType::from_number(number.into()) == keys.node_type;
     if let Some(number) = [1, 2, 4, 8].into_iter().find(is_meant) {
         options.set(OptionCode::NetBiosNodeType, &[number]);
     }
-    for (key, code) in
-        [("domain", OptionCode::DomainName), ("netbios_scope", OptionCode::NetBiosScope)]
-    {
-        if let Some(text) = table.text(key) {
-            options.set(code, text.as_bytes());
-        }
+    if let Some(domain) = keys.domain {
+        options.set(OptionCode::DomainName, domain.as_bytes());
     }
-    if let Some(on) = table.switch("netbios") {
+    if let Some(scope) = keys.netbios_scope.value {
+        options.set(OptionCode::NetBiosScope, scope.as_bytes());
+    }
+    if let Some(on) = keys.netbios {
         options.set_netbios(on);
     }
-    if let Some(node) = table.get("netbios_scope") {
+    if let Some(node) = keys.netbios_scope.item() {
         builder.netbios_scope(node, false);
     }
     options
@@ -569,12 +429,16 @@ fn options(builder: &mut PlanBuilder<'_>, table: &Table) -> Options {
 
 /// Describes the options in `table`, as in `wins = a and b, node_type = H`.
 fn describe_options(table: &Table) -> String {
-    let one = |key: &Key| {
-        let values: Vec<&str> =
-            table.get(key.name)?.items().iter().filter_map(Item::text).collect();
-        let values = if values.is_empty() { "none".into() } else { values.join(" and ") };
-        let values = table.switch(key.name).map_or(values, |on| on.to_string());
-        Some(format!("{} = {values}", key.name))
-    };
-    OPTIONS.iter().filter_map(one).collect::<Vec<_>>().join(", ")
+    let mut settings = Vec::new();
+    for key in OptionKeys::KEYS {
+        let Some(item) = table.get(key.name) else { continue };
+        let texts: Vec<&str> = item.items().iter().filter_map(Item::text).collect();
+        let value = match item.value {
+            Toml::Switch(is_on) => is_on.to_string(),
+            _ if texts.is_empty() => "none".into(),
+            _ => texts.join(" and "),
+        };
+        settings.push(format!("{} = {value}", key.name));
+    }
+    settings.join(", ")
 }

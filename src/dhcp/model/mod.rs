@@ -9,15 +9,18 @@ mod events;
 mod history;
 mod invariants;
 mod investigator;
+pub mod keys;
 mod keywords;
 mod metrics;
 mod origins;
 mod packets;
 mod relay;
 mod server;
+mod software;
 mod state;
 
-pub use origins::{OptionSyntax, OriginLevel, VpnKind};
+pub use origins::{OptionSyntax, OriginKeys, OriginLevel, VpnKind};
+pub use software::DhcpSoftware;
 
 use super::{CLIENT_PORT, SERVER_PORT};
 use winstorm_scenario::metrics::{Heading, Rank};

@@ -3,12 +3,12 @@
 //! `winstorm import` writes the key, and `winstorm retire` addresses its commands to these places.
 //! The simulation does not depend on them.
 
-use winstorm_base::SortedSet;
+use std::net::Ipv4Addr;
+use winstorm_base::{Prefix, SortedSet};
+use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::PlanBuilder;
-use winstorm_scenario::document::{Item, Table};
-use winstorm_scenario::grammar::Kind::{Address, Cidr, List, Ref, Text};
-use winstorm_scenario::grammar::{Spec, key, required_key, spec};
-use winstorm_scenario::parameters::{EnumKind, keyword_enum};
+use winstorm_scenario::document::Item;
+use winstorm_scenario::parameters::keyword_enum;
 use winstorm_wire::name_service::NodeType;
 
 /// The kind of place at which an option is set, from the widest to the narrowest.
@@ -94,72 +94,68 @@ keyword_enum! { OptionSyntax {
     "custom" => Custom,
 } }
 
-pub(super) static ORIGIN: Spec = spec(
-    "an origin of DHCP options",
-    &[
-        required_key(
-            "level",
-            OriginLevel::KIND,
-            "The kind of place. A `parent` is a parent pool, shared network or group; a `class` \
-             may also be a tag or a condition.",
-        ),
-        key("vpn", VpnKind::KIND, "The kind of VPN, for the level `vpn`. Default: none."),
-        key("name", Text, "The name by which the server addresses the place. Default: none."),
-        key("vdom", Text, "The FortiOS virtual domain that contains the place. Default: none."),
-        key("network", Cidr, "The real subnet to which the place belongs. Default: none."),
-        key(
-            "address",
-            Address,
-            "The address of a reservation, or the first address of a pool. Default: none.",
-        ),
-        key(
-            "syntax",
-            OptionSyntax::KIND,
-            "How a router's configuration spells the options. A `custom` option is changed by \
-             hand. Default: `keyword`.",
-        ),
-        key(
-            "wins",
-            List(&Address),
-            "The value of option 44 here. 0.0.0.0 stands for an unknown address. Default: not set \
-             here.",
-        ),
-        key("node_type", NodeType::KIND, "The value of option 46 here. Default: not set here."),
-        key("dns", List(&Address), "The value of option 6 here. Default: not set here."),
-        key("domain", Text, "The value of option 15 here. Default: not set here."),
-        key(
-            "defines",
-            List(&Ref("subnet")),
-            "The subnets whose scopes this place defines. A new option for such a scope is added \
-             here. Default: none.",
-        ),
-        key(
-            "hosts",
-            List(&Ref("host")),
-            "The reserved hosts whose `nbt.servers` or `nbt.node_type` stands for these values, \
-             and not for a manual setting. Default: none.",
-        ),
-        key("source", Text, "The file and line from which the entry came. Default: none."),
-    ],
-);
+/// An entry of `dhcp_server.origins`.
+#[derive(Keys)]
+#[keys(table = "an origin of DHCP options")]
+pub struct OriginKeys<'a> {
+    /// The kind of place. A `parent` is a parent pool, shared network or group; a `class` may also
+    /// be a tag or a condition.
+    #[key(required)]
+    pub level: Spanned<'a, Option<OriginLevel>>,
+    /// The kind of VPN, for the level `vpn`. Default: none.
+    pub vpn: Spanned<'a, Option<VpnKind>>,
+    /// The name by which the server addresses the place. Default: none.
+    pub name: Option<String>,
+    /// The FortiOS virtual domain that contains the place. Default: none.
+    pub vdom: Option<String>,
+    /// The real subnet to which the place belongs. Default: none.
+    pub network: Option<Prefix>,
+    /// The address of a reservation, or the first address of a pool. Default: none.
+    pub address: Option<Ipv4Addr>,
+    /// How a router's configuration spells the options. A `custom` option is changed by hand.
+    #[key(default = "keyword")]
+    pub syntax: OptionSyntax,
+    /// The value of option 44 here. 0.0.0.0 stands for an unknown address. Default: not set here.
+    pub wins: Option<Vec<Ipv4Addr>>,
+    /// The value of option 46 here. Default: not set here.
+    pub node_type: Option<NodeType>,
+    /// The value of option 6 here. Default: not set here.
+    pub dns: Option<Vec<Ipv4Addr>>,
+    /// The value of option 15 here. Default: not set here.
+    pub domain: Option<String>,
+    /// The subnets whose scopes this place defines. A new option for such a scope is added here.
+    /// Default: none.
+    #[key(kind = List(&Ref("subnet")))]
+    pub defines: &'a [Item],
+    /// The reserved hosts whose `nbt.servers` or `nbt.node_type` stands for these values, and not
+    /// for a manual setting. Default: none.
+    #[key(kind = List(&Ref("host")))]
+    pub hosts: &'a [Item],
+    /// The file and line from which the entry came. Default: none.
+    pub source: Option<String>,
+}
 
-/// Reports the entries of `origins` that contradict themselves or the scopes of `server`.
-pub(super) fn check(builder: &mut PlanBuilder<'_>, server: &Table) {
-    let scopes = server.items("scopes").iter();
-    let subnets = SortedSet::from_iter(scopes.map(|scope| scope.keys().text("subnet")));
-    for origin in server.items("origins").iter().filter_map(Item::table) {
-        let Some(level) = origin.value::<OriginLevel>("level") else { continue };
-        if (level == OriginLevel::Vpn) != origin.get("vpn").is_some() {
+/// Reports the entries of `origins` that contradict themselves or the server's scopes, which
+/// serve the `subnets` of these names.
+pub(super) fn check(
+    builder: &mut PlanBuilder<'_>,
+    origins: &[Item],
+    subnets: &SortedSet<Option<&str>>,
+) {
+    for item in origins {
+        let origin = OriginKeys::read(item.keys());
+        let Some(level) = origin.level.value else { continue };
+        if (level == OriginLevel::Vpn) != origin.vpn.is_present() {
             let message = "the level `vpn` needs the key `vpn`, and no other level may have it";
-            builder.report_error(origin.span("level"), message);
+            builder.report_error(origin.level.span(), message);
         }
-        for subnet in origin.items("defines") {
+        for subnet in origin.defines {
             if !subnets.contains(&subnet.text()) {
                 let message = "the server has no scope for this subnet";
                 builder.out.refuse(subnet.span, message, "remove the subnet from `defines`");
             }
         }
-        for host in origin.items("hosts") {
+        for host in origin.hosts {
             builder.host(host);
         }
     }

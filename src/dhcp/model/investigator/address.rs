@@ -5,6 +5,8 @@ use crate::model::addressing::host_of;
 use crate::model::checks::{RelayFact, facts};
 use crate::model::client::lease_of;
 use crate::model::history::{Conflict, Refused, Wait};
+use crate::model::keys::{ScopeKeys, ServerKeys, server_key};
+use crate::model::keywords::{CLIENT_KEY, RELAY_KEY};
 use crate::model::relay;
 use crate::model::server::server_of;
 use crate::{LossReason, Refusal, SERVER_PORT, ScopeSubnet};
@@ -46,7 +48,7 @@ impl Case<'_, '_> {
                 client,
                 "dhcp.move-unnoticed",
                 summary,
-                self.path(client, "profile"),
+                self.path(client, "profile"), // TODO(55)
                 Some("w2k".into()),
             );
         }
@@ -115,8 +117,8 @@ impl Case<'_, '_> {
         {
             let setting = self
                 .inquiry
-                .setting_in_file(self.path(scope.server, &scope.key("foreign_network")));
-            let fix = format!("{}=false", self.path(scope.server, &scope.key("active")));
+                .setting_in_file(self.path(scope.server, &scope.key(ScopeKeys::FOREIGN_NETWORK)));
+            let fix = format!("{}=false", self.path(scope.server, &scope.key(ScopeKeys::ACTIVE)));
             let cause = self.inquiry.stopped(scope.server, CauseKind::Setting, code, summary);
             cause.blame(setting).candidates.push(vec![fix]);
         } else {
@@ -179,7 +181,7 @@ impl Case<'_, '_> {
                 wait.client,
                 "dhcp.no-server",
                 summary,
-                self.path(wait.client, "dhcp"),
+                self.path(wait.client, CLIENT_KEY),
                 Some("false".into()),
             );
         };
@@ -189,7 +191,7 @@ impl Case<'_, '_> {
             subnet.name,
             subnet.prefix
         );
-        let path = self.path(server, "dhcp_server.scopes");
+        let path = self.path(server, &server_key(ServerKeys::SCOPES));
         let middle = u32::from(subnet.prefix.network()).midpoint(subnet.prefix.broadcast().into());
         let scope = self.free_range(wait.subnet, middle.into()).map(|(first, last)| {
             self.appended(
@@ -240,7 +242,7 @@ impl Case<'_, '_> {
                 server,
                 "dhcp.scope-inactive",
                 summary,
-                self.path(server, &scope.key("active")),
+                self.path(server, &scope.key(ScopeKeys::ACTIVE)),
                 Some("true".into()),
             );
         } else if facts::<RelayFact>(self.plan).any(|(hosts, _)| hosts.contains(&server)) {
@@ -252,7 +254,7 @@ impl Case<'_, '_> {
                 server,
                 "dhcp.relay-takes-port",
                 summary,
-                self.path(server, "dhcp_relay"),
+                self.path(server, RELAY_KEY),
                 None,
             );
         } else if let Some((agent, all)) = relays.first().filter(|_| !is_direct && relay.is_none())
@@ -264,7 +266,7 @@ impl Case<'_, '_> {
                  scope for that subnet.",
                 self.inquiry.name(*agent)
             );
-            let path = self.path(*agent, "dhcp_relay");
+            let path = self.path(*agent, RELAY_KEY);
             let wanted = self.appended(&path, target);
             self.inquiry.blame(*agent, "dhcp.relay-to-other-server", summary, path, Some(wanted));
         } else if let Some(router) = routers().next().filter(|_| !is_direct && relay.is_none()) {
@@ -272,7 +274,7 @@ impl Case<'_, '_> {
                 "The subnet {subnet} has no DHCP relay agent, so the broadcasts of {who} end at \
                  the router and never reach {whom}."
             );
-            let path = format!("router.{}.dhcp_relay", quoted_key(&router.name));
+            let path = format!("router.{}.{RELAY_KEY}", quoted_key(&router.name));
             self.inquiry.blame(client, "dhcp.no-relay", summary, path, Some(format!("[{target}]")));
         } else if self
             .history
@@ -400,7 +402,8 @@ impl Case<'_, '_> {
             .net
             .subnet_of(subnet.address)
             .and_then(|it| self.free_range(it, config.range.last));
-        let [range, exclude] = ["range", "exclude"].map(|key| self.path(server, &scope.key(key)));
+        let [range, exclude] =
+            [ScopeKeys::RANGE, ScopeKeys::EXCLUDE].map(|key| self.path(server, &scope.key(key)));
         // Shorten the largest exclusion by one address for each client that is waiting.
         let waiting =
             self.history.clients.waiting.values().filter(|it| {
@@ -431,7 +434,7 @@ impl Case<'_, '_> {
         let scope = self.scope(server, address).expect("the server has offered the address");
         let (whom, user) =
             (self.inquiry.name(server), user.map_or("a router", |it| self.inquiry.name(it)));
-        let path = self.path(server, &scope.key("exclude"));
+        let path = self.path(server, &scope.key(ScopeKeys::EXCLUDE));
         let other = lessor.and_then(|lessor| {
             self.scopes(address)
                 .into_iter()
@@ -448,7 +451,7 @@ impl Case<'_, '_> {
                     server,
                     "dhcp.lease-forgotten",
                     summary,
-                    self.path(server, "dhcp_server.conflict_detection"),
+                    self.path(server, &server_key(ServerKeys::CONFLICT_DETECTION)),
                     Some("1".into()),
                 );
             }
@@ -498,7 +501,7 @@ impl Case<'_, '_> {
             one.server,
             "dhcp.scopes-overlap",
             summary,
-            self.path(one.server, &one.key("range")),
+            self.path(one.server, &one.key(ScopeKeys::RANGE)),
             wanted,
         );
     }
@@ -522,7 +525,7 @@ impl Case<'_, '_> {
                     server,
                     "dhcp.scope-inactive",
                     summary,
-                    self.path(server, &own.key("active")),
+                    self.path(server, &own.key(ScopeKeys::ACTIVE)),
                     Some("true".into()),
                 );
             }
@@ -539,7 +542,7 @@ impl Case<'_, '_> {
                     server,
                     "dhcp.refused-by-other-server",
                     summary,
-                    self.path(server, &own.key("range")),
+                    self.path(server, &own.key(ScopeKeys::RANGE)),
                     None,
                 );
             }

@@ -2,6 +2,7 @@
 
 use crate::model::checks::ServerFact;
 use crate::model::history::DhcpHistory;
+use crate::model::keys::{ScopeKeys, ServerKeys, scope_key, server_key};
 use crate::model::server::{ServerService, server_of};
 use crate::{DhcpConfig, ScopeConfig};
 use std::net::Ipv4Addr;
@@ -29,7 +30,7 @@ pub(super) struct Scope<'a> {
 impl Scope<'_> {
     /// Returns the server's key for this scope's `key`.
     pub(super) fn key(self, key: &str) -> String {
-        format!("dhcp_server.scopes.{}.{key}", self.number)
+        scope_key(self.number, key)
     }
 }
 
@@ -95,9 +96,10 @@ impl<'a> Case<'_, 'a> {
 
     /// Returns the setting that determines the duration of the leases of `scope`.
     pub(super) fn lease_time(&self, scope: Scope<'_>) -> BlamedSetting {
-        let own = self.path(scope.server, &scope.key("lease"));
+        let own = self.path(scope.server, &scope.key(ScopeKeys::LEASE));
         let is_set = self.inquiry.is_set(&own);
-        let path = if is_set { own } else { self.path(scope.server, "dhcp_server.lease") };
+        let path =
+            if is_set { own } else { self.path(scope.server, &server_key(ServerKeys::LEASE)) };
         let value = scope.config.lease.map(|it| format!("\"{}\"", it.to_exact_string()));
         let profile = self.plan.group_of(scope.server).profile.to_string();
         self.inquiry.setting(path, value, Origin::Profile { profile })

@@ -3,6 +3,7 @@
 use super::case::{Case, Scope};
 use crate::model::checks::OptionChange;
 use crate::model::client::lease_of;
+use crate::model::keys::{OptionKeys, SERVER_KEY, ScopeKeys, server_key};
 use crate::{Lease, OptionCode, Options, SERVER_PORT};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, keyword_of};
@@ -14,12 +15,12 @@ use winstorm_wire::name_service::NodeType;
 
 /// The options that a scenario can set: the code, the key and the meaning.
 const OPTIONS: [(u8, &str, &str); 6] = [
-    (6, "dns", "DNS servers"),
-    (15, "domain", "DNS domain"),
-    (43, "netbios", "NetBIOS switch"),
-    (44, "wins", "WINS servers"),
-    (46, "node_type", "node type"),
-    (47, "netbios_scope", "NetBIOS scope"),
+    (6, OptionKeys::DNS, "DNS servers"),
+    (15, OptionKeys::DOMAIN, "DNS domain"),
+    (43, OptionKeys::NETBIOS, "NetBIOS switch"),
+    (44, OptionKeys::WINS, "WINS servers"),
+    (46, OptionKeys::NODE_TYPE, "node type"),
+    (47, OptionKeys::NETBIOS_SCOPE, "NetBIOS scope"),
 ];
 
 impl Case<'_, '_> {
@@ -52,8 +53,8 @@ impl Case<'_, '_> {
             };
             let (who, whom) = (self.inquiry.name(host), self.inquiry.name(server));
             let summary = format!("{who} took its lease from {whom}, which sent {sent}.");
-            let path = self.path(server, &format!("dhcp_server.{key}"));
-            let has_keys = self.inquiry.is_set(&self.path(server, "dhcp_server"));
+            let path = self.path(server, &server_key(key));
+            let has_keys = self.inquiry.is_set(&self.path(server, SERVER_KEY));
             let fixes =
                 wanted.iter().filter(|_| has_keys).map(|value| vec![format!("{path}={value}")]);
             self.inquiry
@@ -101,12 +102,12 @@ impl Case<'_, '_> {
                 host,
                 "dhcp.option-not-requested",
                 summary,
-                self.path(host, "profile"),
+                self.path(host, "profile"), // TODO(55)
                 None,
             );
         }
         let [in_scope, in_server] =
-            [scope.key(key), format!("dhcp_server.{key}")].map(|key| self.path(server, &key));
+            [scope.key(key), server_key(key)].map(|key| self.path(server, &key));
         let is_set = |path: &str| self.inquiry.is_set(path);
         let overrides = is_set(&in_scope) && is_set(&in_server);
         let rival = scopes.iter().filter(|it| it.server != server && it.config.is_active);
@@ -155,7 +156,8 @@ impl Case<'_, '_> {
             setting.origin.insert(0, Origin::Lease { server: whom.into(), option });
         }
         let fixes = wanted.iter().map(|value| format!("{}={value}", setting.path));
-        let disable = rival.map(|_| format!("{}=false", self.path(server, &scope.key("active"))));
+        let disable =
+            rival.map(|_| format!("{}=false", self.path(server, &scope.key(ScopeKeys::ACTIVE))));
         let fixes = Vec::from_iter(fixes.chain(disable).map(|fix| vec![fix]));
         self.inquiry.stopped(server, CauseKind::Setting, code, summary).blame(setting).candidates =
             fixes;
