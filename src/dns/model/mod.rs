@@ -14,9 +14,13 @@ mod state;
 mod steps;
 mod zones;
 
+pub use keywords::{DnsHostKeys, resolver_key};
+pub use resolver_config::ResolverKeys;
+
 use crate::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT, PORT};
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
+use zones::ServerKeys;
 
 /// The DNS plugin.
 pub static DNS: Plugin = Plugin {
@@ -24,10 +28,10 @@ pub static DNS: Plugin = Plugin {
     keywords: Keywords {
         steps: steps::STEPS,
         aliases: &[
-            (&["suffix", "dns_suffix", "primary_suffix"], &["domain"]),
-            (&["search_list", "suffix_list"], &["search"]),
-            (&["globalnames", "gnz"], &["global_names"]),
-            (&["resolver"], &["dns"]),
+            (&["suffix", "dns_suffix", "primary_suffix"], &[ResolverKeys::DOMAIN]),
+            (&["search_list", "suffix_list"], &[ResolverKeys::SEARCH]),
+            (&["globalnames", "gnz"], &[ServerKeys::GLOBAL_NAMES]),
+            (&["resolver"], &[DnsHostKeys::DNS]),
         ],
         ..Keywords::EMPTY
     },

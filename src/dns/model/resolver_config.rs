@@ -1,27 +1,68 @@
 //! Reads a host's resolver configuration from the scenario file.
 
-use super::keywords::PARAMETERS;
+use super::keywords::DnsHostKeys;
 use crate::{DnsName, NameSource, ResolverConfig, ResolverProfile, SourceOrder};
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
+use winstorm_language::{Keys, Overrides, Spanned, Value};
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::{Item, Span, Table};
-use winstorm_scenario::parameters::Setting;
+use winstorm_scenario::document::{Item, Span};
+use winstorm_scenario::grammar::Kind;
+use winstorm_scenario::parameters::keyword_enum;
 use winstorm_scenario::{HostProfile, PlanBuilder};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Keys that have an effect only if the host has a DNS server.
-const SERVER_KEYS: [&str; 7] = [
-    "domain",
-    "search",
-    "head_start",
-    "cache_life",
-    "negative_cache_life",
-    "server_priority_life",
-    "asks_bare_name",
-];
+/// The table `dns` of a host.
+#[derive(Keys)]
+#[keys(table = "a resolver")]
+pub struct ResolverKeys<'a> {
+    /// The host's DNS servers, with the preferred server first; `[]` means none. Default: the
+    /// servers from DHCP.
+    #[key(kind = List(&HostOrAddress))]
+    servers: Spanned<'a, &'a [Item]>,
+    /// The host's primary DNS suffix. Default: the domain name from DHCP.
+    domain: Spanned<'a, Option<&'a str>>,
+    /// The suffix search list, which replaces the primary suffix in lookups (Q162844). Default:
+    /// none.
+    #[key(kind = List(&Text))]
+    search: Spanned<'a, &'a [Item]>,
+    /// The lines of the hosts file, each an address followed by names. Default: none.
+    #[key(kind = List(&Text))]
+    hosts_file: &'a [Item],
+    /// The sources that socket programs query, in order. The sources in a nested array are queried
+    /// in parallel. Default: the order of the host's operating system.
+    #[key(kind = List(&STAGE))]
+    order: Option<&'a [Item]>,
+    /// The sources that file sharing queries, in order; `sockets` means all of `order`, and
+    /// `lmhosts` means the lines of `nbt.lmhosts`. Default: the order of the host's operating
+    /// system.
+    #[key(kind = List(&STAGE))]
+    smb_order: Option<&'a [Item]>,
+    /// The resolver library that a Samba host uses.
+    #[key(default = "glibc")]
+    library: Spanned<'a, Library>,
+    #[key(flatten)]
+    parameters: Overrides<'a, ResolverProfile>,
+}
+
+/// One stage of a lookup order: a source, or several that are queried in parallel.
+const STAGE: Kind = Kind::Either(&[NameSource::KIND, Kind::List(&NameSource::KIND)]);
+
+/// The resolver library of a Samba host.
+#[derive(Copy, Clone, PartialEq)]
+pub(super) enum Library {
+    Glibc,
+    Musl,
+    Resolved,
+}
+
+keyword_enum! { Library {
+    "glibc" => Glibc,
+    "musl" => Musl,
+    "resolved" => Resolved,
+} }
 
 /// Parses a DNS name, or reports an error at `span`.
 pub(super) fn dns_name(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Option<DnsName> {
@@ -32,10 +73,14 @@ pub(super) fn dns_name(builder: &mut PlanBuilder<'_>, text: &str, span: Span) ->
 /// rather than an error, because a scenario may want a server that never answers.
 pub(super) fn dns_addresses(builder: &mut PlanBuilder<'_>, nodes: &[Item]) -> Vec<Ipv4Addr> {
     for node in nodes {
-        let host = node.text().and_then(|name| builder.hosts_by_name.get(name).copied());
-        let entry =
-            host.filter(|&it| !builder.plan.runs_program(it)).and_then(|it| builder.entry_of(it));
-        if let Some(entry) = entry.filter(|entry| entry.node.keys().get("dns_server").is_none()) {
+        let Some(&host) = node.text().and_then(|name| builder.hosts_by_name.get(name)) else {
+            continue;
+        };
+        // An external program may serve DNS without the key.
+        if !builder.plan.runs_program(host)
+            && let Some(entry) = builder.entry_of(host)
+            && DnsHostKeys::read(entry.node.keys()).dns_server.is_none()
+        {
             let message = format!("`{}` has no `dns_server`, so it never responds", entry.key);
             builder.out.warn(Diagnostic::new(node.span, message));
         }
@@ -46,56 +91,58 @@ pub(super) fn dns_addresses(builder: &mut PlanBuilder<'_>, nodes: &[Item]) -> Ve
 pub(super) fn read_resolver(
     builder: &mut PlanBuilder<'_>,
     host: HostId,
-    table: &Table,
+    keys: &ResolverKeys<'_>,
 ) -> ResolverConfig {
     let version = builder.plan.group_of(host).profile;
     if version != HostProfile::Samba {
-        builder.legacy_warn_no_effect(table, "library", "the key applies only to Samba hosts");
+        builder.warn_no_effect(keys.library.entry, "the key applies only to Samba hosts");
     }
-    let mut defaults = profile_of(version, table.text("library"));
+    let mut profile = profile_of(version, Some(keys.library.value));
     if let Some(nbt) = builder.plan.nbt_of(host).filter(|_| version == HostProfile::Samba) {
         // Samba has one setting for the answers of all sources.
-        defaults.smb_cache_life = nbt.profile.cache_life;
+        profile.smb_cache_life = nbt.profile.cache_life;
     }
-    let mut profile = PARAMETERS.read(Some(table), defaults);
-    profile.order =
-        table.get("order").map_or(profile.order, |node| read_order(builder, node, false));
-    profile.smb_order =
-        table.get("smb_order").map_or(profile.smb_order, |node| read_order(builder, node, true));
+    keys.parameters.apply(&mut profile);
+    let mut named = Vec::new();
+    if let Some(stages) = keys.order {
+        profile.order = read_order(builder, stages, false);
+        named.extend(profile.order.concat());
+    }
+    if let Some(stages) = keys.smb_order {
+        profile.smb_order = read_order(builder, stages, true);
+        named.extend(profile.smb_order.concat());
+    }
     // Naming a multicast source in a lookup order enables it, unless its own key is set.
-    let enables = |key, source| {
-        let stages = table.items("order").iter().chain(table.items("smb_order"));
-        let mut named = stages.flat_map(Item::items).filter_map(NameSource::read);
-        table.get(key).is_none() && named.any(|it| it == source)
-    };
-    profile.llmnr |= enables("llmnr", NameSource::Llmnr);
-    profile.mdns |= enables("mdns", NameSource::Mdns);
+    let enables = |key, source| keys.parameters.entry(key).is_none() && named.contains(&source);
+    profile.llmnr |= enables("llmnr", NameSource::Llmnr); // TODO(55)
+    profile.mdns |= enables("mdns", NameSource::Mdns); // TODO(55)
     let mut name = |node: &Item| dns_name(builder, node.text()?, node.span);
     let config = ResolverConfig {
-        domain: table.get("domain").and_then(&mut name),
-        search: table.items("search").iter().filter_map(name).collect(),
-        servers: dns_addresses(builder, table.items("servers")),
-        ignores_leased_servers: table.get("servers").is_some(),
+        domain: keys.domain.item().and_then(&mut name),
+        search: keys.search.value.iter().filter_map(name).collect(),
+        servers: dns_addresses(builder, keys.servers.value),
+        ignores_leased_servers: keys.servers.is_present(),
         code_page: builder.plan.code_page,
-        hosts_file: hosts_file(builder, table.items("hosts_file")),
+        hosts_file: hosts_file(builder, keys.hosts_file),
         lmhosts: lmhosts(builder, host),
         profile,
     };
-    warn_unused_resolver_keys(builder, host, &config, table);
+    warn_unused_resolver_keys(builder, host, &config, keys);
     config
 }
 
-fn read_order(builder: &mut PlanBuilder<'_>, node: &Item, is_smb: bool) -> SourceOrder {
-    let read_stage = |node: &Item| {
-        let sources = Vec::from_iter(node.items().iter().filter_map(NameSource::read));
+fn read_order(builder: &mut PlanBuilder<'_>, stages: &[Item], is_smb: bool) -> SourceOrder {
+    let mut order = SourceOrder::new();
+    for node in stages {
+        let sources: Vec<NameSource> = Value::from_item(node, &STAGE).unwrap_or_default();
         if sources.contains(&NameSource::Sockets) && (!is_smb || sources.len() > 1) {
             let message = "`sockets` means all of `order`, so it is allowed only as a separate \
                            element of `smb_order`";
             builder.report_error(node.span, message);
         }
-        sources
-    };
-    node.items().iter().map(read_stage).collect()
+        order.push(sources);
+    }
+    order
 }
 
 fn hosts_file(builder: &mut PlanBuilder<'_>, lines: &[Item]) -> SortedMap<DnsName, Ipv4Addr> {
@@ -134,32 +181,46 @@ fn warn_unused_resolver_keys(
     builder: &mut PlanBuilder<'_>,
     host: HostId,
     config: &ResolverConfig,
-    table: &Table,
+    keys: &ResolverKeys<'_>,
 ) {
     let ResolverConfig { profile, servers, domain, search, .. } = config;
     let has_lease = builder.plan.hosts[host.index()].address.is_unspecified();
-    let mut warn = |keys: &[&str], why| {
-        keys.iter().for_each(|key| builder.legacy_warn_no_effect(table, key, why))
-    };
+    let parameters = &keys.parameters;
     if !has_lease && servers.is_empty() {
-        warn(&SERVER_KEYS, "the host has no DNS server");
+        let need_server = [
+            keys.domain.entry,
+            keys.search.entry,
+            parameters.entry("head_start"),           // TODO(55)
+            parameters.entry("cache_life"),           // TODO(55)
+            parameters.entry("negative_cache_life"),  // TODO(55)
+            parameters.entry("server_priority_life"), // TODO(55)
+            parameters.entry("asks_bare_name"),       // TODO(55)
+        ];
+        for entry in need_server {
+            builder.warn_no_effect(entry, "the host has no DNS server");
+        }
     }
     // `search = []` states that the host has no suffix.
-    if !has_lease && domain.is_none() && table.get("search").is_none() && !profile.asks_bare_name {
-        warn(&["servers"], "without `domain` or `search`, single-label names are not sent to DNS");
+    if !has_lease && domain.is_none() && !keys.search.is_present() && !profile.asks_bare_name {
+        builder.warn_no_effect(
+            keys.servers.entry,
+            "without `domain` or `search`, single-label names are not sent to DNS",
+        );
     }
     if !has_lease && domain.is_none() && profile.register {
-        warn(&["register"], "the host has no `domain`");
+        builder.warn_no_effect(parameters.entry("register"), "the host has no `domain`"); // TODO(55)
     }
     if !search.is_empty() {
-        warn(&["devolution"], "`search` overrides it");
+        builder.warn_no_effect(parameters.entry("devolution"), "`search` overrides it"); // TODO(55)
     }
     if !profile.llmnr && !profile.mdns {
-        warn(&["multicast_tries", "multicast_timeout"], "the host uses neither LLMNR nor mDNS");
+        let why = "the host uses neither LLMNR nor mDNS";
+        builder.warn_no_effect(parameters.entry("multicast_tries"), why); // TODO(55)
+        builder.warn_no_effect(parameters.entry("multicast_timeout"), why); // TODO(55)
     }
 }
 
-pub(super) fn profile_of(version: HostProfile, library: Option<&str>) -> ResolverProfile {
+pub(super) fn profile_of(version: HostProfile, library: Option<Library>) -> ResolverProfile {
     use HostProfile::*;
     match (version, library) {
         (Wfw | W95 | W98 | Nt35 { .. } | Nt351 { .. }, _) => ResolverProfile::nt40(0),
@@ -173,8 +234,8 @@ pub(super) fn profile_of(version: HostProfile, library: Option<&str>) -> Resolve
             2018..2020 => ResolverProfile { netbios_for_dotted: true, ..ResolverProfile::w10() },
             _ => ResolverProfile::w10(),
         },
-        (Samba, Some("musl")) => ResolverProfile::musl(),
-        (Samba, Some("resolved")) => ResolverProfile::resolved(),
+        (Samba, Some(Library::Musl)) => ResolverProfile::musl(),
+        (Samba, Some(Library::Resolved)) => ResolverProfile::resolved(),
         (Samba, _) => ResolverProfile::glibc(),
     }
 }

@@ -1,9 +1,9 @@
 //! Reads resolvers and DNS servers from the scenario file and installs them in the world.
 
 use super::client::{ResolverService, open_ports};
-use super::keywords::KEYS;
+use super::keywords::{DnsHostKeys, KEYS};
 use super::plan::DnsPlanExt;
-use super::resolver_config::read_resolver;
+use super::resolver_config::{ResolverKeys, read_resolver};
 use super::server::DnsService;
 use super::zones::{AliasTargets, declare_aliases, dns_server, short_names};
 use crate::{DnsName, DnsServerConfig, DnsSoftware, NameSource, ResolverConfig, Zone};
@@ -11,6 +11,8 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SortedMap, keyword_of};
+use winstorm_language::Keys;
+use winstorm_language::document::Toml;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::possible_holders::Assignee;
 use winstorm_scenario::grammar::ContributedKeys;
@@ -33,8 +35,12 @@ impl Setup for DnsSetup {
             return;
         }
         for (host, table) in builder.first_hosts() {
-            if table.get("dns").is_some() && table.switch("dns") != Some(false) {
-                let config = Arc::new(read_resolver(builder, host, table.inner("dns")));
+            let keys = DnsHostKeys::read(table);
+            if let Some(dns) = keys.dns
+                && !matches!(dns.value, Toml::Switch(false))
+            {
+                let config =
+                    Arc::new(read_resolver(builder, host, &ResolverKeys::read(dns.keys())));
                 builder.plan.set_part_of_group(host, config);
                 builder.plan.set_part_of_group(host, super::client::HOOK);
                 // A host with NetBT already counts as a client.
@@ -42,7 +48,7 @@ impl Setup for DnsSetup {
                 builder.plan.groups[group].are_clients |= builder.plan.nbt_of(host).is_none();
                 builder.plan.groups[group].use_servers = true;
             }
-            if let Some(node) = table.get("dns_server") {
+            if let Some(node) = keys.dns_server {
                 let config = dns_server(builder, host, node);
                 builder.plan.set_part_of_group(host, config);
                 let service = ServiceDescription {

@@ -1,6 +1,5 @@
 //! Reads DNS servers and their zones from the scenario file, and implements the `set_zone` step.
 
-use super::keywords::CHANGE;
 use super::plan::DnsPlanExt;
 use super::resolver_config::{dns_addresses, dns_name};
 use super::server::DnsService;
@@ -8,11 +7,11 @@ use crate::{DnsName, DnsServerConfig, DnsSoftware, Zone, ZoneData, ZoneList};
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_base::{SortedMap, SortedSet, keyword_of};
+use winstorm_base::{SimDuration, SortedMap, SortedSet, keyword_of};
+use winstorm_language::{Keys, Spanned};
 use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment, NetbiosAlias};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::{Kind, key};
-use winstorm_scenario::parameters::Setting;
 use winstorm_scenario::{
     Diagnostic, HostProfile, Keyword, PlanBuilder, Step, WorldPlan, table_keyword,
     unavailable_reason,
@@ -22,7 +21,11 @@ use winstorm_wire::{NetbiosName, Suffix};
 
 /// The step that models administration of a DNS server.
 pub(super) const SET_ZONE: Keyword<Step> = table_keyword(
-    key("set_zone", Kind::Table(&CHANGE), "Changes the records of a DNS zone, or its WINS record."),
+    key(
+        "set_zone",
+        Kind::Table(ChangeKeys::SPEC),
+        "Changes the records of a DNS zone, or its WINS record.",
+    ),
     "In DNS Manager, an administrator adds a host record or a GlobalNames alias, or clears \"Use \
      WINS forward lookup\".",
     set_zone,
@@ -41,14 +44,50 @@ pub(super) struct ZoneChange {
     pub sets_wins: bool,
 }
 
+const RECORDS: Kind =
+    Kind::Named("record", &Kind::Either(&[Kind::Text, Kind::List(&Kind::Address)]));
+
+#[derive(Keys)]
+#[keys(table = "a DNS server")]
+pub(super) struct ServerKeys<'a> {
+    /// The zones of this server. Servers that have a zone of the same name share its updates.
+    /// Default: none.
+    #[key(kind = List(&Table(ZoneKeys::SPEC)))]
+    zones: Spanned<'a, &'a [Item]>,
+    /// The servers to which queries for names outside the zones are forwarded. Default: none.
+    #[key(kind = List(&HostOrAddress))]
+    forwarders: &'a [Item],
+    /// The single-label names of the GlobalNames zone (Server 2008 and later), written as in
+    /// `records`. Default: none.
+    #[key(kind = RECORDS)]
+    global_names: Spanned<'a, &'a Table>,
+    /// The program that serves DNS. Only `windows` has GlobalNames and WINS lookup; `other` is a
+    /// plain RFC 1035 server. Default: `other` on a Samba host, and otherwise `windows`.
+    software: Option<DnsSoftware>,
+    /// Whether an A record whose name is not a valid host name, such as one with an underscore,
+    /// makes the server refuse the whole zone. Default: `true` for `bind`.
+    check_names: Option<bool>,
+    /// Whether a server without `forwarders` can reach the root servers or its provider. If not, a
+    /// query for a name outside the zones fails after 10 s.
+    #[key(default = true)]
+    reaches_internet: Spanned<'a, bool>,
+    /// Whether GlobalNames is searched before the zone of the queried name.
+    #[key(default = true)]
+    global_names_first: Spanned<'a, bool>,
+    /// Whether dynamic updates are refused for names that exist in GlobalNames.
+    #[key(default = true)]
+    block_updates: Spanned<'a, bool>,
+}
+
 pub(super) fn dns_server(
     builder: &mut PlanBuilder<'_>,
     host: HostId,
     node: &Item,
 ) -> DnsServerConfig {
-    let (table, version) = (node.keys(), builder.plan.group_of(host).profile);
-    if let Some(why) =
-        version.why_unsupported("DNS server").filter(|_| version != HostProfile::Samba)
+    let keys = ServerKeys::read(node.keys());
+    let version = builder.plan.group_of(host).profile;
+    if version != HostProfile::Samba
+        && let Some(why) = version.why_unsupported("DNS server")
     {
         builder.report_error(node.span, why);
     }
@@ -58,23 +97,21 @@ pub(super) fn dns_server(
     }
     let usual =
         if version == HostProfile::Samba { DnsSoftware::Other } else { DnsSoftware::Windows };
-    let software = table.get("software").and_then(DnsSoftware::read).unwrap_or(usual);
-    if let Some(span) = table.key_span("global_names") {
+    let software = keys.software.unwrap_or(usual);
+    if let Some(span) = keys.global_names.key_span() {
         needs_global_names(builder, host, software, span);
     }
-    for key in ["global_names_first", "block_updates"] {
-        needs_windows(builder, software, "GlobalNames", table.key_span(key));
+    for key in [keys.global_names_first, keys.block_updates] {
+        needs_windows(builder, software, "GlobalNames", key.key_span());
     }
-    if !table.items("forwarders").is_empty() {
-        builder.legacy_warn_no_effect(
-            table,
-            "reaches_internet",
-            "the server asks only its `forwarders`",
-        );
+    if !keys.forwarders.is_empty() {
+        builder
+            .warn_no_effect(keys.reaches_internet.entry, "the server asks only its `forwarders`");
     }
-    let (mut zones, mut names) = (ZoneList::default(), SortedSet::new());
-    for node in table.items("zones") {
-        match read_zone(builder, host, software, node.keys()) {
+    let mut zones = ZoneList::default();
+    let mut names = SortedSet::new();
+    for node in keys.zones.value {
+        match read_zone(builder, host, software, &ZoneKeys::read(node.keys())) {
             Some(zone) if !names.insert(zone.name.clone()) => {
                 builder
                     .report_error(node.span, format!("the zone `{}` is listed twice", zone.name));
@@ -82,24 +119,24 @@ pub(super) fn dns_server(
             zone => zones.extend(zone),
         }
     }
-    if table.items("zones").is_empty() {
+    if keys.zones.value.is_empty() {
         let why = "GlobalNames is searched only for names in the server's own zones";
-        builder.legacy_warn_no_effect(table, "global_names", why);
+        builder.warn_no_effect(keys.global_names.entry, why);
     }
     let mut config = DnsServerConfig {
         software,
-        check_names: table.switch("check_names").unwrap_or(software == DnsSoftware::Bind),
-        reaches_internet: table.switch("reaches_internet").unwrap_or(true),
+        check_names: keys.check_names.unwrap_or(software == DnsSoftware::Bind),
+        reaches_internet: keys.reaches_internet.value,
         code_page: builder.plan.code_page,
         zones,
-        forwarders: dns_addresses(builder, table.items("forwarders")),
-        global_names: without_deleted(read_records(builder, table.inner("global_names"), None)),
-        global_names_first: table.switch("global_names_first").unwrap_or(true),
-        block_updates: table.switch("block_updates").unwrap_or(true),
+        forwarders: dns_addresses(builder, keys.forwarders),
+        global_names: without_deleted(read_records(builder, keys.global_names.value, None)),
+        global_names_first: keys.global_names_first.value,
+        block_updates: keys.block_updates.value,
     };
     config.load_zones();
     for name in config.zones.iter().flat_map(|zone| &zone.rejected_name) {
-        warn_of_rejected_zone(builder, name, table.span("zones"));
+        warn_of_rejected_zone(builder, name, keys.zones.span());
     }
     config
 }
@@ -148,46 +185,93 @@ fn needs_global_names(
     }
 }
 
+#[derive(Keys)]
+#[keys(table = "a zone")]
+pub(super) struct ZoneKeys<'a> {
+    /// The name of the zone, such as `corp.example`.
+    #[key(required)]
+    name: Spanned<'a, Option<&'a str>>,
+    /// Whether hosts may register their names by dynamic update. Default: `true` for the DNS
+    /// servers of Samba and of Windows 2000 and later.
+    dynamic_update: Spanned<'a, Option<bool>>,
+    /// How long positive and negative responses from this zone may be cached.
+    #[key(default = "1h")]
+    ttl: Spanned<'a, SimDuration>,
+    /// How long the server waits for each WINS server.
+    #[key(kind = Interval, default = "2s")]
+    wins_timeout: Spanned<'a, SimDuration>,
+    /// How long the server caches a response from WINS.
+    #[key(default = "15min")]
+    wins_cache: Spanned<'a, SimDuration>,
+    /// Whether the WINS record is marked `LOCAL`, so that it is not replicated. Only the commands
+    /// that `winstorm retire` writes depend on it.
+    #[key(default = false)]
+    wins_local: Spanned<'a, bool>,
+    /// Makes the zone a conditional forwarder to these servers. Default: none.
+    #[key(kind = List(&HostOrAddress))]
+    forwarders: &'a [Item],
+    #[key(flatten)]
+    content: ContentKeys<'a>,
+}
+
+/// The keys of a zone that a step can change.
+#[derive(Keys)]
+pub(super) struct ContentKeys<'a> {
+    /// The names in the zone, each with its addresses or the name that it is an alias of; `[]`
+    /// means no record. Default: no records are added.
+    #[key(kind = RECORDS)]
+    records: Spanned<'a, &'a Table>,
+    /// The WINS servers that are queried for names missing from the zone (the zone's WINS record).
+    /// Default: none, or unchanged in `set_zone`.
+    #[key(kind = List(&HostOrAddress))]
+    wins: Spanned<'a, &'a [Item]>,
+}
+
 fn read_zone(
     builder: &mut PlanBuilder<'_>,
     host: HostId,
     software: DnsSoftware,
-    table: &Table,
+    keys: &ZoneKeys<'_>,
 ) -> Option<Zone> {
-    let mut zone = Zone::new(dns_name(builder, table.text("name")?, table.span("name"))?);
+    let mut zone = Zone::new(dns_name(builder, keys.name.value?, keys.name.span())?);
     if is_global(&zone.name) {
         let hint = "use the server's `global_names` key instead";
-        builder.out.refuse(table.span("name"), "GlobalNames cannot be listed in `zones`", hint);
+        builder.out.refuse(keys.name.span(), "GlobalNames cannot be listed in `zones`", hint);
     }
     let takes_updates = builder.plan.group_of(host).profile >= HostProfile::W2k;
-    if table.is_on("dynamic_update") && !takes_updates {
+    if keys.dynamic_update.value == Some(true) && !takes_updates {
         builder.report_error(
-            table.span("dynamic_update"),
+            keys.dynamic_update.span(),
             "dynamic update requires Windows 2000 or later",
         );
     }
-    if table.is_on("dynamic_update") && software == DnsSoftware::Dnsmasq {
-        builder
-            .report_error(table.span("dynamic_update"), "dnsmasq does not support dynamic update");
+    if keys.dynamic_update.value == Some(true) && software == DnsSoftware::Dnsmasq {
+        builder.report_error(keys.dynamic_update.span(), "dnsmasq does not support dynamic update");
     }
-    needs_windows(builder, software, "WINS lookup", table.key_span("wins"));
+    needs_windows(builder, software, "WINS lookup", keys.content.wins.key_span());
     let is_usual = takes_updates && matches!(software, DnsSoftware::Windows | DnsSoftware::Samba);
-    zone.dynamic_update = table.switch("dynamic_update").unwrap_or(is_usual);
-    zone.records = without_deleted(read_records(builder, table.inner("records"), Some(&zone.name)));
-    zone.ttl = table.value("ttl").unwrap_or(zone.ttl);
-    zone.forwarders = dns_addresses(builder, table.items("forwarders"));
-    zone.wins.servers = builder.addresses_of(table.items("wins"));
-    zone.wins.timeout = table.value("wins_timeout").unwrap_or(zone.wins.timeout);
-    zone.wins.cache = table.value("wins_cache").unwrap_or(zone.wins.cache);
-    zone.wins.is_local = table.is_on("wins_local");
-    if table.get("wins").is_none() {
-        for key in ["wins_timeout", "wins_cache", "wins_local"] {
-            builder.legacy_warn_no_effect(table, key, "the zone has no `wins`");
+    zone.dynamic_update = keys.dynamic_update.value.unwrap_or(is_usual);
+    zone.records =
+        without_deleted(read_records(builder, keys.content.records.value, Some(&zone.name)));
+    zone.ttl = keys.ttl.value;
+    zone.forwarders = dns_addresses(builder, keys.forwarders);
+    zone.wins.servers = builder.addresses_of(keys.content.wins.value);
+    zone.wins.timeout = keys.wins_timeout.value;
+    zone.wins.cache = keys.wins_cache.value;
+    zone.wins.is_local = keys.wins_local.value;
+    if !keys.content.wins.is_present() {
+        for entry in [keys.wins_timeout.entry, keys.wins_cache.entry, keys.wins_local.entry] {
+            builder.warn_no_effect(entry, "the zone has no `wins`");
         }
     }
     if !zone.forwarders.is_empty() {
-        for key in ["records", "wins", "ttl", "dynamic_update"] {
-            builder.legacy_warn_no_effect(table, key, "the zone is forwarded to its `forwarders`");
+        for entry in [
+            keys.content.records.entry,
+            keys.content.wins.entry,
+            keys.ttl.entry,
+            keys.dynamic_update.entry,
+        ] {
+            builder.warn_no_effect(entry, "the zone is forwarded to its `forwarders`");
         }
     }
     Some(zone)
@@ -246,44 +330,59 @@ fn without_deleted(mut records: ZoneRecords) -> ZoneRecords {
     records
 }
 
+#[derive(Keys)]
+#[keys(table = "a zone change")]
+struct ChangeKeys<'a> {
+    /// The DNS servers on which the zone is changed.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+    /// The name of the zone, or `GlobalNames`.
+    #[key(required)]
+    zone: Spanned<'a, Option<&'a str>>,
+    #[key(flatten)]
+    content: ContentKeys<'a>,
+}
+
 fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let servers = builder.host_set(table.get("on")?);
-    let zone = dns_name(builder, table.text("zone")?, table.span("zone"))?;
+    let keys = ChangeKeys::read(table);
+    let on = keys.on?;
+    let servers = builder.host_set(on);
+    let zone = dns_name(builder, keys.zone.value?, keys.zone.span())?;
     let zone = Some(zone).filter(|zone| !is_global(zone));
     for &server in &servers {
         let name = builder.plan.name_of(server).to_string();
         match (builder.plan.dns_server_of(server), &zone) {
-            (None, _) => {
-                builder.report_error(table.span("on"), format!("`{name}` has no `dns_server`"))
-            }
+            (None, _) => builder.report_error(on.span, format!("`{name}` has no `dns_server`")),
             (Some(&DnsServerConfig { software, .. }), None) => {
-                needs_global_names(builder, server, software, table.span("zone"))
+                needs_global_names(builder, server, software, keys.zone.span())
             }
             (Some(config), Some(zone))
-                if config.zones.iter().any(|it| it.name == *zone && it.forwarders.is_empty()) => {}
+                if config
+                    .zones
+                    .iter()
+                    .any(|own| own.name == *zone && own.forwarders.is_empty()) => {}
             (Some(_), Some(zone)) => {
-                builder.report_error(table.span("zone"), format!("`{name}` has no zone `{zone}`"))
+                builder.report_error(keys.zone.span(), format!("`{name}` has no zone `{zone}`"))
             }
         }
     }
-    let records = read_records(builder, table.inner("records"), zone.as_ref());
-    let wins = table.get("wins").map(|node| builder.addresses_of(node.items()));
+    let records = read_records(builder, keys.content.records.value, zone.as_ref());
+    let wins = keys.content.wins.item().map(|node| builder.addresses_of(node.items()));
     for &server in &servers {
         let Some(&DnsServerConfig { software, check_names, .. }) =
             builder.plan.dns_server_of(server)
         else {
             continue;
         };
-        let adds_wins = wins.as_ref().is_some_and(|all| !all.is_empty());
-        needs_windows(
-            builder,
-            software,
-            "WINS lookup",
-            table.key_span("wins").filter(|_| adds_wins),
-        );
-        for (name, data) in records.iter().filter(|_| check_names && zone.is_some()) {
+        if wins.as_ref().is_some_and(|all| !all.is_empty()) {
+            needs_windows(builder, software, "WINS lookup", keys.content.wins.key_span());
+        }
+        if !check_names || zone.is_none() {
+            continue;
+        }
+        for (name, data) in &records {
             if matches!(data, ZoneData::Addresses(all) if !all.is_empty()) && !name.is_host_name() {
-                warn_of_rejected_zone(builder, name, table.span("records"));
+                warn_of_rejected_zone(builder, name, keys.content.records.span());
             }
         }
     }
@@ -291,20 +390,20 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let mut changes = Vec::from_iter(records.iter().map(describe));
     match &wins {
         Some(_) if zone.is_none() => {
-            builder.report_error(table.span("wins"), "GlobalNames cannot have a WINS record")
+            builder.report_error(keys.content.wins.span(), "GlobalNames cannot have a WINS record")
         }
         Some(all) if all.is_empty() => changes.push("the WINS record is removed".into()),
         Some(all) => changes
             .push(format!("the WINS record is set to {}", builder.describer().addresses(all))),
-        None if table.get("records").is_none() => {
+        None if !keys.content.records.is_present() => {
             let hint = "add `records` or `wins`";
-            builder.out.refuse(table.span("zone"), "this step changes nothing", hint);
+            builder.out.refuse(keys.zone.span(), "this step changes nothing", hint);
         }
         None => {}
     }
     let changes = abbreviate_list(changes.iter());
     let description =
-        format!("{}: zone {}: {changes}", builder.describer().hosts(&servers), table.text("zone")?);
+        format!("{}: zone {}: {changes}", builder.describer().hosts(&servers), keys.zone.value?);
     let names = AliasTargets::new(&builder.plan).names_defined_by(&records);
     declare_aliases(&mut builder.plan, &names);
     let fact = ZoneChange {
@@ -317,23 +416,26 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         let change = |config: &mut DnsServerConfig| {
             let own = match config.zones.iter_mut().find(|own| Some(&own.name) == zone.as_ref()) {
                 Some(own) => {
-                    wins.iter().for_each(|wins| own.wins.servers.clone_from(wins));
+                    if let Some(wins) = &wins {
+                        own.wins.servers.clone_from(wins);
+                    }
                     &mut own.records
                 }
                 None => &mut config.global_names,
             };
             for (name, data) in &records {
-                match is_deleted(data) {
-                    true => own.remove(name),
-                    false => own.insert(name.clone(), data.clone()),
-                };
+                if is_deleted(data) {
+                    own.remove(name);
+                } else {
+                    own.insert(name.clone(), data.clone());
+                }
             }
             config.load_zones();
         };
         if unavailable_reason(host, context.world).is_none() {
-            context
-                .world
-                .with(host, context.sched, |it: &mut DnsService, _| change(&mut it.machine.config));
+            context.world.with(host, context.sched, |service: &mut DnsService, _| {
+                change(&mut service.machine.config)
+            });
         }
     });
     Some(names.into_iter().fold(step.with_fact(fact), Step::with_fact))

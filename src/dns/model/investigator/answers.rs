@@ -1,9 +1,12 @@
 //! Explains lookups that returned a wrong or outdated answer, or the right one too slowly.
 
-use super::case::{Blame, Case, SERVERS, zone_key};
+use super::case::{Blame, Case, zone_key};
 use super::lookup::Lookup;
 use super::path::{End, Trail};
 use crate::model::history::Query;
+use crate::model::keywords::resolver_key;
+use crate::model::resolver_config::ResolverKeys;
+use crate::model::zones::ZoneKeys;
 use crate::{CallerKind, DnsName, QueryStep};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
@@ -30,13 +33,13 @@ impl Case<'_, '_> {
             true => (
                 "dns.negative-cache",
                 "a negative response".into(),
-                "dns.negative_cache_life",
+                resolver_key("negative_cache_life"), // TODO(55)
                 profile.negative_cache_life,
             ),
             false => (
                 "dns.cached-answer",
                 abbreviate_list(&lookup.failed.found),
-                "dns.cache_life",
+                resolver_key("cache_life"), // TODO(55)
                 profile.cache_life,
             ),
         };
@@ -47,7 +50,7 @@ impl Case<'_, '_> {
         );
         let ttl = self
             .zone_of(trail.server, &trail.name)
-            .map(|it| self.set(trail.server, &zone_key(it, "ttl"), "0s"));
+            .map(|index| self.set(trail.server, &zone_key(index, ZoneKeys::TTL), "0s"));
         let blame =
             Blame::key(key).by_default(&quoted(&life.to_exact_string())).wanted("0s".to_string());
         self.blame(client, code, summary, blame.or(ttl));
@@ -82,7 +85,7 @@ impl Case<'_, '_> {
             entry.source.description(),
             clock(entry.expires)
         );
-        let blame = Blame::key("dns.smb_cache_life").by_default(&quoted(&life.to_exact_string()));
+        let blame = Blame::resolver("smb_cache_life").by_default(&quoted(&life.to_exact_string())); // TODO(55)
         self.blame(client, "dns.smb-cache", summary, blame.wanted("0s".to_string()));
         true
     }
@@ -133,7 +136,8 @@ impl Case<'_, '_> {
         if life.is_zero() || end == trail.end || !matches!(end, End::Record(_) | End::Wins) {
             return false;
         }
-        let (client, key) = (lookup.client, "dns.server_priority_life");
+        let client = lookup.client;
+        let key = &resolver_key("server_priority_life"); // TODO(55)
         // The query may be the very one that has made the alternate server preferred.
         let preferred = query.preferred.filter(|preferred| preferred.address == responder);
         let since = preferred.map_or(query.step_at, |preferred| preferred.since);
@@ -150,8 +154,9 @@ impl Case<'_, '_> {
             query.name,
             clock(since)
         );
-        let blame =
-            Blame::key(SERVERS).wanted(quoted_list([first])).or(self.set(client, key, "0s"));
+        let blame = Blame::resolver(ResolverKeys::SERVERS)
+            .wanted(quoted_list([first]))
+            .or(self.set(client, key, "0s"));
         self.blame(client, "dns.alternate-server", summary, blame);
         if query.preferred.is_none() {
             // This query did try the first server, whose silence has a cause of its own.
@@ -198,7 +203,7 @@ impl Case<'_, '_> {
                     owner,
                     "dns.numeric-name",
                     summary,
-                    Blame::key("computer").wanted(quoted(&format!("N{name}"))),
+                    Blame::key("computer").wanted(quoted(&format!("N{name}"))), // TODO(55)
                 );
             }
             (LookupOutcome::HostsFile, _) => {
@@ -218,7 +223,7 @@ impl Case<'_, '_> {
                     client,
                     "dns.hosts-file",
                     summary,
-                    Blame::key("dns.hosts_file").wanted(lines),
+                    Blame::resolver(ResolverKeys::HOSTS_FILE).wanted(lines),
                 );
             }
             (LookupOutcome::Dns, Some(query)) => self.wrong_query(lookup, query),
@@ -234,7 +239,7 @@ impl Case<'_, '_> {
                 if let Some(host) =
                     self.host_at(failed.found[0]).filter(|_| failed.result == LookupResult::Wrong)
                 {
-                    self.blame(host, "dns.duplicate-name", summary, Blame::key("computer"));
+                    self.blame(host, "dns.duplicate-name", summary, Blame::key("computer")); // TODO(55)
                 }
             }
             // On a Samba host, NetBT keeps no trace of the answer.
@@ -265,8 +270,8 @@ impl Case<'_, '_> {
             self.cached_answer(lookup, &query.name, &trail);
         } else if let Some((server, until)) = trail.cached.filter(|_| is_outdated) {
             let (from, key) = match trail.end {
-                End::Wins => ("WINS", "wins_cache"),
-                _ => (self.inquiry.name(trail.server), "ttl"),
+                End::Wins => ("WINS", ZoneKeys::WINS_CACHE),
+                _ => (self.inquiry.name(trail.server), ZoneKeys::TTL),
             };
             let summary = format!(
                 "{} has cached {} for {} from {from} until {}.",
@@ -277,7 +282,7 @@ impl Case<'_, '_> {
             );
             let fix = self
                 .zone_of(trail.server, &trail.name)
-                .map(|it| self.set(trail.server, &zone_key(it, key), "0s"));
+                .map(|index| self.set(trail.server, &zone_key(index, key), "0s"));
             let cause = self.inquiry.stopped(server, CauseKind::Timer, "dns.server-cache", summary);
             cause.candidates.extend(fix.map(|it| vec![it]));
         } else if let End::Record(now) = &trail.end {
@@ -295,7 +300,7 @@ impl Case<'_, '_> {
                     client,
                     "dns.suffix-order",
                     summary,
-                    Blame::key("dns.search").wanted(search),
+                    Blame::resolver(ResolverKeys::SEARCH).wanted(search),
                 );
             }
         } else if trail.end == End::Wins {

@@ -4,9 +4,12 @@
 use crate::client::ResolverState;
 use crate::model::client::ResolverService;
 use crate::model::history::DnsHistory;
+use crate::model::keywords::{resolver_key, server_key};
 use crate::model::plan::DnsPlanExt;
+use crate::model::resolver_config::ResolverKeys;
 use crate::model::server::DnsService;
 use crate::model::zones::ZoneChange;
+use crate::model::zones::{ContentKeys, ServerKeys};
 use crate::server::Authority;
 use crate::{DnsName, DnsServer, ZoneData};
 use std::net::Ipv4Addr;
@@ -17,9 +20,6 @@ use winstorm_scenario::metrics::{CauseKind, Origin};
 use winstorm_scenario::{Inquiry, LeaseOption, Plan, host_name_at};
 use winstorm_sim::{HostId, World};
 use winstorm_wire::{NetbiosName, Suffix};
-
-pub(super) const SERVERS: &str = "dns.servers";
-pub(super) const DOMAIN: &str = "dns.domain";
 
 pub(super) struct Case<'i, 'a> {
     pub inquiry: &'i mut Inquiry<'a>,
@@ -53,6 +53,16 @@ impl Blame {
         Blame { key: key.into(), ..Blame::default() }
     }
 
+    /// Blames one of the [`ResolverKeys`].
+    pub(super) fn resolver(key: &str) -> Blame {
+        Blame::key(resolver_key(key))
+    }
+
+    /// Blames one of the [`ServerKeys`].
+    pub(super) fn server(key: &str) -> Blame {
+        Blame::key(server_key(key))
+    }
+
     pub(super) fn by_default(self, value: &str) -> Blame {
         Blame { default: Some(value.into()), ..self }
     }
@@ -69,7 +79,7 @@ impl Blame {
 
 /// Returns the key of the zone with this index, followed by `key`.
 pub(super) fn zone_key(index: usize, key: &str) -> String {
-    format!("dns_server.zones.{}.{key}", index + 1)
+    format!("{}.{}.{key}", server_key(ServerKeys::ZONES), index + 1)
 }
 
 impl<'a> Case<'_, 'a> {
@@ -179,7 +189,8 @@ impl<'a> Case<'_, 'a> {
     /// Returns the key of the record of `name` on `server`, whether or not the record exists.
     pub(super) fn record_key(&self, server: HostId, name: &DnsName) -> Option<String> {
         let index = self.zone_of(server, name)?;
-        let key = |name: &str| zone_key(index, &format!("records.{}", quoted_key(name)));
+        let key =
+            |name: &str| zone_key(index, &format!("{}.{}", ContentKeys::RECORDS, quoted_key(name)));
         let suffix = format!(".{}", self.server(server).config.zones[index].name);
         let short = name.as_str().strip_suffix(&suffix).unwrap_or(name.as_str());
         // A record can be written with or without the name of its zone, in either case.
@@ -217,7 +228,8 @@ impl<'a> Case<'_, 'a> {
         blame: Blame,
     ) {
         let Blame { key, default, wanted, alternatives } = blame;
-        let option = [(SERVERS, 6), (DOMAIN, 15)].into_iter().find(|it| it.0 == key);
+        let options = [(ResolverKeys::SERVERS, 6), (ResolverKeys::DOMAIN, 15)];
+        let option = options.into_iter().find(|(name, _)| resolver_key(name) == key);
         if let Some((_, option)) = option.filter(|_| !self.is_set(host, &key))
             && let question = (LeaseOption { host, option, wanted: Vec::from_iter(wanted.clone()) })
             && let Some(cause) = self.inquiry.ask(&question)
@@ -225,9 +237,9 @@ impl<'a> Case<'_, 'a> {
             cause.summary = format!("{summary} {}", cause.summary);
             return cause.candidates.extend(alternatives.into_iter().map(|it| vec![it]));
         }
-        let is_leased = self.resolver(host).is_some_and(|it| match option {
-            Some((SERVERS, _)) => !it.leased_servers.is_empty(),
-            Some(_) => it.leased_domain().is_some(),
+        let is_leased = self.resolver(host).is_some_and(|resolver| match option {
+            Some((ResolverKeys::SERVERS, _)) => !resolver.leased_servers.is_empty(),
+            Some(_) => resolver.leased_domain().is_some(),
             None => false,
         });
         let overrides = if is_leased { " Its static setting overrides its lease." } else { "" };

@@ -1,11 +1,13 @@
 //! Follows a lookup through the client's resolver, and decides which of its methods should have
 //! found the name.
 
-use super::case::{Blame, Case, DOMAIN, Owner, SERVERS};
+use super::case::{Blame, Case, Owner};
 use super::path::{End, Trail};
 use crate::client::ResolverState;
 use crate::model::history::{Attempt, Query};
+use crate::model::keywords::{DnsHostKeys, resolver_key};
 use crate::model::plan::DnsPlanExt;
+use crate::model::resolver_config::ResolverKeys;
 use crate::{
     CallerKind, DnsName, DnsServerEvent, DnsStatus, LLMNR_PORT, MDNS_PORT, NameSource, QueryStep,
     ResolverConfig,
@@ -86,7 +88,11 @@ impl Lookup<'_> {
 
     fn order_key(&self) -> &'static str {
         let own = self.resolver.config.profile.smb_order != [[NameSource::Sockets]];
-        if self.attempt.caller == CallerKind::Smb && own { "dns.smb_order" } else { "dns.order" }
+        if self.attempt.caller == CallerKind::Smb && own {
+            ResolverKeys::SMB_ORDER
+        } else {
+            ResolverKeys::ORDER
+        }
     }
 
     pub(super) fn period(&self, query: &Query) -> (SimTime, SimTime) {
@@ -151,7 +157,7 @@ impl Case<'_, '_> {
         let wanted = name
             .parent()
             .map(|it| format!("{{ servers = {}, domain = \"{it}\" }}", quoted_list([holder])));
-        self.blame(client, "dns.no-resolver", summary, Blame::key("dns").wanted(wanted));
+        self.blame(client, "dns.no-resolver", summary, Blame::key(DnsHostKeys::DNS).wanted(wanted));
     }
 
     pub(super) fn ask_netbios(&mut self, lookup: &Lookup<'_>) {
@@ -251,7 +257,8 @@ impl Case<'_, '_> {
             "{} does not use NetBIOS for this lookup, because its resolution order omits it.",
             self.inquiry.name(lookup.client)
         );
-        let blame = Blame::key(lookup.order_key()).wanted(quoted_list(["hosts", "dns", "netbios"]));
+        let blame =
+            Blame::resolver(lookup.order_key()).wanted(quoted_list(["hosts", "dns", "netbios"]));
         self.blame(lookup.client, "dns.netbios-not-queried", summary, blame);
     }
 
@@ -300,18 +307,24 @@ impl Case<'_, '_> {
         let asks =
             lookup.sources.iter().any(|it| matches!(it, NameSource::Llmnr | NameSource::Mdns));
         let answers = self.resolver(owner).is_some_and(|it| it.config.profile.llmnr);
-        let enable = || Blame::key("dns.llmnr").by_default("false").wanted("true".to_string());
+        let enable = || Blame::resolver("llmnr").by_default("false").wanted("true".to_string()); // TODO(55)
         if asks && !is_neighbor {
             let summary = format!(
                 "{who} has no DNS server, and its LLMNR and mDNS queries end at the router; \
                  {whom} is on another subnet."
             );
-            self.blame(client, "dns.link-local-only", summary, Blame::key(SERVERS));
+            self.blame(
+                client,
+                "dns.link-local-only",
+                summary,
+                Blame::resolver(ResolverKeys::SERVERS),
+            );
         } else if asks && !answers {
             let summary =
                 format!("{who} has no DNS server, and {whom} does not answer LLMNR queries.");
             self.blame(owner, "dns.llmnr-off", summary, enable());
-        } else if !asks && is_neighbor && self.is_set(client, "dns.llmnr") {
+        } else if !asks && is_neighbor && self.is_set(client, &resolver_key("llmnr" /* TODO(55) */))
+        {
             let summary = format!("{who} has no DNS server, and has LLMNR switched off.");
             self.blame(client, "dns.llmnr-off", summary, enable());
         }
@@ -411,26 +424,30 @@ impl Case<'_, '_> {
             let (what, blame) = match caller {
                 CallerKind::Locator => (
                     "to find domain controllers",
-                    Blame::key("dns.locates_by_dns").by_default("false").wanted("true".to_string()),
+                    Blame::resolver("locates_by_dns")
+                        .by_default("false")
+                        .wanted("true".to_string()), // TODO(55)
                 ),
                 CallerKind::Smb => (
                     "for file sharing",
-                    Blame::key(lookup.order_key())
+                    Blame::resolver(lookup.order_key())
                         .by_default(&quoted_list(["netbios"]))
                         .wanted(quoted_list(["hosts", "dns", "netbios"])),
                 ),
                 _ => (
                     "for socket programs",
-                    Blame::key("dns.order").wanted(quoted_list(["hosts", "dns", "netbios"])),
+                    Blame::resolver(ResolverKeys::ORDER)
+                        .wanted(quoted_list(["hosts", "dns", "netbios"])),
                 ),
             };
             ("dns.not-queried", format!("({version}) does not use DNS {what}"), blame)
         } else if resolver.servers().is_empty() {
-            let blame =
-                Blame::key(SERVERS).wanted(server.map(|it| quoted_list([self.inquiry.name(it)])));
+            let blame = Blame::resolver(ResolverKeys::SERVERS)
+                .wanted(server.map(|server| quoted_list([self.inquiry.name(server)])));
             ("dns.no-server", "has no DNS server".into(), blame)
         } else if lookup.attempt.queries.is_empty() || suffixes.is_empty() {
-            let blame = Blame::key(DOMAIN).wanted(domain.map(|it| quoted(it.as_str())));
+            let blame = Blame::resolver(ResolverKeys::DOMAIN)
+                .wanted(domain.map(|name| quoted(name.as_str())));
             ("dns.no-suffix", "has no DNS suffix to append to a single-label name".into(), blame)
         } else {
             let search = quoted_list(suffixes.iter().chain(&domain));
@@ -441,28 +458,30 @@ impl Case<'_, '_> {
                 .as_ref()
                 .zip(domain.as_ref())
                 .is_some_and(|(own, it)| own.is_in(it));
-            let other = self.set(client, "dns.search", &search);
+            let other = self.set(client, &resolver_key(ResolverKeys::SEARCH), &search);
             if !resolver.config.search.is_empty() {
                 let why = format!("tries only the suffixes in its search list ({tried})");
-                ("dns.search-list", why, Blame::key("dns.search").wanted(search))
+                ("dns.search-list", why, Blame::resolver(ResolverKeys::SEARCH).wanted(search))
             } else if is_parent {
                 let devolution = resolver.config.profile.devolution.to_string();
                 let why = format!(
                     "tries only {tried}, because its devolution is limited to {devolution} levels"
                 );
                 let blame =
-                    Blame::key("dns.devolution").by_default(&devolution).wanted("255".to_string());
+                    Blame::resolver("devolution").by_default(&devolution).wanted("255".to_string()); // TODO(55)
                 ("dns.devolution", why, blame.or(other))
             } else {
                 let why = format!("has no search list and tries only the suffix {tried}");
-                let domain = domain.map(|it| quoted(it.as_str()));
+                let domain = domain.map(|name| quoted(name.as_str()));
                 // A static domain that has a zone is probably intended, and needs a search list.
                 let own = resolver.config.domain.as_ref();
                 let blame = match own.and_then(|own| self.server_for(own)) {
-                    Some(_) => Blame::key("dns.search")
-                        .wanted(search)
-                        .or(domain.map(|it| self.set(client, DOMAIN, &it))),
-                    None => Blame::key(DOMAIN).wanted(domain).or(other),
+                    Some(_) => {
+                        let key = resolver_key(ResolverKeys::DOMAIN);
+                        let new_domain = domain.map(|domain| self.set(client, &key, &domain));
+                        Blame::resolver(ResolverKeys::SEARCH).wanted(search).or(new_domain)
+                    }
+                    None => Blame::resolver(ResolverKeys::DOMAIN).wanted(domain).or(other),
                 };
                 ("dns.other-suffix", why, blame)
             }
@@ -518,7 +537,8 @@ impl Case<'_, '_> {
                 "{who} has no second DNS server, although {spare} also has the zone of {}.",
                 query.name
             );
-            let blame = Blame::key(SERVERS).wanted(Some(quoted_list([down, spare])));
+            let blame =
+                Blame::resolver(ResolverKeys::SERVERS).wanted(Some(quoted_list([down, spare])));
             self.blame(lookup.client, "dns.no-second-server", summary, blame);
         }
     }

@@ -1,8 +1,11 @@
 //! Follows a query from the client's server through aliases and forwarders to the zone that answers
 //! it, and explains servers that do not respond.
 
-use super::case::{Blame, Case, SERVERS, zone_key};
+use super::case::{Blame, Case, zone_key};
+use crate::model::keywords::{resolver_key, server_key};
+use crate::model::resolver_config::ResolverKeys;
 use crate::model::server::{DnsService, SERVICE};
+use crate::model::zones::{ContentKeys, ServerKeys, ZoneKeys};
 use crate::server::Source;
 use crate::{DnsName, DnsServerEvent, DnsStatus, PORT};
 use std::net::Ipv4Addr;
@@ -170,7 +173,8 @@ impl Case<'_, '_> {
         name: &DnsName,
         period: (SimTime, SimTime),
     ) {
-        if self.unreachable_server((client, SERVERS), to, name, period) {
+        if self.unreachable_server((client, &resolver_key(ResolverKeys::SERVERS)), to, name, period)
+        {
             return;
         }
         let server = self.server_at(to).expect("an address without a server is a cause");
@@ -234,7 +238,10 @@ impl Case<'_, '_> {
         let zone = zones
             .filter(|(_, it)| name.is_in(&it.name))
             .max_by_key(|(_, it)| it.name.as_str().len());
-        zone.map_or("dns_server.forwarders".into(), |(index, _)| zone_key(index, "forwarders"))
+        match zone {
+            Some((index, _)) => zone_key(index, ZoneKeys::FORWARDERS),
+            None => server_key(ServerKeys::FORWARDERS),
+        }
     }
 
     /// Explains a trail from `first`, a server of `client`, that ends with [`End::NoZone`].
@@ -250,7 +257,8 @@ impl Case<'_, '_> {
                  forwarder{holder}.",
                 self.inquiry.name(first)
             );
-            let other = wanted.as_ref().map(|it| self.set(server, "dns_server.forwarders", it));
+            let key = server_key(ServerKeys::FORWARDERS);
+            let other = wanted.as_ref().map(|servers| self.set(server, &key, servers));
             let blame = Blame::key(self.forwarders_key(first, name)).wanted(wanted).or(other);
             return self.blame(first, "dns.wrong-forwarder", summary, blame);
         }
@@ -261,12 +269,13 @@ impl Case<'_, '_> {
             );
             let zones = self.server(server).config.zones.iter();
             let suffixes = zones.map(|zone| &zone.name);
-            let search = self.set(client, "dns.search", &quoted_list(suffixes));
+            let search =
+                self.set(client, &resolver_key(ResolverKeys::SEARCH), &quoted_list(suffixes));
             return self.blame(
                 server,
                 "dns.no-zone",
                 summary,
-                Blame::key("dns_server.zones").or(search),
+                Blame::server(ServerKeys::ZONES).or(search),
             );
         }
         let has_more = self.resolver(client).is_some_and(|it| it.servers().len() > 1);
@@ -279,8 +288,9 @@ impl Case<'_, '_> {
             "{who}, which {} asks, has no zone {domain} and no forwarder{holder}.{more}",
             self.inquiry.name(client)
         );
-        let other = wanted.as_ref().map(|it| self.set(client, SERVERS, it));
-        let blame = Blame::key("dns_server.forwarders").wanted(wanted).or(other);
+        let key = resolver_key(ResolverKeys::SERVERS);
+        let other = wanted.as_ref().map(|servers| self.set(client, &key, servers));
+        let blame = Blame::server(ServerKeys::FORWARDERS).wanted(wanted).or(other);
         self.blame(server, "dns.no-forwarder", summary, blame);
     }
 
@@ -298,7 +308,8 @@ impl Case<'_, '_> {
     /// Reports that a zone depends on WINS for `name`.
     pub(super) fn used_wins_lookup(&mut self, server: HostId, name: &DnsName) {
         let (index, summary) = self.describe_wins_lookup(server, name);
-        let blame = Blame::key(zone_key(index, "wins")).or(self.add_record(server, name));
+        let blame =
+            Blame::key(zone_key(index, ContentKeys::WINS)).or(self.add_record(server, name));
         self.blame(server, "dns.wins-lookup", summary, blame);
     }
 
@@ -320,7 +331,7 @@ impl Case<'_, '_> {
         let Some(&wins) = running.or(hosts.first()) else {
             let summary = format!("{context} It asks {whom}, which is not a WINS server.");
             let wanted = quoted_list(self.plan.wins_servers().map(|it| self.inquiry.name(it)));
-            let blame = Blame::key(zone_key(index, "wins")).wanted(wanted).or(record);
+            let blame = Blame::key(zone_key(index, ContentKeys::WINS)).wanted(wanted).or(record);
             return self.blame(server, "dns.not-a-wins-server", summary, blame);
         };
         let latest = self.history.wins.get(&(server, name.clone())).copied();
@@ -344,16 +355,17 @@ impl Case<'_, '_> {
                 (
                     "dns.wins-answer",
                     format!("{whom} returned {found}"),
-                    Blame::key(zone_key(index, "wins")),
+                    Blame::key(zone_key(index, ContentKeys::WINS)),
                 )
             }
             _ if running.is_none() => {
                 let why = format!("The WINS service on {whom} is not running");
-                ("dns.wins-stopped", why, Blame::key(zone_key(index, "wins")))
+                ("dns.wins-stopped", why, Blame::key(zone_key(index, ContentKeys::WINS)))
             }
             _ => {
                 let why = format!("{whom} did not respond within {}", lookup.timeout);
-                let blame = Blame::key(zone_key(index, "wins_timeout")).wanted("10s".to_string());
+                let blame =
+                    Blame::key(zone_key(index, ZoneKeys::WINS_TIMEOUT)).wanted("10s".to_string());
                 ("dns.wins-timeout", why, blame)
             }
         };

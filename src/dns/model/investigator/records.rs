@@ -1,10 +1,13 @@
 //! Explains why a zone lacks a record or has a wrong one: static records, dynamic updates, and
 //! their replication between the servers of a zone.
 
-use super::case::{Blame, Case, DOMAIN, Owner, SERVERS, zone_key};
+use super::case::{Blame, Case, Owner, zone_key};
 use super::path::Trail;
 use crate::model::history::Update;
+use crate::model::keywords::{DnsHostKeys, resolver_key, server_key};
+use crate::model::resolver_config::ResolverKeys;
 use crate::model::resolver_config::profile_of;
+use crate::model::zones::{ServerKeys, ZoneKeys};
 use crate::server::Authority;
 use crate::{CONTROLLERS, DnsName, PORT, UpdateRefusal, ZoneData};
 use std::net::Ipv4Addr;
@@ -19,7 +22,6 @@ use winstorm_sim::HostId;
 
 /// A period that includes the latest attempt of a host that keeps retrying its dynamic update.
 const RETRY_PERIOD: SimDuration = SimDuration::from_mins(6);
-const CHECK_NAMES: &str = "dns_server.check_names";
 
 /// Returns a record's data in scenario syntax.
 fn record_value(data: &ZoneData) -> String {
@@ -30,7 +32,7 @@ fn record_value(data: &ZoneData) -> String {
 }
 
 fn global_key(name: &DnsName) -> String {
-    format!("dns_server.global_names.{}", quoted_key(name.first_label().as_str()))
+    format!("{}.{}", server_key(ServerKeys::GLOBAL_NAMES), quoted_key(name.first_label().as_str()))
 }
 
 impl Case<'_, '_> {
@@ -139,7 +141,7 @@ impl Case<'_, '_> {
              host name.",
             self.inquiry.name(server)
         );
-        let blame = Blame::key(CHECK_NAMES).wanted("false".to_string());
+        let blame = Blame::server(ServerKeys::CHECK_NAMES).wanted("false".to_string());
         self.blame(server, "dns.invalid-host-name", summary, blame);
         true
     }
@@ -253,7 +255,7 @@ impl Case<'_, '_> {
                  conditional forwarder.",
                 self.inquiry.name(to)
             );
-            let blame = Blame::key("dns_server.zones").wanted(self.with_forwarder(to, name));
+            let blame = Blame::server(ServerKeys::ZONES).wanted(self.with_forwarder(to, name));
             self.blame(to, "dns.no-delegation", summary, blame);
         } else if !zone.dynamic_update {
             let summary = format!(
@@ -272,7 +274,8 @@ impl Case<'_, '_> {
 
     /// Returns the zones of `server`, with a conditional forwarder for the domain of `name` added.
     fn with_forwarder(&self, server: HostId, name: &DnsName) -> Option<String> {
-        let zones = self.plan.source.get(&self.inquiry.key_of(server, "dns_server.zones"))?;
+        let zones =
+            self.plan.source.get(&self.inquiry.key_of(server, &server_key(ServerKeys::ZONES)))?;
         let mut zones = Vec::from_iter(zones.items().iter().map(write_value));
         zones.push(format!(
             "{{ name = \"{}\", forwarders = {} }}",
@@ -334,25 +337,28 @@ impl Case<'_, '_> {
                 host,
                 "dns.owner-without-resolver",
                 summary,
-                Blame::key("dns").wanted(wanted).or(record),
+                Blame::key(DnsHostKeys::DNS).wanted(wanted).or(record),
             );
         };
         let (code, why, blame) = match resolver.domain() {
             _ if !resolver.config.profile.register => {
-                let blame = Blame::key("dns.register").wanted("true".to_string());
+                let blame = Blame::resolver("register").wanted("true".to_string()); // TODO(55)
                 ("dns.registration-off", "has dynamic registration switched off".into(), blame)
             }
             _ if resolver.servers().is_empty() => {
                 let why = "has no DNS server to register with".into();
-                ("dns.owner-without-server", why, Blame::key(SERVERS).wanted(servers))
+                let blame = Blame::resolver(ResolverKeys::SERVERS).wanted(servers);
+                ("dns.owner-without-server", why, blame)
             }
             None => {
                 let why = "has no DNS domain to register in".into();
-                ("dns.owner-without-domain", why, Blame::key(DOMAIN).wanted(domain))
+                let blame = Blame::resolver(ResolverKeys::DOMAIN).wanted(domain);
+                ("dns.owner-without-domain", why, blame)
             }
             Some(own) if name.parent().as_ref() != Some(own) => {
                 let why = format!("registers in the domain {own} instead");
-                ("dns.owner-in-other-domain", why, Blame::key(DOMAIN).wanted(domain))
+                let blame = Blame::resolver(ResolverKeys::DOMAIN).wanted(domain);
+                ("dns.owner-in-other-domain", why, blame)
             }
             Some(_) => return self.failed_update(host, resolver.servers()[0], server, name, state),
         };
@@ -378,7 +384,8 @@ impl Case<'_, '_> {
                 "dns.update-attempted",
                 format!("{} tries to register {name}", self.inquiry.name(host)),
             );
-            if self.unreachable_server((host, SERVERS), to, name, period) {
+            let key = resolver_key(ResolverKeys::SERVERS);
+            if self.unreachable_server((host, &key), to, name, period) {
                 return;
             }
             let first = self.server_at(to).expect("an address without a server is a cause");
@@ -413,11 +420,12 @@ impl Case<'_, '_> {
             UpdateRefusal::Full => return self.event(server, "dns.zone-full", summary),
             UpdateRefusal::GlobalName => (
                 "dns.update-blocked",
-                Blame::key("dns_server.block_updates").wanted("false".to_string()),
+                Blame::server(ServerKeys::BLOCK_UPDATES).wanted("false".to_string()),
             ),
-            UpdateRefusal::BadName => {
-                ("dns.invalid-host-name", Blame::key(CHECK_NAMES).wanted("false".to_string()))
-            }
+            UpdateRefusal::BadName => (
+                "dns.invalid-host-name",
+                Blame::server(ServerKeys::CHECK_NAMES).wanted("false".to_string()),
+            ),
             UpdateRefusal::Alias => {
                 let key = self.record_key(server, name).expect("the alias is in a zone");
                 ("dns.update-of-alias", Blame::key(key))
@@ -425,10 +433,12 @@ impl Case<'_, '_> {
             UpdateRefusal::NoZone => {
                 let wanted = self.server_for(name);
                 let owner = self.owner(name).zip(wanted.as_ref());
-                let other = owner.map(|(owner, servers)| self.set(owner.host, SERVERS, servers));
+                let other = owner.map(|(owner, servers)| {
+                    self.set(owner.host, &resolver_key(ResolverKeys::SERVERS), servers)
+                });
                 (
                     "dns.update-without-zone",
-                    Blame::key("dns_server.forwarders").wanted(wanted).or(other),
+                    Blame::server(ServerKeys::FORWARDERS).wanted(wanted).or(other),
                 )
             }
         };
@@ -438,7 +448,7 @@ impl Case<'_, '_> {
     fn updates_disabled(&mut self, server: HostId, name: &DnsName, summary: String) {
         let key = zone_key(
             self.zone_of(server, name).expect("the server has the zone"),
-            "dynamic_update",
+            ZoneKeys::DYNAMIC_UPDATE,
         );
         let blame = Blame::key(key).by_default("false").wanted("true".to_string());
         self.blame(
