@@ -5,6 +5,7 @@ use super::changes::Changes;
 use super::rollout::client_settings;
 use super::site::{Site, host_path};
 use winstorm_base::{SortedMap, SortedSet, unique_in_order};
+use winstorm_dhcp::model::keys::{ScopeKeys, ServerKeys, server_key};
 use winstorm_scenario::Plan;
 use winstorm_scenario::document::{Entry, Item, Toml, override_value, write_value};
 use winstorm_scenario::metrics::impact::Impact;
@@ -54,7 +55,9 @@ impl Alternative {
     /// client sooner or later, so the changes for it are needed in any case.
     pub(super) fn is_inevitable(&self) -> bool {
         let mut paths = self.overrides.iter().filter_map(|text| text.split('=').next());
-        paths.all(|path| path.contains(".dhcp_server.scopes.") && path.ends_with(".active"))
+        let scopes = format!(".{}.", server_key(ServerKeys::SCOPES));
+        let active = format!(".{}", ScopeKeys::ACTIVE);
+        paths.all(|path| path.contains(&scopes) && path.ends_with(&active))
     }
 
     /// Returns `true` if one of the guesses, which are those of `base`, concerns a pair of `site`.
@@ -74,21 +77,24 @@ pub(super) fn guesses_override(
     others: &[(&Alternative, Site)],
     changes: &Changes,
 ) -> Option<String> {
-    let mut guesses = base.source.get("impact.guess")?.clone();
+    let mut guesses = base.source.get("impact.guess")?.clone(); // TODO(55)
     let common = SortedSet::from_iter(client_settings(likeliest, changes));
     for (alternative, site) in others {
         let &[(guess, index)] = &alternative.chosen[..] else { continue };
         let entries = entries_of(&mut guesses, guess, index)?;
         let mentioned = alternative.overrides.join("\n");
-        let mut settings = client_settings(site, changes);
-        settings.retain(|it| mentioned.contains(&format!("{}=", it.1)) || !common.contains(it));
-        let settings = settings.iter().map(|(id, key, value)| (host_path(id, key), value));
-        let settings = SortedMap::from_iter(settings);
-        entries.retain(|it| !settings.contains_key(&it.key));
-        entries.extend(settings.into_iter().map(|(key, value)| {
-            let node = override_value(0, 0, value);
-            Entry { key, key_span: node.span, node }
-        }));
+        let mut settings = SortedMap::new();
+        for setting in client_settings(site, changes) {
+            // A common setting must be repeated if the alternative would override it.
+            if mentioned.contains(&format!("{}=", setting.key)) || !common.contains(&setting) {
+                settings.insert(host_path(&setting.entry, &setting.key), setting.value);
+            }
+        }
+        entries.retain(|entry| !settings.contains_key(&entry.key));
+        for (key, value) in settings {
+            let node = override_value(0, 0, &value);
+            entries.push(Entry { key, key_span: node.span, node });
+        }
     }
     Some(format!("impact.guess={}", write_value(&guesses)))
 }
@@ -99,6 +105,6 @@ fn entries_of(guesses: &mut Item, guess: usize, index: usize) -> Option<&mut Vec
         if let Toml::Table(table) = &mut item.value { Some(&mut table.entries) } else { None }
     }
     let Toml::List(all) = &mut guesses.value else { return None };
-    let alternatives = entries(all.get_mut(guess)?)?.iter_mut().find(|it| it.key == "alternatives");
+    let alternatives = entries(all.get_mut(guess)?)?.iter_mut().find(|it| it.key == "alternatives"); // TODO(55)
     entries(&mut entries(&mut alternatives?.node)?.get_mut(index)?.node)
 }

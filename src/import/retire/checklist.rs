@@ -6,10 +6,11 @@ use super::commands::{Script, Shell, dns, hosts, join};
 use super::dhcp_steps::dhcp_steps;
 use super::placeholders::manual_step;
 use super::rollout::{by_host, search_list, servers_of};
-use super::site::{Host, Site, dns_software};
+use super::site::{Host, Site};
 use serde::Serialize;
 use winstorm_base::figures::{abbreviate_list, duration};
 use winstorm_base::{SimDuration, SortedMap, sort_by_key, unique_in_order};
+use winstorm_dns::DnsSoftware;
 use winstorm_dns::model::plan::DnsPlanExt;
 use winstorm_scenario::HostProfile;
 use winstorm_scenario::document::Toml;
@@ -176,19 +177,22 @@ fn record_steps(
         by_zone.entry((guess_of(change), zone)).or_default().push((label, data));
     }
     let step = |((guess, zone), added): ((_, &String), Vec<(&String, &RecordData)>)| {
-        let software = site.zone(zone).map_or("windows", |it| &it.software);
+        let software = site.zone(zone).map_or(DnsSoftware::Windows, |hosted| hosted.software);
         let records =
             Vec::from_iter(added.iter().flat_map(|(label, data)| Record::all(label, data)));
         let title =
             format!("Add {} to the zone {zone}", abbreviate_list(added.iter().map(|it| it.0)));
         let mut servers = servers_of(site, zone);
         // dnsmasq has no zone transfers.
-        let others = servers.split_off(if software == "dnsmasq" { servers.len() } else { 1 });
+        let others =
+            servers.split_off(if software == DnsSoftware::Dnsmasq { servers.len() } else { 1 });
         let script = dns::add_records(software, zone, &records);
         let mut step = Step { guess, ..Step::new(Phase::Records, title, servers, script) };
-        if software == "other" {
+        if software == DnsSoftware::Other {
             let variant = |name, software| (name, dns::add_records(software, zone, &records));
-            step.variants = [variant("BIND", "bind"), variant("Windows", "windows")].into();
+            step.variants =
+                [variant("BIND", DnsSoftware::Bind), variant("Windows", DnsSoftware::Windows)]
+                    .into();
         }
         if !others.is_empty() && zone != GLOBAL_NAMES {
             step.notes.push(format!(
@@ -215,7 +219,7 @@ fn record_steps(
                         join(all, " and ")
                     ));
                 }
-                RecordData::Alias(_) if label.contains('_') && software != "windows" => {
+                RecordData::Alias(_) if label.contains('_') && software != DnsSoftware::Windows => {
                     step.notes.push(format!(
                         "{label} must be an alias: BIND refuses the whole zone if an A record has \
                          an underscore in its name."
@@ -240,7 +244,7 @@ fn global_names_step(
         |it: &&Change| matches!(it, Change::Record { zone, .. } if zone == GLOBAL_NAMES);
     let guess = changes.iter().filter(is_global).map(guess_of).min()?;
     let (plan, first) = (&site.plan, servers_of(site, GLOBAL_NAMES).into_iter().next()?);
-    let servers = plan.dns_servers().filter(|it| dns_software(plan, it.0) == "windows");
+    let servers = plan.dns_servers().filter(|(_, config)| config.software == DnsSoftware::Windows);
     let servers = servers.map(|it| plan.name_of(it.0).to_string());
     let others = Vec::from_iter(servers.filter(|it| *it != first));
     let title = "Enable GlobalNames on the other DNS servers".into();
@@ -329,7 +333,7 @@ fn host_steps(
                 false => ("hosts", hosts::add_hosts_lines(host, &lines)),
             };
             let names = abbreviate_list(unique_in_order(names.into_iter()));
-            let uses = site.setting(id, "nbt.uses_lmhosts");
+            let uses = site.setting(id, "nbt.uses_lmhosts"); // TODO(55)
             if is_lmhosts
                 && !host.is_samba()
                 && uses.is_some_and(|it| matches!(it.value, Toml::Switch(false)))

@@ -15,7 +15,8 @@ use crate::model::{FOREVER, is_placeholder_address};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key, unique_in_order};
-use winstorm_scenario::parse_interval;
+use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::model::keys::ServerKeys;
 
 const P_NODE_NOTE: &str = "This step also changes the node type (option 46) from P to H, because a \
                            P-node without WINS does not broadcast.";
@@ -58,7 +59,8 @@ pub(super) fn dhcp_steps(
         match change {
             Change::Scope(subnet, option) => {
                 for scope in site.scopes_for(subnet, option) {
-                    if *option == ScopeChange::NetbiosOff && scope.software != "windows" {
+                    if *option == ScopeChange::NetbiosOff && scope.software != DhcpSoftware::Windows
+                    {
                         continue;
                     }
                     let key = (&scope.server, Action::of(option), guess_of(change));
@@ -91,9 +93,8 @@ pub(super) fn dhcp_steps(
         let is_limited = !work.scopes.is_empty() && work.edits.iter().all(is_for_scopes);
         let renewing = if is_limited { &work.scopes } else { &own };
         leases.extend(renewing.iter().map(|scope| scope.lease));
-        for text in site.texts(server, "dhcp_server.other_leases") {
-            leases.insert(parse_interval(text).expect("the scenario is valid"));
-        }
+        let other_leases: Vec<SimDuration> = site.dhcp_setting(server, ServerKeys::OTHER_LEASES);
+        leases.extend(other_leases);
 
         let changed = SortedSet::from_iter(work.scopes.iter().map(|scope| scope.number));
         let ends_wins = action == Action::RemoveWins
@@ -102,10 +103,10 @@ pub(super) fn dhcp_steps(
         sort_by_key(&mut work.edits, |edit| edit.place.origin.level);
         let mut others = site.scopes.iter().filter(|other| other.server != *server);
         let subnets = SortedSet::from_iter(own.iter().map(|scope| &scope.subnet));
-        let missing = site.texts(server, "dhcp_server.missing_partners");
+        let missing: Vec<&str> = site.dhcp_setting(server, ServerKeys::MISSING_PARTNERS);
         let has_partner =
             !missing.is_empty() || others.any(|other| subnets.contains(&&other.subnet));
-        let scripts = dhcp::scripts(&first.software, &work.edits, ends_wins);
+        let scripts = dhcp::scripts(first.software, &work.edits, ends_wins);
         for (number, script) in scripts.into_iter().enumerate() {
             let mut step =
                 Step::new(action.phase(), work.title(action), vec![server.clone()], script);

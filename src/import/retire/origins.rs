@@ -2,8 +2,8 @@
 
 use crate::facts::{OptionFacts, OptionSyntax, Origin};
 use std::net::Ipv4Addr;
-use winstorm_scenario::document::{Item, Table};
-use winstorm_scenario::values::cidr;
+use winstorm_dhcp::model::OriginKeys;
+use winstorm_scenario::document::Item;
 
 /// An entry of `dhcp_server.origins`.
 pub(super) struct Statement {
@@ -20,34 +20,30 @@ pub(super) struct Statement {
 }
 
 impl Statement {
-    /// Reads an entry of a valid scenario.
-    pub(super) fn read(entry: &Table) -> Statement {
-        let text = |key| entry.text(key).map(String::from);
-        let texts = |key| entry.items(key).iter().filter_map(Item::text);
-        let addresses = |key| -> Option<Vec<Ipv4Addr>> {
-            entry.get(key)?;
-            texts(key).map(|address| address.parse().ok()).collect()
-        };
+    /// Converts an entry of a valid scenario.
+    pub(super) fn new(keys: OriginKeys<'_>) -> Statement {
+        let names =
+            |items: &[Item]| items.iter().filter_map(Item::text).map(String::from).collect();
         Statement {
             origin: Origin {
-                level: entry.value("level").expect("the key is required"),
-                vpn: entry.value("vpn"),
-                name: text("name"),
-                vdom: text("vdom"),
-                network: entry.parse("network", cidr),
-                address: entry.text("address").and_then(|address| address.parse().ok()),
+                level: keys.level.value.expect("the key is required"),
+                vpn: keys.vpn.value,
+                name: keys.name,
+                vdom: keys.vdom,
+                network: keys.network,
+                address: keys.address,
             },
-            syntax: entry.value("syntax").unwrap_or_default(),
-            source: text("source"),
+            syntax: keys.syntax,
+            source: keys.source,
             options: OptionFacts {
-                wins: addresses("wins"),
-                node_type: entry.value("node_type"),
-                dns: addresses("dns"),
-                domain: text("domain"),
+                wins: keys.wins,
+                node_type: keys.node_type,
+                dns: keys.dns,
+                domain: keys.domain,
                 ..OptionFacts::default()
             },
-            defines: texts("defines").map(String::from).collect(),
-            hosts: texts("hosts").map(String::from).collect(),
+            defines: names(keys.defines),
+            hosts: names(keys.hosts),
         }
     }
 

@@ -10,6 +10,7 @@ use crate::audit::fits_dns;
 use crate::text::fits_microsoft_dns;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_dns::model::DnsHostKeys;
 use winstorm_dns::model::plan::DnsPlanExt;
 use winstorm_dns::{CallerKind, DnsName, DnsSoftware, NameSource};
 use winstorm_scenario::HostProfile;
@@ -151,8 +152,10 @@ impl<'a> Advisor<'a> {
         source: NameSource,
     ) -> Option<Remedy> {
         let Some(resolver) = &host.resolver else {
-            let is_off =
-                self.site.setting(id, "dns").is_some_and(|it| matches!(it.value, Toml::Switch(_)));
+            let is_off = self
+                .site
+                .setting(id, DnsHostKeys::DNS)
+                .is_some_and(|it| matches!(it.value, Toml::Switch(_)));
             return (!is_off && !host.needs_netbios()).then(Vec::new);
         };
         let uses = |is_smb| resolver.profile.stages(is_smb).concat().contains(&source);
@@ -231,7 +234,7 @@ impl<'a> Advisor<'a> {
         holder: Option<&HostedZone>,
         wanted: &[Ipv4Addr],
     ) -> Option<Remedy> {
-        let (name, is_windows) = (&zone.zone.name, zone.software == "windows");
+        let (name, is_windows) = (&zone.zone.name, zone.software == DnsSoftware::Windows);
         let others = || self.expected.get(label).into_iter().flatten().filter(|it| it.1 != wanted);
         if others().any(|it| it.0 == *name)
             || self.hides_record(name, label, wanted)
@@ -259,7 +262,7 @@ impl<'a> Advisor<'a> {
             })
             && self.site.zones.iter().all(|it| {
                 let is_recent = |id| matches!(self.site.hosts[id].profile, HostProfile::Later(_));
-                it.software == "windows"
+                it.software == DnsSoftware::Windows
                     && it.servers.iter().map(String::as_str).all(is_recent)
                     && self.in_zone(label, &it.zone.name).is_none_or(|it| it == wanted)
             });

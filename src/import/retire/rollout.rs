@@ -9,6 +9,9 @@ use super::changes::{
 use super::site::{Goal, Host, Scope, Site, host_path};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of, unique_in_order};
+use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::model::keys::{ScopeKeys, scope_key};
+use winstorm_dns::model::{ResolverKeys, resolver_key};
 use winstorm_dns::{NameSource, ResolverProfile};
 use winstorm_scenario::document::{
     Entry, Item, Table, Toml, override_value, quoted, quoted_key, quoted_list, write_value,
@@ -42,7 +45,7 @@ const REPLACED_STEPS: [&str; 7] = [
     "llmnr_off",
 ];
 /// The DHCP servers for which the checklist has commands that send Microsoft's vendor option.
-const SENDS_VENDOR_OPTION: [&str; 1] = ["windows"];
+const SENDS_VENDOR_OPTION: [DhcpSoftware; 1] = [DhcpSoftware::Windows];
 
 pub(super) fn time_text(at: SimTime) -> String {
     quoted(&at.since(SimTime::ZERO).to_exact_string())
@@ -105,8 +108,7 @@ pub(super) fn complete(site: &Site, goal: &Goal, fix: &Changes) -> Changes {
     let exempt = site.hosts.iter().filter(|(id, host)| host.address.is_none() && keeps_netbios(id));
     let mut without_option = SortedSet::from_iter(exempt.map(|(_, host)| &host.subnet));
     // Any server of a subnet may answer, so all of them must be able to send the option.
-    let unable =
-        site.scopes.iter().filter(|scope| !SENDS_VENDOR_OPTION.contains(&&*scope.software));
+    let unable = site.scopes.iter().filter(|scope| !SENDS_VENDOR_OPTION.contains(&scope.software));
     without_option.extend(unable.map(|scope| &scope.subnet));
     let has_vendor_option = |scope: &&Scope| !without_option.contains(&&scope.subnet);
     for (id, host) in site.hosts.iter().filter(|it| !it.1.is_appliance) {
@@ -269,13 +271,14 @@ pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<Stri
         .iter()
         .map(|(after, it)| format!("{{ at = {}, {it} }}", time_text(goal.since + *after)));
     let old = site.plan.source.get("step").map_or(&[][..], Item::items).iter().filter(|step| {
-        let at = step.keys().text("at").and_then(|it| parse_moment(it).ok());
+        // TODO(55)
+        let at = step.keys().text("at").and_then(|it| parse_moment(it).ok()); // TODO(55)
         at.is_some_and(|at| at < goal.since)
             || REPLACED_STEPS.iter().all(|it| step.keys().get(it).is_none())
     });
     all.push(format!("step=[{}]", Vec::from_iter(old.map(write_value).chain(new)).join(", ")));
     all.extend(leases.into_iter().map(|(server, number)| {
-        let path = host_path(server, &format!("dhcp_server.scopes.{number}.lease"));
+        let path = host_path(server, &scope_key(number, ScopeKeys::LEASE));
         format!("{path}={}", quoted(&LEASE.to_exact_string()))
     }));
     let end = (SimTime::ZERO + site.plan.duration).max(goal.since + END_AFTER);
@@ -283,12 +286,19 @@ pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<Stri
     all
 }
 
-/// Returns the host entry, the key and the value of each setting of a client. A setting that all
-/// hosts of a template share is listed once.
-pub(super) fn client_settings(
-    site: &Site,
-    changes: &Changes,
-) -> Vec<(String, &'static str, String)> {
+/// A new value for a key of a host or a template.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct ClientSetting {
+    /// The name of the entry in the `host` table.
+    pub entry: String,
+    /// The path within the entry, such as `dns.search`.
+    pub key: String,
+    /// The value as TOML.
+    pub value: String,
+}
+
+/// Returns the settings of clients. One that all hosts of a template share is listed once.
+pub(super) fn client_settings(site: &Site, changes: &Changes) -> Vec<ClientSetting> {
     let mut settings: SortedMap<_, Vec<&str>> = SortedMap::new();
     for (id, own) in by_host(changes) {
         let Some(host) = site.hosts.get(id) else { continue };
@@ -298,9 +308,14 @@ pub(super) fn client_settings(
     }
     let mut all = Vec::new();
     for ((entry, (key, value)), hosts) in settings {
-        match entry.filter(|it| expand(it).is_ok_and(|all| all.len() == hosts.len())) {
-            Some(entry) => all.push((entry, key, value)),
-            None => all.extend(hosts.into_iter().map(|id| (id.to_string(), key, value.clone()))),
+        match entry.filter(|name| expand(name).is_ok_and(|all| all.len() == hosts.len())) {
+            Some(entry) => all.push(ClientSetting { entry, key, value }),
+            None => {
+                for id in hosts {
+                    let (key, value) = (key.clone(), value.clone());
+                    all.push(ClientSetting { entry: id.to_string(), key, value });
+                }
+            }
         }
     }
     all
@@ -309,14 +324,15 @@ pub(super) fn client_settings(
 fn client_overrides(site: &Site, changes: &Changes) -> Vec<String> {
     let all = client_settings(site, changes);
     let Some(hosts) = site.plan.source.get("host").filter(|_| all.len() > OVERRIDES_MAX) else {
+        // TODO(55)
         return all
             .iter()
-            .map(|(id, key, value)| format!("{}={value}", host_path(id, key)))
+            .map(|ClientSetting { entry, key, value }| format!("{}={value}", host_path(entry, key)))
             .collect();
     };
     let mut hosts = hosts.clone();
-    for (id, key, value) in &all {
-        let path = [&**id].into_iter().chain(key.split('.'));
+    for ClientSetting { entry, key, value } in &all {
+        let path = [&**entry].into_iter().chain(key.split('.'));
         *path.fold(&mut hosts, child) = override_value(0, 0, value);
     }
     vec![format!("host={}", write_value(&hosts))]
@@ -342,17 +358,21 @@ fn host_settings(
     id: &str,
     host: &Host,
     changes: &[&HostChange],
-) -> Vec<(&'static str, String)> {
+) -> Vec<(String, String)> {
     let mut settings = Vec::new();
-    settings.extend(search_list(site, host, changes).map(|it| ("dns.search", quoted_list(it))));
+    if let Some(suffixes) = search_list(site, host, changes) {
+        settings.push((resolver_key(ResolverKeys::SEARCH), quoted_list(suffixes)));
+    }
     let (mut lmhosts, mut hosts) = (Vec::new(), Vec::new());
     let old_order =
         host.resolver.as_ref().filter(|_| host.is_samba()).map(|it| &it.profile.smb_order);
     let mut order = old_order.cloned().unwrap_or_default();
     for change in changes {
         match change {
-            HostChange::DnsServers(all) => settings.push(("dns.servers", quoted_list(all))),
-            HostChange::HybridNode => settings.push(("nbt.node_type", quoted("H"))),
+            HostChange::DnsServers(all) => {
+                settings.push((resolver_key(ResolverKeys::SERVERS), quoted_list(all)))
+            }
+            HostChange::HybridNode => settings.push(("nbt.node_type".into(), quoted("H"))), // TODO(55)
             HostChange::SambaUsesDns => order.push(vec![NameSource::Sockets]),
             HostChange::Lmhosts(_, lines) => lmhosts.extend(lines.iter().cloned()),
             HostChange::HostsLine(name, address) => hosts.push(format!("{address} {name}")),
@@ -366,19 +386,27 @@ fn host_settings(
             order.insert(0, first);
         }
         if site.setting(id, "nbt.uses_lmhosts").is_some() {
-            settings.push(("nbt.uses_lmhosts", "true".into()));
+            // TODO(55)
+            settings.push(("nbt.uses_lmhosts".into(), "true".into())); // TODO(55)
         }
     }
     if old_order.is_some_and(|old| *old != order) {
         let stages = order.into_iter().map(|stage| quoted_list(stage.into_iter().map(keyword_of)));
-        settings.push(("dns.smb_order", format!("[{}]", Vec::from_iter(stages).join(", "))));
+        settings.push((
+            resolver_key(ResolverKeys::SMB_ORDER),
+            format!("[{}]", Vec::from_iter(stages).join(", ")),
+        ));
     }
-    for (key, lines) in [("nbt.lmhosts", lmhosts), ("dns.hosts_file", hosts)] {
+    for (key, lines) in
+        [("nbt.lmhosts".into(), lmhosts), (resolver_key(ResolverKeys::HOSTS_FILE), hosts)]
+    {
+        // TODO(55)
         if lines.is_empty() {
             continue;
         }
-        let old = match site.setting(id, key) {
+        let old = match site.setting(id, &key) {
             Some(Item { value: Toml::Text(file), .. }) if key == "nbt.lmhosts" => {
+                // TODO(55)
                 vec![format!("#INCLUDE {file}")]
             }
             Some(list) => list.items().iter().filter_map(Item::text).map(String::from).collect(),

@@ -22,7 +22,7 @@ pub type Simulate<'a> = dyn FnMut(Plan) -> Result<Impact, String> + 'a;
 /// cause another pair to fail.
 const ROUNDS_MAX: usize = 8;
 /// The parts of a scenario that the fixed scenario omits, because they may refer to replaced steps.
-pub(super) const OMITTED: [&str; 4] = ["vary", "small", "expect", "kb"];
+pub(super) const OMITTED: [&str; 4] = ["vary", "small", "expect", "kb"]; // TODO(55)
 
 /// The scenario under one set of assumptions, with the results that a fix must preserve.
 pub(super) struct Variant {
@@ -147,7 +147,7 @@ fn failing(baseline: &Baseline, pairs: &Pairs) -> SortedSet<Pair> {
 
 /// Loads `base` with `alternative`, and without the parts that only slow the search down.
 fn prepared(base: &Plan, goal: &Goal, alternative: &[String]) -> Result<Plan, String> {
-    let omitted = OMITTED.iter().chain(&["impact.guess"]);
+    let omitted = OMITTED.iter().chain(&["impact.guess"]); // TODO(55)
     let mut all = alternative.to_vec();
     all.extend(omitted.filter_map(|it| base.source.removal_of(it)));
     all.push(format!("impact.since={}", time_text(goal.since)));
@@ -186,6 +186,7 @@ fn netbios_keepers(
     add(&likeliest.site, &likeliest.baseline, None);
     for other in
         alternatives.iter().filter(|it| it.overrides.iter().any(|it| it.contains("profile")))
+    // TODO(55)
     {
         // `cover` reports an alternative that does not load.
         let Ok(site) = prepared(base, goal, &other.overrides).map(Site::new) else { continue };

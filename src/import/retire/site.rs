@@ -7,13 +7,16 @@ use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SimTime, SortedMap, unique_in_order};
+use winstorm_dhcp::model::keys::{SERVER_KEY, ScopeKeys, ServerKeys, server_key};
+use winstorm_dhcp::model::{DhcpSoftware, OriginKeys};
 use winstorm_dns::model::plan::DnsPlanExt;
-use winstorm_dns::{DnsName, ResolverConfig, Zone, ZoneData};
+use winstorm_dns::{DnsName, DnsSoftware, ResolverConfig, Zone, ZoneData};
+use winstorm_language::{Keys, Value};
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::document::Item;
 use winstorm_scenario::expand::{expand, matches};
-use winstorm_scenario::{HostProfile, Plan, parse_interval, path_of};
+use winstorm_scenario::{HostProfile, Plan, path_of};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::NodeType;
@@ -37,7 +40,7 @@ pub(super) struct Goal {
 impl Goal {
     /// Reads the goal from the steps of `plan`. Returns `None` if the plan switches nothing off.
     pub(super) fn of(plan: &Plan) -> Option<Goal> {
-        let steps = plan.source.get("step").map_or(&[][..], Item::items);
+        let steps = plan.source.get("step").map_or(&[][..], Item::items); // TODO(55)
         let last = |action: &str, id: &str| {
             let selects = |text: &str| {
                 matches(text, id)
@@ -98,7 +101,7 @@ pub(super) struct Scope {
     pub server: String,
     /// The position among the server's scopes, counted from 1.
     pub number: usize,
-    pub software: String,
+    pub software: DhcpSoftware,
     pub is_clustered: bool,
     pub is_active: bool,
     /// Whether the scope sends the node type P (option 46).
@@ -129,7 +132,7 @@ impl Scope {
 pub(super) struct HostedZone {
     pub zone: Zone,
     pub servers: Vec<String>,
-    pub software: String,
+    pub software: DnsSoftware,
 }
 
 pub(super) struct Site {
@@ -147,7 +150,7 @@ pub(super) struct Site {
 
 /// Returns the path of `key` in the entry of the host `id`, as an override writes it.
 pub(super) fn host_path(id: &str, key: &str) -> String {
-    format!("{}.{key}", path_of(&["host".into(), id.into()]))
+    format!("{}.{key}", path_of(&["host".into(), id.into()])) // TODO(55)
 }
 
 impl Site {
@@ -173,15 +176,21 @@ impl Site {
             let text = |key| plan.source.get(&host_path(&own.name, key)).and_then(Item::text);
             let profile = plan.group_of(index).profile;
             let is_windows = profile != HostProfile::Samba;
-            let is_appliance = match text("dhcp_server.software") {
-                None | Some("windows" | "other") => false,
-                Some("dhcpd" | "kea" | "dnsmasq" | "udhcpd" | "openvpn") => nbt.is_none(),
+            let is_appliance = match site.dhcp_setting(&own.name, ServerKeys::SOFTWARE) {
+                None | Some(DhcpSoftware::Windows | DhcpSoftware::Other) => false,
+                Some(
+                    DhcpSoftware::Dhcpd
+                    | DhcpSoftware::Kea
+                    | DhcpSoftware::Dnsmasq
+                    | DhcpSoftware::Udhcpd
+                    | DhcpSoftware::OpenVpn,
+                ) => nbt.is_none(),
                 Some(_) => true,
             };
             let host = Host {
                 index,
                 profile,
-                is_p_node: is_windows && is_p_node(text("nbt.node_type")),
+                is_p_node: is_windows && is_p_node(text("nbt.node_type")), // TODO(55)
                 is_appliance: is_windows && is_appliance,
                 subnet: plan.subnets[own.subnet.0 as usize].name.clone(),
                 address: Some(own.address).filter(|_| !own.obtains_address),
@@ -202,8 +211,8 @@ impl Site {
     }
 
     fn read_origins(&mut self, server: String) {
-        let entries = self.setting(&server, "dhcp_server.origins").map_or(&[][..], Item::items);
-        let statements = Vec::from_iter(entries.iter().map(Item::keys).map(Statement::read));
+        let entries: Vec<OriginKeys<'_>> = self.dhcp_setting(&server, ServerKeys::ORIGINS);
+        let statements = Vec::from_iter(entries.into_iter().map(Statement::new));
         for statement in &statements {
             let wins = Vec::from_iter(
                 statement.wins().iter().map(|&address| self.primary_address(address)),
@@ -218,9 +227,12 @@ impl Site {
         self.statements.insert(server, statements);
     }
 
-    /// Returns the items of the setting `key` of the host `id`, which is a list of strings.
-    pub(super) fn texts(&self, id: &str, key: &str) -> Vec<&str> {
-        self.setting(id, key).into_iter().flat_map(Item::items).filter_map(Item::text).collect()
+    /// Returns one of the [`ServerKeys`] of the host `id`, or an empty value if it is not set.
+    ///
+    /// The key is looked up by its path, because the host may inherit it from a template.
+    pub(super) fn dhcp_setting<'a, T: Value<'a> + Default>(&'a self, id: &str, key: &str) -> T {
+        let item = self.setting(id, &server_key(key));
+        item.and_then(|item| T::from_item(item, &T::KIND)).unwrap_or_default()
     }
 
     /// Returns how an administrator can recognize the host `id`, if an import may have invented its name.
@@ -269,7 +281,7 @@ impl Site {
     /// Returns `true` if the host `id` does not register its computer name. An import writes a
     /// computer of unknown name in this way.
     pub(super) fn has_no_name(&self, id: &str) -> bool {
-        self.setting(id, "nbt.suffixes").is_some_and(|suffixes| suffixes.items().is_empty())
+        self.setting(id, "nbt.suffixes").is_some_and(|suffixes| suffixes.items().is_empty()) // TODO(55)
     }
 
     /// Returns the names for which a zone has another address than the computer of that name.
@@ -315,7 +327,7 @@ impl Site {
         });
         let listed = listed.flatten().filter_map(|&it| Some(self.plan.name_of(self.host_at(it)?)));
         let has_role = |id: &&str| {
-            matches!(self.setting(id, "nbt.role").and_then(Item::text), Some("pdc" | "bdc"))
+            matches!(self.setting(id, "nbt.role").and_then(Item::text), Some("pdc" | "bdc")) // TODO(55)
         };
         self.hosts.keys().map(String::as_str).filter(has_role).chain(listed).collect()
     }
@@ -348,7 +360,7 @@ impl Site {
         let mut all = SortedMap::new();
         let with_dhcp = !self.scopes.is_empty();
         for (id, host) in self.hosts.iter().filter(|it| with_dhcp && !retired.contains(it.0)) {
-            let suffixes = self.setting(id, "nbt.suffixes").map(Item::items);
+            let suffixes = self.setting(id, "nbt.suffixes").map(Item::items); // TODO(55)
             let shares = suffixes.is_none_or(|all| all.iter().any(|it| it.text() == Some("20")));
             let address = host.address.filter(|address| !is_placeholder_address(address));
             if let Some(address) = address.filter(|_| shares && host.has_netbios) {
@@ -358,13 +370,13 @@ impl Site {
                 );
             }
         }
-        let statics = self.wins_servers.keys().filter_map(|id| self.setting(id, "wins.statics"));
+        let statics = self.wins_servers.keys().filter_map(|id| self.setting(id, "wins.statics")); // TODO(55)
         for mapping in statics.flat_map(Item::items).map(Item::keys) {
-            let name = mapping.text("name").unwrap_or_default();
+            let name = mapping.text("name").unwrap_or_default(); // TODO(55)
             let name = NetbiosName::parse_in(name, self.plan.code_page).ok().filter(is_host_name);
-            let addresses = mapping.items("addresses").iter();
+            let addresses = mapping.items("addresses").iter(); // TODO(55)
             let addresses = Vec::from_iter(addresses.filter_map(|it| it.text()?.parse().ok()));
-            let is_unique = matches!(mapping.text("kind"), None | Some("unique" | "multihomed"));
+            let is_unique = matches!(mapping.text("kind"), None | Some("unique" | "multihomed")); // TODO(55)
             if let Some(name) = name.filter(|_| is_unique && !addresses.is_empty()) {
                 all.insert(name.text_in(self.plan.code_page).to_lowercase(), addresses);
             }
@@ -414,55 +426,59 @@ fn is_p_node(node_type: Option<&str>) -> bool {
 
 fn scopes_of(plan: &Plan, host: HostId) -> Vec<Scope> {
     let id = plan.name_of(host);
-    let is_static = !plan.hosts[host.index()].obtains_address;
-    let server = is_static.then(|| plan.source.get(&host_path(id, "dhcp_server"))).flatten();
-    let Some(server) = server.map(Item::keys) else { return Vec::new() };
-    let address = |text: &str| {
-        let wins = plan.wins_servers().find(|&it| plan.server_name(it) == text);
-        (text.parse().ok())
-            .or_else(|| wins.map(|it| plan.server_address(it)))
-            .or_else(|| Some(plan.hosts[plan.host(text)?.index()].address))
-    };
-    let scope = |(number, scope): (usize, &Item)| {
-        let option = |key| scope.keys().get(key).or(server.get(key));
-        let addresses = |key| {
-            let items = option(key).map_or(&[][..], Item::items);
-            Vec::from_iter(items.iter().filter_map(|it| address(it.text()?)))
+    let mut scopes = Vec::new();
+    if plan.hosts[host.index()].obtains_address {
+        return scopes;
+    }
+    let Some(server) = plan.source.get(&host_path(id, SERVER_KEY)) else { return scopes };
+    let server = ServerKeys::read(server.keys());
+    for (number, item) in (1..).zip(server.scopes) {
+        let scope = ScopeKeys::read(item.keys());
+        let name = scope.subnet.and_then(Item::text);
+        let Some(subnet) = plan.subnets.iter().find(|subnet| Some(&*subnet.name) == name) else {
+            continue;
         };
-        let text = |key| option(key).and_then(Item::text);
-        let subnet = plan.subnets.iter().find(|it| Some(&*it.name) == text("subnet"))?;
-        Some(Scope {
+        let (own, inherited) = (&scope.options, &server.options);
+        scopes.push(Scope {
             server: id.into(),
             number,
-            software: text("software").unwrap_or("other").into(),
-            is_clustered: server.is_on("clustered"),
-            is_active: scope.keys().switch("active").unwrap_or(true),
-            is_p_node: is_p_node(text("node_type")),
+            software: server.software.value,
+            is_clustered: server.clustered.value,
+            is_active: scope.active,
+            is_p_node: own.node_type.or(inherited.node_type) == Some(NodeType::P),
             subnet: subnet.name.clone(),
             prefix: subnet.prefix,
-            lease: text("lease").and_then(|it| parse_interval(it).ok()).unwrap_or(DEFAULT_LEASE),
-            wins: addresses("wins"),
-            dns: addresses("dns"),
-            domain: text("domain").and_then(|it| it.parse().ok()),
-        })
-    };
-    (1..).zip(server.items("scopes")).filter_map(scope).collect()
+            lease: scope.lease.or(server.lease).unwrap_or(DEFAULT_LEASE),
+            wins: addresses_of(plan, own.wins.or(inherited.wins).unwrap_or_default()),
+            dns: addresses_of(plan, own.dns.or(inherited.dns).unwrap_or_default()),
+            domain: own.domain.or(inherited.domain).and_then(|domain| domain.parse().ok()),
+        });
+    }
+    scopes
 }
 
-/// Returns the program of the DNS server on `host`, as a value of `dns_server.software`.
-pub(super) fn dns_software(plan: &Plan, host: HostId) -> &str {
-    let software = plan.source.get(&host_path(plan.name_of(host), "dns_server.software"));
-    let is_samba = plan.group_of(host).profile == HostProfile::Samba;
-    software.and_then(Item::text).unwrap_or(if is_samba { "other" } else { "windows" })
+/// Resolves a list of addresses, WINS servers and hosts. Other items are left out.
+fn addresses_of(plan: &Plan, servers: &[Item]) -> Vec<Ipv4Addr> {
+    let mut addresses = Vec::new();
+    for text in servers.iter().filter_map(Item::text) {
+        if let Ok(address) = text.parse() {
+            addresses.push(address);
+        } else if let Some(wins) = plan.wins_servers().find(|&wins| plan.server_name(wins) == text)
+        {
+            addresses.push(plan.server_address(wins));
+        } else if let Some(host) = plan.host(text) {
+            addresses.push(plan.hosts[host.index()].address);
+        }
+    }
+    addresses
 }
 
 fn zones_of(plan: &Plan) -> Vec<HostedZone> {
     let mut all: Vec<HostedZone> = Vec::new();
     for (host, config) in plan.dns_servers() {
         let id = plan.name_of(host);
-        let software = dns_software(plan, host);
-        for zone in config.zones.iter().filter(|it| it.forwarders.is_empty()) {
-            match all.iter_mut().find(|it| it.zone.name == zone.name) {
+        for zone in config.zones.iter().filter(|zone| zone.forwarders.is_empty()) {
+            match all.iter_mut().find(|known| known.zone.name == zone.name) {
                 Some(known) => {
                     known.servers.push(id.into());
                     if known.zone.wins.servers.is_empty() {
@@ -472,7 +488,7 @@ fn zones_of(plan: &Plan) -> Vec<HostedZone> {
                 None => all.push(HostedZone {
                     zone: zone.clone(),
                     servers: vec![id.into()],
-                    software: software.into(),
+                    software: config.software,
                 }),
             }
         }

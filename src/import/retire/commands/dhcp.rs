@@ -14,6 +14,7 @@ use crate::facts::{OptionSyntax, Origin, OriginLevel, VpnKind};
 use crate::retire::origins::Statement;
 use crate::retire::site::Scope;
 use std::fmt::{self, Display};
+use winstorm_dhcp::model::DhcpSoftware;
 
 pub(super) use files::RESTART_DNSMASQ;
 
@@ -66,13 +67,16 @@ pub(in crate::retire) enum Value {
 /// Returns the script with the commands for `edits`, followed by the script with the instructions
 /// for those edits that have no command. An empty script is left out.
 ///
-/// `software` is a value of `dhcp_server.software`. `ends_wins` says that no client of the server
-/// is to get WINS servers afterward.
-pub(in crate::retire) fn scripts(software: &str, edits: &[Edit], ends_wins: bool) -> Vec<Script> {
+/// `ends_wins` says that no client of the server is to get WINS servers afterward.
+pub(in crate::retire) fn scripts(
+    software: DhcpSoftware,
+    edits: &[Edit],
+    ends_wins: bool,
+) -> Vec<Script> {
     if ends_wins && let Some(script) = files::remove_wins(software, edits) {
         return vec![script];
     }
-    let shell = if software == "windows" { Shell::Powershell } else { Shell::Cli };
+    let shell = if software == DhcpSoftware::Windows { Shell::Powershell } else { Shell::Cli };
     let mut commands = Script::new(shell, Vec::new(), Vec::new());
     let mut by_hand = Script::new(Shell::Manual, Vec::new(), Vec::new());
     for (index, edit) in edits.iter().enumerate() {
@@ -81,7 +85,7 @@ pub(in crate::retire) fn scripts(software: &str, edits: &[Edit], ends_wins: bool
             continue;
         }
         let script = match software {
-            "windows" => windows::script(edit),
+            DhcpSoftware::Windows => windows::script(edit),
             _ => routers::script(software, edit),
         };
         match script {
@@ -92,7 +96,7 @@ pub(in crate::retire) fn scripts(software: &str, edits: &[Edit], ends_wins: bool
     let mut all = Vec::new();
     if !commands.commands.is_empty() {
         all.push(match software {
-            "windows" => windows::finish(commands, edits, ends_wins),
+            DhcpSoftware::Windows => windows::finish(commands, edits, ends_wins),
             _ => routers::finish(commands, software),
         });
     }

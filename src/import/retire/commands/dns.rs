@@ -4,6 +4,7 @@ use super::{RESTORE_WINS_BY_HAND, Script, Shell, append, join, ps, sh};
 use crate::model::is_placeholder_address;
 use crate::retire::changes::{GLOBAL_NAMES, RecordData};
 use std::net::Ipv4Addr;
+use winstorm_dns::DnsSoftware;
 use winstorm_dns::WinsLookup;
 
 const ENABLE_GLOBAL_NAMES: &str = "Set-DnsServerGlobalNameZone -Enable $true";
@@ -41,10 +42,14 @@ impl Record<'_> {
 }
 
 /// Returns the script that adds `records` to `zone` on a server that runs `software`.
-pub(in crate::retire) fn add_records(software: &str, zone: &str, records: &[Record<'_>]) -> Script {
+pub(in crate::retire) fn add_records(
+    software: DnsSoftware,
+    zone: &str,
+    records: &[Record<'_>],
+) -> Script {
     let each = |line: &dyn Fn(&Record<'_>) -> String| Vec::from_iter(records.iter().map(line));
     match software {
-        "windows" => {
+        DnsSoftware::Windows => {
             let target = |it: &Record<'_>| format!("-ZoneName {} -Name {}", ps(zone), ps(it.label));
             let add = each(&|it| match it.is_alias {
                 true => format!(
@@ -70,7 +75,7 @@ pub(in crate::retire) fn add_records(software: &str, zone: &str, records: &[Reco
             let create = create.into_iter().filter(|_| zone == GLOBAL_NAMES).map(String::from);
             Script::new(Shell::Powershell, create.chain(add).collect(), remove)
         }
-        "bind" => {
+        DnsSoftware::Bind => {
             let add = format!(
                 "printf '%s\\n' '' {} >> \"$new\"",
                 join(each(&|it| sh(it.line(zone))), " ")
@@ -83,7 +88,7 @@ pub(in crate::retire) fn add_records(software: &str, zone: &str, records: &[Reco
             let remove = format!("sed -E -i {} \"$new\"", patterns.join(" "));
             Script::single(Shell::Sh, edit_bind_zone(zone, &add), edit_bind_zone(zone, &remove))
         }
-        "samba" => {
+        DnsSoftware::Samba => {
             let [add, delete] = ["add", "delete"].map(|verb| {
                 each(&|it| {
                     let record =
@@ -93,14 +98,14 @@ pub(in crate::retire) fn add_records(software: &str, zone: &str, records: &[Reco
             });
             Script::new(Shell::Sh, add, delete)
         }
-        "dnsmasq" => {
+        DnsSoftware::Dnsmasq => {
             let lines = each(&|it| {
                 let key = if it.is_alias { "cname" } else { "host-record" };
                 format!("{key}={}.{zone},{}", it.label, it.value)
             });
             append("/etc/dnsmasq.conf", &lines).then(super::dhcp::RESTART_DNSMASQ)
         }
-        _ => {
+        DnsSoftware::Other => {
             let add = format!("Add these records to the zone {zone}, and raise its serial number:");
             let undo = "Delete the records, and raise the serial number again.";
             Script::new(

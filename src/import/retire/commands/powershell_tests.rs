@@ -9,6 +9,8 @@ use std::io::Write;
 use std::net::Ipv4Addr;
 use std::process::Stdio;
 use winstorm_base::Prefix;
+use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dns::DnsSoftware;
 use winstorm_dns::{DnsName, WinsLookup, Zone};
 use winstorm_scenario::{HostProfile, LaterWindows};
 use winstorm_sim::HostId;
@@ -62,8 +64,8 @@ fn dns_scripts() -> Vec<Script> {
     let mut records = dns::Record::all("files", &RecordData::Addresses(NEW.to_vec()));
     records.extend(dns::Record::all("erp", &RecordData::Alias("files.corp.example".into())));
     vec![
-        dns::add_records("windows", ZONE, &records),
-        dns::add_records("windows", GLOBAL_NAMES, &records),
+        dns::add_records(DnsSoftware::Windows, ZONE, &records),
+        dns::add_records(DnsSoftware::Windows, GLOBAL_NAMES, &records),
         dns::enable_global_names(),
         dns::set_wins_record(ZONE, &wins_lookup(), &[]),
         dns::set_wins_record(ZONE, &wins_lookup(), &NEW),
@@ -96,7 +98,7 @@ fn dhcp_scripts() -> Vec<Script> {
             Edit::hybrid_node(place.clone()),
         ]);
     }
-    dhcp::scripts("windows", &edits, true)
+    dhcp::scripts(DhcpSoftware::Windows, &edits, true)
 }
 
 fn host_scripts() -> Vec<Script> {

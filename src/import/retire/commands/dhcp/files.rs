@@ -7,6 +7,7 @@
 
 use super::{DhcpOption, Edit};
 use crate::retire::commands::{Script, Shell, sh};
+use winstorm_dhcp::model::DhcpSoftware;
 
 pub(in crate::retire::commands) const RESTART_DNSMASQ: &str =
     "dnsmasq --test && systemctl restart dnsmasq";
@@ -88,27 +89,31 @@ const HYBRID: &str = r#"sub hybrid { "8$_[0] #winstorm: was 2\n" }"#;
 const UNDO_HYBRID: &str = "s/8([^8]*) #winstorm: was 2/2$1/g;";
 
 /// Returns the command that checks the configuration of `software` and restarts the server.
-pub(super) fn restart(software: &str) -> Option<&'static str> {
+pub(super) fn restart(software: DhcpSoftware) -> Option<&'static str> {
     Some(match software {
-        "dhcpd" => "dhcpd -t -q && systemctl restart isc-dhcp-server",
-        "dnsmasq" => RESTART_DNSMASQ,
-        "kea" => "kea-dhcp4 -t /etc/kea/kea-dhcp4.conf && systemctl restart kea-dhcp4-server",
-        "udhcpd" => "systemctl restart udhcpd",
+        DhcpSoftware::Dhcpd => "dhcpd -t -q && systemctl restart isc-dhcp-server",
+        DhcpSoftware::Dnsmasq => RESTART_DNSMASQ,
+        DhcpSoftware::Kea => {
+            "kea-dhcp4 -t /etc/kea/kea-dhcp4.conf && systemctl restart kea-dhcp4-server"
+        }
+        DhcpSoftware::Udhcpd => "systemctl restart udhcpd",
         _ => return None,
     })
 }
 
 /// Returns the script that removes option 44 at every level, and also ends the node type P if one of
 /// `edits` does. Returns `None` if `software` is not one of the three programs.
-pub(super) fn remove_wins(software: &str, edits: &[Edit]) -> Option<Script> {
+pub(super) fn remove_wins(software: DhcpSoftware, edits: &[Edit]) -> Option<Script> {
     let dialect = match software {
-        "dhcpd" => DHCPD,
-        "dnsmasq" => DNSMASQ,
-        "kea" => KEA,
+        DhcpSoftware::Dhcpd => DHCPD,
+        DhcpSoftware::Dnsmasq => DNSMASQ,
+        DhcpSoftware::Kea => KEA,
         _ => return None,
     };
     let (mut change, mut undo) = (vec![OFF, dialect.remove_wins], vec![UNDO_OFF]);
-    undo.extend((software == "kea").then_some(UNDO_ADDED));
+    if software == DhcpSoftware::Kea {
+        undo.push(UNDO_ADDED);
+    }
     if edits.iter().any(|edit| edit.option == DhcpOption::NodeType) {
         change.extend([HYBRID, dialect.end_p_node]);
         undo.push(UNDO_HYBRID);

@@ -6,13 +6,14 @@ use crate::facts::{OptionSyntax, Origin, OriginLevel, VpnKind};
 use crate::retire::commands::{Script, Shell, join};
 use std::fmt;
 use winstorm_base::text::one_line;
+use winstorm_dhcp::model::DhcpSoftware;
 
 /// Returns the instructions for `edit` and for its undo.
-pub(super) fn script(software: &str, edit: &Edit) -> Script {
+pub(super) fn script(software: DhcpSoftware, edit: &Edit) -> Script {
     let (place, action) = (&edit.place, action(software, edit));
     let start = match menu(software, &place.origin) {
         Some(menu) => format!("Under {menu}, in"),
-        None if software == "kea" => "In the `option-data` of".into(),
+        None if software == DhcpSoftware::Kea => "In the `option-data` of".into(),
         None => "In".into(),
     };
     if !place.is_known && edit.old.is_some() {
@@ -23,7 +24,7 @@ pub(super) fn script(software: &str, edit: &Edit) -> Script {
         return Script::single(Shell::Manual, command, undo);
     }
     let mut command = format!("{start} {place}, {action}");
-    if software == "dnsmasq"
+    if software == DhcpSoftware::Dnsmasq
         && place.origin.level == OriginLevel::Scope
         && place.origin.name.is_none()
     {
@@ -35,16 +36,18 @@ pub(super) fn script(software: &str, edit: &Edit) -> Script {
 }
 
 /// Appends the instruction that puts the changes into effect.
-pub(super) fn finish(script: Script, software: &str) -> Script {
+pub(super) fn finish(script: Script, software: DhcpSoftware) -> Script {
     match (software, files::restart(software)) {
         (_, Some(restart)) => script.then(&format!("Then run:\n    {restart}")),
-        ("openvpn", _) => script.then("Restart OpenVPN, which disconnects its clients."),
+        (DhcpSoftware::OpenVpn, _) => {
+            script.then("Restart OpenVPN, which disconnects its clients.")
+        }
         _ => script.then("Save and apply the changes."),
     }
 }
 
 /// Returns the menu of a web interface that leads to `origin`.
-fn menu(software: &str, origin: &Origin) -> Option<&'static str> {
+fn menu(software: DhcpSoftware, origin: &Origin) -> Option<&'static str> {
     let menu = match origin.vpn {
         Some(VpnKind::OpenVpn) => "VPN > OpenVPN > Servers",
         Some(VpnKind::OpenVpnClient) => "VPN > OpenVPN > Client Specific Overrides",
@@ -52,11 +55,11 @@ fn menu(software: &str, origin: &Origin) -> Option<&'static str> {
         _ if origin.level == OriginLevel::Vpn => "VPN",
         _ => "Services",
     };
-    matches!(software, "pfsense" | "opnsense").then_some(menu)
+    matches!(software, DhcpSoftware::Pfsense | DhcpSoftware::Opnsense).then_some(menu)
 }
 
 /// Says what to do, with the lines of the configuration file if they are known.
-fn action(software: &str, edit: &Edit) -> String {
+fn action(software: DhcpSoftware, edit: &Edit) -> String {
     let lines = |values: &Option<Vec<Value>>| line(software, edit, values.as_ref()?);
     match (lines(&edit.old), lines(&edit.new)) {
         (Some(old), Some(new)) => return format!("replace\n    {old}\nwith\n    {new}"),
@@ -87,17 +90,17 @@ fn action(software: &str, edit: &Edit) -> String {
 }
 
 /// Returns the text with which a configuration file sets the option of `edit` to `values`.
-fn line(software: &str, edit: &Edit, values: &[Value]) -> Option<String> {
+fn line(software: DhcpSoftware, edit: &Edit, values: &[Value]) -> Option<String> {
     if values.is_empty() || !values.iter().all(Value::is_plain) {
         return None;
     }
     let Names { isc, short } = names(edit.option)?;
     let list = join(values, ", ");
     Some(match (software, edit.option) {
-        ("dhcpd", Domain) => format!("option {isc} \"{list}\";"),
-        ("dhcpd", _) => format!("option {isc} {list};"),
-        ("kea", _) => format!(r#"{{ "name": "{isc}", "data": "{list}" }}"#),
-        ("dnsmasq", option) if edit.place.is_known => {
+        (DhcpSoftware::Dhcpd, Domain) => format!("option {isc} \"{list}\";"),
+        (DhcpSoftware::Dhcpd, _) => format!("option {isc} {list};"),
+        (DhcpSoftware::Kea, _) => format!(r#"{{ "name": "{isc}", "data": "{list}" }}"#),
+        (DhcpSoftware::Dnsmasq, option) if edit.place.is_known => {
             let tags = match &edit.place.origin.name {
                 None if edit.place.origin.level == OriginLevel::Server => String::new(),
                 Some(tags) if is_plain(tags, ",!") => {
@@ -108,9 +111,9 @@ fn line(software: &str, edit: &Edit, values: &[Value]) -> Option<String> {
             let force = if edit.place.syntax == OptionSyntax::Custom { "-force" } else { "" };
             format!("dhcp-option{force}={tags}{},{}", option.dnsmasq_name()?, join(values, ","))
         }
-        ("udhcpd", NodeType) => format!("option 46 {list:0>2}"),
-        ("udhcpd", _) => format!("option {short} {}", join(values, " ")),
-        ("openvpn", _) => {
+        (DhcpSoftware::Udhcpd, NodeType) => format!("option 46 {list:0>2}"),
+        (DhcpSoftware::Udhcpd, _) => format!("option {short} {}", join(values, " ")),
+        (DhcpSoftware::OpenVpn, _) => {
             let is_client = edit.place.origin.vpn == Some(VpnKind::OpenVpnClient);
             let directive = |value| {
                 let option = format!("dhcp-option {} {value}", short.to_uppercase());

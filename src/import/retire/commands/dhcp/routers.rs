@@ -7,15 +7,16 @@ use super::DhcpOption::{Dns, Domain, NodeType, Wins};
 use super::{DEFAULT_POLICY, Edit, P_NODE, Value, is_plain};
 use crate::facts::{OptionSyntax, OriginLevel, VpnKind};
 use crate::retire::commands::{Script, Shell, join, sh};
+use winstorm_dhcp::model::DhcpSoftware;
 
 /// Returns the commands for `edit` and for its undo.
-pub(super) fn script(software: &str, edit: &Edit) -> Option<Script> {
+pub(super) fn script(software: DhcpSoftware, edit: &Edit) -> Option<Script> {
     let command = match software {
-        "cisco-ios" => ios,
-        "cisco-asa" => asa,
-        "fortigate" => fortigate,
-        "mikrotik" => mikrotik,
-        "openwrt" => openwrt,
+        DhcpSoftware::CiscoIos => ios,
+        DhcpSoftware::CiscoAsa => asa,
+        DhcpSoftware::Fortigate => fortigate,
+        DhcpSoftware::Mikrotik => mikrotik,
+        DhcpSoftware::OpenWrt => openwrt,
         _ => return None,
     };
     let is_exact = edit.place.is_known
@@ -28,10 +29,10 @@ pub(super) fn script(software: &str, edit: &Edit) -> Option<Script> {
 }
 
 /// Appends the commands that make the changes permanent.
-pub(super) fn finish(script: Script, software: &str) -> Script {
+pub(super) fn finish(script: Script, software: DhcpSoftware) -> Script {
     match software {
-        "cisco-ios" | "cisco-asa" => script.then("write memory"),
-        "openwrt" => script.then("uci commit dhcp").then("/etc/init.d/dnsmasq restart"),
+        DhcpSoftware::CiscoIos | DhcpSoftware::CiscoAsa => script.then("write memory"),
+        DhcpSoftware::OpenWrt => script.then("uci commit dhcp").then("/etc/init.d/dnsmasq restart"),
         _ => script,
     }
 }
