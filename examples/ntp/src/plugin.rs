@@ -3,7 +3,7 @@
 use crate::history::{ACCURATE, METRICS, TimeHistory};
 use crate::machine::{CLIENT, Config, PORT, describe};
 use crate::service::TimeService;
-use winstorm::language::{Keyword, Kind, Spec, key, keyword, spec, table_keyword, values};
+use winstorm::language::{Item, Keys, Keyword, Kind, key, keyword, keyword_enum, table_keyword};
 use winstorm::machine::SimDuration;
 use winstorm::metrics::{Heading, PacketDescription};
 use winstorm::plugin::{
@@ -42,37 +42,41 @@ pub static NTP: Plugin = Plugin {
     ..Plugin::named("ntp")
 };
 
-static SETTINGS: Spec = spec(
-    "a time service",
-    &[
-        key(
-            "server",
-            Kind::HostOrAddress,
-            "The time server that this host polls. Default: none; the host is only a server.",
-        ),
-        key("poll", Kind::Interval, "The interval between two time requests. Default: `64s`."),
-        key(
-            "injected_bugs",
-            Kind::Keyword(&["ignores-alarm"]),
-            "A bug to inject, to test that the invariant detects it. Default: none.",
-        ),
-    ],
-);
+#[derive(Keys)]
+#[keys(table = "a time service")]
+struct NtpKeys<'a> {
+    /// The time server that this host polls. Default: none; the host is only a server.
+    #[key(kind = HostOrAddress)]
+    server: Option<&'a Item>,
+    /// The interval between two time requests.
+    #[key(kind = Interval, default = "64s")]
+    poll: SimDuration,
+    /// A bug to inject, to test that the invariant detects it. Default: none.
+    injected_bugs: Option<InjectedBug>,
+}
+
+#[derive(Copy, Clone, PartialEq)]
+enum InjectedBug {
+    IgnoresAlarm,
+}
+
+keyword_enum! { InjectedBug { "ignores-alarm" => IgnoresAlarm } }
 
 const HOST_KEY: Keyword<InstalledService> = table_keyword(
     key(
         "ntp",
-        Kind::Table(&SETTINGS),
+        Kind::Table(NtpKeys::SPEC),
         "Installs the time service on the host. Default: not installed.",
     ),
     "The host runs the Windows Time service or ntpd.",
     |builder, table| {
-        let server = match table.get("server") {
+        let keys = NtpKeys::read(table);
+        let server = match keys.server {
             Some(item) => Some(builder.address_of(item)?.0),
             None => None,
         };
-        let poll = table.parse("poll", values::interval).unwrap_or(SimDuration::from_secs(64));
-        let config = Config { server, poll, ignores_alarm: table.get("injected_bugs").is_some() };
+        let ignores_alarm = keys.injected_bugs == Some(InjectedBug::IgnoresAlarm);
+        let config = Config { server, poll: keys.poll, ignores_alarm };
         let description = server.map_or("time server".into(), |at| format!("time client of {at}"));
         let mut service = InstalledService::new(description, move |_, host, world, _| {
             world.add_service(host, Box::new(TimeService::new(config)));

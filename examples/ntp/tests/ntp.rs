@@ -2,7 +2,7 @@
 //! conflict or are missing. Everything here uses the public API only.
 
 use std::process::{Command, ExitCode};
-use winstorm::language::{ContributedKeys, Keyword, Kind, key, keyword, spec};
+use winstorm::language::{ContributedKeys, Keys, Keyword, Kind, key, keyword};
 use winstorm::metrics::{Heading, metrics};
 use winstorm::plugin::{Fault, Instrumentation, Keywords, Plugin, Port, Setup};
 use winstorm::{Scenario, plugins};
@@ -115,6 +115,9 @@ fn a_conflict_names_both_sides() {
         CORE = "net.packets", "Core", "1", Less, always, "";
         PATTERN = "ntp.HOST?.KIND", "Pattern", "1", Less, always, "";
     }
+    #[derive(Keys)]
+    #[keys(table = "a time service")]
+    struct RivalKeys {}
     const RIVAL: Plugin = Plugin::named("rival");
     const FAULT: Keyword<Fault> = keyword(key("reference_lost", Kind::Text, ""), "", |_, _| None);
     let faults = Keywords { faults: &[FAULT], ..Keywords::EMPTY };
@@ -123,7 +126,7 @@ fn a_conflict_names_both_sides() {
         Plugin { setup: Some(Box::leak(Box::new(Contributes(keys)))), ..RIVAL }
     };
     let text_key = |to, name| contributing(to, key(name, Kind::Text, ""));
-    let table = Kind::Table(Box::leak(Box::new(spec("a time service", &[]))));
+    let table = Kind::Table(RivalKeys::SPEC);
     let measuring = |index: usize| {
         let metrics = vec![(Heading(1), &METRICS[index..=index])].leak();
         Plugin { instrumentation: Instrumentation { metrics, ..Instrumentation::EMPTY }, ..RIVAL }
