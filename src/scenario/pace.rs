@@ -49,6 +49,13 @@ pub struct PaceKeys<'a> {
     until: Spanned<'a, Option<SimTime>>,
 }
 
+impl PaceKeys<'_> {
+    /// Returns `true` if the time between two requests is constant.
+    pub fn is_fixed(&self) -> bool {
+        self.distribution == GapDistribution::Fixed
+    }
+}
+
 impl WorkPace {
     /// Checks `keys` against the duration of the run. Returns `None` if `every` is missing or invalid.
     pub fn new(builder: &mut PlanBuilder<'_>, keys: PaceKeys<'_>) -> Option<WorkPace> {
