@@ -3,7 +3,7 @@
 
 use super::keywords::PARAMETERS;
 use crate::{NetworkRole, RestartAction};
-use winstorm_netbios::wins::model::keywords::SERVER;
+use winstorm_netbios::wins::model::keywords::ServerKeys;
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, Key, Spec, key, required_key, spec};
 use winstorm_scenario::language::DISK_PARAMETERS;
@@ -323,7 +323,7 @@ pub(crate) const RESOURCE_PROPERTIES: &[Key] = &[
     ),
     key(
         "server",
-        Table(&SERVER),
+        Table(ServerKeys::SPEC),
         "The server settings of a `wins` resource. Default: the default settings of a WINS server.",
     ),
 ];

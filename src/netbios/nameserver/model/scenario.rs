@@ -7,26 +7,27 @@ use super::{install_names, open_ports};
 use crate::nameserver::NbtInstall;
 use crate::nbt::Identity;
 use crate::nbt::model::client_config::{
-    check_client_edit, needs_netbt, new_client, read_client, read_domain, read_domains,
+    DomainListKeys, HostNameKeys, add_client, add_names, check_client_edit, needs_netbt,
+    read_client, read_domain, read_domains,
 };
 use crate::nbt::model::explain::{client_lines, domains, more_names};
-use crate::nbt::model::keywords::{CLIENT, DOMAIN};
+use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::plan::{NbtPlan, NbtPlanExt};
 use crate::nbt::model::possible_holders::NameHoldersExt;
 use crate::nbt::model::warnings::warn_about_clients;
 use crate::wins::model::descriptions::server_lines;
-use crate::wins::model::keywords::SERVER;
+use crate::wins::model::keywords::ServerKeys;
 use crate::wins::model::memory::wins_memory;
 use crate::wins::model::plan::{WINS_SERVICE, WinsPlanExt, wins_install};
 use crate::wins::model::registry::check_server_edit;
 use crate::wins::model::server_config::{add_wins_server, read_wins_server};
 use crate::wins::model::warnings::warn_about_wins_servers;
 use std::sync::Arc;
+use winstorm_language::Keys;
 use winstorm_registry::services::{netbt, wins};
 use winstorm_scenario::Reported;
-use winstorm_scenario::document::{Span, Table, text_node};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{ContributedKeys, key};
+use winstorm_scenario::document::{Item, Span, Table, Toml, text_node};
+use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::{
     Describer, EntityKind, EntryDescription, ExplainSections, IdleService, KeywordMatch, Keywords,
     MemoryUse, NameServer, Plan, PlanBuilder, Plugin, Port, ReadPass, RegistryValues,
@@ -114,57 +115,55 @@ pub static NAMES: Plugin = Plugin {
     ..Plugin::named("name-service")
 };
 
+/// The keys of a host that configure its NetBT client and its WINS server. They are read for every
+/// host, so the nested tables are read only on demand.
+#[derive(Keys)]
+pub struct NetbiosKeys<'a> {
+    /// The host's NetBIOS over TCP/IP (NetBT) settings, or `false` to disable NetBT. Default:
+    /// `true`.
+    #[key(kind = Either(&[Switch, Table(ClientKeys::SPEC)]))]
+    pub nbt: Option<&'a Item>,
+    /// Runs the WINS service on this host; a table configures the service. Default: `false`.
+    #[key(kind = Either(&[Switch, Table(ServerKeys::SPEC)]))]
+    pub wins: Option<&'a Item>,
+}
+
+impl<'a> NetbiosKeys<'a> {
+    /// Returns `false` if the host has `nbt = false`.
+    pub fn has_netbt(&self) -> bool {
+        !matches!(self.nbt, Some(Item { value: Toml::Switch(false), .. }))
+    }
+
+    /// Returns `true` if `wins` is `true` or a table.
+    pub fn runs_wins(&self) -> bool {
+        matches!(self.wins, Some(Item { value: Toml::Switch(true) | Toml::Table(_), .. }))
+    }
+
+    /// Reads the `nbt` table. If there is none, all keys have their defaults.
+    pub fn client(&self) -> ClientKeys<'a> {
+        ClientKeys::read(self.client_table())
+    }
+
+    /// Reads the `wins` table. If there is none, all keys have their defaults.
+    pub fn server(&self) -> ServerKeys<'a> {
+        ServerKeys::read(self.server_table())
+    }
+
+    /// Returns the `nbt` table as it is written, or an empty table.
+    pub fn client_table(&self) -> &'a Table {
+        self.nbt.map(Item::keys).unwrap_or_default()
+    }
+
+    /// Returns the `wins` table as it is written, or an empty table.
+    pub fn server_table(&self) -> &'a Table {
+        self.wins.map(Item::keys).unwrap_or_default()
+    }
+}
+
 static KEYS: &[ContributedKeys] = &[
-    ContributedKeys {
-        to: "a scenario",
-        after: "router",
-        keys: &[key(
-            "domain",
-            Named("domain", &Either(&[BareName, Table(&DOMAIN)])),
-            "The Windows domains and workgroups that hosts can belong to. Default: none.",
-        )],
-    },
-    ContributedKeys {
-        to: "a host",
-        after: "on",
-        keys: &[
-            key(
-                "nbt",
-                Either(&[Switch, Table(&CLIENT)]),
-                "The host's NetBIOS over TCP/IP (NetBT) settings, or `false` to disable NetBT. \
-                 Default: `true`.",
-            ),
-            key(
-                "wins",
-                Either(&[Switch, Table(&SERVER)]),
-                "Runs the WINS service on this host; a table configures the service. Default: \
-                 `false`.",
-            ),
-        ],
-    },
-    ContributedKeys {
-        to: "a host",
-        after: "computer",
-        keys: &[
-            key(
-                "names",
-                List(&Text),
-                "Additional unique names that the host registers, such as `SQL{n}#20`. Default: \
-                 none.",
-            ),
-            key(
-                "user",
-                Either(&[Text, Named("host", &Text)]),
-                "The user who logs on at boot, where `{n}` is replaced by the host's number; or a \
-                 table that maps hosts of this entry to users. Default: no user.",
-            ),
-            key(
-                "group_names",
-                List(&Text),
-                "Additional group names that the host registers. Default: none.",
-            ),
-        ],
-    },
+    ContributedKeys { to: "a scenario", after: "router", keys: DomainListKeys::KEYS }, // TODO(55)
+    ContributedKeys { to: "a host", after: "on", keys: NetbiosKeys::KEYS },            // TODO(55)
+    ContributedKeys { to: "a host", after: "computer", keys: HostNameKeys::KEYS },     // TODO(55)
 ];
 
 /// The two spellings of the selector for all hosts that run their own WINS server.
@@ -178,20 +177,25 @@ impl Setup for NameSetup {
     }
 
     fn entity_kind_of(&self, table: &str) -> Option<EntityKind> {
-        (table == "domain").then_some(EntityKind::HostContainer)
+        (table == DomainListKeys::DOMAIN).then_some(EntityKind::HostContainer)
     }
 
     fn describe_entry(&self, host: &Table) -> EntryDescription {
-        EntryDescription { is_individual: has_wins_key(host), ..EntryDescription::default() }
+        let is_individual = NetbiosKeys::read(host).runs_wins();
+        EntryDescription { is_individual, ..EntryDescription::default() }
     }
 
     fn read_host(&self, builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table, number: &str) {
-        let (runs_wins, group) = (has_wins_key(entry), builder.plan.hosts[host.index()].group);
-        if runs_wins {
-            add_wins_server(builder, host, entry);
+        let keys = NetbiosKeys::read(entry);
+        if keys.runs_wins() {
+            add_wins_server(builder, host, entry, &keys);
         }
-        new_client(builder, host, entry, number);
-        let is_client = !runs_wins && builder.plan.nbt_of(host).is_some();
+        if keys.has_netbt() {
+            add_client(builder, host, entry);
+        }
+        add_names(builder, host, &HostNameKeys::read(entry), number);
+        let group = builder.plan.hosts[host.index()].group;
+        let is_client = !keys.runs_wins() && builder.plan.nbt_of(host).is_some();
         builder.plan.groups[group.index()].are_clients |= is_client;
     }
 
@@ -201,10 +205,11 @@ impl Setup for NameSetup {
             ReadPass::AfterHosts => {}
             ReadPass::Settings => {
                 for (host, table) in builder.first_hosts() {
-                    read_client(builder, host, table.inner("nbt"));
+                    let keys = NetbiosKeys::read(table);
+                    read_client(builder, host, keys.client_table());
                     describe_services(&mut builder.plan, host);
                     let Some(mut wins) = builder.plan.own_wins(host).cloned() else { continue };
-                    read_wins_server(builder, [host; 2], &mut wins, table.inner("wins"));
+                    read_wins_server(builder, [host; 2], &mut wins, keys.server_table());
                     builder.plan.set_part_of_group(host, wins);
                 }
             }
@@ -327,11 +332,6 @@ impl Setup for NameSetup {
         }
         Ok(())
     }
-}
-
-/// Returns `true` if the hosts of a scenario entry run WINS.
-fn has_wins_key(entry: &Table) -> bool {
-    entry.is_on("wins") || entry.get("wins").is_some_and(|node| node.table().is_some())
 }
 
 /// Describes the WINS proxy, nmbd and the standalone WINS server of the group of `host`.

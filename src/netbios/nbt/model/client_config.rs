@@ -1,50 +1,77 @@
 //! Reads the domains and NetBT clients of a scenario: their names, servers and registry settings.
 
-use super::keywords::{PARAMETERS, in_scope};
+use super::keywords::ClientKeys;
 use super::lmhosts::client_lmhosts;
 use super::plan::{AdditionalNames, DomainPlan, DomainRef, NbtPlan, NbtPlanExt, PlainNbt};
+use crate::nameserver::model::scenario::NetbiosKeys;
 use crate::nameserver::netbt_keys::{key_of, set_netbt};
-use crate::nbt::{NameUse, NamedService, NbtProfile, Role};
+use crate::nbt::{NameUse, NbtProfile, Role};
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::server_config::check_server;
 use std::net::Ipv4Addr;
+use winstorm_language::{Keys, Spanned, Value as _};
 use winstorm_registry::Value;
 use winstorm_registry::services::netbt::{self, NetBtParameters, NetBtSettings};
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span, Table};
-use winstorm_scenario::parameters::{Setting, set_parameters};
 use winstorm_scenario::{
     HostProfile, KEEPS_OLD_VALUE, ParameterOverride, PlanBuilder, RegistryOrigin, RegistryValues,
     known_key, netbios_uppercase, values,
 };
 use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{ParsedName, ScopeId, Suffix};
+use winstorm_wire::{NetbiosName, ParsedName, ScopeId, Suffix};
 
+/// The key that NetBT adds to the top level of a scenario.
+#[derive(Keys)]
+pub struct DomainListKeys<'a> {
+    /// The Windows domains and workgroups that hosts can belong to. Default: none.
+    #[key(kind = Named("domain", &Either(&[BareName, Table(DomainKeys::SPEC)])))]
+    pub domain: &'a Table,
+}
+
+#[derive(Keys)]
+#[keys(table = "a domain")]
+struct DomainKeys<'a> {
+    /// The NetBIOS name of the domain or workgroup.
+    #[key(required, kind = BareName)]
+    name: Option<&'a str>,
+    /// Whether this is a workgroup rather than a domain.
+    #[key(default = false)]
+    workgroup: bool,
+}
+
+/// Adds the domains and workgroups of the scenario to the plan.
 pub(crate) fn read_domains(builder: &mut PlanBuilder<'_>) {
-    for entry in builder.named("domain") {
-        let text = entry.node.or_key("name").and_then(Item::text).unwrap_or("");
+    let declared = builder.named(DomainListKeys::DOMAIN);
+    for entry in declared {
+        let DomainKeys { name, workgroup } = DomainKeys::read(entry.node.keys());
+        // A string is shorthand for a table that has only the name.
+        let text = name.or(entry.node.text()).unwrap_or("");
         let netbios = netbios_uppercase(text, builder.plan.code_page);
-        let (name, workgroup) = (entry.key.clone(), entry.node.keys().is_on("workgroup"));
+        let name = entry.key.clone();
         builder.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup });
     }
     // Without a `[domain]` table, the hosts declare domains by their NetBIOS names.
-    if !builder.named("domain").is_empty() {
+    if !declared.is_empty() {
         return;
     }
-    for entry in builder.named("host") {
-        let nbt = entry.node.keys().inner("nbt");
-        let Some(text) = nbt.text("domain").filter(|it| find_domain(builder, it).is_none()) else {
+    let hosts = builder.named("host"); // TODO(55)
+    for entry in hosts {
+        let Some(node) = NetbiosKeys::read(entry.node.keys()).client().domain else { continue };
+        let Some(text) = node.text() else { continue };
+        if find_domain(builder, text).is_some() {
             continue;
-        };
+        }
         let page = builder.plan.code_page;
         if !ParsedName::parse_in(text, page).is_ok_and(|name| name.suffix().is_none()) {
             continue;
         }
-        if let Some(other) = nearest(text, builder.plan.domains().iter().map(|it| &*it.name)) {
+        let known = builder.plan.domains().iter().map(|domain| domain.name.as_str());
+        if let Some(other) = nearest(text, known) {
             let message = format!("`{text}` and `{other}` are two different domains");
             let hint = "correct the spelling, or declare both in a [domain] table";
-            builder.out.warn(Diagnostic::new(nbt.span("domain"), message).hint(hint));
+            builder.out.warn(Diagnostic::new(node.span, message).hint(hint));
         }
         let (name, netbios) = (text.to_string(), netbios_uppercase(text, page));
         builder.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup: false });
@@ -66,7 +93,7 @@ pub fn read_domain(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<DomainR
     if let Some(domain) = find_domain(builder, node.text()?) {
         return Some(domain);
     }
-    if builder.named("domain").is_empty()
+    if builder.named(DomainListKeys::DOMAIN).is_empty()
         && let Err(error) = ParsedName::parse_in(node.text()?, builder.plan.code_page)
     {
         builder.report_error(node.span, error.to_string());
@@ -78,40 +105,125 @@ pub fn read_domain(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<DomainR
     builder.one_of(node, "domain", &names, none).map(DomainRef)
 }
 
-/// Sets up NetBT for a newly declared host. Unless NetBT is disabled, the host gets the default
-/// client configuration of its Windows version. Also records the user name and any extra names that
-/// the host registers.
-pub(crate) fn new_client(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table, number: &str) {
-    if table.switch("nbt") != Some(false) && builder.plan.nbt_of(host).is_none() {
-        let fresh = fresh_client(builder.plan.group_of(host).profile, table.text("profile"));
+/// The keys of a host that give it NetBIOS names besides those of its computer.
+#[derive(Keys)]
+pub struct HostNameKeys<'a> {
+    /// Additional unique names that the host registers, such as `SQL{n}#20`. Default: none.
+    #[key(kind = List(&Text))]
+    pub names: &'a [Item],
+    /// The user who logs on at boot, where `{n}` is replaced by the host's number; or a table that
+    /// maps hosts of this entry to users. Default: no user.
+    #[key(kind = Either(&[Text, Named("host", &Text)]))]
+    pub user: Option<&'a Item>,
+    /// Additional group names that the host registers. Default: none.
+    #[key(kind = List(&Text))]
+    pub group_names: &'a [Item],
+}
+
+/// Gives a newly declared host the default client of its Windows version, unless its group already
+/// has a client. `entry` is the table that declares the host.
+pub(crate) fn add_client(builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table) {
+    if builder.plan.nbt_of(host).is_none() {
+        let version_name = entry.text("profile"); // TODO(55)
+        let fresh = fresh_client(builder.plan.group_of(host).profile, version_name);
         builder.plan.set_part_of_group(host, fresh);
     }
-    let user = table.get("user").and_then(|node| {
-        node.table().map_or(Some(node), |each| each.get(builder.plan.name_of(host)))
-    });
-    let mut name = |node: &Item, suffix| {
-        // An empty name has already been reported.
-        let text = Some(node.text()?.replace("{n}", number)).filter(|t| !t.trim().is_empty())?;
-        let written = ParsedName::parse_in(&text, builder.plan.code_page)
-            .map(|name| name.with_default_suffix(suffix));
-        written.map_err(|error| builder.report_error(node.span, error.to_string())).ok()
+}
+
+/// Records the user name and the extra names of a newly declared host. `number` replaces `{n}`.
+pub(crate) fn add_names(
+    builder: &mut PlanBuilder<'_>,
+    host: HostId,
+    keys: &HostNameKeys<'_>,
+    number: &str,
+) {
+    let user = match keys.user.and_then(Item::table) {
+        Some(users_by_host) => users_by_host.get(builder.plan.name_of(host)),
+        None => keys.user,
     };
-    let user = user.and_then(|node| name(node, Suffix::MESSENGER));
+    let user = user.and_then(|node| numbered_name(builder, node, number, Suffix::MESSENGER));
     let mut extra = Vec::new();
-    for (key, kind) in [("names", NameUse::Unique), ("group_names", NameUse::Group)] {
-        let names = table.items(key).iter().filter_map(|node| name(node, Suffix::SERVER));
-        extra.extend(names.map(|name| (name, kind)));
+    for (nodes, kind) in [(keys.names, NameUse::Unique), (keys.group_names, NameUse::Group)] {
+        for node in nodes {
+            if let Some(name) = numbered_name(builder, node, number, Suffix::SERVER) {
+                extra.push((name, kind));
+            }
+        }
     }
     builder.plan.parts.of_mut().push(AdditionalNames { user, extra });
 }
 
+/// Parses a NetBIOS name in which `{n}` stands for `number`, and reports an error if it is invalid.
+fn numbered_name(
+    builder: &mut PlanBuilder<'_>,
+    node: &Item,
+    number: &str,
+    default_suffix: Suffix,
+) -> Option<NetbiosName> {
+    let text = node.text()?.replace("{n}", number);
+    // An empty name has already been reported.
+    if text.trim().is_empty() {
+        return None;
+    }
+    match ParsedName::parse_in(&text, builder.plan.code_page) {
+        Ok(name) => Some(name.with_default_suffix(default_suffix)),
+        Err(error) => {
+            builder.report_error(node.span, error.to_string());
+            None
+        }
+    }
+}
+
 /// Configures the client of a host and of the other hosts in its group.
 pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
-    let own = builder.plan.hosts[host.index()].address;
-    let runs_wins = builder.plan.own_wins(host).is_some();
     let Some(mut nbt) = builder.plan.nbt_of(host).cloned() else { return };
     let (registry_type, registry_servers) = client_from_registry(builder, host, &mut nbt, table);
-    for node in table.items("servers") {
+    let keys = ClientKeys::read(table);
+    read_servers(builder, host, &mut nbt, &keys, &registry_servers);
+    let group = builder.plan.hosts[host.index()].group;
+    builder.plan.groups[group.index()].use_servers |= !nbt.server_addresses.is_empty();
+    nbt.tags = read_tags(builder, &nbt, keys.tags);
+
+    nbt.plain.node_type = keys.node_type;
+    let usual = if nbt.server_addresses.is_empty() { NodeType::B } else { NodeType::H };
+    nbt.node_type = keys.node_type.or(registry_type).unwrap_or(usual);
+
+    nbt.domain = keys.domain.and_then(|node| read_domain(builder, node));
+    nbt.role = keys.role.value;
+    let is_controller = matches!(nbt.role, Role::BackupController | Role::PrimaryController);
+    let in_workgroup =
+        nbt.domain.is_some_and(|domain| builder.plan.domains()[domain.index()].workgroup);
+    if is_controller && (in_workgroup || keys.domain.is_none()) {
+        let message = "a domain controller needs a domain";
+        let hint =
+            if in_workgroup { "a workgroup has no domain controllers" } else { "add `domain`" };
+        builder.out.refuse(keys.role.span(), message, hint);
+    }
+
+    nbt.local_master = keys.local_master;
+    keys.parameters.apply(&mut nbt.plain.profile);
+    nbt.changed.extend(keys.parameters.apply(&mut nbt.profile));
+    nbt.services = keys.services;
+    if let Some(nodes) = keys.suffixes {
+        nbt.suffixes = Some(nodes.iter().filter_map(|node| read_suffix(builder, node)).collect());
+    }
+    nbt.lmhosts = keys.lmhosts.and_then(|node| client_lmhosts(builder, node));
+    nbt.plain.scope =
+        keys.scope.and_then(|node| builder.netbios_scope(node, nbt.profile.capitalizes_scope));
+    nbt.scope = nbt.plain.scope.clone().or(nbt.scope);
+    builder.plan.set_part_of_group(host, nbt);
+}
+
+/// Sets the WINS servers of the client `nbt`: those in `keys`, or else `registry_servers`, or else
+/// the host itself if it runs WINS.
+fn read_servers(
+    builder: &mut PlanBuilder<'_>,
+    host: HostId,
+    nbt: &mut NbtPlan,
+    keys: &ClientKeys<'_>,
+    registry_servers: &[Ipv4Addr],
+) {
+    for node in keys.servers.value {
         let Some((address, server)) = builder.address_of(node) else { continue };
         if nbt.server_addresses.contains(&address) {
             builder.report_error(node.span, "this server is listed twice");
@@ -123,71 +235,56 @@ pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostId, table: &T
         nbt.server_addresses.push(address);
         nbt.server_hosts.push(server);
     }
-    let limit =
-        table.count("servers_max").unwrap_or(0).max(nbt.profile.servers_max.into()) as usize;
-    if nbt.server_addresses.len() > limit
-        && let Some(node) = table.get("servers")
+    // The overrides are not yet in the profile. A lower limit only leaves listed servers unused, so
+    // it does not count here.
+    let mut limit = usize::from(nbt.profile.servers_max);
+    let servers_max = keys.parameters.entry("servers_max");
+    if let Some(entry) = servers_max
+        && let Some(written) = usize::from_item(&entry.node, &usize::KIND)
     {
+        limit = limit.max(written);
+    }
+    if nbt.server_addresses.len() > limit {
         let message = format!("too many WINS servers: {} are listed", nbt.server_addresses.len());
         let hint = format!("this Windows version uses at most {limit} (Q870623)");
-        builder.out.refuse(node.span, message, hint);
+        builder.out.refuse(keys.servers.span(), message, hint);
     }
     nbt.plain.servers.clone_from(&nbt.server_addresses);
-    nbt.declines_leased_servers = table.get("servers").is_some_and(|it| it.items().is_empty());
-    if table.get("servers").is_none() {
-        nbt.plain.servers.extend(runs_wins.then_some(own));
-        let list = if registry_servers.is_empty() { &nbt.plain.servers } else { &registry_servers };
-        for &address in list.iter().take(limit) {
-            nbt.server_addresses.push(address);
-            let itself = (runs_wins && address == own).then_some(host);
-            nbt.server_hosts.push(itself.or_else(|| builder.plan.server_at(address)));
-        }
+    if keys.servers.is_present() {
+        nbt.declines_leased_servers = keys.servers.value.is_empty();
+        return;
     }
-    let group = builder.plan.hosts[host.index()].group;
-    builder.plan.groups[group.index()].use_servers |= !nbt.server_addresses.is_empty();
-    nbt.tags = read_tags(builder, &nbt, table);
-    nbt.plain.node_type = table.value("node_type");
-    let usual = if nbt.server_addresses.is_empty() { NodeType::B } else { NodeType::H };
-    nbt.node_type = nbt.plain.node_type.or(registry_type).unwrap_or(usual);
-    nbt.domain = table.get("domain").and_then(|node| read_domain(builder, node));
-    nbt.role = table.value("role").unwrap_or_default();
-    let controller = matches!(nbt.role, Role::BackupController | Role::PrimaryController);
-    let in_workgroup = nbt.domain.is_some_and(|d| builder.plan.domains()[d.index()].workgroup);
-    if let Some(node) = table.get("role").filter(|_| controller)
-        && (in_workgroup || table.get("domain").is_none())
-    {
-        let message = "a domain controller needs a domain";
-        let hint =
-            if in_workgroup { "a workgroup has no domain controllers" } else { "add `domain`" };
-        builder.out.refuse(node.span, message, hint);
+
+    let own = builder.plan.hosts[host.index()].address;
+    let runs_wins = builder.plan.own_wins(host).is_some();
+    if runs_wins {
+        nbt.plain.servers.push(own);
     }
-    nbt.local_master = table.is_on("local_master");
-    set_parameters(&PARAMETERS, &mut nbt.plain.profile, table);
-    nbt.changed.extend(set_parameters(&PARAMETERS, &mut nbt.profile, table));
-    nbt.services = table.items("services").iter().filter_map(NamedService::read).collect();
-    nbt.suffixes = table
-        .get("suffixes")
-        .map(|list| list.items().iter().filter_map(|node| read_suffix(builder, node)).collect());
-    nbt.lmhosts = table.get("lmhosts").and_then(|node| client_lmhosts(builder, node));
-    nbt.plain.scope = table
-        .get("scope")
-        .and_then(|node| builder.netbios_scope(node, nbt.profile.capitalizes_scope));
-    nbt.scope = nbt.plain.scope.clone().or(nbt.scope);
-    builder.plan.set_part_of_group(host, nbt);
+    let addresses = if registry_servers.is_empty() { &nbt.plain.servers } else { registry_servers };
+    for &address in addresses.iter().take(limit) {
+        let is_itself = runs_wins && address == own;
+        let server = if is_itself { Some(host) } else { builder.plan.server_at(address) };
+        nbt.server_addresses.push(address);
+        nbt.server_hosts.push(server);
+    }
 }
 
 /// Reads the groups of servers that have the same tag in Samba's `wins server` setting.
-fn read_tags(builder: &mut PlanBuilder<'_>, nbt: &NbtPlan, table: &Table) -> Vec<Vec<Ipv4Addr>> {
+fn read_tags(
+    builder: &mut PlanBuilder<'_>,
+    nbt: &NbtPlan,
+    key: Spanned<'_, &[Item]>,
+) -> Vec<Vec<Ipv4Addr>> {
     let mut tags: Vec<Vec<Ipv4Addr>> = Vec::new();
     if nbt.profile.daemon.is_none() {
-        builder.legacy_warn_no_effect(table, "tags", "the key applies only to Samba hosts");
+        builder.warn_no_effect(key.entry, "the key applies only to Samba hosts");
         return tags;
     }
-    for tag in table.items("tags") {
+    for tag in key.value {
         let servers = builder.addresses_of(tag.items());
-        if tags.iter().flatten().any(|it| servers.contains(it)) {
+        if tags.iter().flatten().any(|tagged| servers.contains(tagged)) {
             builder.report_error(tag.span, "a server can have only one tag");
-        } else if servers.iter().any(|it| !nbt.server_addresses.contains(it)) {
+        } else if servers.iter().any(|server| !nbt.server_addresses.contains(server)) {
             builder
                 .out
                 .warn(Diagnostic::new(tag.span, "a tagged server is missing from `servers`"));
@@ -269,13 +366,19 @@ fn read_suffix(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Suffix> {
     suffix
 }
 
-/// Reads the `scope` key of `table`. Returns the NetBIOS scope, and a phrase such as ` in scope X`
-/// to append to a name in a description. The phrase is empty if there is no scope.
-pub(crate) fn scope_of_name(builder: &mut PlanBuilder<'_>, table: &Table) -> (ScopeId, String) {
-    let scope =
-        table.get("scope").and_then(|node| builder.netbios_scope(node, false)).unwrap_or_default();
-    let words = in_scope(&scope);
-    (scope, words)
+/// The key for the NetBIOS scope of a name.
+#[derive(Keys)]
+pub(crate) struct NameScopeKeys<'a> {
+    /// The NetBIOS scope of the name. Default: none.
+    #[key(kind = Text)]
+    pub scope: Option<&'a Item>,
+}
+
+impl NameScopeKeys<'_> {
+    /// Returns the scope, which is empty if the key is missing. Reports an error if it is invalid.
+    pub(crate) fn resolve(&self, builder: &mut PlanBuilder<'_>) -> ScopeId {
+        self.scope.and_then(|node| builder.netbios_scope(node, false)).unwrap_or_default()
+    }
 }
 
 /// Reports an error if `host` has no NetBT client.
@@ -301,12 +404,13 @@ pub fn netbt_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostId> {
 ///
 /// If the key is absent, returns all clients that can resolve names. If there are no such clients,
 /// returns all servers that can resolve names.
-pub(crate) fn querying_hosts(builder: &mut PlanBuilder<'_>, table: &Table) -> Vec<HostId> {
-    if let Some(node) = table.get("hosts") {
+pub(crate) fn querying_hosts(builder: &mut PlanBuilder<'_>, hosts: Option<&Item>) -> Vec<HostId> {
+    if let Some(node) = hosts {
         return builder.host_set(node);
     }
     let all = builder.plan.host_refs().filter(|&host| builder.plan.can_resolve_names(host));
-    let (clients, servers): (Vec<_>, _) = all.partition(|&h| builder.plan.group_of(h).are_clients);
+    let (clients, servers): (Vec<_>, _) =
+        all.partition(|&host| builder.plan.group_of(host).are_clients);
     if clients.is_empty() { servers } else { clients }
 }
 

@@ -5,10 +5,9 @@ use super::client_config::querying_hosts;
 use super::findable::{has_all_names, is_registered, unfindable_name};
 use super::ground_truth::unregistered_name;
 use super::history::NbtHistory;
-use super::keywords::{QUERIED_NAME, QUERYING_HOSTS};
 use super::plan::NbtPlanExt;
 use super::questions::{ExpectedAnswer, NameCondition};
-use super::targets::{held_name, lookup_target};
+use super::targets::{QueriedNameKeys, held_name, lookup_target};
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::NameState;
 use crate::wins::model::WinsProtocolEvent;
@@ -16,15 +15,16 @@ use crate::wins::model::descriptions::describe_server;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::server_config::wins_host;
 use winstorm_base::{Odds, SimDuration};
-use winstorm_scenario::document::Table;
+use winstorm_language::{Keys, Spanned};
+use winstorm_scenario::document::{Item, Table};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
+use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::serving::is_silent_change;
 use winstorm_scenario::{
     AffectedHosts, AffectedNames, Amount, CompletedLookup, Condition, ConditionEvaluation,
     Confirmation, Keyword, NameFilter, Offenders, PerHostCondition, PlanBuilder, Tally, View,
-    amounts, first_mismatch, hosts_by_name, keyword, table_keyword, values,
+    amounts, first_mismatch, hosts_by_name, keyword, table_keyword,
 };
 use winstorm_sim::{HostEventKind, HostId};
 use winstorm_wire::{NetbiosName, Suffix};
@@ -40,85 +40,31 @@ const FEW_HOSTS_MAX: usize = 16;
 /// The NetBT conditions, most frequently used first.
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
-        key("hosts_resolve", Table(&HOSTS_RESOLVE), RESOLVE_DOC),
+        key("hosts_resolve", Table(HostsResolveKeys::SPEC), RESOLVE_DOC),
         "Users who look up the computer get its current address.",
-        |builder, table| {
-            let target = table.get("name").and_then(|n| lookup_target(builder, n));
-            let address = table.get("address").and_then(|n| builder.address_of(n)).map(|(a, _)| a);
-            let (hosts, name) = (querying_hosts(builder, table), target?.name);
-            let server = builder.plan.virtual_server_named(&name);
-            let address =
-                address.or(server.map(|it| builder.plan.virtual_servers()[it.index()].address));
-            let right = address.map(|address| address.to_string());
-            let right = right.unwrap_or("the current address of its owner".to_string());
-            let resolve = if hosts.len() == 1 { "resolves" } else { "resolve" };
-            let description =
-                format!("{} {resolve} {name} to {right}", builder.describer().hosts(&hosts));
-            let condition =
-                lookup_condition(description, hosts, Some(name), move |ended| match address {
-                    Some(address) => ended.found.first() == Some(&address),
-                    None => ended.lookup.answer == LookupResult::Right,
-                });
-            let (contains, lacks, count) = Default::default();
-            let starts_with = Vec::from_iter(address);
-            Some(condition.with_fact(ExpectedAnswer { name, contains, lacks, starts_with, count }))
-        },
+        hosts_resolve,
     ),
     table_keyword(
         key(
             "lookup_success",
-            Table(&LOOKUP_SUCCESS),
+            Table(LookupSuccessKeys::SPEC),
             "At least a given percentage of lookups succeeds. A lookup of a host that is down does \
              not, nor does one that a client misses because a fault has stopped or paused it.",
         ),
         "Users consider the network to be working if nearly every lookup succeeds.",
-        |builder, table| {
-            let hosts = querying_hosts(builder, table);
-            let at_least = table.parse("at_least", values::odds)?;
-            let window: Option<SimDuration> = table.parse("window", values::interval);
-            if let Some(node) =
-                table.get("window").filter(|_| window.is_some_and(|w| w < WINDOW_MIN))
-            {
-                builder.report_error(node.span, "`window` must be at least 1 s");
-                return None;
-            }
-            let each = window
-                .map_or(String::new(), |w| format!(" in each window of {}", amounts::time(w)));
-            let (share, who) = (amounts::odds(at_least), builder.describer().hosts(&hosts));
-            let description = format!("at least {share} of lookups by {who} succeed{each}");
-            let tally = Tally {
-                hosts,
-                window,
-                counts: |answer| answer == LookupResult::Right,
-                includes_missed: true,
-                holds: Box::new(move |hits, all| at_least.is_reached(hits, all)),
-                is_final: at_least.numerator >= at_least.denominator,
-                outcome: "succeeded",
-            };
-            Some(Condition::new(description, Vec::new(), ConditionEvaluation::Tally(tally)))
-        },
+        lookup_success,
     ),
     table_keyword(
         key(
             "lookup_time",
-            Table(&LOOKUP_TIME),
+            Table(LookupTimeKeys::SPEC),
             "The duration of every lookup, successful or not, is within limits.",
         ),
         "How long users wait before a folder opens or an error message appears.",
-        |builder, table| {
-            let name = table.optional("name", |node| Some(lookup_target(builder, node)?.name))?;
-            let within = builder.legacy_bounds(table, "the duration of a lookup", table.start());
-            let hosts = querying_hosts(builder, table);
-            let what = name.map_or("lookups".into(), |name| format!("lookups of {name}"));
-            let who = builder.describer().hosts(&hosts);
-            let description = format!("{what} by {who} take {}", within.describe(amounts::time));
-            Some(lookup_condition(description, hosts, name, move |ended| {
-                within.holds(ended.lookup.duration())
-            }))
-        },
+        lookup_time,
     ),
     table_keyword(
-        key("stale_answers", Table(&ANSWERS), STALE_DOC),
+        key("stale_answers", Table(AnswerLimitKeys::SPEC), STALE_DOC),
         "The server still returns the address that a computer had last week.",
         |builder, table| {
             let limited = |answer| matches!(answer, LookupResult::Stale | LookupResult::Ghost);
@@ -128,7 +74,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key(
             "wrong_answers",
-            Table(&ANSWERS),
+            Table(AnswerLimitKeys::SPEC),
             "Limits the lookups that return an address that never belonged to the name, or that \
              another running computer has now.",
         ),
@@ -186,48 +132,17 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key(
             "current_server",
-            Table(&CURRENT_SERVER),
+            Table(CurrentServerKeys::SPEC),
             "The hosts are currently using a given WINS server.",
         ),
         "The WINS server to which a computer currently sends its requests. After an outage, this \
          may be the secondary.",
-        |builder, table| {
-            let hosts = querying_hosts(builder, table);
-            let server = table.get("server").and_then(|n| wins_host(builder, n))?;
-            let (who, which) =
-                (builder.describer().hosts(&hosts), describe_server(&builder.describer(), server));
-            let wanted = builder.plan.server_address(server);
-            let used = |host: HostId, view: &View<'_>| {
-                view.world.host(host).nbt().and_then(|nbt| nbt.current_server())
-            };
-            let concerns = |what: &HostEventKind| match what.protocol_event() {
-                Some(NbtProtocolEvent::ServerSwitched { .. } | NbtProtocolEvent::HasServer(_)) => {
-                    true
-                }
-                _ => is_power_or_move(what),
-            };
-            let holds = move |host, view: &View<'_>| used(host, view) == Some(wanted);
-            let found = move |host, view: &View<'_>| {
-                let uses = used(host, view).map_or("no server".to_string(), |address| {
-                    let server = view.plan.server_at(address);
-                    server.map_or(address.to_string(), |s| view.plan.server_name(s))
-                });
-                format!("{} uses {uses}", view.plan.name_of(host))
-            };
-            let verb = if hosts.len() == 1 { "uses" } else { "use" };
-            let question = NameCondition::CurrentServer { hosts: hosts.clone(), server };
-            let description = format!("{who} {verb} {which}");
-            let each = per_host_condition(hosts.clone(), concerns, holds, found);
-            Some(
-                Condition::new(description, hosts, ConditionEvaluation::Each(each))
-                    .with_fact(question),
-            )
-        },
+        current_server,
     ),
     table_keyword(
         key(
             "registered",
-            Table(&REGISTERED),
+            Table(RegisteredKeys::SPEC),
             "At least a given percentage of hosts is running with all names registered. A host \
              that uses WINS counts only while one of its servers has its computer names stored and \
              is serving. An acknowledgment in burst mode is not enough. A host that is its own server \
@@ -239,7 +154,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key(
             "answer",
-            Table(&ANSWER),
+            Table(AnswerKeys::SPEC),
             "Every lookup of a name returns a matching list of addresses.",
         ),
         "The exact list of addresses that a client receives, such as the domain controllers for a \
@@ -254,103 +169,170 @@ const STALE_DOC: &str =
 const NAME_OR_ALL: &[Kind] = &[Switch, Text];
 const ALL: Odds = Odds { numerator: 1, denominator: 1 };
 
-static HOSTS_RESOLVE: Spec = spec(
-    "an expected name resolution",
-    &[
-        QUERIED_NAME,
-        QUERYING_HOSTS,
-        key(
-            "address",
-            HostOrAddress,
-            "The address that lookups must return. Default: the current address of the name's \
-             owner.",
-        ),
-    ],
-);
-static LOOKUP_SUCCESS: Spec = spec(
-    "a success rate",
-    &[
-        required_key("at_least", Odds, "The minimum percentage of lookups that must succeed."),
-        key(
-            "window",
-            Interval,
-            "Checks the percentage separately in each window of this length. The result is \
-             inconclusive if half or more of the windows have no lookups. Default: the whole \
-             period.",
-        ),
-        QUERYING_HOSTS,
-    ],
-);
-static LOOKUP_TIME: Spec = spec(
-    "a limit on lookup time",
-    &[
-        key("at_most", Duration, "The longest time that a lookup may take. Default: no limit."),
-        key("at_least", Duration, "The shortest time that a lookup may take. Default: no limit."),
-        key(
-            "name",
-            Text,
-            "Checks only lookups of this host, or of this NetBIOS name with its suffix. Default: \
-             all names.",
-        ),
-        QUERYING_HOSTS,
-    ],
-);
-static ANSWERS: Spec = spec(
-    "a limit on answers",
-    &[
-        required_key(
-            "at_most",
-            Amount,
-            "The maximum number of such answers, or their maximum percentage of all lookups.",
-        ),
-        QUERYING_HOSTS,
-    ],
-);
-static CURRENT_SERVER: Spec = spec(
-    "a server in use",
-    &[
-        required_key("hosts", Hosts, "The hosts whose current WINS server is checked."),
-        required_key("server", Ref("WINS server"), "The WINS server that the hosts must be using."),
-    ],
-);
-static REGISTERED: Spec = spec(
-    "a percentage of registered hosts",
-    &[
-        key(
-            "at_least",
-            Odds,
-            "The minimum percentage of hosts that must be registered. Default: `100%`.",
-        ),
-        key("hosts", Hosts, "The hosts whose names are checked. Default: all clients."),
-    ],
-);
-static ANSWER: Spec = spec(
-    "an expected answer",
-    &[
-        QUERIED_NAME,
-        QUERYING_HOSTS,
-        key(
-            "contains",
-            List(&HostOrAddress),
-            "The addresses that the answer must contain. Default: none.",
-        ),
-        key(
-            "lacks",
-            List(&HostOrAddress),
-            "The addresses that the answer must not contain. Default: none.",
-        ),
-        key(
-            "starts_with",
-            List(&HostOrAddress),
-            "The addresses that the answer must start with, in order. Default: none.",
-        ),
-        key(
-            "count",
-            Number(0, 25),
-            "The exact number of addresses in the answer. Default: any number.",
-        ),
-    ],
-);
+/// The key that selects the hosts of a lookup condition.
+#[derive(Keys)]
+struct QueryingHostsKeys<'a> {
+    /// The hosts whose lookups are checked. Default: all clients.
+    #[key(kind = Hosts)]
+    hosts: Option<&'a Item>,
+}
+
+#[derive(Keys)]
+#[keys(table = "an expected name resolution")]
+struct HostsResolveKeys<'a> {
+    #[key(flatten)]
+    name: QueriedNameKeys<'a>,
+    #[key(flatten)]
+    querying: QueryingHostsKeys<'a>,
+    /// The address that lookups must return. Default: the current address of the name's owner.
+    #[key(kind = HostOrAddress)]
+    address: Option<&'a Item>,
+}
+
+fn hosts_resolve(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = HostsResolveKeys::read(table);
+    let target = keys.name.resolve(builder);
+    let written = keys.address.and_then(|node| builder.address_of(node));
+    let hosts = querying_hosts(builder, keys.querying.hosts);
+    let name = target?.name;
+    let address = match (written, builder.plan.virtual_server_named(&name)) {
+        (Some((address, _)), _) => Some(address),
+        // A virtual server keeps its address, whichever node owns it.
+        (None, Some(server)) => Some(builder.plan.virtual_servers()[server.index()].address),
+        (None, None) => None,
+    };
+    let right = match address {
+        Some(address) => address.to_string(),
+        None => "the current address of its owner".to_string(),
+    };
+    let resolve = if hosts.len() == 1 { "resolves" } else { "resolve" };
+    let description = format!("{} {resolve} {name} to {right}", builder.describer().hosts(&hosts));
+    let condition = lookup_condition(description, hosts, Some(name), move |ended| match address {
+        Some(address) => ended.found.first() == Some(&address),
+        None => ended.lookup.answer == LookupResult::Right,
+    });
+    let expected = ExpectedAnswer {
+        name,
+        contains: Vec::new(),
+        lacks: Vec::new(),
+        starts_with: Vec::from_iter(address),
+        count: None,
+    };
+    Some(condition.with_fact(expected))
+}
+
+#[derive(Keys)]
+#[keys(table = "a success rate")]
+struct LookupSuccessKeys<'a> {
+    /// The minimum percentage of lookups that must succeed.
+    #[key(required)]
+    at_least: Option<Odds>,
+    /// Checks the percentage separately in each window of this length. The result is inconclusive
+    /// if half or more of the windows have no lookups. Default: the whole period.
+    #[key(kind = Interval)]
+    window: Spanned<'a, Option<SimDuration>>,
+    #[key(flatten)]
+    querying: QueryingHostsKeys<'a>,
+}
+
+fn lookup_success(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = LookupSuccessKeys::read(table);
+    let hosts = querying_hosts(builder, keys.querying.hosts);
+    let at_least = keys.at_least?;
+    let window = keys.window.value;
+    if window.is_some_and(|window| window < WINDOW_MIN) {
+        builder.report_error(keys.window.span(), "`window` must be at least 1 s");
+        return None;
+    }
+    let each = match window {
+        Some(window) => format!(" in each window of {}", amounts::time(window)),
+        None => String::new(),
+    };
+    let (share, who) = (amounts::odds(at_least), builder.describer().hosts(&hosts));
+    let description = format!("at least {share} of lookups by {who} succeed{each}");
+    let tally = Tally {
+        hosts,
+        window,
+        counts: |answer| answer == LookupResult::Right,
+        includes_missed: true,
+        holds: Box::new(move |hits, all| at_least.is_reached(hits, all)),
+        is_final: at_least.numerator >= at_least.denominator,
+        outcome: "succeeded",
+    };
+    Some(Condition::new(description, Vec::new(), ConditionEvaluation::Tally(tally)))
+}
+
+#[derive(Keys)]
+#[keys(table = "a limit on lookup time")]
+struct LookupTimeKeys<'a> {
+    /// The longest time that a lookup may take. Default: no limit.
+    at_most: Spanned<'a, Option<SimDuration>>,
+    /// The shortest time that a lookup may take. Default: no limit.
+    at_least: Spanned<'a, Option<SimDuration>>,
+    /// Checks only lookups of this host, or of this NetBIOS name with its suffix. Default: all
+    /// names.
+    #[key(kind = Text)]
+    name: Option<&'a Item>,
+    #[key(flatten)]
+    querying: QueryingHostsKeys<'a>,
+}
+
+fn lookup_time(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = LookupTimeKeys::read(table);
+    let name = match keys.name {
+        Some(node) => Some(lookup_target(builder, node)?.name),
+        None => None,
+    };
+    let within =
+        builder.bounds(keys.at_least, keys.at_most, "the duration of a lookup", table.start());
+    let hosts = querying_hosts(builder, keys.querying.hosts);
+    let what = name.map_or("lookups".into(), |name| format!("lookups of {name}"));
+    let who = builder.describer().hosts(&hosts);
+    let description = format!("{what} by {who} take {}", within.describe(amounts::time));
+    Some(lookup_condition(description, hosts, name, move |ended| {
+        within.holds(ended.lookup.duration())
+    }))
+}
+
+#[derive(Keys)]
+#[keys(table = "a server in use")]
+struct CurrentServerKeys<'a> {
+    /// The hosts whose current WINS server is checked.
+    #[key(required, kind = Hosts)]
+    hosts: Option<&'a Item>,
+    /// The WINS server that the hosts must be using.
+    #[key(required, kind = Ref("WINS server"))]
+    server: Option<&'a Item>,
+}
+
+fn current_server(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = CurrentServerKeys::read(table);
+    let hosts = querying_hosts(builder, keys.hosts);
+    let server = wins_host(builder, keys.server?)?;
+    let (who, which) =
+        (builder.describer().hosts(&hosts), describe_server(&builder.describer(), server));
+    let wanted = builder.plan.server_address(server);
+    let used = |host: HostId, view: &View<'_>| {
+        view.world.host(host).nbt().and_then(|nbt| nbt.current_server())
+    };
+    let concerns = |what: &HostEventKind| match what.protocol_event() {
+        Some(NbtProtocolEvent::ServerSwitched { .. } | NbtProtocolEvent::HasServer(_)) => true,
+        _ => is_power_or_move(what),
+    };
+    let holds = move |host, view: &View<'_>| used(host, view) == Some(wanted);
+    let found = move |host, view: &View<'_>| {
+        let uses = used(host, view).map_or("no server".to_string(), |address| {
+            let server = view.plan.server_at(address);
+            server.map_or(address.to_string(), |server| view.plan.server_name(server))
+        });
+        format!("{} uses {uses}", view.plan.name_of(host))
+    };
+    let verb = if hosts.len() == 1 { "uses" } else { "use" };
+    let question = NameCondition::CurrentServer { hosts: hosts.clone(), server };
+    let description = format!("{who} {verb} {which}");
+    let each = per_host_condition(hosts.clone(), concerns, holds, found);
+    Some(Condition::new(description, hosts, ConditionEvaluation::Each(each)).with_fact(question))
+}
 
 /// Returns the first unique name that two running hosts own, with its owners. If `wanted` is given,
 /// only that name is examined.
@@ -402,9 +384,21 @@ fn per_host_condition(
     PerHostCondition { hosts, at_least: ALL, concerns, holds, found, confirmation: None }
 }
 
+#[derive(Keys)]
+#[keys(table = "a percentage of registered hosts")]
+struct RegisteredKeys<'a> {
+    /// The minimum percentage of hosts that must be registered.
+    #[key(default = "100%")]
+    at_least: Odds,
+    /// The hosts whose names are checked. Default: all clients.
+    #[key(kind = Hosts)]
+    hosts: Option<&'a Item>,
+}
+
 fn registered(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let hosts = querying_hosts(builder, table);
-    let at_least = table.parse("at_least", values::odds).unwrap_or(ALL);
+    let keys = RegisteredKeys::read(table);
+    let hosts = querying_hosts(builder, keys.hosts);
+    let at_least = keys.at_least;
     let (share, who) = (amounts::odds(at_least), builder.describer().hosts(&hosts));
     let description = format!("at least {share} of {who} are running with all names registered");
     let each = PerHostCondition { at_least, ..registration_of(builder, hosts.clone()) };
@@ -483,6 +477,16 @@ fn hosts_affected_by_server<'a>(
     }
 }
 
+#[derive(Keys)]
+#[keys(table = "a limit on answers")]
+struct AnswerLimitKeys<'a> {
+    /// The maximum number of such answers, or their maximum percentage of all lookups.
+    #[key(required)]
+    at_most: Option<Amount>,
+    #[key(flatten)]
+    querying: QueryingHostsKeys<'a>,
+}
+
 /// Builds a condition that limits the number or share of answers of one kind. `are` ends the
 /// description, and `outcome` and `counts` are as in [`Tally`].
 fn answer_limit(
@@ -491,11 +495,9 @@ fn answer_limit(
     [are, outcome]: [&'static str; 2],
     counts: fn(LookupResult) -> bool,
 ) -> Option<Condition> {
-    let hosts = querying_hosts(builder, table);
-    let at_most = match table.count("at_most") {
-        Some(n) => Amount::Count(n),
-        None => table.parse("at_most", values::amount)?,
-    };
+    let keys = AnswerLimitKeys::read(table);
+    let hosts = querying_hosts(builder, keys.querying.hosts);
+    let at_most = keys.at_most?;
     let (most, who) = (amounts::amount(at_most), builder.describer().hosts(&hosts));
     let description = format!("{most} answers to {who} {are}");
     let tally = Tally {
@@ -504,7 +506,7 @@ fn answer_limit(
         counts,
         includes_missed: false,
         holds: Box::new(move |hits, all| match at_most {
-            Amount::Count(n) => hits <= n,
+            Amount::Count(count) => hits <= count,
             Amount::Share(Odds { numerator, denominator }) => {
                 u128::from(hits) * u128::from(denominator)
                     <= u128::from(all) * u128::from(numerator)
@@ -519,24 +521,52 @@ fn answer_limit(
     Some(Condition::new(description, Vec::new(), ConditionEvaluation::Tally(tally)))
 }
 
+#[derive(Keys)]
+#[keys(table = "an expected answer")]
+struct AnswerKeys<'a> {
+    #[key(flatten)]
+    name: QueriedNameKeys<'a>,
+    #[key(flatten)]
+    querying: QueryingHostsKeys<'a>,
+    /// The addresses that the answer must contain. Default: none.
+    #[key(kind = List(&HostOrAddress))]
+    contains: &'a [Item],
+    /// The addresses that the answer must not contain. Default: none.
+    #[key(kind = List(&HostOrAddress))]
+    lacks: &'a [Item],
+    /// The addresses that the answer must start with, in order. Default: none.
+    #[key(kind = List(&HostOrAddress))]
+    starts_with: &'a [Item],
+    /// The exact number of addresses in the answer. Default: any number.
+    #[key(range = 0..=25)]
+    count: Option<usize>,
+}
+
 fn answer(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let name = table.get("name").and_then(|n| lookup_target(builder, n));
-    let contains = builder.addresses_of(table.items("contains"));
-    let lacks = builder.addresses_of(table.items("lacks"));
-    let starts_with = builder.addresses_of(table.items("starts_with"));
-    let count = table.count("count").and_then(|n| usize::try_from(n).ok());
-    let hosts = querying_hosts(builder, table);
-    let keys = ["contains", "lacks", "starts_with", "count"];
-    if !keys.iter().any(|key| table.get(key).is_some()) {
+    let keys = AnswerKeys::read(table);
+    let name = keys.name.resolve(builder);
+    let contains = builder.addresses_of(keys.contains);
+    let lacks = builder.addresses_of(keys.lacks);
+    let starts_with = builder.addresses_of(keys.starts_with);
+    let count = keys.count;
+    let hosts = querying_hosts(builder, keys.querying.hosts);
+    let checks =
+        [AnswerKeys::CONTAINS, AnswerKeys::LACKS, AnswerKeys::STARTS_WITH, AnswerKeys::COUNT];
+    if !checks.iter().any(|key| table.get(key).is_some()) {
         let message = "this condition checks nothing about the answer";
-        builder.out.refuse(table.start(), message, format!("add one of: {}", keys.join(", ")));
+        builder.out.refuse(table.start(), message, format!("add one of: {}", checks.join(", ")));
     }
     let (name, describer) = (name?.name, builder.describer());
     let lists = [("starts with", &starts_with), ("contains", &contains), ("omits", &lacks)];
-    let lists = lists.into_iter().filter(|(_, list)| !list.is_empty());
-    let lists = lists.map(|(what, list)| format!("{what} {}", describer.addresses(list)));
-    let counts = count.map(|count| format!("has {}", amounts::plural(count, "address")));
-    let parts: Vec<String> = lists.chain(counts).collect();
+    let mut parts = Vec::new();
+    for (verb, addresses) in lists {
+        if !addresses.is_empty() {
+            parts.push(format!("{verb} {}", describer.addresses(addresses)));
+        }
+    }
+    if let Some(count) = count {
+        parts.push(format!("has {}", amounts::plural(count, "address")));
+    }
     let description = format!(
         "the answer for {name} received by {} {}",
         describer.hosts(&hosts),

@@ -3,30 +3,33 @@
 use super::NbtProtocolEvent;
 use super::conditions::registration_of;
 use super::explain::describe_targets;
-use super::keywords::QUERIED_NAME;
 use super::plan::NbtPlanExt;
 use super::possible_holders::{LookedUpNames, LookupTarget};
 use super::resolver::{LookupRequest, ResolverHook};
 use super::steps::netbios_unavailable;
-use super::targets::{lookup_target, lookup_targets};
+use super::targets::{QueriedNameKeys, lookup_targets};
 use crate::nameserver::model::operations::NetbiosWorldExt;
 use crate::nbt::NbtInput;
 use winstorm_base::{RngStream, SortedSet, keyword_of, sorted_by_key};
-use winstorm_scenario::document::Table;
+use winstorm_language::{Keys, Spanned};
+use winstorm_scenario::document::{Item, Table};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
-use winstorm_scenario::parameters::EnumKind;
+use winstorm_scenario::grammar::{Key, key};
 use winstorm_scenario::{
-    ActionContext, Keyword, NamesWanted, NextWork, PerformsLookups, PlanBuilder, Probe,
+    ActionContext, Keyword, NamesWanted, NextWork, PaceKeys, PerformsLookups, PlanBuilder, Probe,
     ProbeSource, Step, WorkPace, Workload, WorldPlan, keyword, table_keyword, unavailable_reason,
 };
 use winstorm_sim::{HostId, HostState, World};
 use winstorm_wire::Suffix;
 use winstorm_wire::name_calls::CallerKind;
 
+/// The key of a workload that selects lookups.
+pub(super) const LOOKUPS: Key =
+    key("lookups", Table(LookupsKeys::SPEC), "Makes hosts look up names repeatedly.");
+
 /// The lookup workload.
 pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
-    key("lookups", Table(&LOOKUPS), "Makes hosts look up names repeatedly."),
+    LOOKUPS,
     "Users open files on a server, print, and start programs that connect to a database. Each \
      action resolves a name to an address.",
     lookups,
@@ -34,27 +37,9 @@ pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
 
 /// The step that performs a single lookup.
 pub(crate) const LOOKUP: Keyword<Step> = table_keyword(
-    key("lookup", Table(&ONE_LOOKUP), "Makes hosts look up a name once."),
+    key("lookup", Table(OneLookupKeys::SPEC), "Makes hosts look up a name once."),
     "A user runs `net use` or `ping FILES` once.",
-    |builder, table| {
-        let hosts = builder.host_set(table.get("on")?);
-        let target = table.get("name").and_then(|n| lookup_target(builder, n))?;
-        let look = if hosts.len() == 1 { "looks" } else { "look" };
-        let description =
-            format!("{} {look} up {}", builder.describer().hosts(&hosts), target.name);
-        let by = program(builder, table, &hosts, &[target]);
-        let has_resolver =
-            |host: &HostId| builder.plan.part_of_group::<ResolverHook>(*host).is_some();
-        let with_resolver = SortedSet::from_iter(hosts.iter().copied().filter(has_resolver));
-        let why_not = move |host, world: &World| match with_resolver.contains(&host) {
-            true => unavailable_reason(host, world),
-            false => netbios_unavailable(host, world),
-        };
-        let step = Step::at_each(&hosts, description, why_not, move |h, context| {
-            look_up(context, h, target, by, true)
-        });
-        Some(step.with_fact(PerformsLookups).with_fact(LookedUpNames(vec![target])))
-    },
+    lookup_step,
 );
 
 /// The probes for lookups and registrations.
@@ -89,80 +74,84 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
     table_keyword(
         key(
             "lookup",
-            Table(&ONE_LOOKUP),
+            Table(OneLookupKeys::SPEC),
             "Looks up a name at each sample and records how long the lookup takes.",
         ),
         "A monitoring tool looks up the same name repeatedly and records the response time.",
-        |builder, table| {
-            let node = table.get("on")?;
-            let hosts = builder.host_set(node);
-            if hosts.len() > 1 {
-                builder.report_error(node.span, "a lookup probe needs exactly one host");
-            }
-            let target = table.get("name").and_then(|n| lookup_target(builder, n));
-            let (host, target) = (*hosts.first()?, target?);
-            let description =
-                format!("time for {} to resolve {}", builder.describer().host(host), target.name);
-            let by = program(builder, table, &hosts, &[target]);
-            let ask = Box::new(move |context: &mut ActionContext<'_>| {
-                look_up(context, host, target, by, false)
-            });
-            let mut probe =
-                Probe::new(description, "s", ProbeSource::Lookup(host, target.name, ask));
-            probe.facts.add(PerformsLookups);
-            probe.facts.add(LookedUpNames(vec![target]));
-            Some(probe)
-        },
+        lookup_probe,
     ),
 ];
 
-static LOOKUPS: Spec = Spec {
-    more: WorkPace::KEYS,
-    ..spec(
-        "a lookup workload",
-        &[
-            required_key("hosts", Hosts, "The hosts that perform the lookups."),
-            required_key(
-                "names",
-                Hosts,
-                "The hosts to look up, or NetBIOS names with their suffix, such as `CORP#1C`.",
-            ),
-            key(
-                "in_turn",
-                Switch,
-                "Whether the names are looked up in order instead of at random. Default: `false`.",
-            ),
-            key(
-                "cache",
-                Switch,
-                "Whether the client's name cache may answer the lookups. Default: `true`.",
-            ),
-            BY,
-        ],
-    )
-};
+#[derive(Keys)]
+#[keys(table = "a lookup")]
+struct OneLookupKeys<'a> {
+    /// The hosts that perform the lookups.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+    #[key(flatten)]
+    name: QueriedNameKeys<'a>,
+    #[key(flatten)]
+    caller: CallerKeys<'a>,
+}
 
-static ONE_LOOKUP: Spec = spec(
-    "a lookup",
-    &[required_key("on", Hosts, "The hosts that perform the lookups."), QUERIED_NAME, BY],
-);
+fn lookup_step(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let keys = OneLookupKeys::read(table);
+    let hosts = builder.host_set(keys.on?);
+    let target = keys.name.resolve(builder)?;
+    let look = if hosts.len() == 1 { "looks" } else { "look" };
+    let description = format!("{} {look} up {}", builder.describer().hosts(&hosts), target.name);
+    let by = program(builder, &keys.caller, &hosts, &[target]);
+    let has_resolver = |host: &HostId| builder.plan.part_of_group::<ResolverHook>(*host).is_some();
+    let with_resolver = SortedSet::from_iter(hosts.iter().copied().filter(has_resolver));
+    let why_not = move |host, world: &World| {
+        if with_resolver.contains(&host) {
+            unavailable_reason(host, world)
+        } else {
+            netbios_unavailable(host, world)
+        }
+    };
+    let step = Step::at_each(&hosts, description, why_not, move |host, context| {
+        look_up(context, host, target, by, true)
+    });
+    Some(step.with_fact(PerformsLookups).with_fact(LookedUpNames(vec![target])))
+}
 
-const BY: Key = key(
-    "by",
-    CallerKind::KIND,
-    "The kind of program that performs the lookup on a host with `dns`. Default: `smb` for suffix \
-     20, `sockets` for suffix 00, otherwise `netbios`.",
-);
+fn lookup_probe(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Probe> {
+    let keys = OneLookupKeys::read(table);
+    let node = keys.on?;
+    let hosts = builder.host_set(node);
+    if hosts.len() > 1 {
+        builder.report_error(node.span, "a lookup probe needs exactly one host");
+    }
+    let target = keys.name.resolve(builder);
+    let (host, target) = (*hosts.first()?, target?);
+    let description =
+        format!("time for {} to resolve {}", builder.describer().host(host), target.name);
+    let by = program(builder, &keys.caller, &hosts, &[target]);
+    let ask =
+        Box::new(move |context: &mut ActionContext<'_>| look_up(context, host, target, by, false));
+    let mut probe = Probe::new(description, "s", ProbeSource::Lookup(host, target.name, ask));
+    probe.facts.add(PerformsLookups);
+    probe.facts.add(LookedUpNames(vec![target]));
+    Some(probe)
+}
+
+#[derive(Keys)]
+struct CallerKeys<'a> {
+    /// The kind of program that performs the lookup on a host with `dns`. Default: `smb` for suffix
+    /// 20, `sockets` for suffix 00, otherwise `netbios`.
+    by: Spanned<'a, Option<CallerKind>>,
+}
 
 /// Reads the `by` key, which names the kind of program that performs the lookup, and checks it
 /// against the hosts and targets.
 fn program(
     builder: &mut PlanBuilder<'_>,
-    table: &Table,
+    keys: &CallerKeys<'_>,
     hosts: &[HostId],
     targets: &[LookupTarget],
 ) -> Option<CallerKind> {
-    let by = table.value("by")?;
+    let by = keys.by.value?;
     let (suffixes, which): (&[_], _) = match by {
         CallerKind::Netbios => return Some(by),
         CallerKind::Sockets | CallerKind::Smb => {
@@ -172,7 +161,7 @@ fn program(
     };
     if let Some(other) = targets.iter().find(|target| !suffixes.contains(&target.name.suffix())) {
         builder.report_error(
-            table.span("by"),
+            keys.by.span(),
             format!(
                 "`{}` applies only to names with the suffix {which}, not to {}",
                 keyword_of(by),
@@ -181,7 +170,7 @@ fn program(
         );
     }
     if hosts.iter().all(|&host| builder.plan.part_of_group::<ResolverHook>(host).is_none()) {
-        builder.legacy_warn_no_effect(table, "by", "none of these hosts has `dns`");
+        builder.warn_no_effect(keys.by.entry, "none of these hosts has `dns`");
     }
     Some(by)
 }
@@ -197,31 +186,53 @@ fn is_own_domain(plan: &WorldPlan, world: &World, host: HostId, target: LookupTa
         Some(_) => plan.domain_name(own) == asked,
         None => {
             hook.is_some_and(|hook| (hook.is_in_domain)(host, &asked, world))
-                || plan.domains().iter().all(|it| it.workgroup || it.netbios == asked)
+                || plan.domains().iter().all(|domain| domain.workgroup || domain.netbios == asked)
         }
     }
 }
 
+#[derive(Keys)]
+#[keys(table = "a lookup workload")]
+pub(super) struct LookupsKeys<'a> {
+    /// The hosts that perform the lookups.
+    #[key(required, kind = Hosts)]
+    hosts: Option<&'a Item>,
+    /// The hosts to look up, or NetBIOS names with their suffix, such as `CORP#1C`.
+    #[key(required, kind = Hosts)]
+    pub names: Spanned<'a, &'a [Item]>,
+    /// Whether the names are looked up in order instead of at random.
+    #[key(default = false)]
+    in_turn: Spanned<'a, bool>,
+    /// Whether the client's name cache may answer the lookups.
+    #[key(default = true)]
+    cache: bool,
+    #[key(flatten)]
+    caller: CallerKeys<'a>,
+    #[key(flatten)]
+    pace: PaceKeys<'a>,
+}
+
 fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
-    let pace = WorkPace::read(builder, table);
-    let hosts = builder.legacy_clients_in(table);
+    let keys = LookupsKeys::read(table);
+    let pace = WorkPace::new(builder, keys.pace);
+    let hosts = keys.hosts.and_then(|node| builder.clients(node));
     let mut targets: Vec<LookupTarget> = Vec::new();
-    for node in table.items("names") {
+    for node in keys.names.value {
         if let Some(text) = node.text() {
             targets.extend(lookup_targets(builder, text, node.span));
         }
     }
-    if let Some(node) = table.get("names").filter(|n| n.items().is_empty()) {
-        builder.report_error(node.span, "this workload has no names to look up");
+    if keys.names.is_present() && keys.names.value.is_empty() {
+        builder.report_error(keys.names.span(), "this workload has no names to look up");
     }
     targets.dedup();
-    let use_cache = table.switch("cache").unwrap_or(true);
-    let by = program(builder, table, hosts.as_ref()?, &targets);
+    let use_cache = keys.cache;
+    let by = program(builder, &keys.caller, hosts.as_ref()?, &targets);
     let by_key = by.map_or(String::new(), |by| format!(", by = {:?}", keyword_of(by)));
-    let in_turn = table.is_on("in_turn");
-    if in_turn && table.text("distribution") != Some("fixed") {
+    let in_turn = keys.in_turn.value;
+    if in_turn && !keys.pace.is_fixed() {
         let message = "`in_turn` requires a fixed distribution";
-        builder.out.refuse(table.span("in_turn"), message, "add `distribution = \"fixed\"`");
+        builder.out.refuse(keys.in_turn.span(), message, "add `distribution = \"fixed\"`");
     }
     let turns = if in_turn { " in turn" } else { "" };
     let (hosts, pace, describer) = (hosts?, pace?, builder.describer());
@@ -245,10 +256,13 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         let rest = &owned[owned.partition_point(|&(owner, _)| owner < host)..];
         let own = &rest[..rest.iter().take_while(|&&(owner, _)| owner == host).count()];
         let others = (targets.len() - own.len()) as u64;
-        let turn = in_turn.then(|| {
-            (pace.elapsed_intervals(context.now())? + u64::from(host.0)).checked_rem(others)
-        });
-        let mut chosen = turn.flatten().unwrap_or_else(|| stream.below(others)) as usize;
+        let turn = match pace.elapsed_intervals(context.now()) {
+            // The host's number is added so that the hosts do not all ask for the same name.
+            Some(elapsed) if in_turn => (elapsed + u64::from(host.0)).checked_rem(others),
+            _ => None,
+        };
+        let mut chosen = turn.unwrap_or_else(|| stream.below(others)) as usize;
+        // Turn the index among the other names into an index among all names.
         for &(_, place) in own {
             chosen += usize::from(place <= chosen);
         }
@@ -257,8 +271,10 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
             look_up(context, host, target, by, use_cache);
             let plan = context.plan;
             context.record_equivalent_entry("step", context.now(), host, |host| {
-                let name =
-                    target.host.map_or(target.name.to_string(), |it| plan.name_of(it).into());
+                let name = match target.host {
+                    Some(owner) => plan.name_of(owner).to_string(),
+                    None => target.name.to_string(),
+                };
                 format!("lookup = {{ on = {host:?}, name = {name:?}{by_key} }}")
             });
         }

@@ -1,8 +1,8 @@
 //! Scenario steps in which services, users and other software act on NetBIOS names.
 
-use super::client_config::{needs_netbt, netbt_hosts, scope_of_name};
+use super::client_config::{NameScopeKeys, needs_netbt, netbt_hosts};
 use super::controllers::{DEMOTE, PROMOTE};
-use super::keywords::NAME_SCOPE;
+use super::keywords::in_scope;
 use super::lookups::LOOKUP;
 use super::plan::NbtPlanExt;
 use super::possible_holders::{Assignee, NameAssignment, NameWithdrawal};
@@ -11,9 +11,12 @@ use crate::nameserver::model::operations::{NetbiosHostExt, NetbiosWorldExt};
 use crate::nbt::{NameUse, NbtInput};
 use crate::wins::model::descriptions::name_of_address;
 use crate::wins::model::plan::WinsPlanExt;
-use winstorm_scenario::document::Table;
+use winstorm_base::keyword_of;
+use winstorm_language::Keys;
+use winstorm_language::parameters::keyword_enum;
+use winstorm_scenario::document::{Item, Table};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Spec, key, required_key, spec};
+use winstorm_scenario::grammar::key;
 use winstorm_scenario::{
     Keyword, Plan, PlanBuilder, Step, keyword, table_keyword, unavailable_reason,
 };
@@ -25,49 +28,21 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// The NetBT steps, most frequently used first.
 pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
-        key("register", Table(&REGISTER), "Makes a host register an additional NetBIOS name."),
+        key(
+            "register",
+            Table(RegisterKeys::SPEC),
+            "Makes a host register an additional NetBIOS name.",
+        ),
         "A program that has its own NetBIOS name starts, such as a database or a fax service.",
-        |builder, table| {
-            let host = client(builder, table)?;
-            let name = NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?;
-            let group = table.is_on("group");
-            let what = if group { "group " } else { "" };
-            let description = format!("{} registers {what}{name}", builder.describer().host(host));
-            let kind = if group { NameUse::Group } else { NameUse::Unique };
-            let input = NbtInput::AddName { name, kind };
-            let step = input_step(&[host], description, netbios_unavailable, input);
-            Some(step.with_fact(NameAssignment { name, group, holder: Assignee::Host(host) }))
-        },
+        register,
     ),
     table_keyword(
-        key("release", Table(&RELEASE), "Makes a host release one of its NetBIOS names."),
+        key("release", Table(ReleaseKeys::SPEC), "Makes a host release one of its NetBIOS names."),
         "The program exits, and its name becomes available to other computers.",
-        |builder, table| {
-            let host = client(builder, table)?;
-            let name = NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?;
-            let owns = move |world: &World| {
-                let nbt = world.host(host).nbt();
-                nbt.is_some_and(|nbt| nbt.owned_names().any(|own| own.name == name))
-            };
-            let why = move |host, world: &World| {
-                netbios_unavailable(host, world)
-                    .or((!owns(world)).then_some("does not own the name"))
-            };
-            let description = format!("{} releases {name}", builder.describer().host(host));
-            let step = input_step(&[host], description, why, NbtInput::RemoveName { name });
-            let step = step.with_removal_check(move |world| !owns(world));
-            builder.warn_no_effect_if(move |builder| {
-                let who = builder.plan.name_of(host);
-                let message = format!("this step has no effect: `{who}` never owns {name}");
-                let hint =
-                    "add a step that registers the name on that host, or release a different name";
-                (!may_hold(&builder.plan, host, &name)).then_some((message, hint))
-            });
-            Some(step)
-        },
+        release,
     ),
     table_keyword(
-        key("claim", Table(&CLAIM), CLAIM_DOC),
+        key("claim", Table(ClaimKeys::SPEC), CLAIM_DOC),
         "A printer, a Samba server or a test tool sends one registration directly to the WINS \
          server and does not wait for the response.",
         claim,
@@ -94,17 +69,13 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     table_keyword(
-        key("log_on", Table(&LOG_ON), "Logs a user on to a host, which registers the user's name."),
+        key(
+            "log_on",
+            Table(LogOnKeys::SPEC),
+            "Logs a user on to a host, which registers the user's name.",
+        ),
         "A user logs on, and messages for that user now go to this computer.",
-        |builder, table| {
-            let host = client(builder, table)?;
-            let page = builder.plan.code_page;
-            let user = NetbiosName::new_in(table.text("user")?, Suffix::MESSENGER, page).ok()?;
-            let description = format!("{user} logs on at {}", builder.describer().host(host));
-            let (input, holder) = (NbtInput::LogOn { user }, Assignee::Host(host));
-            let step = input_step(&[host], description, netbios_unavailable, input);
-            Some(step.with_fact(NameAssignment { name: user, group: false, holder }))
-        },
+        log_on,
     ),
     keyword(
         key("log_off", Hosts, "Logs off the user of each of these hosts."),
@@ -140,7 +111,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key(
             "set_wins_servers",
-            Table(&SET_SERVERS),
+            Table(SetServersKeys::SPEC),
             "Changes the manually configured WINS servers of hosts.",
         ),
         "An administrator reconfigures the computers that have static addresses, which DHCP \
@@ -173,65 +144,99 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
 const CLAIM_DOC: &str = "Sends a single registration or release request to a WINS server, as \
                          third-party software does.";
 
-static REGISTER: Spec = spec(
-    "a registration",
-    &[
-        required_key("on", Ref("host"), "The host that registers the name."),
-        required_key("name", Name, "The NetBIOS name, with its suffix."),
-        key("group", Switch, "Whether the name is a group name. Default: `false`."),
-    ],
-);
-static CLAIM: Spec = spec(
-    "a single name request",
-    &[
-        required_key("on", Ref("host"), "The host that sends the packet."),
-        required_key(
-            "server",
-            HostOrAddress,
-            "The WINS server or address that the request is sent to.",
-        ),
-        required_key("name", Name, "The NetBIOS name, with its suffix."),
-        NAME_SCOPE,
-        key(
-            "kind",
-            Keyword(&["unique", "group", "multihomed"]),
-            "The kind of name in the request. Default: `unique`.",
-        ),
-        key("address", HostOrAddress, "The address in the request. Default: the sender's address."),
-        key(
-            "release",
-            Switch,
-            "Whether the request releases the name instead of registering it. Default: `false`.",
-        ),
-    ],
-);
-static RELEASE: Spec = spec(
-    "a release",
-    &[
-        required_key("on", Ref("host"), "The host that releases the name."),
-        required_key("name", Name, "The NetBIOS name, with its suffix."),
-    ],
-);
-static LOG_ON: Spec = spec(
-    "a logon",
-    &[
-        required_key("on", Ref("host"), "The host to which the user logs on."),
-        required_key("user", BareName, "The name of the user who logs on."),
-    ],
-);
+#[derive(Keys)]
+struct NameKeys<'a> {
+    /// The NetBIOS name, with its suffix.
+    #[key(required, kind = Name)]
+    name: Option<&'a str>,
+}
 
-static SET_SERVERS: Spec = spec(
-    "a change of WINS servers",
-    &[
-        required_key("on", Hosts, "The hosts whose WINS servers are changed."),
-        required_key(
-            "servers",
-            List(&HostOrAddress),
-            "The new WINS servers, with the primary first. With `[]`, a host uses the servers of \
-             its DHCP lease, if any.",
-        ),
-    ],
-);
+impl NameKeys<'_> {
+    fn resolve(&self, builder: &PlanBuilder<'_>) -> Option<NetbiosName> {
+        NetbiosName::parse_in(self.name?, builder.plan.code_page).ok()
+    }
+}
+
+#[derive(Keys)]
+#[keys(table = "a registration")]
+struct RegisterKeys<'a> {
+    /// The host that registers the name.
+    #[key(required, kind = Ref("host"))]
+    on: Option<&'a Item>,
+    #[key(flatten)]
+    name: NameKeys<'a>,
+    /// Whether the name is a group name.
+    #[key(default = false)]
+    group: bool,
+}
+
+fn register(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let keys = RegisterKeys::read(table);
+    let host = client(builder, keys.on?)?;
+    let name = keys.name.resolve(builder)?;
+    let group = keys.group;
+    let what = if group { "group " } else { "" };
+    let description = format!("{} registers {what}{name}", builder.describer().host(host));
+    let kind = if group { NameUse::Group } else { NameUse::Unique };
+    let input = NbtInput::AddName { name, kind };
+    let step = input_step(&[host], description, netbios_unavailable, input);
+    Some(step.with_fact(NameAssignment { name, group, holder: Assignee::Host(host) }))
+}
+
+#[derive(Keys)]
+#[keys(table = "a release")]
+struct ReleaseKeys<'a> {
+    /// The host that releases the name.
+    #[key(required, kind = Ref("host"))]
+    on: Option<&'a Item>,
+    #[key(flatten)]
+    name: NameKeys<'a>,
+}
+
+fn release(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let keys = ReleaseKeys::read(table);
+    let host = client(builder, keys.on?)?;
+    let name = keys.name.resolve(builder)?;
+    let owns = move |world: &World| {
+        let nbt = world.host(host).nbt();
+        nbt.is_some_and(|nbt| nbt.owned_names().any(|own| own.name == name))
+    };
+    let why = move |host, world: &World| {
+        netbios_unavailable(host, world).or((!owns(world)).then_some("does not own the name"))
+    };
+    let description = format!("{} releases {name}", builder.describer().host(host));
+    let step = input_step(&[host], description, why, NbtInput::RemoveName { name });
+    let step = step.with_removal_check(move |world| !owns(world));
+    builder.warn_no_effect_if(move |builder| {
+        let who = builder.plan.name_of(host);
+        let message = format!("this step has no effect: `{who}` never owns {name}");
+        let hint = "add a step that registers the name on that host, or release a different name";
+        (!may_hold(&builder.plan, host, &name)).then_some((message, hint))
+    });
+    Some(step)
+}
+
+#[derive(Keys)]
+#[keys(table = "a logon")]
+struct LogOnKeys<'a> {
+    /// The host to which the user logs on.
+    #[key(required, kind = Ref("host"))]
+    on: Option<&'a Item>,
+    /// The name of the user who logs on.
+    #[key(required, kind = BareName)]
+    user: Option<&'a str>,
+}
+
+fn log_on(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let keys = LogOnKeys::read(table);
+    let host = client(builder, keys.on?)?;
+    let page = builder.plan.code_page;
+    let user = NetbiosName::new_in(keys.user?, Suffix::MESSENGER, page).ok()?;
+    let description = format!("{user} logs on at {}", builder.describer().host(host));
+    let (input, holder) = (NbtInput::LogOn { user }, Assignee::Host(host));
+    let step = input_step(&[host], description, netbios_unavailable, input);
+    Some(step.with_fact(NameAssignment { name: user, group: false, holder }))
+}
 
 /// Builds a step that passes `input` to the NetBT client of each of `hosts`. `why_not` returns the
 /// reason why the step has no effect on a host, if there is one.
@@ -246,9 +251,22 @@ fn input_step(
     })
 }
 
+#[derive(Keys)]
+#[keys(table = "a change of WINS servers")]
+struct SetServersKeys<'a> {
+    /// The hosts whose WINS servers are changed.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+    /// The new WINS servers, with the primary first. With `[]`, a host uses the servers of its DHCP
+    /// lease, if any.
+    #[key(required, kind = List(&HostOrAddress))]
+    servers: Option<&'a [Item]>,
+}
+
 fn set_servers(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let hosts = netbt_hosts(builder, table.get("on")?);
-    let servers: std::sync::Arc<[_]> = builder.addresses_of(table.get("servers")?.items()).into();
+    let keys = SetServersKeys::read(table);
+    let hosts = netbt_hosts(builder, keys.on?);
+    let servers: std::sync::Arc<[_]> = builder.addresses_of(keys.servers?).into();
     let which =
         if servers.is_empty() { "none".into() } else { builder.describer().addresses(&servers) };
     let description =
@@ -259,8 +277,7 @@ fn set_servers(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
 }
 
 /// Resolves the host of a step, and reports an error if it has no NetBT client.
-fn client(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostId> {
-    let node = table.get("on")?;
+fn client(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<HostId> {
     let host = builder.host(node)?;
     needs_netbt(builder, host, node.span);
     Some(host)
@@ -286,24 +303,60 @@ fn may_hold(plan: &Plan, host: HostId, name: &NetbiosName) -> bool {
         || given.chain([own.computer, own.domain]).any(|held| held.base() == name.base())
 }
 
+#[derive(Copy, Clone, PartialEq)]
+enum ClaimKind {
+    Unique,
+    Group,
+    Multihomed,
+}
+
+keyword_enum! { ClaimKind { "unique" => Unique, "group" => Group, "multihomed" => Multihomed } }
+
+#[derive(Keys)]
+#[keys(table = "a single name request")]
+struct ClaimKeys<'a> {
+    /// The host that sends the packet.
+    #[key(required, kind = Ref("host"))]
+    on: Option<&'a Item>,
+    /// The WINS server or address that the request is sent to.
+    #[key(required, kind = HostOrAddress)]
+    server: Option<&'a Item>,
+    #[key(flatten)]
+    name: NameKeys<'a>,
+    #[key(flatten)]
+    scope: NameScopeKeys<'a>,
+    /// The kind of name in the request.
+    #[key(default = "unique")]
+    kind: ClaimKind,
+    /// The address in the request. Default: the sender's address.
+    #[key(kind = HostOrAddress)]
+    address: Option<&'a Item>,
+    /// Whether the request releases the name instead of registering it.
+    #[key(default = false)]
+    release: bool,
+}
+
 /// Builds a step that sends a single registration or release packet.
 fn claim(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let host = table.get("on").and_then(|n| builder.host(n));
-    let server = table.get("server").and_then(|n| builder.address_of(n));
-    let address = match table.get("address") {
+    let keys = ClaimKeys::read(table);
+    let host = keys.on.and_then(|node| builder.host(node));
+    let server = keys.server.and_then(|node| builder.address_of(node));
+    let address = match keys.address {
         Some(node) => builder.address_of(node).map(|(address, _)| address),
         None => host.map(|host| builder.plan.hosts[host.index()].address),
     };
     let (host, (server, _), address) = (host?, server?, address?);
-    let name = NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?;
-    let kind = table.text("kind").unwrap_or("unique").to_string();
-    let (is_group, release) = (kind == "group", table.is_on("release"));
-    let (scope, in_scope) = scope_of_name(builder, table);
+    let name = keys.name.resolve(builder)?;
+    let ClaimKeys { kind, release, .. } = keys;
+    let is_group = kind == ClaimKind::Group;
+    let scope = keys.scope.resolve(builder);
+    let in_scope = in_scope(&scope);
     let describer = builder.describer();
     let who = describer.host(host);
     let [to, whose] = [server, address].map(|at| name_of_address(&describer, at));
     let what = if release { "releases" } else { "registers" };
-    let description = format!("{who} {what} {name}{in_scope} ({kind}) for {whose} at {to}");
+    let kind_word = keyword_of(kind);
+    let description = format!("{who} {what} {name}{in_scope} ({kind_word}) for {whose} at {to}");
     let step = Step::at_each(&[host], description, unavailable_reason, move |host, context| {
         let claim = Claim {
             id: context.step_number() as u16,
@@ -315,16 +368,18 @@ fn claim(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             broadcast: false,
         };
         let mut bytes = Vec::new();
-        match kind.as_str() {
-            _ if release => compose::release(&claim, &mut bytes),
-            "multihomed" => compose::multihomed_registration(&claim, &mut bytes),
-            _ => compose::registration(&claim, &mut bytes),
+        if release {
+            compose::release(&claim, &mut bytes);
+        } else if kind == ClaimKind::Multihomed {
+            compose::multihomed_registration(&claim, &mut bytes);
+        } else {
+            compose::registration(&claim, &mut bytes);
         }
         context.world.send_datagram(host, server, PORT, &bytes, context.sched);
     });
+    if release {
+        return Some(step.with_fact(NameWithdrawal(name)));
+    }
     let holder = Assignee::Address(address);
-    Some(match release {
-        true => step.with_fact(NameWithdrawal(name)),
-        false => step.with_fact(NameAssignment { name, group: is_group, holder }),
-    })
+    Some(step.with_fact(NameAssignment { name, group: is_group, holder }))
 }

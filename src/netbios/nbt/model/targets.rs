@@ -1,7 +1,9 @@
 //! Resolves the NetBIOS names that a scenario refers to, and warns about names that are never held.
 
+use super::lookups::{LOOKUPS, LookupsKeys};
 use super::possible_holders::{LookupTarget, NameHoldersExt};
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_language::Keys;
 use winstorm_scenario::PlanBuilder;
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span};
@@ -16,6 +18,21 @@ struct NameReference {
     /// `true` if the scenario looks the name up; `false` if it only checks which hosts hold the
     /// name.
     is_looked_up: bool,
+}
+
+/// The key for the name that a step, probe or condition refers to.
+#[derive(Keys)]
+pub(crate) struct QueriedNameKeys<'a> {
+    /// The name of a host, or a NetBIOS name with its suffix.
+    #[key(required, kind = Text)]
+    pub name: Option<&'a Item>,
+}
+
+impl QueriedNameKeys<'_> {
+    /// Returns the name to look up, or `None` if the key is missing or invalid.
+    pub(crate) fn resolve(&self, builder: &mut PlanBuilder<'_>) -> Option<LookupTarget> {
+        lookup_target(builder, self.name?)
+    }
 }
 
 /// Resolves `text` to the names to look up. `text` is either a NetBIOS name such as `CORP#1C`, or a
@@ -48,10 +65,7 @@ pub(crate) fn held_name(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Ne
 /// Warns about names that are never held. Such a name is usually a typo and makes every expectation
 /// about it vacuous. A name that was observed in a real network is not a typo.
 pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
-    let workloads = builder.named("workload").iter().map(|it| it.node.keys());
-    let observed = workloads.filter(|it| it.get("observed_in").is_some());
-    let observed = observed.flat_map(|it| it.inner("lookups").items("names"));
-    let observed = SortedSet::from_iter(observed.map(|it| it.span));
+    let observed = observed_names(builder);
     let (mut asked, mut counted) = (SortedMap::new(), SortedMap::new());
     for NameReference { name, span, is_looked_up } in std::mem::take(builder.plan.parts.of_mut()) {
         let places = if is_looked_up { &mut asked } else { &mut counted };
@@ -90,7 +104,8 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
         }
     }
     for (span, names) in lists {
-        let (first, it) = (names[0], if names.len() == 1 { "this name" } else { "these names" });
+        let first = names[0];
+        let these_names = if names.len() == 1 { "this name" } else { "these names" };
         // Include the names in the message, so that it is not mistaken for the warning about
         // another list.
         let [one, last] = [first, names[names.len() - 1]].map(|name| scenario_syntax(&name));
@@ -101,7 +116,7 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
         };
         let message = format!("no host in this scenario ever owns {what}");
         let warning =
-            Diagnostic::new(span, message).note(format!("every lookup of {it} will fail"));
+            Diagnostic::new(span, message).note(format!("every lookup of {these_names} will fail"));
         builder.out.warn(match first.suffix() {
             Suffix::DOMAIN_CONTROLLERS => warning.hint(
                 "a host with `nbt.role = \"pdc\"` or `\"bdc\"` registers this name for its \
@@ -114,6 +129,21 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
             _ => warning,
         });
     }
+}
+
+/// Returns the locations of the names in the workloads that were observed in a real network.
+fn observed_names(builder: &PlanBuilder<'_>) -> SortedSet<Span> {
+    let mut spans = SortedSet::new();
+    let workloads = builder.named("workload"); // TODO(55)
+    for entry in workloads {
+        let workload = entry.node.keys();
+        let is_observed = workload.get("observed_in").is_some(); // TODO(55)
+        if is_observed {
+            let keys = LookupsKeys::read(workload.inner(LOOKUPS.name));
+            spans.extend(keys.names.value.iter().map(|name| name.span));
+        }
+    }
+    spans
 }
 
 fn targets_of(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<LookupTarget> {

@@ -1,13 +1,17 @@
 //! Warnings about NetBT settings that have no effect and about rival master browsers. A warning
 //! does not prevent the scenario from running.
 
+use super::client_config::{DomainListKeys, HostNameKeys};
+use super::keywords::ClientKeys;
 use super::plan::NbtPlanExt;
 use super::possible_holders::LookedUpNames;
 use super::targets::warn_unheld_names;
-use crate::nbt::Role;
+use crate::nameserver::model::scenario::NetbiosKeys;
+use crate::nbt::{NbtProfile, Role};
 use winstorm_base::SortedSet;
+use winstorm_language::Keys;
 use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::Table;
+use winstorm_scenario::document::{Item, Table};
 use winstorm_scenario::{Edits, PlanBuilder};
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
@@ -40,11 +44,13 @@ pub(crate) fn warn_about_clients(builder: &mut PlanBuilder<'_>) {
     warn_misplaced_users(builder);
     warn_idle_lookups(builder);
     // The entries decide, because an external program has no simulated client.
-    let entries = builder.first_hosts();
-    let used = SortedSet::from_iter(
-        entries.iter().filter_map(|(_, host)| host.inner("nbt").text("domain")),
-    );
-    for entry in builder.named("domain") {
+    let mut used = SortedSet::new();
+    for (_, table) in builder.first_hosts() {
+        if let Some(domain) = NetbiosKeys::read(table).client().domain.and_then(Item::text) {
+            used.insert(domain);
+        }
+    }
+    for entry in builder.named(DomainListKeys::DOMAIN) {
         if !used.contains(&entry.key.as_str()) && !builder.is_varied("host.") {
             let name = &entry.key;
             let message = format!("`{name}` has no members: no host refers to it in `nbt.domain`");
@@ -57,8 +63,9 @@ pub(crate) fn warn_about_clients(builder: &mut PlanBuilder<'_>) {
         if builder.plan.facts::<Edits>().any(|(_, edits)| edits.0.hosts.contains(&host)) {
             continue;
         }
-        warn_unused_node_settings(builder, host, table.inner("nbt"));
-        warn_unused_switches(builder, host, table.inner("nbt"));
+        let client = NetbiosKeys::read(table).client_table();
+        warn_unused_node_settings(builder, host, client);
+        warn_unused_switches(builder, host, client);
     }
     warn_rival_masters(builder);
     warn_too_many_domains(builder);
@@ -79,15 +86,11 @@ fn warn_too_many_domains(builder: &mut PlanBuilder<'_>) {
 /// Warns if the `user` table of a host entry names a host that the entry does not define.
 fn warn_misplaced_users(builder: &mut PlanBuilder<'_>) {
     for (first, table) in builder.first_hosts() {
-        let users = table.inner("user");
+        let Some(users) = HostNameKeys::read(table).user.and_then(Item::table) else { continue };
         for entry in &users.entries {
             let template = |host: &HostId| &builder.plan.group_of(*host).template;
             if builder.hosts_by_name.get(&entry.key).map(template) != Some(template(&first)) {
-                builder.legacy_warn_no_effect(
-                    users,
-                    &entry.key,
-                    "this entry has no host of that name",
-                );
+                builder.warn_no_effect(Some(entry), "this entry has no host of that name");
             }
         }
     }
@@ -96,10 +99,12 @@ fn warn_misplaced_users(builder: &mut PlanBuilder<'_>) {
 /// Warns about names given to a host without NetBIOS.
 fn warn_names_without_netbios(builder: &mut PlanBuilder<'_>) {
     for (host, table) in builder.first_hosts() {
-        let (entry, lacks_netbt) =
-            (&builder.plan.group_of(host).template, builder.plan.nbt_of(host).is_none());
-        for key in ["names", "group_names", "user"] {
-            let Some(span) = table.key_span(key).filter(|_| lacks_netbt) else { continue };
+        if builder.plan.nbt_of(host).is_some() {
+            continue;
+        }
+        let entry = &builder.plan.group_of(host).template;
+        for key in [HostNameKeys::NAMES, HostNameKeys::GROUP_NAMES, HostNameKeys::USER] {
+            let Some(span) = table.key_span(key) else { continue };
             let message = format!("`{key}` has no effect: NetBIOS is disabled on `{entry}`");
             builder.out.warn(
                 Diagnostic::new(span, message).hint("remove this key, or remove `nbt = false`"),
@@ -112,7 +117,8 @@ fn warn_names_without_netbios(builder: &mut PlanBuilder<'_>) {
 /// hosts ever runs. It is also the case for a host whose only target is its own name, because a
 /// host never looks itself up.
 fn warn_idle_lookups(builder: &mut PlanBuilder<'_>) {
-    for (entry, workload) in builder.named("workload").iter().zip(&builder.plan.workloads) {
+    let entries = builder.named("workload"); // TODO(55)
+    for (entry, workload) in entries.iter().zip(&builder.plan.workloads) {
         let Some(LookedUpNames(targets)) = workload.workload.facts.of().next() else { continue };
         if workload.workload.hosts.iter().all(|host| builder.never_runs(*host)) {
             let message = "these lookups never happen: none of the hosts is ever running";
@@ -146,9 +152,11 @@ fn warn_unused_node_settings(builder: &mut PlanBuilder<'_>, host: HostId, table:
         _ => return,
     };
     if nbt.node_type == NodeType::B && !nbt.server_addresses.is_empty() {
-        builder.legacy_warn_no_effect(table, "servers", why);
+        builder.warn_no_effect(table.entry(ClientKeys::SERVERS), why);
     }
-    keys.iter().for_each(|key| builder.legacy_warn_no_effect(table, key, why));
+    for key in keys {
+        builder.warn_no_effect(table.entry(key), why);
+    }
 }
 
 /// Warns about NetBT settings that have no effect because the client lacks the feature that they
@@ -158,17 +166,34 @@ fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostId, table: &Tab
     let has_lease = builder.plan.hosts[host.index()].address.is_unspecified();
     let is_multihomed = builder.plan.hosts[host.index()].adapters().count() > 1;
     let may_be_m = nbt.node_type == NodeType::M || has_lease;
-    let needs: [(bool, &[&str], &str); 7] = [
-        (has_lease, &["follows_dhcp", "static_servers_make_h"], "the host does not use DHCP"),
-        (may_be_m, &["swaps_for_each_name"], "the host is not an M-node"),
-        (nbt.lmhosts.is_some(), LMHOSTS_KEYS, "the host has no `lmhosts`"),
-        (nbt.profile.uses_lmhosts, &["lmhosts"], "LMHOSTS lookup is disabled"),
-        (nbt.profile.proxy, &["proxy_checks_claims"], "the host is not a `proxy`"),
-        (nbt.plain.scope.is_some(), &["capitalizes_scope"], "the host has no `scope`"),
-        (is_multihomed, MULTIHOMED_KEYS, "the host has only one adapter"),
-    ];
-    for (_, keys, why) in needs.into_iter().filter(|(has, ..)| !has) {
-        keys.iter().for_each(|key| builder.legacy_warn_no_effect(table, key, why));
+    let has_lmhosts = nbt.lmhosts.is_some();
+    let has_scope = nbt.plain.scope.is_some();
+    let NbtProfile { uses_lmhosts, proxy, .. } = nbt.profile;
+    let mut warn = |keys: &[&str], why| {
+        for key in keys {
+            builder.warn_no_effect(table.entry(key), why);
+        }
+    };
+    if !has_lease {
+        warn(&["follows_dhcp", "static_servers_make_h"], "the host does not use DHCP");
+    }
+    if !may_be_m {
+        warn(&["swaps_for_each_name"], "the host is not an M-node");
+    }
+    if !has_lmhosts {
+        warn(LMHOSTS_KEYS, "the host has no `lmhosts`");
+    }
+    if !uses_lmhosts {
+        warn(&[ClientKeys::LMHOSTS], "LMHOSTS lookup is disabled");
+    }
+    if !proxy {
+        warn(&["proxy_checks_claims"], "the host is not a `proxy`");
+    }
+    if !has_scope {
+        warn(&["capitalizes_scope"], "the host has no `scope`");
+    }
+    if !is_multihomed {
+        warn(MULTIHOMED_KEYS, "the host has only one adapter");
     }
 }
 

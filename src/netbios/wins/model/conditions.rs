@@ -8,22 +8,22 @@ use super::events::{RecordView, WinsProtocolEvent};
 use super::history::WinsHistory;
 use super::plan::WinsPlanExt;
 use super::server_config::{wins_host, wins_hosts};
-use crate::nbt::model::client_config::scope_of_name;
-use crate::nbt::model::keywords::{NAME_SCOPE, QUERIED_NAME, in_scope};
+use crate::nbt::model::client_config::NameScopeKeys;
+use crate::nbt::model::keywords::in_scope;
 use crate::nbt::model::questions::NameCondition;
-use crate::nbt::model::targets::lookup_target;
-use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState, StaticType, WinsServer};
+use crate::nbt::model::targets::QueriedNameKeys;
+use crate::wins::{NameRecord, Observation, Owner, RecordState, StaticType, WinsServer};
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
-use winstorm_base::SortedMap;
 use winstorm_base::figures::pluralize;
+use winstorm_base::{SortedMap, keyword_of};
+use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::Offenders;
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
-use winstorm_scenario::document::{Table, Toml};
+use winstorm_scenario::document::{Item, Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
+use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::metrics::Excuse;
-use winstorm_scenario::parameters::EnumKind;
 use winstorm_scenario::serving::is_unreachable;
 use winstorm_scenario::{
     AffectedNames, Condition, CountRange, Keyword, Plan, PlanBuilder, View, amounts,
@@ -82,7 +82,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key(
             "server_knows",
-            Table(&SERVER_KNOWS),
+            Table(ServerKnowsKeys::SPEC),
             "The WINS servers have a matching record for a name.",
         ),
         "The record that WINS Manager shows for a name.",
@@ -91,170 +91,155 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key(
             "server_lacks",
-            Table(&SERVER_LACKS),
+            Table(RecordKeys::SPEC),
             "The WINS servers have no active record for a name.",
         ),
         "The name has been removed or was never registered, so a query gets a negative response.",
-        |builder, table| {
-            let servers = table.get("server").map(|n| wins_hosts(builder, n));
-            let name = table.get("name").and_then(|n| lookup_target(builder, n))?.name;
-            let servers = servers?;
-            let (scope, in_scope) = scope_of_name(builder, table);
-            let who = describe_servers(&builder.describer(), &servers);
-            let description = format!("there is no active record of {name}{in_scope} on {who}");
-            let lacks = |record: Option<&NameRecord>| record.is_none_or(|it| !it.is_active());
-            let all = servers.clone();
-            let condition =
-                record_condition(builder, description, servers, (name, scope), None, lacks);
-            Some(condition.only_while(move |view| all_run(&all, view)))
-        },
+        server_lacks,
     ),
     table_keyword(
         key(
             "record_count",
-            Table(&RECORD_COUNT),
+            Table(RecordCountKeys::SPEC),
             "The number of records on each WINS server is within limits.",
         ),
         "The record count at the bottom of the WINS Manager window.",
-        |builder, table| {
-            let servers = table.get("server").map(|n| wins_hosts(builder, n));
-            let owner = table.optional("owner", |node| Some(builder.address_of(node)?.0));
-            let within = builder.legacy_count_range(table, ["at_least", "at_most"], true);
-            let (servers, owner, state) = (servers?, owner?, table.value("state"));
-            let have = if servers.len() == 1 { "has" } else { "have" };
-            let adjective = table.text("state").map_or(String::new(), |s| format!(" {s}"));
-            let describer = builder.describer();
-            let whose = owner
-                .map_or(String::new(), |o| format!(" owned by {}", name_of_address(&describer, o)));
-            let (who, range) =
-                (describe_servers(&describer, &servers), amounts::legacy_count_range(&within));
-            let description = format!("{who} {have} {range}{adjective} records{whose}");
-            let count = move |wins: &WinsServer| record_count(wins, owner, state);
-            let what =
-                if owner.is_none() && state.is_none() { "record" } else { "matching record" };
-            let question =
-                NameCondition::RecordCount { servers: servers.clone(), owner, state, within };
-            let found = move |server, n| format!("{server} has {}", pluralize(n, what));
-            Some(
-                count_condition(builder, description, servers, within, count, found)
-                    .with_fact(question),
-            )
-        },
+        record_count_within,
     ),
     table_keyword(
         key(
             "owner_known",
-            Table(&OWNER_KNOWN),
+            Table(OwnerKnownKeys::SPEC),
             "The highest version ID that WINS servers have for an owner is within limits.",
         ),
         "The \"Highest ID\" in a server's list of owners, which shows how far replication lags \
          behind.",
-        |builder, table| {
-            let servers = table.get("server").map(|n| wins_hosts(builder, n));
-            let owner = table.get("owner").and_then(|n| builder.address_of(n)).map(|(a, _)| a);
-            let within = builder.legacy_count_range(table, ["at_least", "at_most"], true);
-            let (servers, owner) = (servers?, owner?);
-            let know = if servers.len() == 1 { "knows" } else { "know" };
-            let who = describe_servers(&builder.describer(), &servers);
-            let whom = name_of_address(&builder.describer(), owner);
-            let range = amounts::legacy_count_range(&within);
-            let description = format!("{who} {know} the records of {whom} up to version {range}");
-            let known = move |wins: &WinsServer| match wins.core() {
-                core if core.own == Owner(owner) => core.own_maximum().0,
-                core => core.names.maximum(Owner(owner)).0,
-            };
-            let question = NameCondition::OwnerKnown { servers: servers.clone(), owner, within };
-            let found =
-                |server, n| format!("{server} knows that owner's records up to version {n}");
-            Some(
-                count_condition(builder, description, servers, within, known, found)
-                    .with_fact(question),
-            )
-        },
+        owner_known,
     ),
 ];
 
 const SERVERS: &[Kind] = &[Switch, Hosts];
 
-static SERVER_KNOWS: Spec = spec(
-    "an expected record",
-    &[
-        required_key("server", Hosts, "The WINS servers to check."),
-        QUERIED_NAME,
-        NAME_SCOPE,
-        key(
-            "addresses",
-            List(&HostOrAddress),
-            "The exact set of addresses that the record must have. Default: any addresses.",
-        ),
-        key(
-            "owner",
-            Ref("WINS server"),
-            "The WINS server that must own the record. Default: any \
-                                          owner.",
-        ),
-        key(
-            "version_min",
-            Number(0, i64::MAX as u64),
-            "The lowest version ID that the record may have. Default: no limit.",
-        ),
-        key(
-            "version_max",
-            Number(0, i64::MAX as u64),
-            "The highest version ID that the record may have. Default: no limit.",
-        ),
-        key("state", RecordState::KIND, "The state that the record must be in. Default: `active`."),
-        key("kind", StaticType::KIND, "The kind that the record must be. Default: any kind."),
-        key(
-            "static",
-            Switch,
-            "Whether the record must be static (`true`) or dynamic (`false`). Default: either.",
-        ),
-    ],
-);
-static SERVER_LACKS: Spec = spec(
-    "an absent record",
-    &[required_key("server", Hosts, "The WINS servers to check."), QUERIED_NAME, NAME_SCOPE],
-);
-static RECORD_COUNT: Spec = spec(
-    "a record count",
-    &[
-        required_key("server", Hosts, "The WINS servers to check; each one must meet the limits."),
-        key("owner", HostOrAddress, "Counts only the records of this owner. Default: all owners."),
-        key(
-            "state",
-            RecordState::KIND,
-            "Counts only the records in this state. Default: all states.",
-        ),
-        key(
-            "at_least",
-            Number(0, 100_000_000),
-            "The minimum number of records. Default: no limit.",
-        ),
-        key("at_most", Number(0, 100_000_000), "The maximum number of records. Default: no limit."),
-    ],
-);
-static OWNER_KNOWN: Spec = spec(
-    "an owner's highest version",
-    &[
-        required_key("server", Hosts, "The WINS servers to check; each one must meet the limits."),
-        required_key(
-            "owner",
-            HostOrAddress,
-            "The owner to check. An unknown owner counts as version 0.",
-        ),
-        key(
-            "at_least",
-            Number(0, i64::MAX as u64),
-            "The lower limit for the owner's highest version ID. Default: no limit.",
-        ),
-        key(
-            "at_most",
-            Number(0, i64::MAX as u64),
-            "The upper limit for the owner's highest version ID. Default: no limit.",
-        ),
-    ],
-);
+/// The keys that select a record on some servers. `server_lacks` has no others.
+#[derive(Keys)]
+#[keys(table = "an absent record")]
+struct RecordKeys<'a> {
+    /// The WINS servers to check.
+    #[key(required, kind = Hosts)]
+    server: Option<&'a Item>,
+    #[key(flatten)]
+    name: QueriedNameKeys<'a>,
+    #[key(flatten)]
+    scope: NameScopeKeys<'a>,
+}
+
+fn server_lacks(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = RecordKeys::read(table);
+    let servers = keys.server.map(|node| wins_hosts(builder, node));
+    let name = keys.name.resolve(builder)?.name;
+    let servers = servers?;
+    let scope = keys.scope.resolve(builder);
+    let in_scope = in_scope(&scope);
+    let who = describe_servers(&builder.describer(), &servers);
+    let description = format!("there is no active record of {name}{in_scope} on {who}");
+    let lacks = |record: Option<&NameRecord>| record.is_none_or(|record| !record.is_active());
+    let all = servers.clone();
+    let condition = record_condition(builder, description, servers, (name, scope), None, lacks);
+    Some(condition.only_while(move |view| all_run(&all, view)))
+}
+
+#[derive(Keys)]
+struct CheckedServersKeys<'a> {
+    /// The WINS servers to check; each one must meet the limits.
+    #[key(required, kind = Hosts)]
+    server: Option<&'a Item>,
+}
+
+#[derive(Keys)]
+#[keys(table = "a record count")]
+struct RecordCountKeys<'a> {
+    #[key(flatten)]
+    checked: CheckedServersKeys<'a>,
+    /// Counts only the records of this owner. Default: all owners.
+    #[key(kind = HostOrAddress)]
+    owner: Option<&'a Item>,
+    /// Counts only the records in this state. Default: all states.
+    state: Option<RecordState>,
+    /// The minimum number of records. Default: no limit.
+    #[key(range = 0..=100_000_000)]
+    at_least: Spanned<'a, Option<u64>>,
+    /// The maximum number of records. Default: no limit.
+    #[key(range = 0..=100_000_000)]
+    at_most: Spanned<'a, Option<u64>>,
+}
+
+fn record_count_within(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = RecordCountKeys::read(table);
+    let servers = keys.checked.server.map(|node| wins_hosts(builder, node));
+    let owner = keys.owner.and_then(|node| builder.address_of(node)).map(|(address, _)| address);
+    let within = builder.count_range(keys.at_least, keys.at_most, Some(table.start()));
+    // An owner that could not be resolved has been reported, and must not count as all owners.
+    if keys.owner.is_some() && owner.is_none() {
+        return None;
+    }
+    let servers = servers?;
+    let state = keys.state;
+    let have = if servers.len() == 1 { "has" } else { "have" };
+    let adjective = match state {
+        Some(state) => format!(" {}", keyword_of(state)),
+        None => String::new(),
+    };
+    let describer = builder.describer();
+    let whose = match owner {
+        Some(owner) => format!(" owned by {}", name_of_address(&describer, owner)),
+        None => String::new(),
+    };
+    let who = describe_servers(&describer, &servers);
+    let range = amounts::legacy_count_range(&within);
+    let description = format!("{who} {have} {range}{adjective} records{whose}");
+    let count = move |wins: &WinsServer| record_count(wins, owner, state);
+    let what = if owner.is_none() && state.is_none() { "record" } else { "matching record" };
+    let question = NameCondition::RecordCount { servers: servers.clone(), owner, state, within };
+    let found = move |server, count| format!("{server} has {}", pluralize(count, what));
+    Some(count_condition(builder, description, servers, within, count, found).with_fact(question))
+}
+
+#[derive(Keys)]
+#[keys(table = "an owner's highest version")]
+struct OwnerKnownKeys<'a> {
+    #[key(flatten)]
+    checked: CheckedServersKeys<'a>,
+    /// The owner to check. An unknown owner counts as version 0.
+    #[key(required, kind = HostOrAddress)]
+    owner: Option<&'a Item>,
+    /// The lower limit for the owner's highest version ID. Default: no limit.
+    #[key(range = 0..=i64::MAX as u64)]
+    at_least: Spanned<'a, Option<u64>>,
+    /// The upper limit for the owner's highest version ID. Default: no limit.
+    #[key(range = 0..=i64::MAX as u64)]
+    at_most: Spanned<'a, Option<u64>>,
+}
+
+fn owner_known(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = OwnerKnownKeys::read(table);
+    let servers = keys.checked.server.map(|node| wins_hosts(builder, node));
+    let owner = keys.owner.and_then(|node| builder.address_of(node)).map(|(address, _)| address);
+    let within = builder.count_range(keys.at_least, keys.at_most, Some(table.start()));
+    let (servers, owner) = (servers?, owner?);
+    let know = if servers.len() == 1 { "knows" } else { "know" };
+    let who = describe_servers(&builder.describer(), &servers);
+    let whom = name_of_address(&builder.describer(), owner);
+    let range = amounts::legacy_count_range(&within);
+    let description = format!("{who} {know} the records of {whom} up to version {range}");
+    let known = move |wins: &WinsServer| match wins.core() {
+        core if core.own == Owner(owner) => core.own_maximum().0,
+        core => core.names.maximum(Owner(owner)).0,
+    };
+    let question = NameCondition::OwnerKnown { servers: servers.clone(), owner, within };
+    let found =
+        |server, version| format!("{server} knows that owner's records up to version {version}");
+    Some(count_condition(builder, description, servers, within, known, found).with_fact(question))
+}
 
 fn affects_records(what: &HostEventKind) -> bool {
     // The owner-version map changes with records, and at the end of a pull that brought none.
@@ -385,21 +370,53 @@ fn count_condition(
     .with_offenders(move |view| Offenders::hosts(hosts_of(offender(view).as_slice(), view.plan)))
 }
 
+#[derive(Keys)]
+#[keys(table = "an expected record")]
+struct ServerKnowsKeys<'a> {
+    #[key(flatten)]
+    record: RecordKeys<'a>,
+    /// The exact set of addresses that the record must have. Default: any addresses.
+    #[key(kind = List(&HostOrAddress))]
+    addresses: Option<&'a [Item]>,
+    /// The WINS server that must own the record. Default: any owner.
+    #[key(kind = Ref("WINS server"))]
+    owner: Option<&'a Item>,
+    /// The lowest version ID that the record may have. Default: no limit.
+    #[key(range = 0..=i64::MAX as u64)]
+    version_min: Spanned<'a, Option<u64>>,
+    /// The highest version ID that the record may have. Default: no limit.
+    #[key(range = 0..=i64::MAX as u64)]
+    version_max: Spanned<'a, Option<u64>>,
+    /// The state that the record must be in.
+    #[key(default = "active")]
+    state: RecordState,
+    /// The kind that the record must be. Default: any kind.
+    kind: Option<StaticType>,
+    /// Whether the record must be static (`true`) or dynamic (`false`). Default: either.
+    #[key(name = "static")]
+    is_static: Option<bool>,
+}
+
 fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let servers = table.get("server").map(|n| wins_hosts(builder, n));
-    let target = table.get("name").and_then(|n| lookup_target(builder, n));
-    let addresses = table.get("addresses").map(|n| builder.addresses_of(n.items()));
-    let owner = table.get("owner").and_then(|n| wins_host(builder, n));
-    let version = builder.legacy_count_range(table, ["version_min", "version_max"], false);
+    let keys = ServerKnowsKeys::read(table);
+    let servers = keys.record.server.map(|node| wins_hosts(builder, node));
+    let target = keys.record.name.resolve(builder);
+    let addresses = keys.addresses.map(|nodes| builder.addresses_of(nodes));
+    let owner = keys.owner.and_then(|node| wins_host(builder, node));
+    let version = builder.count_range(keys.version_min, keys.version_max, None);
     let (servers, name) = (servers?, target?.name);
-    // A domain name is an internet group in the database.
-    let kind = table.get("kind").map(|_| table.value("kind").unwrap_or(NameKind::InternetGroup));
-    let is_static = table.switch("static");
-    let (scope, in_scope) = scope_of_name(builder, table);
+    let ServerKnowsKeys { state, is_static, .. } = keys;
+    let kind = keys.kind.map(StaticType::kind);
+    let scope = keys.record.scope.resolve(builder);
+    let in_scope = in_scope(&scope);
     let describer = builder.describer();
-    let mut parts = vec![table.text("state").unwrap_or("active")];
-    parts.extend(is_static.map(|on| if on { "static" } else { "dynamic" }));
-    parts.extend(table.text("kind"));
+    let mut parts = vec![keyword_of(state)];
+    if let Some(is_static) = is_static {
+        parts.push(if is_static { "static" } else { "dynamic" });
+    }
+    if let Some(kind) = keys.kind {
+        parts.push(keyword_of(kind));
+    }
     let have = if servers.len() == 1 { "has" } else { "have" };
     let who = describe_servers(&describer, &servers);
     let mut description =
@@ -417,8 +434,8 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
         addresses.sort();
         addresses
     };
-    let (addresses, owner) = (addresses.map(sorted), owner.map(|o| builder.plan.server_address(o)));
-    let state = table.value("state").unwrap_or(RecordState::Active);
+    let addresses = addresses.map(sorted);
+    let owner = owner.map(|owner| builder.plan.server_address(owner));
     let wanted = Some(WantedRecord { state, addresses: addresses.clone().unwrap_or_default() });
     // Unspecified attributes match anything, and addresses may be in any order.
     let fits = move |record: &NameRecord| {

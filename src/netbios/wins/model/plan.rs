@@ -1,5 +1,6 @@
 //! The WINS part of a plan: the servers, their configuration and their static mappings.
 
+use super::keywords::Software;
 use crate::nameserver::{SetupCache, WinsInstall};
 use crate::nbt::model::possible_holders::{Assignee, NameAssignment};
 use crate::wins::{
@@ -8,16 +9,12 @@ use crate::wins::{
 };
 use std::fmt;
 use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
+use winstorm_base::{EnumNames, SimDuration, keyword_of};
 use winstorm_scenario::{
     Assumption, HostProfile, ParameterOverride, Plan, ServiceDescription, ServiceRole, WorldPlan,
 };
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
-
-/// Samba's WINS servers, by their values of the key `software`.
-pub const SAMBA_SERVERS: [(&str, WinsVersion); 2] =
-    [("samba-ad", WinsVersion::SambaAd), ("nmbd", WinsVersion::Nmbd)];
 
 /// The configuration of the WINS service on a host.
 #[derive(Clone, PartialEq)]
@@ -275,7 +272,11 @@ pub(super) fn default_profiles() -> Vec<(&'static str, WinsProfile)> {
     let mut profiles = HostProfile::map_all(|_, host| {
         host.why_unsupported("WINS").is_none().then(|| wins_profile(host))
     });
-    profiles.extend(SAMBA_SERVERS.map(|(name, version)| (name, WinsProfile::new(version, 0))));
+    for &software in Software::VALUES {
+        if let Some(version) = software.samba_version() {
+            profiles.push((keyword_of(software), WinsProfile::new(version, 0)));
+        }
+    }
     profiles
 }
 

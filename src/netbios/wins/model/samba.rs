@@ -1,6 +1,7 @@
 //! The selection of Samba's WINS servers in a scenario, and the diagnostics that concern only them.
 
-use super::plan::{SAMBA_SERVERS, UnsimulatedDnsProxy, WinsPlan, WinsPlanExt};
+use super::keywords::{PartnerKeys, PullKeys, PushKeys, ServerKeys};
+use super::plan::{UnsimulatedDnsProxy, WinsPlan, WinsPlanExt};
 use crate::nbt::model::plan::NbtPlanExt;
 use crate::wins::WinsVersion;
 use winstorm_base::SimDuration;
@@ -10,23 +11,31 @@ use winstorm_scenario::{Assumption, HostProfile, Plan, PlanBuilder, SetsClocks};
 use winstorm_sim::HostId;
 
 /// The keys of a partner entry that have an equivalent in Samba's `wins_config.ldb`.
-pub const SAMBA_PARTNER_KEYS: [&str; 3] = ["host", "interval", "after_changes"];
+pub const SAMBA_PARTNER_KEYS: [&str; 3] =
+    [PartnerKeys::HOST, PullKeys::INTERVAL, PushKeys::AFTER_CHANGES];
 /// The TTL that Windows clients request, in seconds. They refresh a name after half of it.
 const WINDOWS_TTL: u32 = 300_000;
 
-/// Returns the Samba server that the `entry` of a host with `profile` selects, or `None` for
-/// Microsoft's server.
-pub(super) fn samba_server(profile: HostProfile, entry: &Table) -> Option<WinsVersion> {
-    let wins = entry.inner("wins");
-    let has_partners = ["partners", "pull_from", "push_to"].iter().any(|it| wins.get(it).is_some());
-    match wins.text("software") {
-        Some(word) => SAMBA_SERVERS.iter().find(|it| it.0 == word).map(|it| it.1),
-        // Any external program may be a replication partner.
-        None if entry.get("program").is_some() => Some(WinsVersion::SambaAd),
-        None if profile != HostProfile::Samba => None,
-        None if has_partners => Some(WinsVersion::SambaAd),
-        None => Some(WinsVersion::Nmbd),
+/// Returns the Samba server that `keys` select on a host with `profile`, or `None` for Microsoft's
+/// server. `has_program` tells whether the host runs an external program.
+pub(super) fn samba_server(
+    profile: HostProfile,
+    keys: &ServerKeys<'_>,
+    has_program: bool,
+) -> Option<WinsVersion> {
+    if keys.software.is_present() {
+        return keys.software.value?.samba_version();
     }
+    // Any external program may be a replication partner.
+    if has_program {
+        return Some(WinsVersion::SambaAd);
+    }
+    if profile != HostProfile::Samba {
+        return None;
+    }
+    let has_partners =
+        keys.partners.is_present() || keys.pull_from.is_present() || keys.push_to.is_present();
+    Some(if has_partners { WinsVersion::SambaAd } else { WinsVersion::Nmbd })
 }
 
 fn version_of(builder: &PlanBuilder<'_>, server: HostId) -> Option<WinsVersion> {
@@ -52,15 +61,17 @@ pub(super) fn without_windows_keys(
     server: HostId,
     entry: &Table,
 ) -> Option<Table> {
-    version_of(builder, server).filter(|version| version.is_samba())?;
-    let mut supported = entry.clone();
-    supported.entries.retain(|it| {
-        let is_known = SAMBA_PARTNER_KEYS.contains(&it.key.as_str());
-        if !is_known {
-            builder.legacy_warn_no_effect(entry, &it.key, "Samba has no such setting");
+    if !version_of(builder, server)?.is_samba() {
+        return None;
+    }
+    let mut supported = Table::default();
+    for setting in &entry.entries {
+        if SAMBA_PARTNER_KEYS.contains(&setting.key.as_str()) {
+            supported.entries.push(setting.clone());
+        } else {
+            builder.warn_no_effect(Some(setting), "Samba has no such setting");
         }
-        is_known
-    });
+    }
     Some(supported)
 }
 
@@ -77,9 +88,10 @@ pub(super) fn warn_about_samba(builder: &mut PlanBuilder<'_>, host: HostId, wins
             continue;
         }
         let other = builder.plan.server_name(pull.host);
-        let hint = match source.profile.version.is_samba() {
-            true => "add static records without a `versionID` (`sends_statics = false`)",
-            false => "set `only_dynamic` for this partner on the other server",
+        let hint = if source.profile.version.is_samba() {
+            "add static records without a `versionID` (`sends_statics = false`)"
+        } else {
+            "set `only_dynamic` for this partner on the other server"
         };
         let message = format!(
             "{name} will not replicate from {other}, because Samba aborts every pull at the first \
@@ -93,8 +105,7 @@ pub(super) fn warn_about_samba(builder: &mut PlanBuilder<'_>, host: HostId, wins
         let hint = "Windows clients refresh too late, so their names expire; raise `ttl_max`";
         builder.out.warn(Diagnostic::new(span, message).hint(hint));
     }
-    if profile.dns_proxy && builder.first_hosts().iter().any(|it| it.1.get("dns_server").is_some())
-    {
+    if profile.dns_proxy && has_dns_server(builder) {
         let message = format!(
             "`dns proxy` on {name} is not simulated: in reality, its clients also resolve names \
              that only DNS has, and lose them with WINS unless they query DNS themselves"
@@ -104,6 +115,11 @@ pub(super) fn warn_about_samba(builder: &mut PlanBuilder<'_>, host: HostId, wins
         builder.plan.impact_caveats.push(message);
         builder.plan.parts.of_mut().push(UnsimulatedDnsProxy(host));
     }
+}
+
+fn has_dns_server(builder: &PlanBuilder<'_>) -> bool {
+    // The crate that declares this key depends on this one, so its constant is out of reach.
+    builder.first_hosts().iter().any(|(_, host)| host.get("dns_server").is_some())
 }
 
 /// Returns the results that are in doubt if a fault sets the clock of a simulated nmbd. The timers

@@ -1,25 +1,28 @@
 //! Parsing of a scenario's WINS servers: references to servers, partners, parameters and static
 //! mappings.
 
-use super::keywords::PARAMETERS;
+use super::keywords::{
+    PartnerDefaultKeys, PartnerKeys, PullKeys, PushKeys, ServerKeys, Software, StaticKeys,
+    StoreKind,
+};
 use super::plan::{
     PartnerPlan, PullPlan, PushPlan, StaticFile, WinsPlan, WinsPlanExt, default_wins_plan,
 };
 use super::registry::{registry_limit, wins_from_registry};
 use super::samba::{refuse_nmbd, samba_server, without_windows_keys};
-use crate::nbt::model::client_config::scope_of_name;
+use crate::nameserver::model::scenario::NetbiosKeys;
 use crate::wins::{
-    MEMBERS_MAX, PULL_INTERVAL, PullPartner, PushPartner, StaticMapping, StaticType, UPDATE_COUNT,
-    WinsProfile, WinsVersion, lmhosts_warnings, parse_lmhosts,
+    MEMBERS_MAX, PullPartner, PushPartner, StaticMapping, StaticType, UPDATE_COUNT, WinsProfile,
+    WinsVersion, lmhosts_warnings, parse_lmhosts,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::TimerPhase;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SortedSet, keyword_of};
+use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Item, Span, Table};
-use winstorm_scenario::parameters::set_parameters;
-use winstorm_scenario::{HostProfile, NeedsFixedAddress, PlanBuilder, values};
+use winstorm_scenario::{HostProfile, NeedsFixedAddress, PlanBuilder};
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{ParsedName, Suffix};
@@ -27,25 +30,36 @@ use winstorm_wire::{ParsedName, Suffix};
 /// The maximum number of skipped LMHOSTS lines to report. Further ones usually have the same cause.
 const SKIPS_SHOWN: usize = 5;
 
-/// Gives a new host the default WINS server for its operating system or its `software`.
-pub(crate) fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
+/// Gives a new host the default WINS server for its operating system or its `software`. `entry` is
+/// the table that declares the host, and `keys` are read from it.
+pub(crate) fn add_wins_server(
+    builder: &mut PlanBuilder<'_>,
+    host: HostId,
+    entry: &Table,
+    keys: &NetbiosKeys<'_>,
+) {
     let profile = builder.plan.group_of(host).profile;
-    if table.switch("nbt") == Some(false) {
-        builder.report_error(table.span("nbt"), "a WINS server needs NetBIOS over TCP/IP");
+    if let Some(nbt) = keys.nbt
+        && !keys.has_netbt()
+    {
+        builder.report_error(nbt.span, "a WINS server needs NetBIOS over TCP/IP");
     }
-    let unsupported = profile.why_unsupported("WINS server");
-    if let Some(why) = unsupported.filter(|_| profile != HostProfile::Samba) {
-        builder.report_error(table.span("wins"), why);
+    if profile != HostProfile::Samba
+        && let Some(why) = profile.why_unsupported("WINS server")
+        && let Some(wins) = keys.wins
+    {
+        builder.report_error(wins.span, why);
     }
+    let has_boot_time = entry.get("boot").is_some(); // TODO(55)
+    // The crate that declares this key depends on this one, so its constant is out of reach.
+    let has_program = entry.get("program").is_some();
     let mut wins = default_wins_plan(profile);
-    if let Some(version) = samba_server(profile, table) {
+    if let Some(version) = samba_server(profile, &keys.server(), has_program) {
         wins.profile = WinsProfile::new(version, 0);
         wins.plain_profile = wins.profile.clone();
         // The real program can only start its timers at boot. The model does the same, so that both
         // pull at the same times when one replaces the other in a scenario.
-        if version == WinsVersion::SambaAd
-            && ["boot", "program"].iter().all(|key| table.get(key).is_none())
-        {
+        if version == WinsVersion::SambaAd && !has_boot_time && !has_program {
             let group = builder.plan.hosts[host.index()].group;
             builder.plan.groups[group.index()].timer_phase.get_or_insert(TimerPhase::ZERO);
         }
@@ -53,7 +67,8 @@ pub(crate) fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostId, table
     builder.plan.set_part_of_group(host, wins);
     builder.plan.set_part_of_group(host, NeedsFixedAddress);
     let own = &mut builder.plan.hosts[host.index()];
-    (own.has_server, own.needs_registry) = (true, true);
+    own.has_server = true;
+    own.needs_registry = true;
 }
 
 /// Resolves a reference to one WINS server, either standalone or clustered.
@@ -148,7 +163,7 @@ pub(crate) fn check_server(
         builder.out.add(diagnostic.based_on(Basis::Name));
     }
     let mut adapters = builder.plan.hosts[server.index()].interfaces.iter();
-    let subnet = adapters.find(|adapter| adapter.address == address).map(|it| it.subnet);
+    let subnet = adapters.find(|adapter| adapter.address == address).map(|adapter| adapter.subnet);
     let there = subnet.unwrap_or_else(|| subnet_of(builder, server));
     check_wins_route(builder, client, server, there, span);
 }
@@ -194,97 +209,138 @@ pub fn read_wins_server(
     wins: &mut WinsPlan,
     table: &Table,
 ) {
-    (wins.pull_from, wins.push_to) = read_partners(builder, own, table);
+    let keys = ServerKeys::read(table);
+    let lists = PartnerLists {
+        both_ways: keys.partners.value,
+        pull_from: keys.pull_from.value,
+        push_to: keys.push_to.value,
+    };
+    let partners = read_partners(builder, own, &lists, &keys.partner_defaults);
+    wins.pull_from = partners.pull_from;
+    wins.push_to = partners.push_to;
     wins_from_registry(builder, own, host, wins, table);
-    if table.text("software").is_some_and(|it| it != "windows") && !wins.profile.version.is_samba()
-    {
+    // Only `add_wins_server` selects a Samba profile, and it is not called for a cluster resource.
+    let wants_samba = keys.software.value.is_some_and(|software| software != Software::Windows);
+    if wants_samba && !wins.profile.version.is_samba() {
         let message = "a clustered WINS server cannot be Samba";
-        builder.out.refuse(table.span("software"), message, "remove `software`");
+        builder.out.refuse(keys.software.span(), message, "remove `software`");
     }
-    wins.starts_after = table.parse("starts_after", values::duration).unwrap_or_default();
-    let store = table.get("store").and_then(|node| node.text());
-    wins.has_file = store == Some("redb");
-    if store == Some("table") && builder.plan.wins_cluster(own).is_some() {
+    wins.starts_after = keys.starts_after;
+    wins.has_file = keys.store.value == Some(StoreKind::Redb);
+    if keys.store.value == Some(StoreKind::Table) && builder.plan.wins_cluster(own).is_some() {
         let message = "a clustered WINS server needs a database file that its nodes can share";
-        builder.out.refuse(table.span("store"), message, "remove `store`");
+        builder.out.refuse(keys.store.span(), message, "remove `store`");
     }
-    set_parameters(&PARAMETERS, &mut wins.plain_profile, table);
-    wins.changed.extend(set_parameters(&PARAMETERS, &mut wins.profile, table));
-    if table.get("persona_non_grata").is_some() {
-        wins.profile.persona_non_grata = builder.addresses_of(table.items("persona_non_grata"));
-        (wins.plain_profile.persona_non_grata).clone_from(&wins.profile.persona_non_grata);
+    keys.parameters.apply(&mut wins.plain_profile);
+    wins.changed.extend(keys.parameters.apply(&mut wins.profile));
+    if keys.persona_non_grata.is_present() {
+        wins.profile.persona_non_grata = builder.addresses_of(keys.persona_non_grata.value);
+        wins.plain_profile.persona_non_grata.clone_from(&wins.profile.persona_non_grata);
     }
     for error in wins.profile.validate().err().unwrap_or_default() {
         let text = error.to_string();
-        let own = table.get(text.split(' ').next().unwrap_or_default());
+        // The message starts with the key whose value is out of range.
+        let written = table.get(text.split(' ').next().unwrap_or_default());
         let description = builder.service_values(host, winstorm_registry::services::wins::SERVICE);
-        let span = own.map_or(table.span("renewal_interval"), |node| node.span);
-        let in_registry = registry_limit(builder, &description, &text).filter(|_| own.is_none());
-        let diagnostic = in_registry.unwrap_or(Diagnostic::new(span, text));
-        builder.out.add(match wins.profile.version.is_samba() {
-            true => diagnostic,
-            false => diagnostic.note("the limits are documented in Q135922, Q142305 and Q176505"),
-        });
+        let span = written.map_or(table.span("renewal_interval"), |node| node.span);
+        let in_registry =
+            registry_limit(builder, &description, &text).filter(|_| written.is_none());
+        let mut diagnostic = in_registry.unwrap_or(Diagnostic::new(span, text));
+        if !wins.profile.version.is_samba() {
+            diagnostic =
+                diagnostic.note("the limits are documented in Q135922, Q142305 and Q176505");
+        }
+        builder.out.add(diagnostic);
     }
-    for node in table.items("statics") {
-        wins.statics.extend(node.table().and_then(|it| static_mapping(builder, it, node.span)));
+    for node in keys.statics {
+        if let Some(mapping) = static_mapping(builder, &StaticKeys::read(node.keys()), node.span) {
+            wins.statics.push(mapping);
+        }
     }
-    for node in table.items("lmhosts") {
-        wins.static_files.extend(read_lmhosts(builder, node));
+    for node in keys.lmhosts {
+        if let Some(file) = read_lmhosts(builder, node) {
+            wins.static_files.push(file);
+        }
     }
 }
 
-/// Reads the partners that the server `own` pulls from and notifies. The table's `pull_interval`
-/// and `push_after_changes` apply to each partner that does not set its own value.
+/// The replication partners of a server, as its table or a step lists them.
+pub(super) struct PartnerLists<'a> {
+    /// The servers that are both pull and push partners.
+    pub both_ways: &'a [Item],
+    pub pull_from: &'a [Item],
+    pub push_to: &'a [Item],
+}
+
+/// The resolved replication partners of a server.
+pub(super) struct Partners {
+    pub pull_from: Vec<PullPlan>,
+    pub push_to: Vec<PushPlan>,
+}
+
+/// Resolves the partners that the server `own` pulls from and notifies.
 pub(super) fn read_partners(
     builder: &mut PlanBuilder<'_>,
     own: HostId,
-    table: &Table,
-) -> (Vec<PullPlan>, Vec<PushPlan>) {
-    let interval = table.parse("pull_interval", values::interval).unwrap_or(PULL_INTERVAL);
-    let is_samba = builder.plan.own_wins(own).is_some_and(|it| it.profile.version.is_samba());
-    let least = builder.plan.own_wins(own).map_or(UPDATE_COUNT, |it| it.profile.update_count_min);
-    let changes = update_count(builder, table, "push_after_changes", least)
-        .or((!is_samba).then_some(UPDATE_COUNT));
-    let pull = |entry: &Table| PullPartner {
-        interval: (entry.text("interval") != Some("none"))
-            .then(|| entry.parse("interval", values::interval).unwrap_or(interval)),
-        first_at: entry.parse("at", values::time_of_day),
-        at_start: entry.switch("on_start").unwrap_or(true),
-        members_first: entry.is_on("high_precedence"),
+    lists: &PartnerLists<'_>,
+    defaults: &PartnerDefaultKeys<'_>,
+) -> Partners {
+    // A clustered server has no plan of its own here, and is always Microsoft's.
+    let profile = builder.plan.own_wins(own).map(|wins| &wins.profile);
+    let is_samba = profile.is_some_and(|profile| profile.version.is_samba());
+    let least = profile.map_or(UPDATE_COUNT, |profile| profile.update_count_min);
+    let mut default_count = update_count(builder, defaults.push_after_changes, least);
+    if default_count.is_none() && !is_samba {
+        default_count = Some(UPDATE_COUNT);
+    }
+    let read_pull = |_: &mut PlanBuilder<'_>, entry: &Table| {
+        let keys = PullKeys::read(entry);
+        PullPartner {
+            interval: keys.interval_or(defaults.pull_interval.value),
+            first_at: keys.at,
+            at_start: keys.on_start,
+            members_first: keys.high_precedence,
+        }
     };
-    let push = |builder: &mut PlanBuilder<'_>, entry: &Table| PushPartner {
-        update_count: update_count(builder, entry, "after_changes", least).or(changes),
-        at_start: entry.is_on("on_start"),
-        on_address_change: entry.is_on("on_address_change"),
-        only_dynamic: entry.is_on("only_dynamic"),
+    let read_push = |builder: &mut PlanBuilder<'_>, entry: &Table| {
+        let keys = PushKeys::read(entry);
+        PushPartner {
+            update_count: update_count(builder, keys.after_changes, least).or(default_count),
+            at_start: keys.on_start,
+            on_address_change: keys.on_address_change,
+            only_dynamic: keys.only_dynamic,
+        }
     };
-    let pulls = partners_for_direction(builder, own, table, "pull_from", |_, entry| pull(entry));
-    (pulls, partners_for_direction(builder, own, table, "push_to", push))
+    let pull_from =
+        partners_for_direction(builder, own, lists.both_ways, lists.pull_from, read_pull);
+    let push_to = partners_for_direction(builder, own, lists.both_ways, lists.push_to, read_push);
+    Partners { pull_from, push_to }
 }
 
-/// Reads the pull partners or the push partners of the server `own` from `table`.
-///
-/// The partners come from two lists: first `partners`, which applies to both directions, and then
-/// the list named by `key`. The function `read_settings` reads each partner's settings.
-fn partners_for_direction<S>(
+/// Resolves the pull partners or the push partners of the server `own`: first those in `both_ways`,
+/// and then those in `one_way`. The function `read_settings` reads the settings of an entry.
+fn partners_for_direction<S: Clone>(
     builder: &mut PlanBuilder<'_>,
     own: HostId,
-    table: &Table,
-    key: &str,
+    both_ways: &[Item],
+    one_way: &[Item],
     read_settings: impl Fn(&mut PlanBuilder<'_>, &Table) -> S,
 ) -> Vec<PartnerPlan<S>> {
     let mut all: Vec<PartnerPlan<S>> = Vec::new();
-    let both_ways = table.items("partners");
-    for (place, node) in both_ways.iter().chain(table.items(key)).enumerate() {
-        let Some(name) = node.or_key("host") else { continue };
-        for host in read_partner(builder, own, name) {
-            let supported = without_windows_keys(builder, own, node.keys());
-            let settings = read_settings(builder, supported.as_ref().unwrap_or(node.keys()));
-            if place >= both_ways.len() && all.iter().any(|known| known.host == host) {
+    for (place, node) in both_ways.iter().chain(one_way).enumerate() {
+        let Some(name) = node.or_key(PartnerKeys::HOST) else { continue };
+        let hosts = read_partner(builder, own, name);
+        if hosts.is_empty() {
+            continue;
+        }
+        let supported = without_windows_keys(builder, own, node.keys());
+        let settings = read_settings(builder, supported.as_ref().unwrap_or(node.keys()));
+        let is_one_way = place >= both_ways.len();
+        for host in hosts {
+            if is_one_way && all.iter().any(|known| known.host == host) {
                 builder.report_error(name.span, "this partner is listed twice");
             }
-            all.push(PartnerPlan { host, settings });
+            all.push(PartnerPlan { host, settings: settings.clone() });
         }
     }
     all
@@ -311,33 +367,32 @@ fn read_partner(builder: &mut PlanBuilder<'_>, own: HostId, node: &Item) -> Vec<
     found
 }
 
+/// Returns the number of changes in `key`, and reports an error if it is below `least`.
 fn update_count(
     builder: &mut PlanBuilder<'_>,
-    table: &Table,
-    key: &str,
+    key: Spanned<'_, Option<u32>>,
     least: u32,
 ) -> Option<u32> {
-    let count = table.count(key)?;
-    if count < least.into() {
-        let span = table.get(key)?.span;
-        let message = format!("`{key}` is {count}, but the minimum is {least}");
+    let count = key.value?;
+    if count < least {
+        let message = format!("`{}` is {count}, but the minimum is {least}", key.name);
         let hint = match least {
             UPDATE_COUNT => "write 20 or more (UpdateCount: Q135922, Q147356)",
             _ => "remove the key to send no notifications",
         };
-        builder.out.refuse(span, message, hint);
+        builder.out.refuse(key.span(), message, hint);
     }
-    u32::try_from(count).ok()
+    Some(count)
 }
 
 /// Reads a static mapping from a server's table or from a step.
 pub(crate) fn static_mapping(
     builder: &mut PlanBuilder<'_>,
-    table: &Table,
+    keys: &StaticKeys<'_>,
     span: Span,
 ) -> Option<StaticMapping> {
-    let text = table.text("name")?;
-    let kind = table.value("kind").unwrap_or(StaticType::Unique);
+    let text = keys.name?;
+    let kind = keys.kind;
     let fallback = match kind {
         StaticType::Group => Suffix::BROWSER_ELECTIONS,
         StaticType::DomainName => Suffix::DOMAIN_CONTROLLERS,
@@ -345,8 +400,8 @@ pub(crate) fn static_mapping(
     };
     let written = ParsedName::parse_in(text, builder.plan.code_page).ok()?;
     let (name, exact) = (written.with_default_suffix(fallback), written.suffix().is_some());
-    let addresses = builder.addresses_of(table.items("addresses"));
-    let span = table.span_or("addresses", span);
+    let addresses = builder.addresses_of(keys.addresses.value);
+    let span = keys.addresses.span_or(span);
     let most = if kind == StaticType::Unique { 1 } else { MEMBERS_MAX };
     let kind_word = keyword_of(kind);
     if addresses.len() > most {
@@ -354,11 +409,11 @@ pub(crate) fn static_mapping(
             format!("{} addresses are too many for a mapping of kind {kind_word}", addresses.len());
         let hint = format!("the maximum is {most} (Q140064)");
         builder.out.refuse(span, message, hint);
-    } else if table.items("addresses").is_empty() && kind != StaticType::Group {
+    } else if keys.addresses.value.is_empty() && kind != StaticType::Group {
         let message = format!("a mapping of kind {kind_word} needs `addresses`");
         builder.report_error(span, message);
     }
-    let (scope, _) = scope_of_name(builder, table);
+    let scope = keys.scope.resolve(builder);
     Some(StaticMapping { exact, scope, ..StaticMapping::new(name, kind, addresses) })
 }
 

@@ -3,23 +3,26 @@
 //!
 //! Each warning about a harmful configuration cites the Knowledge Base article that describes it.
 
+use super::keywords::{PullKeys, PushKeys, ServerKeys};
 use super::plan::{NewPartners, WinsPlan, WinsPlanExt};
 use super::samba::warn_about_samba;
+use crate::nameserver::model::scenario::NetbiosKeys;
 use crate::nbt::model::plan::{AdditionalNames, NbtPlanExt};
 use crate::nbt::model::possible_holders::{Assignee, NameAssignment};
 use crate::nbt::{NameUse, Role};
 use crate::wins::{MEMBERS_MAX, StaticType};
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_language::Keys;
 use winstorm_scenario::PlanBuilder;
 use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::{Span, Table};
+use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// Emits the WINS warnings for the finished plan.
 pub(crate) fn warn_about_wins_servers(builder: &mut PlanBuilder<'_>) {
     for (host, table) in builder.unchanging_hosts() {
-        warn_unused_partner_settings(builder, host, table.inner("wins"));
+        warn_unused_partner_settings(builder, host, NetbiosKeys::read(table).server_table());
     }
     warn_overfull_1c_groups(builder);
     for (host, _) in builder.first_hosts() {
@@ -36,29 +39,34 @@ pub(crate) fn warn_about_wins_servers(builder: &mut PlanBuilder<'_>) {
 /// of its partners.
 pub fn warn_unused_partner_settings(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
     let Some(wins) = builder.plan.wins_of(host) else { return };
-    let all = !table.items("partners").is_empty();
+    let keys = ServerKeys::read(table);
     // An entry that sets its own value does not use the server-wide default.
-    let lacks = |list: &str, key: &str| {
-        let mut entries = table.items(list).iter();
-        entries.any(|entry| entry.table().is_none_or(|entry| entry.get(key).is_none()))
+    let uses_default = |entries: &[Item], own_key: &str| {
+        !keys.partners.value.is_empty()
+            || entries.iter().any(|entry| entry.keys().get(own_key).is_none())
     };
-    let later = builder.plan.facts::<NewPartners>().any(|(_, partners)| partners.0 == host);
-    let replicates = later
+    let gets_partners_later =
+        builder.plan.facts::<NewPartners>().any(|(_, partners)| partners.0 == host);
+    let replicates = gets_partners_later
         || !(wins.pull_from.is_empty() && wins.push_to.is_empty())
         || !wins.profile.only_configured_partners;
-    let pulls = all || lacks("pull_from", "interval");
-    let pushes = all || lacks("push_to", "after_changes");
-    let counts_retries = wins.profile.pull_retry_step.is_none();
-    let keys = [
-        ("pull_retries", counts_retries || !replicates, "`pull_retry_step` is set"),
-        ("pull_interval", pulls, "no pull partner uses it"),
-        ("push_after_changes", pushes, "no push partner uses it"),
-        ("pull_retries", replicates, "the server has no partners"),
-        ("persona_non_grata", replicates, "the server has no partners"),
-        ("persistent_associations", replicates, "the server has no partners"),
-    ];
-    let idle = keys.into_iter().filter(|(_, used, _)| !used);
-    idle.for_each(|(key, _, why)| builder.legacy_warn_no_effect(table, key, why));
+    let pull_retries = keys.parameters.entry("pull_retries");
+    if replicates && wins.profile.pull_retry_step.is_some() {
+        builder.warn_no_effect(pull_retries, "`pull_retry_step` is set");
+    }
+    let defaults = &keys.partner_defaults;
+    if !uses_default(keys.pull_from.value, PullKeys::INTERVAL) {
+        builder.warn_no_effect(defaults.pull_interval.entry, "no pull partner uses it");
+    }
+    if !uses_default(keys.push_to.value, PushKeys::AFTER_CHANGES) {
+        builder.warn_no_effect(defaults.push_after_changes.entry, "no push partner uses it");
+    }
+    if !replicates {
+        let associations = keys.parameters.entry("persistent_associations");
+        for entry in [pull_retries, keys.persona_non_grata.entry, associations] {
+            builder.warn_no_effect(entry, "the server has no partners");
+        }
+    }
 }
 
 fn warn_citing_article(

@@ -4,6 +4,7 @@ use super::case::{Case, clock, reason};
 use super::lookup::Attempt;
 use crate::nbt::NameState;
 use crate::nbt::model::ground_truth::connects;
+use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::questions::ExpectedAnswer;
 use crate::wins::NameKind;
 use crate::wins::model::plan::WinsPlanExt;
@@ -62,7 +63,7 @@ impl<'a> Case<'a, '_> {
                 self.describe([address])
             );
             let cause = reason(client, Setting, "nbt.lmhosts-wrong-address", summary);
-            let setting = self.nbt_setting(client, "lmhosts", None);
+            let setting = self.nbt_setting(client, ClientKeys::LMHOSTS, None);
             let corrected =
                 setting.value.as_ref().zip(owner).filter(|(lines, _)| lines.starts_with('['));
             let corrected = corrected.map(|(lines, owner)| {
@@ -145,7 +146,7 @@ impl<'a> Case<'a, '_> {
             .fix(self.nbt_setting(client, "domain_lines_max", Some(&most)), [25])
         } else {
             cause("nbt.no-lmhosts-entry", "which has no #DOM line for".into())
-                .blame(self.nbt_setting(client, "lmhosts", None))
+                .blame(self.nbt_setting(client, ClientKeys::LMHOSTS, None))
         })
     }
 
@@ -284,7 +285,7 @@ impl<'a> Case<'a, '_> {
                  network lookup has failed."
             );
             let cause = reason(client, Setting, "nbt.lmhosts-not-preloaded", summary);
-            return self.report(cause.blame(self.nbt_setting(client, "lmhosts", None)));
+            return self.report(cause.blame(self.nbt_setting(client, ClientKeys::LMHOSTS, None)));
         } else if method == LookupOutcome::Wins && nbt.node_type() == NodeType::M {
             let wait = profile.broadcast_timeout * u64::from(profile.broadcast_tries);
             let summary = format!(

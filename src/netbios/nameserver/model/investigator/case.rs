@@ -8,6 +8,7 @@ use crate::nbt::model::history::NbtHistory;
 use crate::nbt::{NameState, NameUse, NbtClient};
 use crate::wins::model::current::{current_host, wins_at};
 use crate::wins::model::history::WinsHistory;
+use crate::wins::model::keywords::ServerKeys;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{NameRecord, WinsServer};
 use std::any::Any;
@@ -322,7 +323,7 @@ impl<'a, 'i> Case<'a, 'i> {
                 let text = format!("{service} cannot start with its PersonaNonGrata list");
                 cause(Setting, "wins.persona-list-too-long", text).blame(self.wins_setting(
                     server,
-                    "persona_non_grata",
+                    ServerKeys::PERSONA_NON_GRATA,
                     None,
                 ))
             }
@@ -332,7 +333,7 @@ impl<'a, 'i> Case<'a, 'i> {
             }
             _ if !delay.is_zero() => {
                 let text = format!("{service} starts only {delay} after the host");
-                let setting = self.wins_setting(server, "starts_after", Some(&delay));
+                let setting = self.wins_setting(server, ServerKeys::STARTS_AFTER, Some(&delay));
                 cause(Timer, "wins.start-delayed", text).fix(setting, ["0s"])
             }
             Some(at) => {

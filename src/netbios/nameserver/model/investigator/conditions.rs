@@ -3,6 +3,7 @@
 use super::case::{Case, Holder, clock, reason};
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::model::findable::is_registered;
+use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::metrics::{NAMES_IN_CONFLICT, TIME_UNTIL_FOUND};
 use crate::nbt::model::questions::{NameCondition, RecordFilter};
 use crate::nbt::{NameState, NameUse, Registrar};
@@ -201,8 +202,8 @@ impl<'a> Case<'a, '_> {
         };
         let cause = match name.suffix() {
             Suffix::DOMAIN_CONTROLLERS => cause("it is not a controller of that domain")
-                .fix(self.nbt_setting(host, "role", None), ["bdc"])
-                .suggest([format!("{}={}", self.host_path(host, "nbt.domain"), name.text())]),
+                .fix(self.nbt_setting(host, ClientKeys::ROLE, None), ["bdc"])
+                .suggest([format!("{}={}", self.nbt_path(host, ClientKeys::DOMAIN), name.text())]),
             _ => cause("it is not configured with that name"),
         };
         self.netbt_down(host, &format!("It does not register {name}.")) || self.report(cause)

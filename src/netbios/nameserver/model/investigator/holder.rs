@@ -5,6 +5,9 @@ use super::queues::Queue;
 use super::settings::OPTION_VENDOR;
 use crate::nameserver::model::NetbiosNameService;
 use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nameserver::model::scenario::NetbiosKeys;
+use crate::nbt::model::client_config::HostNameKeys;
+use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::plan::NbtPlanExt;
 use crate::nbt::model::possible_holders::{Assignee, NameAssignment, NameHoldersExt};
 use crate::nbt::model::targets::nearest_held_name;
@@ -34,7 +37,8 @@ impl Case<'_, '_> {
         let disabled = format!("NetBIOS over TCP/IP is disabled on {}", self.inquiry.name(host));
         let summary = |by| format!("{disabled}{by}. {consequence}").trim_end().to_string();
         // Finding a setting is slow, and NetBT is running in most cases.
-        let setting = |case: &Self| case.setting(case.host_path(host, "nbt"), Some(&false), None);
+        let setting =
+            |case: &Self| case.setting(case.host_path(host, NetbiosKeys::NBT), Some(&false), None);
         if self.plan.nbt_of(host).is_none() {
             let cause = reason(host, Setting, "nbt.disabled", summary(""));
             let servers = self.server_list(None).map(|list| format!("{{ servers = {list} }}"));
@@ -124,14 +128,15 @@ impl Case<'_, '_> {
         self.report(if let Some(suffixes) = &nbt.suffixes {
             let all = suffixes.iter().copied().chain([name.suffix()]);
             cause("its `suffixes` omit that suffix").fix(
-                self.nbt_setting(host, "suffixes", None),
+                self.nbt_setting(host, ClientKeys::SUFFIXES, None),
                 [quoted_list(all.map(|suffix| format!("{:02X}", suffix.0)))],
             )
         } else if name.suffix() == Suffix::SERVER {
-            cause("its role is `no-sharing`").fix(self.nbt_setting(host, "role", None), ["server"])
+            cause("its role is `no-sharing`")
+                .fix(self.nbt_setting(host, ClientKeys::ROLE, None), ["server"])
         } else {
-            cause("none of its services uses that suffix")
-                .blame(self.nbt_setting(host, "services", None))
+            let setting = self.nbt_setting(host, ClientKeys::SERVICES, None);
+            cause("none of its services uses that suffix").blame(setting)
         })
     }
 
@@ -161,15 +166,21 @@ impl Case<'_, '_> {
 
     /// Returns the setting that gives `holder` its name.
     fn name_setting(&self, holder: Holder<'_>) -> Option<BlamedSetting> {
-        let keys: &[&str] = match holder.name.suffix() {
-            Suffix::DOMAIN_MASTER => &["nbt.role"],
-            _ => &["computer", "names", "group_names", "user"],
-        };
+        if holder.name.suffix() == Suffix::DOMAIN_MASTER {
+            let role = self.setting(self.nbt_path(holder.host, ClientKeys::ROLE), None, None);
+            return role.value.is_some().then_some(role);
+        }
         let base = holder.name.text();
-        let settings =
-            keys.iter().map(|key| self.setting(self.host_path(holder.host, key), None, None));
-        let gives = |value: &String| keys.len() == 1 || value.to_uppercase().contains(base.trim());
-        settings.into_iter().find(|setting| setting.value.as_ref().is_some_and(gives))
+        let computer = "computer"; // TODO(55)
+        for key in [computer, HostNameKeys::NAMES, HostNameKeys::GROUP_NAMES, HostNameKeys::USER] {
+            let setting = self.setting(self.host_path(holder.host, key), None, None);
+            if let Some(value) = &setting.value
+                && value.to_uppercase().contains(base.trim())
+            {
+                return Some(setting);
+            }
+        }
+        None
     }
 
     /// Reports why `holder` has not completed the registration of its name, if that is so.
@@ -322,7 +333,7 @@ impl Case<'_, '_> {
              again until {}.",
             clock(next)
         );
-        let retry = format!("{}=1min", self.host_path(host, "nbt.initial_refresh"));
+        let retry = format!("{}=1min", self.nbt_path(host, "initial_refresh"));
         let gave_up = format!(
             "{who} gave up registering {name}, and does not try again until {}.",
             clock(next)

@@ -4,6 +4,7 @@ use super::case::{Case, Holder, clock, reason};
 use super::queues::Queue;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::model::ground_truth::connects;
+use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::plan::NbtPlanExt;
 use crate::nbt::model::resolver::ResolverHook;
 use crate::nbt::{NameState, NbtClient};
@@ -196,8 +197,8 @@ impl<'a> Case<'a, '_> {
         let has = format!("The LMHOSTS file of {who} has {name}");
         self.report(if nbt.config().profile.uses_lmhosts {
             let summary = format!("{has} only in an #INCLUDE file that {who} could not read.");
-            reason(client, Event, "nbt.lmhosts-include", summary)
-                .blame(self.nbt_setting(client, "lmhosts", None))
+            let setting = self.nbt_setting(client, ClientKeys::LMHOSTS, None);
+            reason(client, Event, "nbt.lmhosts-include", summary).blame(setting)
         } else {
             let summary = format!("{has}, but LMHOSTS lookup is disabled on {who}.");
             reason(client, Setting, "nbt.lmhosts-disabled", summary)
@@ -296,7 +297,7 @@ impl<'a> Case<'a, '_> {
                 "{other} is a P-node and ignores broadcasts, but {who} looks up {name} only by \
                  broadcast."
             );
-            let setting = self.nbt_setting(holder.host, "node_type", Some(&"\"P\""));
+            let setting = self.nbt_setting(holder.host, ClientKeys::NODE_TYPE, Some(&"\"P\""));
             return self.report(
                 reason(holder.host, Setting, "nbt.p-node-holder", summary).fix(setting, ["H"]),
             );
@@ -374,7 +375,7 @@ impl<'a> Case<'a, '_> {
         let has_wins = self.plan.wins_servers().next().is_some();
         let has_file = nbt.config().lmhosts.is_some() && nbt.current_server().is_none();
         if let Some(holder) = holder.filter(|_| has_file || !has_wins) {
-            let setting = self.nbt_setting(client, "lmhosts", None);
+            let setting = self.nbt_setting(client, ClientKeys::LMHOSTS, None);
             let is_list = name.suffix() == Suffix::DOMAIN_CONTROLLERS;
             let computer = &self.plan.hosts[holder.host.index()].computer;
             let entry =

@@ -3,6 +3,7 @@
 use super::case::{Case, Reason, clock, reason};
 use super::server_details::{PullFailure, Wait};
 use crate::wins::UPDATE_COUNT;
+use crate::wins::model::keywords::{PartnerDefaultKeys, PullKeys, PushKeys, ServerKeys};
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::replication::REQUEST_TIMEOUT;
 use winstorm_base::{SimDuration, SimTime};
@@ -23,11 +24,11 @@ impl Case<'_, '_> {
 
     /// Returns the setting for the interval at which `to` pulls from `from`.
     fn interval_setting(&self, from: HostId, to: HostId) -> BlamedSetting {
-        let path = self.entry_path(to, "pull_from", from, "interval");
-        let path = path.unwrap_or_else(|| self.wins_path(to, "pull_interval"));
+        let path = self.entry_path(to, ServerKeys::PULL_FROM, from, PullKeys::INTERVAL);
+        let path = path.unwrap_or_else(|| self.wins_path(to, PartnerDefaultKeys::PULL_INTERVAL));
         let is_set = |key| self.plan.source.get(&self.wins_path(to, key)).is_some();
-        let in_registry = !is_set("partners")
-            && !is_set("pull_from")
+        let in_registry = !is_set(ServerKeys::PARTNERS)
+            && !is_set(ServerKeys::PULL_FROM)
             && !self.plan.group_of(to).registry.is_empty();
         let every = self.pull_interval(from, to);
         self.setting(path, every.as_ref().map(|it| it as _), in_registry.then_some("TimeInterval"))
@@ -120,9 +121,9 @@ impl Case<'_, '_> {
             let cause = reason(to, Setting, "wins.no-periodic-pull", summary);
             return self.report(match pull {
                 Some(_) => self.shorten(cause, wait),
-                None => cause.blame(self.wins_setting(to, "pull_from", None)).suggest([
-                    self.add_partner(to, "pull_from", from),
-                    format!("{}=1min", self.wins_path(to, "pull_interval")),
+                None => cause.blame(self.wins_setting(to, ServerKeys::PULL_FROM, None)).suggest([
+                    self.add_partner(to, ServerKeys::PULL_FROM, from),
+                    format!("{}=1min", self.wins_path(to, PartnerDefaultKeys::PULL_INTERVAL)),
                 ]),
             });
         };
@@ -147,8 +148,13 @@ impl Case<'_, '_> {
                  no pull is due{due}; {got}.",
                 clock(started)
             );
-            let setting =
-                self.entry_setting(to, "pull_from", from, "on_start", "InitTimeReplication");
+            let setting = self.entry_setting(
+                to,
+                ServerKeys::PULL_FROM,
+                from,
+                PullKeys::ON_START,
+                "InitTimeReplication",
+            );
             return self.report(
                 reason(to, Setting, "wins.no-pull-at-start", summary).fix(setting, [true]),
             );
@@ -158,7 +164,8 @@ impl Case<'_, '_> {
             let summary = format!(
                 "{own} does not pull from {source}{due}, the start time of its pulls; {got}."
             );
-            let setting = self.entry_setting(to, "pull_from", from, "at", "SpTime");
+            let setting =
+                self.entry_setting(to, ServerKeys::PULL_FROM, from, PullKeys::AT, "SpTime");
             let cause = reason(to, Timer, "wins.pull-start-time", summary);
             return self.report(cause.fix(setting, [quoted("00:00")]));
         }
@@ -168,8 +175,9 @@ impl Case<'_, '_> {
         );
         let mut cause = reason(to, Timer, "wins.pull-not-due", summary);
         if let Some(count) = count.filter(|&count| count > UPDATE_COUNT) {
-            let path = self.entry_path(from, "push_to", to, "after_changes");
-            let path = path.unwrap_or_else(|| self.wins_path(from, "push_after_changes"));
+            let path = self.entry_path(from, ServerKeys::PUSH_TO, to, PushKeys::AFTER_CHANGES);
+            let path = path
+                .unwrap_or_else(|| self.wins_path(from, PartnerDefaultKeys::PUSH_AFTER_CHANGES));
             cause = cause.fix(self.setting(path, Some(&count), None), [UPDATE_COUNT]);
         }
         self.report(self.shorten(cause, wait))

@@ -3,6 +3,7 @@
 use super::case::{Case, Holder, clock, reason};
 use crate::nbt::{NameState, Registrar};
 use crate::wins::model::Operation;
+use crate::wins::model::keywords::ServerKeys;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{MEMBERS_MAX, NameKind, NameRecord, OperatorAction, RecordState};
 use std::net::Ipv4Addr;
@@ -103,7 +104,7 @@ impl Case<'_, '_> {
                 return self.removed_by_step(other, name);
             };
             let cause = reason(other, Setting, "wins.mapping-mismatch", summary);
-            return self.report(cause.blame(self.wins_setting(other, "statics", None)));
+            return self.report(cause.blame(self.wins_setting(other, ServerKeys::STATICS, None)));
         }
         false
     }
@@ -341,7 +342,9 @@ impl Case<'_, '_> {
             "{opening} a static {kind} mapping of {name} to {addresses}{entered}{origin}.{rule}"
         );
         let mut cause = reason(server, Setting, "wins.static-mapping", summary);
-        for key in ["statics", "lmhosts"].into_iter().filter(|_| added.is_none()) {
+        for key in
+            [ServerKeys::STATICS, ServerKeys::LMHOSTS].into_iter().filter(|_| added.is_none())
+        {
             let setting = self.wins_setting(owner, key, None);
             if setting.value.is_some() {
                 cause = cause.blame(setting);

@@ -2,6 +2,7 @@
 
 use super::case::{Case, clock, reason};
 use super::server_details::Wait;
+use crate::wins::model::keywords::{PartnerKeys, PushKeys, ServerKeys};
 use crate::wins::model::plan::{WinsPlanExt, partners_of};
 use crate::wins::replication::apply::in_scope;
 use crate::wins::{
@@ -139,7 +140,7 @@ impl<'a> Case<'a, '_> {
     pub(super) fn add_partner(&self, server: HostId, key: &str, other: HostId) -> String {
         let path = self.wins_path(server, key);
         let listed = self.plan.source.get(&path).map_or(&[][..], Item::items).iter();
-        let listed = listed.filter_map(|it| it.or_key("host")?.text()).map(String::from);
+        let listed = listed.filter_map(|it| it.or_key(PartnerKeys::HOST)?.text()).map(String::from);
         format!("{path}={}", quoted_list(listed.chain([self.plan.server_name(other)])))
     }
 
@@ -191,10 +192,11 @@ impl<'a> Case<'a, '_> {
             let summary = format!("{summary} A step replaced the partners of {who} at {at}.");
             return self.report(reason(server, Event, code, summary));
         }
-        let key = if here.is_some() && !pulls { "pull_from" } else { "partners" };
+        let key =
+            if here.is_some() && !pulls { ServerKeys::PULL_FROM } else { ServerKeys::PARTNERS };
         let fixes = [
             (!pulls).then(|| self.add_partner(to, key, from)),
-            there.is_none().then(|| self.add_partner(from, "partners", to)),
+            there.is_none().then(|| self.add_partner(from, ServerKeys::PARTNERS, to)),
         ];
         let setting = self.wins_setting(server, key, None);
         self.report(
@@ -216,7 +218,7 @@ impl<'a> Case<'a, '_> {
         let (path, name) = (self.wins_path(server, list), self.plan.server_name(other));
         let entries = self.plan.source.get(&path)?.items();
         let sets = |it: &Item| it.keys().get(key).is_some();
-        let named = entries.iter().position(|it| it.keys().text("host") == Some(&name));
+        let named = entries.iter().position(|it| it.keys().text(PartnerKeys::HOST) == Some(&name));
         // A single entry may select its partners with a pattern.
         let index = named.or((entries.len() == 1).then_some(0)).filter(|&it| sets(&entries[it]))?;
         Some(format!("{path}.{}.{key}", index + 1))
@@ -256,7 +258,7 @@ impl<'a> Case<'a, '_> {
         let cause = if !owner_wanted(profile, record.owner) {
             let (key, lists) = match profile.persona_grata {
                 Some(_) => ("persona_grata", "omits it from PersonaGrata"),
-                None => ("persona_non_grata", "lists it as persona non grata"),
+                None => (ServerKeys::PERSONA_NON_GRATA, "lists it as persona non grata"),
             };
             let summary =
                 format!("{name} is owned by {owner}, and {own} {lists}, so {own} never pulls it.");
@@ -275,7 +277,13 @@ impl<'a> Case<'a, '_> {
             let summary = format!(
                 "{name} is a static mapping, and {source} sends only dynamic records to {own}."
             );
-            let setting = self.entry_setting(from, "push_to", to, "only_dynamic", "OnlyDynRecs");
+            let setting = self.entry_setting(
+                from,
+                ServerKeys::PUSH_TO,
+                to,
+                PushKeys::ONLY_DYNAMIC,
+                "OnlyDynRecs",
+            );
             reason(from, Setting, "wins.only-dynamic", summary).fix(setting, [false])
         } else if record.is_static()
             && there.is_none()
@@ -285,8 +293,8 @@ impl<'a> Case<'a, '_> {
                 "{name} is a static mapping, which {source} withholds from {own} because {own} is \
                  not its partner."
             );
-            reason(from, Setting, "wins.statics-withheld", summary)
-                .suggest([self.add_partner(from, "partners", to)])
+            let fix = self.add_partner(from, ServerKeys::PARTNERS, to);
+            reason(from, Setting, "wins.statics-withheld", summary).suggest([fix])
         } else if let Some((server, _)) =
             partial.filter(|_| !in_scope(ReplicationScope::DomainNames, record))
         {
@@ -331,7 +339,7 @@ impl<'a> Case<'a, '_> {
             self.server_label(owner.0)
         );
         let cause = reason(holder, Setting, "wins.static-blocks-pull", summary);
-        self.report(cause.fix(self.wins_setting(holder, "statics", None), ["[]"]))
+        self.report(cause.fix(self.wins_setting(holder, ServerKeys::STATICS, None), ["[]"]))
     }
 
     /// Reports why `to` lacks `record` although it already knows that version ID, if it does.

@@ -4,9 +4,11 @@
 use super::case::{Case, clock, reason};
 use crate::nameserver::model::inspection::NodeTypeOrigin;
 use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nameserver::model::scenario::NetbiosKeys;
 use crate::nameserver::model::{LeaseOptions, NetbiosNameService};
 use crate::nameserver::netbt_keys::key_of;
 use crate::nbt::NbtClient;
+use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::keywords::in_scope;
 use crate::nbt::model::plan::NbtPlanExt;
 use crate::wins::model::plan::WinsPlanExt;
@@ -39,11 +41,16 @@ impl Case<'_, '_> {
         }
     }
 
+    /// Returns the path of a key in the `nbt` table of `host`.
+    pub(super) fn nbt_path(&self, host: HostId, key: &str) -> String {
+        self.host_path(host, &format!("{}.{key}", NetbiosKeys::NBT))
+    }
+
     /// Returns the path of a key of a standalone or clustered server.
     pub(super) fn wins_path(&self, server: HostId, key: &str) -> String {
         match self.plan.wins_cluster(server) {
             Some(cluster) => format!("{}.{key}", cluster.path),
-            None => self.host_path(server, &format!("wins.{key}")),
+            None => self.host_path(server, &format!("{}.{key}", NetbiosKeys::WINS)),
         }
     }
 
@@ -77,11 +84,11 @@ impl Case<'_, '_> {
         };
         let names = NetBtParameters::NAMES.iter().copied();
         let mut registry = names.chain([NetBtParameters::SCOPE_ID]).find(is_set);
-        let nbt = self.plan.nbt_of(host).filter(|_| key == "servers");
+        let nbt = self.plan.nbt_of(host).filter(|_| key == ClientKeys::SERVERS);
         if nbt.is_some_and(|nbt| nbt.server_addresses != nbt.plain.servers) {
             registry = Some("NameServer");
         }
-        self.setting(self.host_path(host, &format!("nbt.{key}")), value, registry)
+        self.setting(self.nbt_path(host, key), value, registry)
     }
 
     /// Describes a key in the `wins` table of `server`.
@@ -140,7 +147,8 @@ impl Case<'_, '_> {
         mut summary: String,
         also: Option<String>,
     ) -> bool {
-        let setting = self.nbt_setting(host, "node_type", Some(&quoted(keyword_of(node_type))));
+        let setting =
+            self.nbt_setting(host, ClientKeys::NODE_TYPE, Some(&quoted(keyword_of(node_type))));
         if self.has_leased_node_type(host) {
             let question =
                 LeaseOption { host, option: OPTION_NODE_TYPE, wanted: vec![quoted("H")] };
@@ -182,7 +190,8 @@ impl Case<'_, '_> {
             let summary = format!("{summary} A step changed its servers at {}.", clock(step.at));
             return self.report(reason(host, Event, code, summary));
         }
-        let (setting, list) = (self.nbt_setting(host, "servers", None), self.server_list(wanted));
+        let setting = self.nbt_setting(host, ClientKeys::SERVERS, None);
+        let list = self.server_list(wanted);
         let Some(nbt) = self.plan.nbt_of(host) else { return false };
         let is_static = self.plan.uses_wins(host) || nbt.declines_leased_servers;
         let uses_dhcp = self.plan.hosts[host.index()].address.is_unspecified();
@@ -230,7 +239,7 @@ impl Case<'_, '_> {
             let summary = format!("{who} is a B-node{by}, so {consequence}.");
             let list = self.server_list(wanted).filter(|_| !has_servers);
             let servers =
-                list.map(|list| format!("{}={list}", self.host_path(host, "nbt.servers")));
+                list.map(|list| format!("{}={list}", self.nbt_path(host, ClientKeys::SERVERS)));
             self.wrong_node_type((host, NodeType::B), code, summary, servers)
         } else if !has_servers {
             let summary = format!("{who} has no WINS server, so {consequence}.");
@@ -280,7 +289,8 @@ impl Case<'_, '_> {
         };
         let value =
             |scope: &ScopeId| quoted(&if scope.is_none() { "*".into() } else { scope.text() });
-        let setting = self.nbt_setting(host, "scope", (!own.is_none()).then_some(&value(own)));
+        let setting =
+            self.nbt_setting(host, ClientKeys::SCOPE, (!own.is_none()).then_some(&value(own)));
         let is_static = self.plan.nbt_of(host).is_some_and(|nbt| nbt.scope.is_some());
         if self.lease(host).is_some() && !is_static {
             let question = LeaseOption { host, option: OPTION_SCOPE, wanted: vec![value(other)] };
