@@ -30,9 +30,9 @@ impl<'a> Case<'a, '_> {
         let scope = &nbt.config().scope;
         let foreign = holders
             .iter()
-            .find(|it| it.nbt.has_address(address) && it.nbt.config().scope != *scope);
+            .find(|holder| holder.nbt.has_address(address) && holder.nbt.config().scope != *scope);
         if let Some(other) =
-            foreign.filter(|_| holders.iter().all(|it| it.nbt.config().scope != *scope))
+            foreign.filter(|_| holders.iter().all(|holder| holder.nbt.config().scope != *scope))
         {
             return self.other_scope(
                 name,
@@ -45,18 +45,18 @@ impl<'a> Case<'a, '_> {
         {
             return true;
         }
-        let owner = holders.iter().find(|it| it.state != NameState::Conflict);
+        let owner = holders.iter().find(|holder| holder.state != NameState::Conflict);
         if let Some(owner) = owner.filter(|_| {
             method == LookupOutcome::Lmhosts && name.suffix() == Suffix::DOMAIN_CONTROLLERS
         }) {
             return self.controller_omitted(attempt, owner.nbt.address());
         }
-        let is = owner.map_or(String::new(), |it| {
-            format!(", but {} has {}", self.inquiry.name(it.host), it.nbt.address())
+        let is = owner.map_or(String::new(), |owner| {
+            format!(", but {} has {}", self.inquiry.name(owner.host), owner.nbt.address())
         });
         if matches!(method, LookupOutcome::Lmhosts | LookupOutcome::Cache)
             && self.in_lmhosts(attempt, Some(address))
-            && !holders.iter().any(|it| it.nbt.has_address(address))
+            && !holders.iter().any(|holder| holder.nbt.has_address(address))
         {
             let summary = format!(
                 "The LMHOSTS file of {who} maps {name} to {}{is}.",
@@ -71,7 +71,7 @@ impl<'a> Case<'a, '_> {
             });
             return self.report(cause.fix(setting, corrected));
         }
-        if let Some(owner) = holders.iter().find(|it| it.nbt.has_address(address))
+        if let Some(owner) = holders.iter().find(|holder| holder.nbt.has_address(address))
             && self.world.adapters(owner.host).count() > 1
             && !connects(client, address, self.at, self.world)
         {
@@ -94,8 +94,9 @@ impl<'a> Case<'a, '_> {
             let proxy = self.proxy_of(attempt).filter(|_| method == LookupOutcome::Broadcast);
             let by_proxy = proxy.and_then(|proxy| self.attempt(proxy, name, None));
             return self.duplicate(name)
-                || by_proxy
-                    .is_some_and(|it| self.wrong_address(it, LookupOutcome::Cache, address));
+                || by_proxy.is_some_and(|earlier| {
+                    self.wrong_address(earlier, LookupOutcome::Cache, address)
+                });
         };
         let (life, until) = (profile.cache_life, clock(expires));
         let summary = format!(
@@ -158,18 +159,22 @@ impl<'a> Case<'a, '_> {
         found: &[Ipv4Addr],
     ) -> bool {
         let Attempt { client, name, .. } = attempt;
-        let mut all =
-            self.plan.expects.iter().flat_map(|it| it.condition.facts.of::<ExpectedAnswer>());
-        let Some(expected) = all.find(|it| it.name == name && !it.matches(found)) else {
+        let mut all = self
+            .plan
+            .expects
+            .iter()
+            .flat_map(|expectation| expectation.condition.facts.of::<ExpectedAnswer>());
+        let Some(expected) = all.find(|expected| expected.name == name && !expected.matches(found))
+        else {
             return false;
         };
-        if let Some(&address) = found.iter().find(|it| expected.lacks.contains(it)) {
+        if let Some(&address) = found.iter().find(|address| expected.lacks.contains(address)) {
             return self.wrong_address(attempt, method, address);
         }
         let holders = self.holders(name);
         let listed = expected.starts_with.iter().chain(&expected.contains).copied();
         let is_short = expected.count.is_some_and(|count| found.len() < count);
-        let members = holders.iter().map(|it| it.nbt.address()).filter(|_| is_short);
+        let members = holders.iter().map(|holder| holder.nbt.address()).filter(|_| is_short);
         let missing = listed.chain(members).find(|address| !found.contains(address));
         let (who, from_wins) = (
             self.inquiry.name(client),
@@ -194,7 +199,7 @@ impl<'a> Case<'a, '_> {
         };
         let own = self.plan.server_name(server);
         let Some(address) = missing else {
-            let Some(profile) = self.wins(server).map(|it| &it.core().profile) else {
+            let Some(profile) = self.wins(server).map(|wins| &wins.core().profile) else {
                 return false;
             };
             let (key, value, why) = match (profile.randomize_1c, profile.prepend_1b) {
@@ -245,7 +250,8 @@ impl<'a> Case<'a, '_> {
         let (profile, since) = (&nbt.config().profile, started.unwrap_or(self.at));
         let patience = profile.server_timeout * u64::from(profile.server_tries);
         let has_answered = |address| {
-            let query = self.server_at(address).and_then(|it| self.past(it)?.queries.get(&name));
+            let query =
+                self.server_at(address).and_then(|server| self.past(server)?.queries.get(&name));
             query.is_some_and(|&(at, _)| at >= since)
         };
         let Some(&address) = nbt.server_list().first() else { return false };
@@ -268,12 +274,12 @@ impl<'a> Case<'a, '_> {
         }
         if method == LookupOutcome::Lmhosts {
             let mut lines =
-                Vec::from_iter(nbt.config().lmhosts.iter().flat_map(|it| it.mappings()));
-            lines.retain(|it| it.keywords.preload);
+                Vec::from_iter(nbt.config().lmhosts.iter().flat_map(|lmhosts| lmhosts.mappings()));
+            lines.retain(|line| line.keywords.preload);
             let why = if nbt.can_preload(name) {
                 "is in an #INCLUDE file that could not be read when the #PRE lines were loaded"
                     .into()
-            } else if !lines.iter().any(|it| it.name.base() == name.base()) {
+            } else if !lines.iter().any(|line| line.name.base() == name.base()) {
                 "lacks #PRE".into()
             } else if lines.len() > profile.preloads_max as usize {
                 format!("is beyond the limit of {} #PRE lines", profile.preloads_max)

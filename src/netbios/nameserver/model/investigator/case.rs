@@ -192,7 +192,7 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Returns the name of the WINS server at `address`, or else the address.
     pub(super) fn server_label(&self, address: Ipv4Addr) -> String {
-        self.server_at(address).map_or(address.to_string(), |it| self.plan.server_name(it))
+        self.server_at(address).map_or(address.to_string(), |server| self.plan.server_name(server))
     }
 
     /// Lists addresses, each with the host that has it.
@@ -221,8 +221,9 @@ impl<'a, 'i> Case<'a, 'i> {
     ) -> Option<NameRecord> {
         let core = self.wins(server)?.core();
         let wall = self.world.host(self.node(server)).wall(self.at);
-        let is_live = |it: &NameRecord| it.live_members(core.own, wall).next().is_some();
-        self.record(server, name, scope).filter(|it| core.is_active(it, wall) && is_live(it))
+        let is_live = |record: &NameRecord| record.live_members(core.own, wall).next().is_some();
+        self.record(server, name, scope)
+            .filter(|record| core.is_active(record, wall) && is_live(record))
     }
 
     /// Returns the names in the name tables of `host`, including those of its cluster addresses.
@@ -238,7 +239,7 @@ impl<'a, 'i> Case<'a, 'i> {
         let service = self.world.host(host).service::<NetbiosNameService>();
         let mut names = Vec::new();
         for nbt in service.into_iter().flat_map(NetbiosNameService::netbt_clients) {
-            for it in nbt.owned_names().filter(|it| is_wanted(it.name)) {
+            for it in nbt.owned_names().filter(|owned| is_wanted(owned.name)) {
                 names.push(Holder { host, nbt, name: it.name, kind: it.kind, state: it.state });
             }
         }
@@ -263,7 +264,10 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Returns the step that `host` performed at `at`.
     pub(super) fn step_by(&self, host: HostId, at: SimTime) -> Option<&'a StepPlan> {
-        self.plan.steps.iter().find(|it| it.at == at && it.action.performed_by.contains(&host))
+        self.plan
+            .steps
+            .iter()
+            .find(|step| step.at == at && step.action.performed_by.contains(&host))
     }
 
     /// Returns the question why name service packets have not arrived since `since`.
@@ -316,7 +320,7 @@ impl<'a, 'i> Case<'a, 'i> {
         {
             return true;
         }
-        let delay = self.plan.wins_of(server).map(|it| it.starts_after).unwrap_or_default();
+        let delay = self.plan.wins_of(server).map(|wins| wins.starts_after).unwrap_or_default();
         let service = format!("The WINS service on {own}");
         self.report(match stopped {
             _ if wins.is_some() => {
@@ -356,7 +360,7 @@ impl<'a, 'i> Case<'a, 'i> {
         consequence: &str,
     ) -> bool {
         let (who, own) = (self.inquiry.name(host), self.server_label(address));
-        if host_at(address, self.world).is_some_and(|it| self.plan.runs_program(it)) {
+        if host_at(address, self.world).is_some_and(|host| self.plan.runs_program(host)) {
             return self.ask(&self.unreachable(host, address, since), consequence);
         }
         let Some(server) = self.server_at(address) else {

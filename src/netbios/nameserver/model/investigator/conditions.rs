@@ -28,9 +28,9 @@ impl<'a> Case<'a, '_> {
     /// Reports why `condition` does not have the wanted value.
     pub(super) fn failed_condition(&mut self, condition: &NameCondition) -> bool {
         match condition {
-            NameCondition::Record { servers, name, scope, fits, addresses } => {
-                servers.iter().any(|&it| self.unexpected_record(it, *name, scope, fits, addresses))
-            }
+            NameCondition::Record { servers, name, scope, fits, addresses } => servers
+                .iter()
+                .any(|&server| self.unexpected_record(server, *name, scope, fits, addresses)),
             _ if !self.inquiry.is_wanted => false,
             NameCondition::DatabasesAgree(servers) => {
                 servers.iter().any(|&server| {
@@ -51,7 +51,7 @@ impl<'a> Case<'a, '_> {
             NameCondition::OneHolder(Some(name)) => self.duplicate(*name),
             NameCondition::OneHolder(None) => {
                 let mut holders: SortedMap<NetbiosName, u32> = SortedMap::new();
-                for holder in self.all_names().filter(|it| it.kind == NameUse::Unique) {
+                for holder in self.all_names().filter(|holder| holder.kind == NameUse::Unique) {
                     *holders.entry(holder.name).or_default() += 1;
                 }
                 let mut shared = holders
@@ -67,7 +67,7 @@ impl<'a> Case<'a, '_> {
                 hosts
                     .iter()
                     .filter(|host| !is_registered(**host, plan, world))
-                    .any(|&it| self.lacks_names(it))
+                    .any(|&host| self.lacks_names(host))
                     || hosts.iter().any(|&host| self.not_stored(host))
             }
         }
@@ -90,10 +90,10 @@ impl<'a> Case<'a, '_> {
             self.longest_wait((SimTime::ZERO, None))
         } else if metric == LOST_REGISTRATIONS.name {
             self.lost_registration()
-                || servers.any(|it| {
+                || servers.any(|server| {
                     let consequence = "Names stay lost until their hosts refresh them.";
-                    self.wiped(it, SimTime::ZERO, consequence)
-                        || self.restored(it, (SimTime::ZERO, self.at), consequence)
+                    self.wiped(server, SimTime::ZERO, consequence)
+                        || self.restored(server, (SimTime::ZERO, self.at), consequence)
                 })
                 || self.history.found.was_any_overdue(self.at, self.world) && self.found_late()
         } else if metric == NAMES_IN_CONFLICT.name {
@@ -133,9 +133,9 @@ impl<'a> Case<'a, '_> {
         }
         let with_state =
             |record: &NameRecord, state| is_good(Some(&NameRecord { state, ..record.clone() }));
-        let Some(record) = stored
-            .filter(|it| it.is_active() || with_state(it, RecordState::Tombstone) || is_good(None))
-        else {
+        let Some(record) = stored.filter(|record| {
+            record.is_active() || with_state(record, RecordState::Tombstone) || is_good(None)
+        }) else {
             return self.missing_record(server, name, scope);
         };
         let first = record.addresses().next().unwrap_or(Ipv4Addr::UNSPECIFIED);
@@ -144,19 +144,22 @@ impl<'a> Case<'a, '_> {
         } else if is_good(None)
             || [RecordState::Released, RecordState::Tombstone]
                 .into_iter()
-                .any(|it| with_state(&record, it))
+                .any(|state| with_state(&record, state))
         {
             return self.wrong_record(server, &record, first);
-        } else if let Some(&address) = addresses.iter().find(|it| !record.has_address(**it)) {
+        } else if let Some(&address) =
+            addresses.iter().find(|address| !record.has_address(**address))
+        {
             return self.missing_address(server, &record, address);
         } else if let Some(address) =
-            record.addresses().find(|it| !addresses.is_empty() && !addresses.contains(it))
+            record.addresses().find(|address| !addresses.is_empty() && !addresses.contains(address))
         {
             return self.wrong_record(server, &record, address);
         }
-        let mut elsewhere = self.plan.wins_servers().filter_map(|it| self.record(it, name, scope));
+        let mut elsewhere =
+            self.plan.wins_servers().filter_map(|server| self.record(server, name, scope));
         let (own, owner) = (self.plan.server_name(server), self.server_label(record.owner.0));
-        if let Some(better) = elsewhere.find(|it| is_good(Some(it))) {
+        if let Some(better) = elsewhere.find(|record| is_good(Some(record))) {
             self.not_replicated(&better, server)
         } else if self.static_mapping(server, &record, "") {
             true
@@ -182,12 +185,12 @@ impl<'a> Case<'a, '_> {
         if self.static_mapping(server, record, &format!("{own} lacks {address}")) {
             return true;
         } else if let Some(holder) =
-            self.holders(name).into_iter().find(|it| it.nbt.has_address(address))
+            self.holders(name).into_iter().find(|holder| holder.nbt.has_address(address))
         {
             return self.undelivered(holder, server);
         }
         let Some(host) =
-            self.plan.host_refs().find(|it| self.plan.hosts[it.index()].has_address(address))
+            self.plan.host_refs().find(|host| self.plan.hosts[host.index()].has_address(address))
         else {
             return false;
         };
@@ -212,8 +215,9 @@ impl<'a> Case<'a, '_> {
     /// Returns, for each of `servers` that differs from another, the oldest record that it has not
     /// received. The oldest record comes first.
     pub(super) fn differences(&self, servers: &[HostId]) -> Vec<(NameRecord, HostId)> {
-        let is_visible = |it: &NameRecord| it.state != RecordState::Tombstone;
-        let covers = |a: &NameRecord, b: &NameRecord| b.addresses().all(|it| a.has_address(it));
+        let is_visible = |record: &NameRecord| record.state != RecordState::Tombstone;
+        let covers =
+            |a: &NameRecord, b: &NameRecord| b.addresses().all(|address| a.has_address(address));
         let is_alike = |a: &NameRecord, b: Option<&NameRecord>| match b.filter(|b| is_visible(b)) {
             Some(b) if is_visible(a) && a.kind == b.kind => {
                 a.kind == NameKind::Group || covers(a, b) && covers(b, a)
@@ -221,14 +225,15 @@ impl<'a> Case<'a, '_> {
             other => other.is_none() && !is_visible(a),
         };
         // If any two servers differ, one of them differs from the first.
-        let pairs = servers.iter().skip(1).flat_map(|&it| [(servers[0], it), (it, servers[0])]);
+        let pairs =
+            servers.iter().skip(1).flat_map(|&other| [(servers[0], other), (other, servers[0])]);
         let oldest = pairs.filter_map(|(from, to)| {
             let target = self.wins(to)?.core();
             let missing = self.wins(from)?.core().names.unsorted().filter(|record| {
                 let stored = target.names.get(&record.name, &record.scope);
-                let is_older = stored
-                    .as_ref()
-                    .is_some_and(|it| it.owner == record.owner && it.version > record.version);
+                let is_older = stored.as_ref().is_some_and(|copy| {
+                    copy.owner == record.owner && copy.version > record.version
+                });
                 record.state != RecordState::Released
                     && !is_older
                     && !is_alike(record, stored.as_deref())
@@ -248,9 +253,14 @@ impl<'a> Case<'a, '_> {
                 let is_minor = record.name.suffix() != Suffix::SERVER;
                 ((is_seen, is_merged, since, is_minor, record.name), record)
             });
-            ranked.min_by_key(|it| it.0).map(|(rank, record)| (rank, record.into_owned(), to))
+            ranked
+                .min_by_key(|&(rank, _)| rank)
+                .map(|(rank, record)| (rank, record.into_owned(), to))
         });
-        winstorm_base::sorted_by_key(oldest, |it| it.0).into_iter().map(|it| (it.1, it.2)).collect()
+        winstorm_base::sorted_by_key(oldest, |&(rank, ..)| rank)
+            .into_iter()
+            .map(|(_, record, to)| (record, to))
+            .collect()
     }
 
     /// Reports why `server` has released a name that it has granted to a host, if it has.
@@ -271,14 +281,17 @@ impl<'a> Case<'a, '_> {
     fn lost_registration(&mut self) -> bool {
         let is_lost = |holder: &Holder<'_>| {
             let (name, scope) = (holder.name, &holder.nbt.config().scope);
-            let mut records =
-                self.plan.wins_servers().filter_map(|it| self.active_record(it, name, scope));
+            let mut records = self
+                .plan
+                .wins_servers()
+                .filter_map(|server| self.active_record(server, name, scope));
             name.suffix() == Suffix::SERVER
                 && holder.state != NameState::Conflict
                 && holder.nbt.current_server().is_some()
-                && !records.any(|it| it.addresses().any(|address| holder.nbt.has_address(address)))
+                && !records
+                    .any(|record| record.addresses().any(|address| holder.nbt.has_address(address)))
         };
-        let server = self.plan.wins_servers().find(|&it| self.wins(it).is_some());
+        let server = self.plan.wins_servers().find(|&server| self.wins(server).is_some());
         let lost = self.all_names().find(is_lost);
         lost.zip(server).is_some_and(|(holder, server)| self.undelivered(holder, server))
     }
@@ -291,36 +304,45 @@ impl<'a> Case<'a, '_> {
         state: Option<RecordState>,
         within: &CountRange,
     ) -> bool {
-        let matches = |it: &NameRecord| {
-            owner.is_none_or(|owner| it.owner.0 == owner)
-                && state.is_none_or(|state| it.state == state)
+        let matches = |record: &NameRecord| {
+            owner.is_none_or(|owner| record.owner.0 == owner)
+                && state.is_none_or(|state| record.state == state)
         };
         let (counted, others): (Vec<_>, Vec<_>) =
             self.records(server).into_iter().partition(matches);
-        let held = SortedSet::from_iter(self.all_names().map(|it| it.name));
-        let is_abandoned = |it: &&NameRecord| !it.is_static() && !held.contains(&it.name);
+        let held = SortedSet::from_iter(self.all_names().map(|holder| holder.name));
+        let is_abandoned =
+            |record: &&NameRecord| !record.is_static() && !held.contains(&record.name);
         if self.server_down(server, "") {
             return true;
         } else if within.holds(counted.len() as u64) {
             return false;
         } else if within.at_most.is_some_and(|most| counted.len() as u64 > most) {
-            return counted.iter().find(is_abandoned).is_some_and(|it| self.lingering(server, it));
+            return counted
+                .iter()
+                .find(is_abandoned)
+                .is_some_and(|record| self.lingering(server, record));
         } else if state.is_some_and(|state| state != RecordState::Active) {
-            return others.iter().find(is_abandoned).is_some_and(|it| self.lingering(server, it));
+            return others
+                .iter()
+                .find(is_abandoned)
+                .is_some_and(|record| self.lingering(server, record));
         }
         let is_missing = |name, scope: &ScopeId| self.active_record(server, name, scope).is_none();
-        let mut elsewhere = self.plan.wins_servers().flat_map(|it| self.records(it));
-        let record =
-            elsewhere.find(|it| it.is_active() && matches(it) && is_missing(it.name, &it.scope));
-        let holder = self.all_names().find(|it| {
-            it.name.suffix() == Suffix::SERVER && is_missing(it.name, &it.nbt.config().scope)
+        let mut elsewhere = self.plan.wins_servers().flat_map(|server| self.records(server));
+        let record = elsewhere.find(|record| {
+            record.is_active() && matches(record) && is_missing(record.name, &record.scope)
+        });
+        let holder = self.all_names().find(|holder| {
+            holder.name.suffix() == Suffix::SERVER
+                && is_missing(holder.name, &holder.nbt.config().scope)
         });
         match (record, holder) {
             (Some(record), _) => self.missing_record(server, record.name, &record.scope),
             (None, Some(holder)) => self.undelivered(holder, server),
             (None, None) => {
                 let plan = self.plan;
-                plan.host_refs().any(|it| self.host_down(it, "It registers no names."))
+                plan.host_refs().any(|host| self.host_down(host, "It registers no names."))
             }
         }
     }
@@ -328,15 +350,21 @@ impl<'a> Case<'a, '_> {
     /// Reports why `server` knows too few versions of `owner`, if that is so.
     fn owner_behind(&mut self, server: HostId, owner: Owner, within: &CountRange) -> bool {
         let Some(wins) = self.wins(server) else { return self.server_down(server, "") };
-        let known = wins.core().owner_versions().find(|it| it.0 == owner).map_or(0, |it| it.1.0);
-        let mut elsewhere = self.plan.wins_servers().flat_map(|it| self.records(it));
-        let newer = elsewhere.find(|it| {
-            it.owner == owner && it.version.0 > known && it.state != RecordState::Released
+        let known = wins
+            .core()
+            .owner_versions()
+            .find(|&(other, _)| other == owner)
+            .map_or(0, |(_, version)| version.0);
+        let mut elsewhere = self.plan.wins_servers().flat_map(|server| self.records(server));
+        let newer = elsewhere.find(|record| {
+            record.owner == owner
+                && record.version.0 > known
+                && record.state != RecordState::Released
         });
         within.at_least.is_some_and(|least| known < least)
             && match newer {
                 Some(record) => self.not_replicated(&record, server),
-                None => self.server_at(owner.0).is_some_and(|it| self.server_down(it, "")),
+                None => self.server_at(owner.0).is_some_and(|server| self.server_down(server, "")),
             }
     }
 
@@ -346,17 +374,21 @@ impl<'a> Case<'a, '_> {
             return true;
         }
         let mut names = self.names_of(host);
-        names.sort_by_key(|it| {
-            (it.state != NameState::Conflict, it.name.suffix() != Suffix::SERVER)
+        names.sort_by_key(|holder| {
+            (holder.state != NameState::Conflict, holder.name.suffix() != Suffix::SERVER)
         });
         let by_broadcast = NameState::Registered { by: Registrar::Broadcast };
-        let needs_server = |it: &Holder<'_>| {
-            it.state == by_broadcast
-                && it.nbt.current_server().is_some()
-                && it.nbt.resolves_as(&it.name) != NodeType::B
+        let needs_server = |holder: &Holder<'_>| {
+            holder.state == by_broadcast
+                && holder.nbt.current_server().is_some()
+                && holder.nbt.resolves_as(&holder.name) != NodeType::B
         };
-        names.iter().any(|&it| {
-            if needs_server(&it) { self.not_at_server(it, None) } else { self.not_registered(it) }
+        names.iter().any(|&holder| {
+            if needs_server(&holder) {
+                self.not_at_server(holder, None)
+            } else {
+                self.not_registered(holder)
+            }
         })
     }
 
@@ -369,7 +401,7 @@ impl<'a> Case<'a, '_> {
             return self.not_using_wins(host, nbt, &format!("it cannot use {own}"), Some(server));
         };
         let used = self.server_label(current);
-        let place = |address| list.iter().position(|&it| it == address);
+        let place = |address| list.iter().position(|&listed| listed == address);
         if current == address {
             false
         } else if place(address).is_none() {
@@ -385,7 +417,7 @@ impl<'a> Case<'a, '_> {
                  {own} again since it came back."
             );
             self.report(reason(host, Timer, "nbt.not-switched-back", summary))
-        } else if self.server_at(current).and_then(|it| self.wins(it)).is_none() {
+        } else if self.server_at(current).and_then(|server| self.wins(server)).is_none() {
             let summary = format!(
                 "{who} has sent no request since {used} stopped, so it has not yet switched to \
                  {own}."

@@ -33,7 +33,8 @@ impl Case<'_, '_> {
     /// Reports why NetBT is not running on `host`, if that is so. `consequence` is a sentence.
     pub(super) fn netbt_down(&mut self, host: HostId, consequence: &str) -> bool {
         let state = self.world.host(host);
-        let switch = state.service::<NetbiosNameService>().map(|it| it.switch).unwrap_or_default();
+        let switch =
+            state.service::<NetbiosNameService>().map(|service| service.switch).unwrap_or_default();
         let disabled = format!("NetBIOS over TCP/IP is disabled on {}", self.inquiry.name(host));
         let summary = |by| format!("{disabled}{by}. {consequence}").trim_end().to_string();
         // Finding a setting is slow, and NetBT is running in most cases.
@@ -72,13 +73,15 @@ impl Case<'_, '_> {
             return self.not_registered(holder);
         }
         let identities =
-            self.plan.host_refs().filter_map(|it| Some((it, self.plan.identity(it).ok()?)));
+            self.plan.host_refs().filter_map(|host| Some((host, self.plan.identity(host).ok()?)));
         let identities = Vec::from_iter(identities);
         let claims = identities
             .iter()
             .filter(|(_, identity)| identity.startup_names().iter().any(|own| own.name == name));
         let mut claimants = Vec::from_iter(claims.map(|(host, _)| (*host, SimTime::ZERO)));
-        for (at, assignment) in self.plan.facts::<NameAssignment>().filter(|it| it.1.name == name) {
+        for (at, assignment) in
+            self.plan.facts::<NameAssignment>().filter(|(_, fact)| fact.name == name)
+        {
             if let Assignee::Host(host) = assignment.holder {
                 claimants.push((host, at));
             }
@@ -96,16 +99,17 @@ impl Case<'_, '_> {
             }
         }
         let others = self.plan.holders(&SortedSet::from([name]));
-        if !claimants.is_empty() || others.values().any(|it| !it.hosts.is_empty()) {
+        if !claimants.is_empty() || others.values().any(|possible| !possible.hosts.is_empty()) {
             return false;
         }
         let is_named = |own: NetbiosName| own.base() == name.base();
-        if let Some(&(host, _)) = identities.iter().find(|(_, it)| is_named(it.computer))
+        if let Some(&(host, _)) =
+            identities.iter().find(|(_, identity)| is_named(identity.computer))
             && !name.suffix().is_domain_suffix()
         {
             return self.missing_suffix(host, name);
         }
-        let mut members = identities.iter().filter(|(_, it)| is_named(it.domain));
+        let mut members = identities.iter().filter(|(_, identity)| is_named(identity.domain));
         if let (Some(&(host, _)), Suffix::DOMAIN_MASTER | Suffix::DOMAIN_CONTROLLERS) =
             (members.next(), name.suffix())
         {
@@ -146,9 +150,12 @@ impl Case<'_, '_> {
             return true;
         }
         let holders = self.plan.holders(&SortedSet::from([name]));
-        if holders.values().any(|it| !it.hosts.is_empty())
+        if holders.values().any(|possible| !possible.hosts.is_empty())
             || self.plan.virtual_server_named(&name).is_some()
-            || self.plan.facts::<NameAssignment>().any(|(at, it)| it.name == name && at <= self.at)
+            || self
+                .plan
+                .facts::<NameAssignment>()
+                .any(|(at, assignment)| assignment.name == name && at <= self.at)
             || self.pasts().any(|(_, past)| past.removals.contains_key(&name))
         {
             return self.passed(asker, "nbt.name-free", format!("no host currently holds {name}"));
@@ -245,13 +252,14 @@ impl Case<'_, '_> {
         let rivals = self
             .holders(name)
             .into_iter()
-            .filter(|it| it.host == host || it.kind == NameUse::Unique);
-        let settings = Vec::from_iter(rivals.filter_map(|it| self.name_setting(it)));
+            .filter(|rival| rival.host == host || rival.kind == NameUse::Unique);
+        let settings = Vec::from_iter(rivals.filter_map(|rival| self.name_setting(rival)));
         let (Some(record), Some(server)) = (&conflict.record, self.server_at(conflict.by)) else {
             let by = self.describe([conflict.by]);
             let summary = format!("{who} lost {name} at {at}, because {by} objected to its claim.");
             let cause = reason(host, Event, "nbt.name-conflict", summary);
-            return self.report(settings.into_iter().fold(cause, |cause, it| cause.blame(it)));
+            return self
+                .report(settings.into_iter().fold(cause, |cause, setting| cause.blame(setting)));
         };
         let refusal = format!("{} refused {name} to {who} at {at}", self.plan.server_name(server));
         if self.static_mapping(server, record, &refusal) {
@@ -276,7 +284,7 @@ impl Case<'_, '_> {
             false => format!("{refusal}, because {addresses} holds the name as a {kind} record."),
         };
         let cause = reason(server, Event, "wins.name-taken", summary);
-        self.report(settings.into_iter().fold(cause, |cause, it| cause.blame(it)))
+        self.report(settings.into_iter().fold(cause, |cause, setting| cause.blame(setting)))
     }
 
     /// Reports why `holder` has not registered its name with any WINS server. `wanted` is a server
@@ -291,7 +299,7 @@ impl Case<'_, '_> {
         }
         let (who, servers) = (self.inquiry.name(host), nbt.server_list());
         let consequence = format!("{who} could not register {name} with WINS.");
-        if servers.iter().any(|&it| self.server_silent(host, it, self.at, &consequence)) {
+        if servers.iter().any(|&server| self.server_silent(host, server, self.at, &consequence)) {
             return true;
         }
         let fallback = self.clients.fallbacks.get(&host).copied();
@@ -317,10 +325,10 @@ impl Case<'_, '_> {
                 || delayed(self, &consequence).is_some_and(|cause| self.report(cause))
                 || self.still_registering(holder);
         }
-        let past = self.server_at(servers[0]).and_then(|it| self.past(it));
+        let past = self.server_at(servers[0]).and_then(|server| self.past(server));
         // The attempt may be older than `since`, because the time of each attempt is not recorded.
         if let Some(at) =
-            past.and_then(|it| it.queue_full).filter(|&at| at + OVERLOAD_MEMORY >= since)
+            past.and_then(|past| past.queue_full).filter(|&at| at + OVERLOAD_MEMORY >= since)
         {
             question.since = since.min(at);
         }
@@ -346,10 +354,11 @@ impl Case<'_, '_> {
     /// Reports why two running hosts hold the unique `name`, if they do.
     pub(super) fn duplicate(&mut self, name: NetbiosName) -> bool {
         let mut holders = self.holders(name);
-        holders.retain(|it| it.kind == NameUse::Unique && it.state != NameState::Conflict);
+        holders
+            .retain(|holder| holder.kind == NameUse::Unique && holder.state != NameState::Conflict);
         let [first, ref others @ ..] = holders[..] else { return false };
-        let is_rival = |it: &&Holder<'_>| {
-            it.host != first.host && it.nbt.config().scope == first.nbt.config().scope
+        let is_rival = |other: &&Holder<'_>| {
+            other.host != first.host && other.nbt.config().scope == first.nbt.config().scope
         };
         let Some(&second) = others.iter().find(is_rival) else { return false };
         let both = format!(
@@ -374,7 +383,7 @@ impl Case<'_, '_> {
             }
             [Some(server), Some(_)] => return self.undefended(server, [first, second], &both),
             _ if self.shares_subnet(first.host, second.host)
-                && [first, second].iter().all(|it| it.nbt.node_type() == NodeType::B) =>
+                && [first, second].iter().all(|holder| holder.nbt.node_type() == NodeType::B) =>
             {
                 let question = self.unreachable(second.host, first.nbt.address(), SimTime::ZERO);
                 return self.ask(&question, &format!("{both}."));
@@ -389,9 +398,10 @@ impl Case<'_, '_> {
             }
         };
         let cause = reason(second.host, Setting, code, format!("{both}: {why}."));
-        let settings =
-            Vec::from_iter([second, first].into_iter().filter_map(|it| self.name_setting(it)));
-        self.report(settings.into_iter().fold(cause, |cause, it| cause.blame(it)))
+        let settings = Vec::from_iter(
+            [second, first].into_iter().filter_map(|holder| self.name_setting(holder)),
+        );
+        self.report(settings.into_iter().fold(cause, |cause, setting| cause.blame(setting)))
     }
 
     /// Reports why one of `holders` did not defend its name when `server` challenged it, if that is
@@ -401,7 +411,7 @@ impl Case<'_, '_> {
         let challenged = self.past(server).and_then(|past| past.undefended.get(&name));
         let record = self.record(server, name, &nbt.config().scope);
         let loser = record.and_then(|record| {
-            holders.into_iter().find(|it| !record.has_address(it.nbt.address()))
+            holders.into_iter().find(|holder| !record.has_address(holder.nbt.address()))
         });
         let (Some(&until), Some(loser), Some(wins)) = (challenged, loser, self.wins(server)) else {
             return false;

@@ -84,7 +84,7 @@ impl<'a> Case<'a, '_> {
         };
         let is_unwanted = result != LookupResult::Right || !self.inquiry.is_wanted;
         // Of a multihomed host's addresses, the client may have chosen one that it cannot reach.
-        let is_unreachable = |it: &Ipv4Addr| !connects(client, *it, self.at, self.world);
+        let is_unreachable = |address: &Ipv4Addr| !connects(client, *address, self.at, self.world);
         let used = found.iter().copied().find(is_unreachable).unwrap_or(first);
         let is_explained = is_unwanted && self.wrong_address(attempt, method, used)
             || self.unexpected_answer(attempt, method, found)
@@ -108,7 +108,7 @@ impl<'a> Case<'a, '_> {
         let Some(attempt) = self.attempt(client, name, None) else { return false };
         let holders = self.holders(name);
         let is_right = |&address: &Ipv4Addr| {
-            address.is_broadcast() || holders.iter().any(|it| it.nbt.has_address(address))
+            address.is_broadcast() || holders.iter().any(|holder| holder.nbt.has_address(address))
         };
         let cached = attempt
             .nbt
@@ -125,7 +125,7 @@ impl<'a> Case<'a, '_> {
             return record
                 .addresses()
                 .next()
-                .is_some_and(|it| self.wrong_record(server, &record, it));
+                .is_some_and(|address| self.wrong_record(server, &record, address));
         }
         let is_listed = attempt.nbt.config().profile.uses_lmhosts && self.in_lmhosts(attempt, None);
         !is_listed && self.not_found(attempt)
@@ -134,7 +134,7 @@ impl<'a> Case<'a, '_> {
     /// Returns the client's servers, starting with the one in use. A B-node has none.
     pub(super) fn servers_of(&self, Attempt { nbt, name, .. }: Attempt<'_>) -> Vec<Ipv4Addr> {
         let mut servers = nbt.server_list().to_vec();
-        let current = servers.iter().position(|&it| Some(it) == nbt.current_server());
+        let current = servers.iter().position(|&server| Some(server) == nbt.current_server());
         servers.rotate_left(current.unwrap_or(0));
         if nbt.resolves_as(&name) == NodeType::B { Vec::new() } else { servers }
     }
@@ -211,28 +211,30 @@ impl<'a> Case<'a, '_> {
         let Attempt { client, nbt, name, started } = attempt;
         let (who, config) = (self.inquiry.name(client), nbt.config());
         let all = self.holders(name);
-        let holders =
-            Vec::from_iter(all.iter().copied().filter(|it| it.nbt.config().scope == config.scope));
+        let holders = Vec::from_iter(
+            all.iter().copied().filter(|holder| holder.nbt.config().scope == config.scope),
+        );
         let knows = self
             .plan
             .wins_servers()
-            .find(|&it| self.active_record(it, name, &config.scope).is_some());
+            .find(|&server| self.active_record(server, name, &config.scope).is_some());
         let server = self.servers_of(attempt).first().copied();
         let has_servers = server.is_some();
         // A server that is not running has no records, but it still has its static mappings.
         let has_mapping = |&server: &HostId| {
-            let statics = self.plan.wins_of(server).into_iter().flat_map(|it| &it.statics);
-            let mut statics = statics.filter(|it| it.scope == config.scope);
+            let statics = self.plan.wins_of(server).into_iter().flat_map(|wins| &wins.statics);
+            let mut statics = statics.filter(|mapping| mapping.scope == config.scope);
             !has_servers
                 && self.wins(server).is_none()
-                && statics
-                    .any(|it| self.plan.mapped_names(server, it).iter().any(|it| it.name == name))
+                && statics.any(|mapping| {
+                    self.plan.mapped_names(server, mapping).iter().any(|mapped| mapped.name == name)
+                })
         };
         let knows = knows.or_else(|| self.plan.wins_servers().find(has_mapping));
         match (holders.first(), all.first()) {
             _ if knows.is_some() => {}
             (None, Some(other)) => {
-                server.inspect(|&it| self.asks(attempt, it));
+                server.inspect(|&server| self.asks(attempt, server));
                 return self.other_scope(
                     name,
                     (other.host, &other.nbt.config().scope),
@@ -241,12 +243,13 @@ impl<'a> Case<'a, '_> {
             }
             (None, None) if !has_servers => return self.no_holder(client, name),
             (Some(&holder), _) if holder.state == NameState::Conflict => {
-                server.inspect(|&it| self.asks(attempt, it));
+                server.inspect(|&server| self.asks(attempt, server));
                 return self.not_registered(holder);
             }
             _ => {}
         }
-        let neighbor = holders.iter().copied().find(|it| self.shares_subnet(client, it.host));
+        let neighbor =
+            holders.iter().copied().find(|holder| self.shares_subnet(client, holder.host));
         let neighbor = neighbor.filter(|_| nbt.node_type() != NodeType::P);
         if let Some(holder) = neighbor {
             let relies_on_broadcast =
@@ -311,7 +314,7 @@ impl<'a> Case<'a, '_> {
 
     /// Returns the WINS proxy that hears the client's broadcasts, unless the client is one itself.
     pub(super) fn proxy_of(&self, Attempt { client, nbt, .. }: Attempt<'_>) -> Option<HostId> {
-        let is_proxy = |host| self.plan.nbt_of(host).is_some_and(|it| it.profile.proxy);
+        let is_proxy = |host| self.plan.nbt_of(host).is_some_and(|nbt| nbt.profile.proxy);
         if nbt.node_type() == NodeType::P || is_proxy(client) {
             return None;
         }
@@ -343,10 +346,10 @@ impl<'a> Case<'a, '_> {
             return self.netbt_down(proxy, &format!("{who} needs {agent} as its WINS proxy."))
                 || self.attempt(proxy, name, None).is_some_and(|attempt| self.not_found(attempt));
         }
-        let place = holder.map_or(String::new(), |it| {
-            format!(", which does not reach {} on another subnet", self.inquiry.name(it.host))
+        let place = holder.map_or(String::new(), |holder| {
+            format!(", which does not reach {} on another subnet", self.inquiry.name(holder.host))
         });
-        let consequence = match (broadcasts, knows.map(|it| self.plan.server_name(it))) {
+        let consequence = match (broadcasts, knows.map(|server| self.plan.server_name(server))) {
             (false, _) => format!("as a P-node it has no way to look up {name}"),
             (true, Some(server)) => {
                 format!("it never asks {server} for {name} and only sends a broadcast{place}")
@@ -380,7 +383,7 @@ impl<'a> Case<'a, '_> {
             let computer = &self.plan.hosts[holder.host.index()].computer;
             let entry =
                 if is_list { format!("{computer} #PRE #DOM:{}", name.text()) } else { name.text() };
-            let lines = self.plan.source.get(&setting.path).filter(|it| it.text().is_none());
+            let lines = self.plan.source.get(&setting.path).filter(|value| value.text().is_none());
             let lines =
                 lines.map_or(&[][..], Item::items).iter().filter_map(Item::text).map(String::from);
             let lines = quoted_list(lines.chain([format!("{} {entry}", holder.nbt.address())]));
@@ -445,7 +448,8 @@ impl<'a> Case<'a, '_> {
         }
         // If a server has the name, only its response can have been lost.
         let source = first.filter(|&first| matches!(responses[first], Some((_, true))));
-        for &address in &servers[source.map_or(0..first.unwrap_or(servers.len()), |it| it..it + 1)]
+        for &address in
+            &servers[source.map_or(0..first.unwrap_or(servers.len()), |index| index..index + 1)]
         {
             let only = if servers.len() == 1 { "its only WINS server " } else { "" };
             let consequence = format!(
@@ -458,14 +462,15 @@ impl<'a> Case<'a, '_> {
         if found {
             let is_alone =
                 first.is_none() && matches!(servers[..], [only] if self.server_at(only).is_some());
-            let is_spare = |&it: &HostId| {
-                let address = self.plan.server_address(it);
+            let is_spare = |&server: &HostId| {
+                let address = self.plan.server_address(server);
                 !servers.contains(&address)
-                    && self.active_record(it, name, &config.scope).is_some()
+                    && self.active_record(server, name, &config.scope).is_some()
                     && connects(client, address, self.at, self.world)
             };
-            let is_ignored =
-                |it: &HostId| nbt.ignored_servers().contains(&self.plan.server_address(*it));
+            let is_ignored = |server: &HostId| {
+                nbt.ignored_servers().contains(&self.plan.server_address(*server))
+            };
             let ignored = self.plan.wins_servers().filter(is_ignored).find(is_spare);
             if let Some(spare) = ignored.filter(|_| first.is_none()) {
                 let summary = format!(

@@ -31,14 +31,19 @@ impl Case<'_, '_> {
             && !is_set(ServerKeys::PULL_FROM)
             && !self.plan.group_of(to).registry.is_empty();
         let every = self.pull_interval(from, to);
-        self.setting(path, every.as_ref().map(|it| it as _), in_registry.then_some("TimeInterval"))
+        self.setting(
+            path,
+            every.as_ref().map(|interval| interval as _),
+            in_registry.then_some("TimeInterval"),
+        )
     }
 
     /// Blames the pull interval for `wait`, and suggests shorter ones.
     fn shorten(&self, cause: Reason, Wait { from, to, since, until, .. }: Wait) -> Reason {
         let waited = until.unwrap_or(self.at).since(since);
         let limit = self.pull_interval(from, to).map_or(waited, |every| every.min(waited)) / 2;
-        let shorter = INTERVALS.map(SimDuration::from_secs).into_iter().filter(|it| *it < limit);
+        let shorter =
+            INTERVALS.map(SimDuration::from_secs).into_iter().filter(|interval| *interval < limit);
         cause
             .fix(self.interval_setting(from, to), shorter.take(3).map(SimDuration::to_exact_string))
     }
@@ -59,21 +64,24 @@ impl Case<'_, '_> {
         let Wait { from, to, since, until, failure } = wait;
         let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
         let address = self.plan.server_address(from);
-        let replication = self.wins(to).map(|it| it.replication());
-        let mut statuses = replication.into_iter().flat_map(|it| it.partner_statuses());
-        let status = statuses.find(|it| it.partner.address == address && until.is_none());
+        let replication = self.wins(to).map(|wins| wins.replication());
+        let mut statuses =
+            replication.into_iter().flat_map(|replication| replication.partner_statuses());
+        let status = statuses.find(|status| status.partner.address == address && until.is_none());
         let sim_time = |reading| self.sim_time(self.node(to), reading);
-        let next = until.or(status.and_then(|it| it.next_pull).map(sim_time));
+        let next = until.or(status.and_then(|status| status.next_pull).map(sim_time));
         let every = self.pull_interval(from, to);
-        let succeeded = status.and_then(|it| it.last_success).map(sim_time);
-        let failure = failure.filter(|it| succeeded.is_none_or(|at| at < it.at));
+        let succeeded = status.and_then(|status| status.last_success).map(sim_time);
+        let failure = failure.filter(|failure| succeeded.is_none_or(|at| at < failure.at));
         if let Some(PullFailure { at, retries, suspended_until }) = failure {
             let question = self.pull_question(wait, at);
             let refused = self.past(from).into_iter().flat_map(|past| &past.refused);
             let mut refused = refused.filter(|(peer, time)| {
                 **time >= question.since && self.server_at(**peer) == Some(to)
             });
-            if let Some((peer, _)) = refused.find(|it| *it.0 != self.plan.server_address(to)) {
+            if let Some((peer, _)) =
+                refused.find(|&(peer, _)| *peer != self.plan.server_address(to))
+            {
                 let summary = format!(
                     "{source} refuses the pulls of {own}, because they come from its other address \
                      {peer}, which is not listed as a partner."
@@ -106,15 +114,15 @@ impl Case<'_, '_> {
             }
         }
         let got = format!("{source} got {subject} at {}", clock(since));
-        let push = self.partner(from, to).and_then(|it| it.push);
-        let count = push.as_ref().and_then(|it| it.update_count);
+        let push = self.partner(from, to).and_then(|partner| partner.push);
+        let count = push.as_ref().and_then(|push| push.update_count);
         let period = self.profile(from).update_count_period;
         let within = period.map_or(String::new(), |period| format!(" within {period}"));
         let notifies = match count {
             Some(count) => format!("{source} notifies {own} only after {count} changes{within}"),
             None => format!("{source} does not notify {own} of changes"),
         };
-        let pull = self.partner(to, from).and_then(|it| it.pull);
+        let pull = self.partner(to, from).and_then(|partner| partner.pull);
         let Some(every) = every else {
             let summary =
                 format!("{own} has no periodic pull from {source}, and {notifies}; {got}.");
@@ -128,7 +136,7 @@ impl Case<'_, '_> {
             });
         };
         let started = self.started(to);
-        let is_busy = status.is_some_and(|it| it.is_pulling);
+        let is_busy = status.is_some_and(|status| status.is_pulling);
         let due = next.map_or(String::new(), |next| format!(" until {}", clock(next)));
         if is_busy {
             let summary = format!(
@@ -142,7 +150,7 @@ impl Case<'_, '_> {
             let question =
                 Unreachable { since, until: started, ..self.pull_question(wait, started) };
             return self.ask_or_report(&question, reason(to, Event, "wins.started-late", summary));
-        } else if started > since && pull.as_ref().is_some_and(|it| !it.at_start) {
+        } else if started > since && pull.as_ref().is_some_and(|pull| !pull.at_start) {
             let summary = format!(
                 "{own} started at {} without pulling from {source}, because `on_start` is off, and \
                  no pull is due{due}; {got}.",
@@ -158,7 +166,7 @@ impl Case<'_, '_> {
             return self.report(
                 reason(to, Setting, "wins.no-pull-at-start", summary).fix(setting, [true]),
             );
-        } else if pull.is_some_and(|it| it.first_at.is_some())
+        } else if pull.is_some_and(|pull| pull.first_at.is_some())
             && next.is_some_and(|next| next > since.max(started) + every)
         {
             let summary = format!(

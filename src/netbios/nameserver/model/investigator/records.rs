@@ -22,7 +22,9 @@ impl Case<'_, '_> {
         matches: impl Fn(&OperatorAction) -> bool,
     ) -> Option<SimTime> {
         let all = self.plan.facts::<Operation>().filter(|(at, _)| *at <= self.at);
-        all.filter(|(_, it)| it.server == server && matches(&it.action)).map(|it| it.0).max()
+        all.filter(|(_, operation)| operation.server == server && matches(&operation.action))
+            .map(|(at, _)| at)
+            .max()
     }
 
     /// Returns since when `server` has had this version of `record`.
@@ -54,22 +56,25 @@ impl Case<'_, '_> {
             return true;
         }
         let holders = self.holders(name);
-        let mut in_scope = holders.iter().filter(|it| it.nbt.config().scope == *scope);
-        let is_at_server =
-            |it: &&Holder<'_>| matches!(it.state, NameState::Registered { by: Registrar::Wins(_) });
+        let mut in_scope = holders.iter().filter(|holder| holder.nbt.config().scope == *scope);
+        let is_at_server = |holder: &&Holder<'_>| {
+            matches!(holder.state, NameState::Registered { by: Registrar::Wins(_) })
+        };
         if let Some(&holder) = in_scope.clone().find(is_at_server) {
             return self.undelivered(holder, server);
         }
         // A record that this server has released may still be active on its partners.
         let was_removed = self.past(server).is_some_and(|past| past.removals.contains_key(&name));
         // A step can store a record that has no members, and therefore answers no query.
-        let is_empty = |it: &NameRecord| it.is_active() && it.addresses().next().is_none();
-        let elsewhere = self.plan.wins_servers().filter(|&it| it != server).find_map(|it| {
-            self.active_record(it, name, scope)
-                .or_else(|| self.record(it, name, scope).filter(is_empty))
-        });
-        let is_own = |it: &NameRecord| it.owner.0 == self.plan.server_address(server);
-        if let Some(record) = elsewhere.filter(|it| !was_removed || !is_own(it)) {
+        let is_empty =
+            |record: &NameRecord| record.is_active() && record.addresses().next().is_none();
+        let elsewhere =
+            self.plan.wins_servers().filter(|&other| other != server).find_map(|other| {
+                self.active_record(other, name, scope)
+                    .or_else(|| self.record(other, name, scope).filter(is_empty))
+            });
+        let is_own = |record: &NameRecord| record.owner.0 == self.plan.server_address(server);
+        if let Some(record) = elsewhere.filter(|record| !was_removed || !is_own(record)) {
             self.not_replicated(&record, server)
         } else if let Some(&holder) = in_scope.next() {
             self.not_at_server(holder, Some(server))
@@ -83,15 +88,19 @@ impl Case<'_, '_> {
     /// Reports a static mapping that was meant to provide `name` but does not.
     fn missing_mapping(&mut self, server: HostId, name: NetbiosName, scope: &ScopeId) -> bool {
         let plan = self.plan;
-        for other in [server].into_iter().chain(plan.wins_servers().filter(|&it| it != server)) {
+        for other in
+            [server].into_iter().chain(plan.wins_servers().filter(|&other| other != server))
+        {
             let own = self.plan.server_name(other);
-            let mut statics = self.plan.wins_of(other).into_iter().flat_map(|it| &it.statics);
-            let Some(mapping) = statics.find(|it| it.name.base() == name.base()) else { continue };
+            let mut statics = self.plan.wins_of(other).into_iter().flat_map(|wins| &wins.statics);
+            let Some(mapping) = statics.find(|mapping| mapping.name.base() == name.base()) else {
+                continue;
+            };
             let mapped = self.plan.mapped_names(other, mapping);
-            let is_mapped = mapped.iter().any(|it| it.name == name);
+            let is_mapped = mapped.iter().any(|assignment| assignment.name == name);
             let summary = if !is_mapped {
                 let kind = keyword_of(mapping.kind);
-                let names = SortedSet::from_iter(mapped.iter().map(|it| it.name));
+                let names = SortedSet::from_iter(mapped.iter().map(|assignment| assignment.name));
                 let names = abbreviate_list(names);
                 format!(
                     "The static mapping on {own} (kind `{kind}`) creates {names}, but not {name}."
@@ -121,8 +130,9 @@ impl Case<'_, '_> {
         if self.wins(registrar).is_none() {
             return self.stranded(name, registrar, server);
         }
-        let has_holder = |it: &NameRecord| {
-            it.kind == NameKind::Group || it.addresses().any(|address| nbt.has_address(address))
+        let has_holder = |record: &NameRecord| {
+            record.kind == NameKind::Group
+                || record.addresses().any(|address| nbt.has_address(address))
         };
         match self.active_record(registrar, name, &nbt.config().scope) {
             Some(record) if has_holder(&record) => {
@@ -140,7 +150,7 @@ impl Case<'_, '_> {
 
     /// Reports that the member list of `record` is full, if it is.
     pub(super) fn list_full(&mut self, server: HostId, record: &NameRecord) -> bool {
-        let Some(limit) = self.wins(server).map(|it| it.core().profile.members_max) else {
+        let Some(limit) = self.wins(server).map(|wins| wins.core().profile.members_max) else {
             return false;
         };
         let (own, name) = (self.plan.server_name(server), record.name);
@@ -214,7 +224,7 @@ impl Case<'_, '_> {
         let (Some(past), Some(wins)) = (self.past(server), self.wins(server)) else { return false };
         let (who, own) = (self.inquiry.name(host), self.plan.server_name(server));
         let [granted, next] =
-            <[_; 2]>::from(nbt.timers_of(&name)).map(|it| self.sim_time(host, it));
+            <[_; 2]>::from(nbt.timers_of(&name)).map(|time| self.sim_time(host, time));
         let refresh = match next {
             SimTime::MAX => format!("{who} will not refresh the name."),
             _ => format!("{who} does not refresh the name until {}.", clock(next)),
@@ -232,7 +242,7 @@ impl Case<'_, '_> {
         let (client, renewal) = (&nbt.config().profile, profile.renewal_interval);
         let lifetime = profile.lifetime(client.name_ttl);
         let stored = self.record(server, name, &nbt.config().scope);
-        let has_expired = stored.is_some_and(|it| it.state != RecordState::Tombstone)
+        let has_expired = stored.is_some_and(|record| record.state != RecordState::Tombstone)
             && profile.expires_on_time
             && self.at.since(granted) >= lifetime;
         if has_expired && profile.echoes_ttl && next.since(granted) > lifetime {
@@ -328,10 +338,11 @@ impl Case<'_, '_> {
         let time = added.map(|at| format!(" by a step at {}", clock(at)));
         let origin = String::from_iter(place.into_iter().chain(time));
         let entered = if origin.is_empty() { "" } else { ", entered" };
-        let is_refused =
-            |it: &Holder<'_>| !record.addresses().any(|address| it.nbt.has_address(address));
+        let is_refused = |holder: &Holder<'_>| {
+            !record.addresses().any(|address| holder.nbt.has_address(address))
+        };
         let needs_migrate = self.holders(name).iter().any(is_refused)
-            && self.wins(server).is_some_and(|it| !it.core().profile.migrate_on);
+            && self.wins(server).is_some_and(|wins| !wins.core().profile.migrate_on);
         let rule = if needs_migrate {
             " Registrations cannot replace it while `migrate_on` is off."
         } else {
@@ -351,7 +362,10 @@ impl Case<'_, '_> {
             }
         }
         if needs_migrate {
-            let all = self.plan.wins_servers().map(|it| self.wins_path(it, "migrate_on") + "=true");
+            let all = self
+                .plan
+                .wins_servers()
+                .map(|server| self.wins_path(server, "migrate_on") + "=true");
             cause = cause.suggest(all);
         }
         self.report(cause)
@@ -369,10 +383,11 @@ impl Case<'_, '_> {
             return true;
         }
         let mut holders = self.holders(name);
-        holders.retain(|it| it.nbt.config().scope == record.scope);
-        let is_listed = |it: &Holder<'_>| it.nbt.has_address(address);
-        let rival = holders.iter().find(|it| !is_listed(it)).filter(|_| !record.kind.is_group());
-        match (holders.iter().find(|it| is_listed(it)), rival) {
+        holders.retain(|holder| holder.nbt.config().scope == record.scope);
+        let is_listed = |holder: &Holder<'_>| holder.nbt.has_address(address);
+        let rival =
+            holders.iter().find(|holder| !is_listed(holder)).filter(|_| !record.kind.is_group());
+        match (holders.iter().find(|holder| is_listed(holder)), rival) {
             (Some(_), Some(rival)) if rival.state == NameState::Conflict => {
                 self.refused(rival.host, name)
             }
@@ -481,7 +496,7 @@ impl Case<'_, '_> {
             let overdue = SimDuration(wall.0 - record.stamp.0);
             if self
                 .past(server)
-                .and_then(|it| it.scavenged)
+                .and_then(|past| past.scavenged)
                 .is_some_and(|at| self.at.since(at) < overdue)
             {
                 let wait = profile.replica_tombstones_wait;

@@ -20,7 +20,7 @@ use winstorm_wire::NetbiosName;
 impl<'a> Case<'a, '_> {
     /// Returns the entry for `other` in the partner list of `server`.
     pub(super) fn partner(&self, server: HostId, other: HostId) -> Option<Partner> {
-        let is_other = |it: &&Partner| it.address == self.plan.server_address(other);
+        let is_other = |partner: &&Partner| partner.address == self.plan.server_address(other);
         match self.wins(server) {
             Some(wins) => wins.replication().partners().iter().find(is_other).cloned(),
             None => {
@@ -45,8 +45,10 @@ impl<'a> Case<'a, '_> {
 
     /// Returns whether the partner lists let records flow from `from` to `to`.
     fn can_flow(&self, from: HostId, to: HostId) -> bool {
-        self.partner(to, from).is_some_and(|it| it.pull.is_some()) && self.admits(from, to)
-            || self.partner(from, to).is_some_and(|it| it.push.is_some()) && self.admits(to, from)
+        self.partner(to, from).is_some_and(|partner| partner.pull.is_some())
+            && self.admits(from, to)
+            || self.partner(from, to).is_some_and(|partner| partner.push.is_some())
+                && self.admits(to, from)
     }
 
     /// Returns the first hop of the shortest partner path to `target` from a server for which `has`
@@ -75,13 +77,15 @@ impl<'a> Case<'a, '_> {
     pub(super) fn not_replicated(&mut self, record: &NameRecord, target: HostId) -> bool {
         let name = record.name;
         let copy = |server| {
-            self.record(server, name, &record.scope).filter(|it| {
-                it.state == record.state
-                    && record.addresses().all(|address| it.has_address(address))
+            self.record(server, name, &record.scope).filter(|copy| {
+                copy.state == record.state
+                    && record.addresses().all(|address| copy.has_address(address))
             })
         };
-        let others = self.plan.wins_servers().filter(|&it| it != target && copy(it).is_some());
-        let source = others.min_by_key(|&it| self.plan.server_address(it) != record.owner.0);
+        let others =
+            self.plan.wins_servers().filter(|&server| server != target && copy(server).is_some());
+        let source =
+            others.min_by_key(|&server| self.plan.server_address(server) != record.owner.0);
         let hop = self.first_hop(|server| copy(server).is_some(), target);
         let Some([from, to]) = hop.or(source.map(|from| [from, target])) else {
             return false;
@@ -89,7 +93,7 @@ impl<'a> Case<'a, '_> {
         let record = copy(from).expect("the hop starts at a server that has the record");
         let since = self.had_since(from, &record);
         let old = self.active_record(to, name, &record.scope);
-        let is_move = old.is_some_and(|it| it.kind.has_single_holder());
+        let is_move = old.is_some_and(|old| old.kind.has_single_holder());
         let subject = match record.state {
             RecordState::Tombstone => format!("the tombstone of {name}"),
             _ if is_move => format!("the new address of {name}"),
@@ -102,7 +106,8 @@ impl<'a> Case<'a, '_> {
         };
         self.passed(from, "wins.source-has-record", has);
         let since = since.unwrap_or(SimTime::ZERO);
-        let failure = self.past(to).and_then(|it| it.failures.get(&self.plan.server_address(from)));
+        let failure =
+            self.past(to).and_then(|past| past.failures.get(&self.plan.server_address(from)));
         let wait = Wait { from, to, since, until: None, failure: failure.copied() };
         let consequence = format!("{own} cannot pull {subject} from {source}.");
         self.not_partners(from, to, &subject)
@@ -140,7 +145,8 @@ impl<'a> Case<'a, '_> {
     pub(super) fn add_partner(&self, server: HostId, key: &str, other: HostId) -> String {
         let path = self.wins_path(server, key);
         let listed = self.plan.source.get(&path).map_or(&[][..], Item::items).iter();
-        let listed = listed.filter_map(|it| it.or_key(PartnerKeys::HOST)?.text()).map(String::from);
+        let listed =
+            listed.filter_map(|entry| entry.or_key(PartnerKeys::HOST)?.text()).map(String::from);
         format!("{path}={}", quoted_list(listed.chain([self.plan.server_name(other)])))
     }
 
@@ -153,7 +159,8 @@ impl<'a> Case<'a, '_> {
             let to = self.server_at(peer)?;
             let failure = self.past(to)?.failures.get(&self.plan.server_address(from));
             let is_now = at == self.at && hosts.contains(&self.node(from))
-                || failure.is_some_and(|it| it.at == self.at) && hosts.contains(&self.node(to));
+                || failure.is_some_and(|failure| failure.at == self.at)
+                    && hosts.contains(&self.node(to));
             self.partner(to, from)?.pull.filter(|_| is_now).map(|_| (from, to))
         });
         pair.is_some_and(|(from, to)| self.not_partners(from, to, "Every record"))
@@ -163,7 +170,7 @@ impl<'a> Case<'a, '_> {
     fn not_partners(&mut self, from: HostId, to: HostId, subject: &str) -> bool {
         let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
         let (there, here) = (self.partner(from, to), self.partner(to, from));
-        let pulls = here.as_ref().is_some_and(|it| it.pull.is_some());
+        let pulls = here.as_ref().is_some_and(|partner| partner.pull.is_some());
         let (server, code, summary) = if self.can_flow(from, to) {
             return false;
         } else if pulls {
@@ -186,7 +193,8 @@ impl<'a> Case<'a, '_> {
             );
             (to, "wins.no-pull-partner", summary)
         };
-        let changed = self.operated(server, |it| matches!(it, OperatorAction::SetPartners(_)));
+        let changed =
+            self.operated(server, |action| matches!(action, OperatorAction::SetPartners(_)));
         if let Some(at) = changed.map(clock) {
             let who = self.plan.server_name(server);
             let summary = format!("{summary} A step replaced the partners of {who} at {at}.");
@@ -217,10 +225,12 @@ impl<'a> Case<'a, '_> {
     ) -> Option<String> {
         let (path, name) = (self.wins_path(server, list), self.plan.server_name(other));
         let entries = self.plan.source.get(&path)?.items();
-        let sets = |it: &Item| it.keys().get(key).is_some();
-        let named = entries.iter().position(|it| it.keys().text(PartnerKeys::HOST) == Some(&name));
+        let sets = |entry: &Item| entry.keys().get(key).is_some();
+        let named =
+            entries.iter().position(|entry| entry.keys().text(PartnerKeys::HOST) == Some(&name));
         // A single entry may select its partners with a pattern.
-        let index = named.or((entries.len() == 1).then_some(0)).filter(|&it| sets(&entries[it]))?;
+        let index =
+            named.or((entries.len() == 1).then_some(0)).filter(|&index| sets(&entries[index]))?;
         Some(format!("{path}.{}.{key}", index + 1))
     }
 
@@ -245,14 +255,17 @@ impl<'a> Case<'a, '_> {
         let (profile, there) = (self.profile(to), self.partner(from, to));
         let is_partial = |&(server, other): &(HostId, HostId)| {
             let (profile, partner) = (self.profile(server), self.partner(server, other));
-            let is_limited = partner.is_some_and(|it| it.replicates != ReplicationScope::All);
+            let is_limited =
+                partner.is_some_and(|partner| partner.replicates != ReplicationScope::All);
             profile.knows_replication_type && (profile.only_domain_names || is_limited)
         };
         let partial = [(from, to), (to, from)].into_iter().find(is_partial);
-        let partners = self.wins(to).map_or(&[][..], |it| it.replication().partners());
-        let place = partners.iter().position(|it| it.address == self.plan.server_address(from));
-        let owners =
-            self.wins(to).map(|it| Vec::from_iter(it.core().owner_versions().map(|it| it.0)));
+        let partners = self.wins(to).map_or(&[][..], |wins| wins.replication().partners());
+        let place =
+            partners.iter().position(|partner| partner.address == self.plan.server_address(from));
+        let owners = self
+            .wins(to)
+            .map(|wins| Vec::from_iter(wins.core().owner_versions().map(|(owner, _)| owner)));
         let has_no_room =
             |all: Vec<_>| !all.contains(&record.owner) && all.len() >= profile.owners_max;
         let cause = if !owner_wanted(profile, record.owner) {
@@ -272,7 +285,9 @@ impl<'a> Case<'a, '_> {
                 Some(&false),
             ))
         } else if record.is_static()
-            && there.as_ref().is_some_and(|it| it.push.as_ref().is_some_and(|it| it.only_dynamic))
+            && there
+                .as_ref()
+                .is_some_and(|partner| partner.push.as_ref().is_some_and(|push| push.only_dynamic))
         {
             let summary = format!(
                 "{name} is a static mapping, and {source} sends only dynamic records to {own}."
@@ -328,7 +343,8 @@ impl<'a> Case<'a, '_> {
 
     /// Reports the static record at which the pulls of `to` from `from` fail, if there is one.
     fn blocked(&mut self, from: HostId, to: HostId, subject: &str) -> bool {
-        let blocker = self.past(to).and_then(|it| it.blockers.get(&self.plan.server_address(from)));
+        let blocker =
+            self.past(to).and_then(|past| past.blockers.get(&self.plan.server_address(from)));
         let Some(&(name, owner)) = blocker else { return false };
         let holder = self.server_at(owner.0).unwrap_or(from);
         let summary = format!(
@@ -344,7 +360,7 @@ impl<'a> Case<'a, '_> {
 
     /// Reports why `to` lacks `record` although it already knows that version ID, if it does.
     fn rejected(&mut self, from: HostId, to: HostId, record: &NameRecord) -> bool {
-        let Some(core) = self.wins(to).map(|it| it.core()) else { return false };
+        let Some(core) = self.wins(to).map(|wins| wins.core()) else { return false };
         let (name, version) = (record.name, record.version);
         let known = if core.own == record.owner {
             core.own_maximum()
@@ -352,7 +368,7 @@ impl<'a> Case<'a, '_> {
             core.names.maximum(record.owner)
         };
         let past = self.past(to);
-        if let Some(&at) = past.and_then(|it| it.unstored.get(&name)) {
+        if let Some(&at) = past.and_then(|past| past.unstored.get(&name)) {
             let summary = format!(
                 "{} pulled {name} from {} at {}, but rejected the replica as invalid.",
                 self.plan.server_name(to),
@@ -364,7 +380,8 @@ impl<'a> Case<'a, '_> {
             return false;
         }
         let (own, owner) = (self.plan.server_name(to), self.server_label(record.owner.0));
-        let assigned = self.server_at(record.owner.0).and_then(|it| self.had_since(it, record));
+        let assigned =
+            self.server_at(record.owner.0).and_then(|owner| self.had_since(owner, record));
         let reuse =
             self.had_since(to, record).zip(assigned).filter(|(seen, assigned)| seen < assigned);
         let stored = self.record(to, name, &record.scope);
@@ -381,8 +398,9 @@ impl<'a> Case<'a, '_> {
                 {
                     return true;
                 }
-                let start =
-                    self.server_at(record.owner.0).map(|it| self.wins_path(it, "version_start"));
+                let start = self
+                    .server_at(record.owner.0)
+                    .map(|owner| self.wins_path(owner, "version_start"));
                 let cause = reason(from, Event, "wins.version-reused", summary);
                 return self
                     .report(cause.suggest(start.map(|path| format!("{path}={}", known.next()))));
@@ -404,9 +422,9 @@ impl<'a> Case<'a, '_> {
                 (Event, "wins.version-skipped", summary)
             }
             None => {
-                let removal = past.and_then(|it| it.removals.get(&name));
-                let lost = removal.map_or(String::new(), |it| {
-                    format!(" Its record ceased to be active at {}.", clock(it.at))
+                let removal = past.and_then(|past| past.removals.get(&name));
+                let lost = removal.map_or(String::new(), |removal| {
+                    format!(" Its record ceased to be active at {}.", clock(removal.at))
                 });
                 let summary = format!(
                     "{own} lacks version {version} of {owner} ({name}), but already knows versions \

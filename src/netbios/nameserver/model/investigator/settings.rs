@@ -65,7 +65,8 @@ impl Case<'_, '_> {
         // Durations are displayed with spaces, which the scenario syntax does not need.
         let value = value.map(|value| value.to_string().replace(' ', ""));
         let value = self.plan.source.get(&path).map(write_value).or(value);
-        let origin = registry.map_or(Origin::Default, |it| Origin::Registry { value: it.into() });
+        let origin =
+            registry.map_or(Origin::Default, |name| Origin::Registry { value: name.into() });
         self.inquiry.setting(path, value, origin)
     }
 
@@ -79,8 +80,9 @@ impl Case<'_, '_> {
         let system = self.world.host(host).system();
         let is_set = |name: &&str| {
             key_of(name) == Some(key)
-                && system
-                    .is_some_and(|it| it.registry().get(&known_key(PARAMETERS), name).is_some())
+                && system.is_some_and(|system| {
+                    system.registry().get(&known_key(PARAMETERS), name).is_some()
+                })
         };
         let names = NetBtParameters::NAMES.iter().copied();
         let mut registry = names.chain([NetBtParameters::SCOPE_ID]).find(is_set);
@@ -121,20 +123,21 @@ impl Case<'_, '_> {
         let on_host = question.wanted.first().map(|value| format!("{}={value}", own.path));
         if let Some(cause) = self.inquiry.ask(&question) {
             cause.summary = format!("{summary} {}", cause.summary);
-            cause.candidates.extend(on_host.map(|it| vec![it]));
+            cause.candidates.extend(on_host.map(|fix| vec![fix]));
             return true;
         }
         let origin = vec![Origin::Lease { server: "the DHCP server".into(), option }];
         let cause = reason(host, Setting, code, summary).blame(BlamedSetting { origin, ..own });
-        self.report(on_host.into_iter().fold(cause, |cause, it| cause.suggest([it])))
+        self.report(on_host.into_iter().fold(cause, |cause, fix| cause.suggest([fix])))
     }
 
     /// Returns whether the node type of `host` comes from its lease.
     fn has_leased_node_type(&self, host: HostId) -> bool {
         let host = self.world.host(host);
-        let registry = host.system().map(|it| it.registry());
-        let origin =
-            host.service().and_then(|it: &NetbiosNameService| it.node_type_origin(registry));
+        let registry = host.system().map(|system| system.registry());
+        let origin = host
+            .service()
+            .and_then(|service: &NetbiosNameService| service.node_type_origin(registry));
         origin == Some(NodeTypeOrigin::Lease)
     }
 
@@ -154,7 +157,10 @@ impl Case<'_, '_> {
                 LeaseOption { host, option: OPTION_NODE_TYPE, wanted: vec![quoted("H")] };
             return self.blame_lease(question, code, summary, setting);
         }
-        let leased = self.lease(host).and_then(|it| it.node_type).filter(|&it| it != node_type);
+        let leased = self
+            .lease(host)
+            .and_then(|lease| lease.node_type)
+            .filter(|&leased| leased != node_type);
         if let Some(leased) = leased.map(keyword_of) {
             summary =
                 format!("{summary} Its static node type overrides the {leased} in its lease.");
@@ -196,14 +202,15 @@ impl Case<'_, '_> {
         let is_static = self.plan.uses_wins(host) || nbt.declines_leased_servers;
         let uses_dhcp = self.plan.hosts[host.index()].address.is_unspecified();
         let cause = |note: &str| reason(host, Setting, code, format!("{summary}{note}"));
-        let cause = match self.lease(host).map(|it| &it.name_servers) {
+        let cause = match self.lease(host).map(|lease| &lease.name_servers) {
             Some(_) if !is_static => {
                 let question =
                     LeaseOption { host, option: OPTION_SERVERS, wanted: Vec::from_iter(list) };
                 return self.blame_lease(question, code, summary, setting);
             }
             Some(leased) if !leased.is_empty() && leased[..] != nbt.server_addresses[..] => {
-                let leased = abbreviate_list(leased.iter().map(|&it| self.server_label(it)));
+                let leased =
+                    abbreviate_list(leased.iter().map(|&address| self.server_label(address)));
                 cause(&format!(
                     " Its static server list overrides the one in its lease ({leased})."
                 ))
@@ -268,21 +275,25 @@ impl Case<'_, '_> {
             true => " without a scope".to_string(),
             false => in_scope(scope).replacen("scope", "the NetBIOS scope", 1),
         };
-        let asker = client
-            .map_or("the name is needed".into(), |it| format!("{} asks", self.inquiry.name(it)));
+        let asker = client.map_or("the name is needed".into(), |client| {
+            format!("{} asks", self.inquiry.name(client))
+        });
         let (who, held, asked) = (self.inquiry.name(holder), phrase(has), phrase(wanted));
-        let server =
-            self.plan.wins_servers().find(|&it| self.active_record(it, name, has).is_some());
-        let summary = match server.map(|it| self.plan.server_name(it)) {
+        let server = self
+            .plan
+            .wins_servers()
+            .find(|&server| self.active_record(server, name, has).is_some());
+        let summary = match server.map(|server| self.plan.server_name(server)) {
             Some(own) => format!("{own} has {name}{held} (from {who}), but {asker}{asked}."),
             None => format!("{who} has {name}{held}, but {asker}{asked}."),
         };
         // The side to blame has the rarer scope or, in a tie, is the one that has a scope at all.
-        let clients = self.plan.host_refs().filter(|&it| self.plan.server_on(it).is_none());
+        let clients = self.plan.host_refs().filter(|&host| self.plan.server_on(host).is_none());
         let scopes = Vec::from_iter(
-            clients.filter_map(|it| Some(&self.world.host(it).nbt()?.config().scope)),
+            clients.filter_map(|host| Some(&self.world.host(host).nbt()?.config().scope)),
         );
-        let rank = |own: &ScopeId| (scopes.iter().filter(|it| **it == own).count(), own.is_none());
+        let rank =
+            |own: &ScopeId| (scopes.iter().filter(|scope| **scope == own).count(), own.is_none());
         let (host, own, other) = match client {
             Some(client) if rank(wanted) <= rank(has) => (client, wanted, has),
             _ => (holder, has, wanted),
