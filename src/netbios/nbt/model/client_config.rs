@@ -238,7 +238,7 @@ fn read_servers(
     // The overrides are not yet in the profile. A lower limit only leaves listed servers unused, so
     // it does not count here.
     let mut limit = usize::from(nbt.profile.servers_max);
-    let servers_max = keys.parameters.entry("servers_max");
+    let servers_max = keys.parameters.entry("servers_max"); // TODO(55)
     if let Some(entry) = servers_max
         && let Some(written) = usize::from_item(&entry.node, &usize::KIND)
     {

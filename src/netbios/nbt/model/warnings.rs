@@ -19,23 +19,23 @@ use winstorm_wire::name_service::{ENTRIES_MAX, NodeType};
 
 /// The keys that matter only to a client with an LMHOSTS file.
 const LMHOSTS_KEYS: &[&str] = &[
-    "uses_lmhosts",
-    "lmhosts_timeout",
-    "preloads_max",
-    "domain_lines_max",
-    "reads_all_alternates",
-    "joins_multihomed_lines",
-    "preloads_before_network",
+    "uses_lmhosts",            // TODO(55)
+    "lmhosts_timeout",         // TODO(55)
+    "preloads_max",            // TODO(55)
+    "domain_lines_max",        // TODO(55)
+    "reads_all_alternates",    // TODO(55)
+    "joins_multihomed_lines",  // TODO(55)
+    "preloads_before_network", // TODO(55)
 ];
 /// The keys that matter only to a client with several adapters.
 const MULTIHOMED_KEYS: &[&str] =
-    &["skips_multihomed_refresh", "releases_first_adapter", "reregisters_first_adapter"];
+    &["skips_multihomed_refresh", "releases_first_adapter", "reregisters_first_adapter"]; // TODO(55)
 /// The scenario keys that affect only a client that uses WINS servers.
 const SERVER_KEYS: &[&str] =
-    &["proxy", "server_timeout", "server_tries", "servers_max", "wins_down"];
+    &["proxy", "server_timeout", "server_tries", "servers_max", "wins_down"]; // TODO(55)
 /// The keys that matter only to a client that broadcasts.
 const BROADCAST_KEYS: &[&str] =
-    &["broadcast_timeout", "broadcast_tries", "overwrite_demand", "repeats_broadcast_claim"];
+    &["broadcast_timeout", "broadcast_tries", "overwrite_demand", "repeats_broadcast_claim"]; // TODO(55)
 
 /// Checks the finished plan and adds all warnings about NetBT clients.
 pub(crate) fn warn_about_clients(builder: &mut PlanBuilder<'_>) {
@@ -175,10 +175,10 @@ fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostId, table: &Tab
         }
     };
     if !has_lease {
-        warn(&["follows_dhcp", "static_servers_make_h"], "the host does not use DHCP");
+        warn(&["follows_dhcp", "static_servers_make_h"], "the host does not use DHCP"); // TODO(55)
     }
     if !may_be_m {
-        warn(&["swaps_for_each_name"], "the host is not an M-node");
+        warn(&["swaps_for_each_name"], "the host is not an M-node"); // TODO(55)
     }
     if !has_lmhosts {
         warn(LMHOSTS_KEYS, "the host has no `lmhosts`");
@@ -187,10 +187,10 @@ fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostId, table: &Tab
         warn(&[ClientKeys::LMHOSTS], "LMHOSTS lookup is disabled");
     }
     if !proxy {
-        warn(&["proxy_checks_claims"], "the host is not a `proxy`");
+        warn(&["proxy_checks_claims"], "the host is not a `proxy`"); // TODO(55)
     }
     if !has_scope {
-        warn(&["capitalizes_scope"], "the host has no `scope`");
+        warn(&["capitalizes_scope"], "the host has no `scope`"); // TODO(55)
     }
     if !is_multihomed {
         warn(MULTIHOMED_KEYS, "the host has only one adapter");

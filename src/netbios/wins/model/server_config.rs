@@ -242,7 +242,7 @@ pub fn read_wins_server(
         // The message starts with the key whose value is out of range.
         let written = table.get(text.split(' ').next().unwrap_or_default());
         let description = builder.service_values(host, winstorm_registry::services::wins::SERVICE);
-        let span = written.map_or(table.span("renewal_interval"), |node| node.span);
+        let span = written.map_or(table.span("renewal_interval"), |node| node.span); // TODO(55)
         let in_registry =
             registry_limit(builder, &description, &text).filter(|_| written.is_none());
         let mut diagnostic = in_registry.unwrap_or(Diagnostic::new(span, text));

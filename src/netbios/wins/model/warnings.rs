@@ -50,7 +50,7 @@ pub fn warn_unused_partner_settings(builder: &mut PlanBuilder<'_>, host: HostId,
     let replicates = gets_partners_later
         || !(wins.pull_from.is_empty() && wins.push_to.is_empty())
         || !wins.profile.only_configured_partners;
-    let pull_retries = keys.parameters.entry("pull_retries");
+    let pull_retries = keys.parameters.entry("pull_retries"); // TODO(55)
     if replicates && wins.profile.pull_retry_step.is_some() {
         builder.warn_no_effect(pull_retries, "`pull_retry_step` is set");
     }
@@ -62,7 +62,7 @@ pub fn warn_unused_partner_settings(builder: &mut PlanBuilder<'_>, host: HostId,
         builder.warn_no_effect(defaults.push_after_changes.entry, "no push partner uses it");
     }
     if !replicates {
-        let associations = keys.parameters.entry("persistent_associations");
+        let associations = keys.parameters.entry("persistent_associations"); // TODO(55)
         for entry in [pull_retries, keys.persona_non_grata.entry, associations] {
             builder.warn_no_effect(entry, "the server has no partners");
         }

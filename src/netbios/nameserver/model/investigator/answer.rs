@@ -94,8 +94,8 @@ impl<'a> Case<'a, '_> {
             let proxy = self.proxy_of(attempt).filter(|_| method == LookupOutcome::Broadcast);
             let by_proxy = proxy.and_then(|proxy| self.attempt(proxy, name, None));
             return self.duplicate(name)
-                || by_proxy.is_some_and(|earlier| {
-                    self.wrong_address(earlier, LookupOutcome::Cache, address)
+                || by_proxy.is_some_and(|relayed| {
+                    self.wrong_address(relayed, LookupOutcome::Cache, address)
                 });
         };
         let (life, until) = (profile.cache_life, clock(expires));
@@ -103,7 +103,7 @@ impl<'a> Case<'a, '_> {
             "{who} keeps the old address {address} of {name} in its name cache for {life}, until \
              {until}{is}."
         );
-        let setting = self.nbt_setting(client, "cache_life", Some(&life));
+        let setting = self.nbt_setting(client, "cache_life", Some(&life)); // TODO(55)
         self.report(reason(client, Timer, "nbt.cached-address", summary).fix(setting, ["0s"]))
     }
 
@@ -144,7 +144,7 @@ impl<'a> Case<'a, '_> {
                 "nbt.lmhosts-line-unused",
                 format!("but uses at most {most} #DOM lines, preloaded ones first, and so omits"),
             )
-            .fix(self.nbt_setting(client, "domain_lines_max", Some(&most)), [25])
+            .fix(self.nbt_setting(client, "domain_lines_max", Some(&most)), [25]) // TODO(55)
         } else {
             cause("nbt.no-lmhosts-entry", "which has no #DOM line for".into())
                 .blame(self.nbt_setting(client, ClientKeys::LMHOSTS, None))
@@ -208,12 +208,12 @@ impl<'a> Case<'a, '_> {
                 {
                     return false;
                 }
-                (true, _) => ("randomize_1c", true, "rotates the list at random"),
+                (true, _) => ("randomize_1c", true, "rotates the list at random"), // TODO(55)
                 (_, false) => {
-                    ("prepend_1b", false, "does not put the primary domain controller first")
+                    ("prepend_1b", false, "does not put the primary domain controller first") // TODO(55)
                 }
                 (_, true) => (
-                    "prepend_1b",
+                    "prepend_1b", // TODO(55)
                     true,
                     "puts the primary domain controller first, and then its own clients",
                 ),
@@ -235,7 +235,7 @@ impl<'a> Case<'a, '_> {
                     "{who} keeps an answer for {name} without {address} in its name cache for \
                      {life}."
                 );
-                let setting = self.nbt_setting(client, "cache_life", Some(&life));
+                let setting = self.nbt_setting(client, "cache_life", Some(&life)); // TODO(55)
                 self.report(
                     reason(client, Timer, "nbt.cached-address", summary).fix(setting, ["0s"]),
                 )

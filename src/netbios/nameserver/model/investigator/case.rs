@@ -374,7 +374,7 @@ impl<'a, 'i> Case<'a, 'i> {
             return true;
         } else if self.wins(server).is_some_and(|wins| wins.core().paused) {
             let summary = format!("{own} answers no requests until its first pull has succeeded.");
-            let setting = self.wins_setting(server, "pause_until_replicated", Some(&true));
+            let setting = self.wins_setting(server, "pause_until_replicated", Some(&true)); // TODO(55)
             let cause = reason(server, Setting, "wins.paused-until-replicated", summary);
             return self.report(cause.fix(setting, [false]));
         } else if self.ask(&self.unreachable(host, address, since), consequence)

@@ -341,7 +341,7 @@ impl Case<'_, '_> {
              again until {}.",
             clock(next)
         );
-        let retry = format!("{}=1min", self.nbt_path(host, "initial_refresh"));
+        let retry = format!("{}=1min", self.nbt_path(host, "initial_refresh")); // TODO(55)
         let gave_up = format!(
             "{who} gave up registering {name}, and does not try again until {}.",
             clock(next)
@@ -424,7 +424,7 @@ impl Case<'_, '_> {
         };
         let (tries, every) =
             (wins.core().profile.challenge_tries, wins.core().profile.challenge_interval);
-        let setting = self.wins_setting(server, "challenge_interval", Some(&every));
+        let setting = self.wins_setting(server, "challenge_interval", Some(&every)); // TODO(55)
         let summary = format!(
             "{both}: the challenge by {own} ({tries} tries, {every} apart at first) ended at {} \
              before {who} had answered.",

@@ -202,7 +202,7 @@ impl<'a> Case<'a, '_> {
         } else {
             let summary = format!("{has}, but LMHOSTS lookup is disabled on {who}.");
             reason(client, Setting, "nbt.lmhosts-disabled", summary)
-                .fix(self.nbt_setting(client, "uses_lmhosts", Some(&false)), [true])
+                .fix(self.nbt_setting(client, "uses_lmhosts", Some(&false)), [true]) // TODO(55)
         })
     }
 
@@ -356,7 +356,7 @@ impl<'a> Case<'a, '_> {
             }
             (true, None) => format!("it looks up {name} only by broadcast{place}"),
         };
-        let setting = |host| self.nbt_setting(host, "proxy", None);
+        let setting = |host| self.nbt_setting(host, "proxy", None); // TODO(55)
         let mut meant = self.plan.by_group().map(|(host, _)| (host, setting(host)));
         let meant = meant.find(|(host, setting)| *host != client && setting.value.is_some());
         if let Some((host, setting)) = meant
@@ -437,7 +437,7 @@ impl<'a> Case<'a, '_> {
                         "{who} accepts the negative response of {own} and does not ask {other}, \
                          which has {name}."
                     );
-                    let setting = self.nbt_setting(client, "asks_next_on_negative", Some(&false));
+                    let setting = self.nbt_setting(client, "asks_next_on_negative", Some(&false)); // TODO(55)
                     return self.report(
                         reason(client, Setting, "nbt.negative-is-final", summary)
                             .fix(setting, [true]),
@@ -479,7 +479,7 @@ impl<'a> Case<'a, '_> {
                     profile.servers_max,
                     self.plan.server_name(spare)
                 );
-                let setting = self.nbt_setting(client, "servers_max", Some(&profile.servers_max));
+                let setting = self.nbt_setting(client, "servers_max", Some(&profile.servers_max)); // TODO(55)
                 let needed = servers.len() + nbt.ignored_servers().len();
                 self.report(
                     reason(client, Setting, "nbt.server-ignored", summary).fix(setting, [needed]),
@@ -500,7 +500,7 @@ impl<'a> Case<'a, '_> {
                 clock(resumes),
                 clock(suspended)
             );
-            let setting = self.nbt_setting(client, "wins_down", Some(&profile.wins_down));
+            let setting = self.nbt_setting(client, "wins_down", Some(&profile.wins_down)); // TODO(55)
             return self.report(
                 reason(client, Timer, "nbt.servers-suspended", summary).fix(setting, ["0s"]),
             );
@@ -511,7 +511,7 @@ impl<'a> Case<'a, '_> {
             "{who} waits only {patience} for a WINS server, and {own} did not answer in that time."
         );
         if started.is_some() && (source.is_some() || patience < SimDuration::from_secs(1)) {
-            let setting = self.nbt_setting(client, "server_timeout", Some(&profile.server_timeout));
+            let setting = self.nbt_setting(client, "server_timeout", Some(&profile.server_timeout)); // TODO(55)
             return self.report(
                 reason(client, Timer, "nbt.answer-too-late", summary)
                     .fix(setting, ["1500ms", "10s"]),

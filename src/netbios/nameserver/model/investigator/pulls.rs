@@ -96,7 +96,7 @@ impl Case<'_, '_> {
                     clock(end)
                 );
                 let cause = reason(to, Timer, "wins.pulls-suspended", summary);
-                let setting = self.wins_setting(to, "pull_retries", Some(&retries));
+                let setting = self.wins_setting(to, "pull_retries", Some(&retries)); // TODO(55)
                 return self.report(self.shorten(cause.fix(setting, [1000]), wait));
             } else if at >= since {
                 let backs_off = self.profile(to).pull_retry_step.is_some();

@@ -158,7 +158,7 @@ impl Case<'_, '_> {
             "The record of {name} on {own} is full: it holds at most {limit} addresses, and each \
              further one replaces an older one."
         );
-        let setting = self.wins_setting(server, "members_max", Some(&limit));
+        let setting = self.wins_setting(server, "members_max", Some(&limit)); // TODO(55)
         let larger = Some(MEMBERS_MAX).filter(|&most| most > limit);
         let cause = reason(server, Setting, "wins.member-list-full", summary).fix(setting, larger);
         record.kind.has_member_list() && record.members.len() >= limit && self.report(cause)
@@ -250,7 +250,7 @@ impl Case<'_, '_> {
                 "{own} kept {name} for only {lifetime}, but confirmed the longer TTL that {who} \
                  requested. {refresh}"
             );
-            let setting = self.wins_setting(server, "ttl_max", Some(&lifetime));
+            let setting = self.wins_setting(server, "ttl_max", Some(&lifetime)); // TODO(55)
             return self
                 .report(reason(server, Setting, "wins.expired", summary).fix(setting, ["6d"]));
         } else if has_expired && !past.removals.contains_key(&name) {
@@ -270,11 +270,11 @@ impl Case<'_, '_> {
                     "{own} was overloaded and acknowledged {name} without storing it (burst \
                      handling)"
                 );
-                let setting = self.wins_setting(server, "burst_handling", Some(&true));
+                let setting = self.wins_setting(server, "burst_handling", Some(&true)); // TODO(55)
                 self.report(cause(Event, "wins.burst-not-stored", text).fix(setting, [false]))
             } else if let Some(at) = stopped.map(clock) {
                 let text = format!("{own} lost its record of {name} when WINS stopped at {at}");
-                let strict = format!("{}=strict", self.wins_path(server, "commit"));
+                let strict = format!("{}=strict", self.wins_path(server, "commit")); // TODO(55)
                 self.report(cause(Event, "wins.lost-in-restart", text).suggest([strict]))
             } else {
                 false
@@ -291,8 +291,8 @@ impl Case<'_, '_> {
         }
         let expired = format!("{name} expired on {own} at {at} (renewal interval {renewal})");
         let (key, value, every) = match client.refresh_every {
-            Some(every) => ("refresh_every", every, every),
-            None => ("ttl_min", client.ttl_min, client.ttl_min / 2),
+            Some(every) => ("refresh_every", every, every), // TODO(55)
+            None => ("ttl_min", client.ttl_min, client.ttl_min / 2), // TODO(55)
         };
         if every >= renewal {
             let summary =
@@ -300,7 +300,7 @@ impl Case<'_, '_> {
             let cause = reason(host, Setting, "nbt.refresh-too-rare", summary)
                 .fix(self.nbt_setting(host, key, Some(&value)), [(renewal / 2).to_exact_string()])
                 .fix(
-                    self.wins_setting(server, "renewal_interval", Some(&renewal)),
+                    self.wins_setting(server, "renewal_interval", Some(&renewal)), // TODO(55)
                     [(every * 2).to_exact_string()],
                 );
             return self.report(cause);
@@ -365,7 +365,7 @@ impl Case<'_, '_> {
             let all = self
                 .plan
                 .wins_servers()
-                .map(|server| self.wins_path(server, "migrate_on") + "=true");
+                .map(|server| self.wins_path(server, "migrate_on") + "=true"); // TODO(55)
             cause = cause.suggest(all);
         }
         self.report(cause)
@@ -471,19 +471,19 @@ impl Case<'_, '_> {
         let (code, key, interval, state) = match record.state {
             RecordState::Active => (
                 "wins.not-expired",
-                "renewal_interval",
+                "renewal_interval", // TODO(55)
                 profile.renewal_interval,
                 "was not released by its host, so it stays active",
             ),
             RecordState::Released => (
                 "wins.not-tombstoned",
-                "extinction_interval",
+                "extinction_interval", // TODO(55)
                 profile.extinction_interval,
                 "is released, which does not replicate, and stays so",
             ),
             RecordState::Tombstone => (
                 "wins.not-deleted",
-                "extinction_timeout",
+                "extinction_timeout", // TODO(55)
                 profile.extinction_timeout,
                 "stays a tombstone",
             ),
@@ -502,7 +502,7 @@ impl Case<'_, '_> {
                 let wait = profile.replica_tombstones_wait;
                 let summary =
                     format!("{subject} stays a tombstone until {own} has been running for {wait}.");
-                let setting = self.wins_setting(server, "replica_tombstones_wait", Some(&wait));
+                let setting = self.wins_setting(server, "replica_tombstones_wait", Some(&wait)); // TODO(55)
                 let is_young =
                     self.at.since(self.sim_time(self.node(server), wins.core().started)) < wait;
                 return record.state == RecordState::Tombstone
@@ -514,7 +514,7 @@ impl Case<'_, '_> {
                 "{subject} has expired, but {own} scavenges only every {every}, counted from the \
                  start of the service."
             );
-            let setting = self.wins_setting(server, "scavenge_every", Some(&every));
+            let setting = self.wins_setting(server, "scavenge_every", Some(&every)); // TODO(55)
             let cause = reason(server, Timer, "wins.scavenging-not-due", summary);
             return self.report(cause.fix(setting, ["10min", "1min"]));
         }

@@ -281,7 +281,7 @@ impl<'a> Case<'a, '_> {
             let summary = format!("{name} is a static mapping, and {source} sends none of those.");
             reason(from, Setting, "wins.statics-withheld", summary).blame(self.wins_setting(
                 from,
-                "sends_statics",
+                "sends_statics", // TODO(55)
                 Some(&false),
             ))
         } else if record.is_static()
@@ -326,7 +326,7 @@ impl<'a> Case<'a, '_> {
                 pluralize(most as u64, "partner")
             );
             reason(to, Setting, "wins.too-many-partners", summary)
-                .fix(self.wins_setting(to, "partners_max", Some(&most)), [partners.len()])
+                .fix(self.wins_setting(to, "partners_max", Some(&most)), [partners.len()]) // TODO(55)
         } else if owners.is_some_and(has_no_room) {
             let most = profile.owners_max;
             let summary = format!(
@@ -334,7 +334,7 @@ impl<'a> Case<'a, '_> {
                 pluralize(most as u64, "owner")
             );
             reason(to, Setting, "wins.too-many-owners", summary)
-                .fix(self.wins_setting(to, "owners_max", Some(&most)), [1_000_000])
+                .fix(self.wins_setting(to, "owners_max", Some(&most)), [1_000_000]) // TODO(55)
         } else {
             return false;
         };
@@ -400,7 +400,7 @@ impl<'a> Case<'a, '_> {
                 }
                 let start = self
                     .server_at(record.owner.0)
-                    .map(|owner| self.wins_path(owner, "version_start"));
+                    .map(|owner| self.wins_path(owner, "version_start")); // TODO(55)
                 let cause = reason(from, Event, "wins.version-reused", summary);
                 return self
                     .report(cause.suggest(start.map(|path| format!("{path}={}", known.next()))));
@@ -463,7 +463,7 @@ impl<'a> Case<'a, '_> {
             "{own} lost its record of {name} when WINS stopped at {}. {consequence}",
             clock(stopped)
         );
-        let strict = format!("{}=strict", self.wins_path(owner, "commit"));
+        let strict = format!("{}=strict", self.wins_path(owner, "commit")); // TODO(55)
         self.report(reason(owner, Event, "wins.lost-in-restart", summary).suggest([strict]))
     }
 }

@@ -218,7 +218,7 @@ impl Case<'_, '_> {
             }
             None if uses_dhcp && !is_static && !nbt.profile.follows_dhcp => {
                 cause(" It ignores the WINS servers of a DHCP lease (`follows_dhcp` is false).")
-                    .blame(self.nbt_setting(host, "follows_dhcp", Some(&false)))
+                    .blame(self.nbt_setting(host, "follows_dhcp", Some(&false))) // TODO(55)
             }
             _ => cause(""),
         };
@@ -256,7 +256,7 @@ impl Case<'_, '_> {
                 "{who} has stopped using its only WINS server after an unanswered registration \
                  (Q155501), so {consequence}."
             );
-            let setting = self.nbt_setting(host, "single_server_stays_b", Some(&true));
+            let setting = self.nbt_setting(host, "single_server_stays_b", Some(&true)); // TODO(55)
             self.report(reason(host, Event, "nbt.server-given-up", summary).fix(setting, [false]))
         } else {
             false

@@ -64,7 +64,7 @@ impl Case<'_, '_> {
         }
         let summary =
             format!("{who} waited {took} for {old} before it switched to {new} at {}.", clock(at));
-        let setting = self.nbt_setting(client, "server_timeout", Some(&timeout));
+        let setting = self.nbt_setting(client, "server_timeout", Some(&timeout)); // TODO(55)
         let shorter = [timeout / 3, timeout / 10].map(SimDuration::to_exact_string);
         self.report(reason(client, Timer, "nbt.server-timeout", summary).fix(setting, shorter))
     }

@@ -55,7 +55,7 @@ impl Case<'_, '_> {
                 "{own} was overloaded and acknowledged {name} without storing it (burst handling). \
                  {consequence}"
             );
-            let setting = self.wins_setting(server, "burst_handling", Some(&true));
+            let setting = self.wins_setting(server, "burst_handling", Some(&true)); // TODO(55)
             let cause = reason(server, Event, "wins.burst-not-stored", summary);
             return self.report(cause.fix(setting, [false]));
         }
@@ -148,7 +148,7 @@ impl Case<'_, '_> {
         if request == RetryPolicy::ProgramQuery && profile.daemon.is_some() {
             return self.report(cause);
         }
-        let setting = self.nbt_setting(client, "server_timeout", Some(&timeout));
+        let setting = self.nbt_setting(client, "server_timeout", Some(&timeout)); // TODO(55)
         let shorter = [3, 10].map(|divisor| {
             SimDuration::from_millis((timeout.nanos() / 1_000_000 / divisor).max(1))
                 .to_exact_string()
