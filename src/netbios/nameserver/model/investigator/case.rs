@@ -8,6 +8,7 @@ use crate::nbt::model::history::NbtHistory;
 use crate::nbt::{NameState, NameUse, NbtClient};
 use crate::wins::model::current::{current_host, wins_at};
 use crate::wins::model::history::WinsHistory;
+use crate::wins::model::keywords::ServerKeys;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{NameRecord, WinsServer};
 use std::any::Any;
@@ -191,7 +192,7 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Returns the name of the WINS server at `address`, or else the address.
     pub(super) fn server_label(&self, address: Ipv4Addr) -> String {
-        self.server_at(address).map_or(address.to_string(), |it| self.plan.server_name(it))
+        self.server_at(address).map_or(address.to_string(), |server| self.plan.server_name(server))
     }
 
     /// Lists addresses, each with the host that has it.
@@ -220,8 +221,9 @@ impl<'a, 'i> Case<'a, 'i> {
     ) -> Option<NameRecord> {
         let core = self.wins(server)?.core();
         let wall = self.world.host(self.node(server)).wall(self.at);
-        let is_live = |it: &NameRecord| it.live_members(core.own, wall).next().is_some();
-        self.record(server, name, scope).filter(|it| core.is_active(it, wall) && is_live(it))
+        let is_live = |record: &NameRecord| record.live_members(core.own, wall).next().is_some();
+        self.record(server, name, scope)
+            .filter(|record| core.is_active(record, wall) && is_live(record))
     }
 
     /// Returns the names in the name tables of `host`, including those of its cluster addresses.
@@ -237,7 +239,7 @@ impl<'a, 'i> Case<'a, 'i> {
         let service = self.world.host(host).service::<NetbiosNameService>();
         let mut names = Vec::new();
         for nbt in service.into_iter().flat_map(NetbiosNameService::netbt_clients) {
-            for it in nbt.owned_names().filter(|it| is_wanted(it.name)) {
+            for it in nbt.owned_names().filter(|owned| is_wanted(owned.name)) {
                 names.push(Holder { host, nbt, name: it.name, kind: it.kind, state: it.state });
             }
         }
@@ -262,7 +264,10 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Returns the step that `host` performed at `at`.
     pub(super) fn step_by(&self, host: HostId, at: SimTime) -> Option<&'a StepPlan> {
-        self.plan.steps.iter().find(|it| it.at == at && it.action.performed_by.contains(&host))
+        self.plan
+            .steps
+            .iter()
+            .find(|step| step.at == at && step.action.performed_by.contains(&host))
     }
 
     /// Returns the question why name service packets have not arrived since `since`.
@@ -315,14 +320,14 @@ impl<'a, 'i> Case<'a, 'i> {
         {
             return true;
         }
-        let delay = self.plan.wins_of(server).map(|it| it.starts_after).unwrap_or_default();
+        let delay = self.plan.wins_of(server).map(|wins| wins.starts_after).unwrap_or_default();
         let service = format!("The WINS service on {own}");
         self.report(match stopped {
             _ if wins.is_some() => {
                 let text = format!("{service} cannot start with its PersonaNonGrata list");
                 cause(Setting, "wins.persona-list-too-long", text).blame(self.wins_setting(
                     server,
-                    "persona_non_grata",
+                    ServerKeys::PERSONA_NON_GRATA,
                     None,
                 ))
             }
@@ -332,7 +337,7 @@ impl<'a, 'i> Case<'a, 'i> {
             }
             _ if !delay.is_zero() => {
                 let text = format!("{service} starts only {delay} after the host");
-                let setting = self.wins_setting(server, "starts_after", Some(&delay));
+                let setting = self.wins_setting(server, ServerKeys::STARTS_AFTER, Some(&delay));
                 cause(Timer, "wins.start-delayed", text).fix(setting, ["0s"])
             }
             Some(at) => {
@@ -355,7 +360,7 @@ impl<'a, 'i> Case<'a, 'i> {
         consequence: &str,
     ) -> bool {
         let (who, own) = (self.inquiry.name(host), self.server_label(address));
-        if host_at(address, self.world).is_some_and(|it| self.plan.runs_program(it)) {
+        if host_at(address, self.world).is_some_and(|host| self.plan.runs_program(host)) {
             return self.ask(&self.unreachable(host, address, since), consequence);
         }
         let Some(server) = self.server_at(address) else {
@@ -369,7 +374,7 @@ impl<'a, 'i> Case<'a, 'i> {
             return true;
         } else if self.wins(server).is_some_and(|wins| wins.core().paused) {
             let summary = format!("{own} answers no requests until its first pull has succeeded.");
-            let setting = self.wins_setting(server, "pause_until_replicated", Some(&true));
+            let setting = self.wins_setting(server, "pause_until_replicated", Some(&true)); // TODO(55)
             let cause = reason(server, Setting, "wins.paused-until-replicated", summary);
             return self.report(cause.fix(setting, [false]));
         } else if self.ask(&self.unreachable(host, address, since), consequence)

@@ -4,6 +4,7 @@ use super::case::{Case, Holder, clock, reason};
 use super::queues::Queue;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::model::ground_truth::connects;
+use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::plan::NbtPlanExt;
 use crate::nbt::model::resolver::ResolverHook;
 use crate::nbt::{NameState, NbtClient};
@@ -83,7 +84,7 @@ impl<'a> Case<'a, '_> {
         };
         let is_unwanted = result != LookupResult::Right || !self.inquiry.is_wanted;
         // Of a multihomed host's addresses, the client may have chosen one that it cannot reach.
-        let is_unreachable = |it: &Ipv4Addr| !connects(client, *it, self.at, self.world);
+        let is_unreachable = |address: &Ipv4Addr| !connects(client, *address, self.at, self.world);
         let used = found.iter().copied().find(is_unreachable).unwrap_or(first);
         let is_explained = is_unwanted && self.wrong_address(attempt, method, used)
             || self.unexpected_answer(attempt, method, found)
@@ -107,7 +108,7 @@ impl<'a> Case<'a, '_> {
         let Some(attempt) = self.attempt(client, name, None) else { return false };
         let holders = self.holders(name);
         let is_right = |&address: &Ipv4Addr| {
-            address.is_broadcast() || holders.iter().any(|it| it.nbt.has_address(address))
+            address.is_broadcast() || holders.iter().any(|holder| holder.nbt.has_address(address))
         };
         let cached = attempt
             .nbt
@@ -124,7 +125,7 @@ impl<'a> Case<'a, '_> {
             return record
                 .addresses()
                 .next()
-                .is_some_and(|it| self.wrong_record(server, &record, it));
+                .is_some_and(|address| self.wrong_record(server, &record, address));
         }
         let is_listed = attempt.nbt.config().profile.uses_lmhosts && self.in_lmhosts(attempt, None);
         !is_listed && self.not_found(attempt)
@@ -133,7 +134,7 @@ impl<'a> Case<'a, '_> {
     /// Returns the client's servers, starting with the one in use. A B-node has none.
     pub(super) fn servers_of(&self, Attempt { nbt, name, .. }: Attempt<'_>) -> Vec<Ipv4Addr> {
         let mut servers = nbt.server_list().to_vec();
-        let current = servers.iter().position(|&it| Some(it) == nbt.current_server());
+        let current = servers.iter().position(|&server| Some(server) == nbt.current_server());
         servers.rotate_left(current.unwrap_or(0));
         if nbt.resolves_as(&name) == NodeType::B { Vec::new() } else { servers }
     }
@@ -196,12 +197,12 @@ impl<'a> Case<'a, '_> {
         let has = format!("The LMHOSTS file of {who} has {name}");
         self.report(if nbt.config().profile.uses_lmhosts {
             let summary = format!("{has} only in an #INCLUDE file that {who} could not read.");
-            reason(client, Event, "nbt.lmhosts-include", summary)
-                .blame(self.nbt_setting(client, "lmhosts", None))
+            let setting = self.nbt_setting(client, ClientKeys::LMHOSTS, None);
+            reason(client, Event, "nbt.lmhosts-include", summary).blame(setting)
         } else {
             let summary = format!("{has}, but LMHOSTS lookup is disabled on {who}.");
             reason(client, Setting, "nbt.lmhosts-disabled", summary)
-                .fix(self.nbt_setting(client, "uses_lmhosts", Some(&false)), [true])
+                .fix(self.nbt_setting(client, "uses_lmhosts", Some(&false)), [true]) // TODO(55)
         })
     }
 
@@ -210,28 +211,30 @@ impl<'a> Case<'a, '_> {
         let Attempt { client, nbt, name, started } = attempt;
         let (who, config) = (self.inquiry.name(client), nbt.config());
         let all = self.holders(name);
-        let holders =
-            Vec::from_iter(all.iter().copied().filter(|it| it.nbt.config().scope == config.scope));
+        let holders = Vec::from_iter(
+            all.iter().copied().filter(|holder| holder.nbt.config().scope == config.scope),
+        );
         let knows = self
             .plan
             .wins_servers()
-            .find(|&it| self.active_record(it, name, &config.scope).is_some());
+            .find(|&server| self.active_record(server, name, &config.scope).is_some());
         let server = self.servers_of(attempt).first().copied();
         let has_servers = server.is_some();
         // A server that is not running has no records, but it still has its static mappings.
         let has_mapping = |&server: &HostId| {
-            let statics = self.plan.wins_of(server).into_iter().flat_map(|it| &it.statics);
-            let mut statics = statics.filter(|it| it.scope == config.scope);
+            let statics = self.plan.wins_of(server).into_iter().flat_map(|wins| &wins.statics);
+            let mut statics = statics.filter(|mapping| mapping.scope == config.scope);
             !has_servers
                 && self.wins(server).is_none()
-                && statics
-                    .any(|it| self.plan.mapped_names(server, it).iter().any(|it| it.name == name))
+                && statics.any(|mapping| {
+                    self.plan.mapped_names(server, mapping).iter().any(|mapped| mapped.name == name)
+                })
         };
         let knows = knows.or_else(|| self.plan.wins_servers().find(has_mapping));
         match (holders.first(), all.first()) {
             _ if knows.is_some() => {}
             (None, Some(other)) => {
-                server.inspect(|&it| self.asks(attempt, it));
+                server.inspect(|&server| self.asks(attempt, server));
                 return self.other_scope(
                     name,
                     (other.host, &other.nbt.config().scope),
@@ -240,12 +243,13 @@ impl<'a> Case<'a, '_> {
             }
             (None, None) if !has_servers => return self.no_holder(client, name),
             (Some(&holder), _) if holder.state == NameState::Conflict => {
-                server.inspect(|&it| self.asks(attempt, it));
+                server.inspect(|&server| self.asks(attempt, server));
                 return self.not_registered(holder);
             }
             _ => {}
         }
-        let neighbor = holders.iter().copied().find(|it| self.shares_subnet(client, it.host));
+        let neighbor =
+            holders.iter().copied().find(|holder| self.shares_subnet(client, holder.host));
         let neighbor = neighbor.filter(|_| nbt.node_type() != NodeType::P);
         if let Some(holder) = neighbor {
             let relies_on_broadcast =
@@ -296,7 +300,7 @@ impl<'a> Case<'a, '_> {
                 "{other} is a P-node and ignores broadcasts, but {who} looks up {name} only by \
                  broadcast."
             );
-            let setting = self.nbt_setting(holder.host, "node_type", Some(&"\"P\""));
+            let setting = self.nbt_setting(holder.host, ClientKeys::NODE_TYPE, Some(&"\"P\""));
             return self.report(
                 reason(holder.host, Setting, "nbt.p-node-holder", summary).fix(setting, ["H"]),
             );
@@ -310,7 +314,7 @@ impl<'a> Case<'a, '_> {
 
     /// Returns the WINS proxy that hears the client's broadcasts, unless the client is one itself.
     pub(super) fn proxy_of(&self, Attempt { client, nbt, .. }: Attempt<'_>) -> Option<HostId> {
-        let is_proxy = |host| self.plan.nbt_of(host).is_some_and(|it| it.profile.proxy);
+        let is_proxy = |host| self.plan.nbt_of(host).is_some_and(|nbt| nbt.profile.proxy);
         if nbt.node_type() == NodeType::P || is_proxy(client) {
             return None;
         }
@@ -342,17 +346,17 @@ impl<'a> Case<'a, '_> {
             return self.netbt_down(proxy, &format!("{who} needs {agent} as its WINS proxy."))
                 || self.attempt(proxy, name, None).is_some_and(|attempt| self.not_found(attempt));
         }
-        let place = holder.map_or(String::new(), |it| {
-            format!(", which does not reach {} on another subnet", self.inquiry.name(it.host))
+        let place = holder.map_or(String::new(), |holder| {
+            format!(", which does not reach {} on another subnet", self.inquiry.name(holder.host))
         });
-        let consequence = match (broadcasts, knows.map(|it| self.plan.server_name(it))) {
+        let consequence = match (broadcasts, knows.map(|server| self.plan.server_name(server))) {
             (false, _) => format!("as a P-node it has no way to look up {name}"),
             (true, Some(server)) => {
                 format!("it never asks {server} for {name} and only sends a broadcast{place}")
             }
             (true, None) => format!("it looks up {name} only by broadcast{place}"),
         };
-        let setting = |host| self.nbt_setting(host, "proxy", None);
+        let setting = |host| self.nbt_setting(host, "proxy", None); // TODO(55)
         let mut meant = self.plan.by_group().map(|(host, _)| (host, setting(host)));
         let meant = meant.find(|(host, setting)| *host != client && setting.value.is_some());
         if let Some((host, setting)) = meant
@@ -374,12 +378,12 @@ impl<'a> Case<'a, '_> {
         let has_wins = self.plan.wins_servers().next().is_some();
         let has_file = nbt.config().lmhosts.is_some() && nbt.current_server().is_none();
         if let Some(holder) = holder.filter(|_| has_file || !has_wins) {
-            let setting = self.nbt_setting(client, "lmhosts", None);
+            let setting = self.nbt_setting(client, ClientKeys::LMHOSTS, None);
             let is_list = name.suffix() == Suffix::DOMAIN_CONTROLLERS;
             let computer = &self.plan.hosts[holder.host.index()].computer;
             let entry =
                 if is_list { format!("{computer} #PRE #DOM:{}", name.text()) } else { name.text() };
-            let lines = self.plan.source.get(&setting.path).filter(|it| it.text().is_none());
+            let lines = self.plan.source.get(&setting.path).filter(|value| value.text().is_none());
             let lines =
                 lines.map_or(&[][..], Item::items).iter().filter_map(Item::text).map(String::from);
             let lines = quoted_list(lines.chain([format!("{} {entry}", holder.nbt.address())]));
@@ -433,7 +437,7 @@ impl<'a> Case<'a, '_> {
                         "{who} accepts the negative response of {own} and does not ask {other}, \
                          which has {name}."
                     );
-                    let setting = self.nbt_setting(client, "asks_next_on_negative", Some(&false));
+                    let setting = self.nbt_setting(client, "asks_next_on_negative", Some(&false)); // TODO(55)
                     return self.report(
                         reason(client, Setting, "nbt.negative-is-final", summary)
                             .fix(setting, [true]),
@@ -444,7 +448,8 @@ impl<'a> Case<'a, '_> {
         }
         // If a server has the name, only its response can have been lost.
         let source = first.filter(|&first| matches!(responses[first], Some((_, true))));
-        for &address in &servers[source.map_or(0..first.unwrap_or(servers.len()), |it| it..it + 1)]
+        for &address in
+            &servers[source.map_or(0..first.unwrap_or(servers.len()), |index| index..index + 1)]
         {
             let only = if servers.len() == 1 { "its only WINS server " } else { "" };
             let consequence = format!(
@@ -457,14 +462,15 @@ impl<'a> Case<'a, '_> {
         if found {
             let is_alone =
                 first.is_none() && matches!(servers[..], [only] if self.server_at(only).is_some());
-            let is_spare = |&it: &HostId| {
-                let address = self.plan.server_address(it);
+            let is_spare = |&server: &HostId| {
+                let address = self.plan.server_address(server);
                 !servers.contains(&address)
-                    && self.active_record(it, name, &config.scope).is_some()
+                    && self.active_record(server, name, &config.scope).is_some()
                     && connects(client, address, self.at, self.world)
             };
-            let is_ignored =
-                |it: &HostId| nbt.ignored_servers().contains(&self.plan.server_address(*it));
+            let is_ignored = |server: &HostId| {
+                nbt.ignored_servers().contains(&self.plan.server_address(*server))
+            };
             let ignored = self.plan.wins_servers().filter(is_ignored).find(is_spare);
             if let Some(spare) = ignored.filter(|_| first.is_none()) {
                 let summary = format!(
@@ -473,7 +479,7 @@ impl<'a> Case<'a, '_> {
                     profile.servers_max,
                     self.plan.server_name(spare)
                 );
-                let setting = self.nbt_setting(client, "servers_max", Some(&profile.servers_max));
+                let setting = self.nbt_setting(client, "servers_max", Some(&profile.servers_max)); // TODO(55)
                 let needed = servers.len() + nbt.ignored_servers().len();
                 self.report(
                     reason(client, Setting, "nbt.server-ignored", summary).fix(setting, [needed]),
@@ -494,7 +500,7 @@ impl<'a> Case<'a, '_> {
                 clock(resumes),
                 clock(suspended)
             );
-            let setting = self.nbt_setting(client, "wins_down", Some(&profile.wins_down));
+            let setting = self.nbt_setting(client, "wins_down", Some(&profile.wins_down)); // TODO(55)
             return self.report(
                 reason(client, Timer, "nbt.servers-suspended", summary).fix(setting, ["0s"]),
             );
@@ -505,7 +511,7 @@ impl<'a> Case<'a, '_> {
             "{who} waits only {patience} for a WINS server, and {own} did not answer in that time."
         );
         if started.is_some() && (source.is_some() || patience < SimDuration::from_secs(1)) {
-            let setting = self.nbt_setting(client, "server_timeout", Some(&profile.server_timeout));
+            let setting = self.nbt_setting(client, "server_timeout", Some(&profile.server_timeout)); // TODO(55)
             return self.report(
                 reason(client, Timer, "nbt.answer-too-late", summary)
                     .fix(setting, ["1500ms", "10s"]),

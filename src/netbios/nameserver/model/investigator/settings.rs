@@ -4,9 +4,11 @@
 use super::case::{Case, clock, reason};
 use crate::nameserver::model::inspection::NodeTypeOrigin;
 use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nameserver::model::scenario::NetbiosKeys;
 use crate::nameserver::model::{LeaseOptions, NetbiosNameService};
 use crate::nameserver::netbt_keys::key_of;
 use crate::nbt::NbtClient;
+use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::keywords::in_scope;
 use crate::nbt::model::plan::NbtPlanExt;
 use crate::wins::model::plan::WinsPlanExt;
@@ -39,11 +41,16 @@ impl Case<'_, '_> {
         }
     }
 
+    /// Returns the path of a key in the `nbt` table of `host`.
+    pub(super) fn nbt_path(&self, host: HostId, key: &str) -> String {
+        self.host_path(host, &format!("{}.{key}", NetbiosKeys::NBT))
+    }
+
     /// Returns the path of a key of a standalone or clustered server.
     pub(super) fn wins_path(&self, server: HostId, key: &str) -> String {
         match self.plan.wins_cluster(server) {
             Some(cluster) => format!("{}.{key}", cluster.path),
-            None => self.host_path(server, &format!("wins.{key}")),
+            None => self.host_path(server, &format!("{}.{key}", NetbiosKeys::WINS)),
         }
     }
 
@@ -58,7 +65,8 @@ impl Case<'_, '_> {
         // Durations are displayed with spaces, which the scenario syntax does not need.
         let value = value.map(|value| value.to_string().replace(' ', ""));
         let value = self.plan.source.get(&path).map(write_value).or(value);
-        let origin = registry.map_or(Origin::Default, |it| Origin::Registry { value: it.into() });
+        let origin =
+            registry.map_or(Origin::Default, |name| Origin::Registry { value: name.into() });
         self.inquiry.setting(path, value, origin)
     }
 
@@ -72,16 +80,17 @@ impl Case<'_, '_> {
         let system = self.world.host(host).system();
         let is_set = |name: &&str| {
             key_of(name) == Some(key)
-                && system
-                    .is_some_and(|it| it.registry().get(&known_key(PARAMETERS), name).is_some())
+                && system.is_some_and(|system| {
+                    system.registry().get(&known_key(PARAMETERS), name).is_some()
+                })
         };
         let names = NetBtParameters::NAMES.iter().copied();
         let mut registry = names.chain([NetBtParameters::SCOPE_ID]).find(is_set);
-        let nbt = self.plan.nbt_of(host).filter(|_| key == "servers");
+        let nbt = self.plan.nbt_of(host).filter(|_| key == ClientKeys::SERVERS);
         if nbt.is_some_and(|nbt| nbt.server_addresses != nbt.plain.servers) {
             registry = Some("NameServer");
         }
-        self.setting(self.host_path(host, &format!("nbt.{key}")), value, registry)
+        self.setting(self.nbt_path(host, key), value, registry)
     }
 
     /// Describes a key in the `wins` table of `server`.
@@ -114,20 +123,21 @@ impl Case<'_, '_> {
         let on_host = question.wanted.first().map(|value| format!("{}={value}", own.path));
         if let Some(cause) = self.inquiry.ask(&question) {
             cause.summary = format!("{summary} {}", cause.summary);
-            cause.candidates.extend(on_host.map(|it| vec![it]));
+            cause.candidates.extend(on_host.map(|fix| vec![fix]));
             return true;
         }
         let origin = vec![Origin::Lease { server: "the DHCP server".into(), option }];
         let cause = reason(host, Setting, code, summary).blame(BlamedSetting { origin, ..own });
-        self.report(on_host.into_iter().fold(cause, |cause, it| cause.suggest([it])))
+        self.report(on_host.into_iter().fold(cause, |cause, fix| cause.suggest([fix])))
     }
 
     /// Returns whether the node type of `host` comes from its lease.
     fn has_leased_node_type(&self, host: HostId) -> bool {
         let host = self.world.host(host);
-        let registry = host.system().map(|it| it.registry());
-        let origin =
-            host.service().and_then(|it: &NetbiosNameService| it.node_type_origin(registry));
+        let registry = host.system().map(|system| system.registry());
+        let origin = host
+            .service()
+            .and_then(|service: &NetbiosNameService| service.node_type_origin(registry));
         origin == Some(NodeTypeOrigin::Lease)
     }
 
@@ -140,13 +150,17 @@ impl Case<'_, '_> {
         mut summary: String,
         also: Option<String>,
     ) -> bool {
-        let setting = self.nbt_setting(host, "node_type", Some(&quoted(keyword_of(node_type))));
+        let setting =
+            self.nbt_setting(host, ClientKeys::NODE_TYPE, Some(&quoted(keyword_of(node_type))));
         if self.has_leased_node_type(host) {
             let question =
                 LeaseOption { host, option: OPTION_NODE_TYPE, wanted: vec![quoted("H")] };
             return self.blame_lease(question, code, summary, setting);
         }
-        let leased = self.lease(host).and_then(|it| it.node_type).filter(|&it| it != node_type);
+        let leased = self
+            .lease(host)
+            .and_then(|lease| lease.node_type)
+            .filter(|&leased| leased != node_type);
         if let Some(leased) = leased.map(keyword_of) {
             summary =
                 format!("{summary} Its static node type overrides the {leased} in its lease.");
@@ -182,19 +196,21 @@ impl Case<'_, '_> {
             let summary = format!("{summary} A step changed its servers at {}.", clock(step.at));
             return self.report(reason(host, Event, code, summary));
         }
-        let (setting, list) = (self.nbt_setting(host, "servers", None), self.server_list(wanted));
+        let setting = self.nbt_setting(host, ClientKeys::SERVERS, None);
+        let list = self.server_list(wanted);
         let Some(nbt) = self.plan.nbt_of(host) else { return false };
         let is_static = self.plan.uses_wins(host) || nbt.declines_leased_servers;
         let uses_dhcp = self.plan.hosts[host.index()].address.is_unspecified();
         let cause = |note: &str| reason(host, Setting, code, format!("{summary}{note}"));
-        let cause = match self.lease(host).map(|it| &it.name_servers) {
+        let cause = match self.lease(host).map(|lease| &lease.name_servers) {
             Some(_) if !is_static => {
                 let question =
                     LeaseOption { host, option: OPTION_SERVERS, wanted: Vec::from_iter(list) };
                 return self.blame_lease(question, code, summary, setting);
             }
             Some(leased) if !leased.is_empty() && leased[..] != nbt.server_addresses[..] => {
-                let leased = abbreviate_list(leased.iter().map(|&it| self.server_label(it)));
+                let leased =
+                    abbreviate_list(leased.iter().map(|&address| self.server_label(address)));
                 cause(&format!(
                     " Its static server list overrides the one in its lease ({leased})."
                 ))
@@ -202,7 +218,7 @@ impl Case<'_, '_> {
             }
             None if uses_dhcp && !is_static && !nbt.profile.follows_dhcp => {
                 cause(" It ignores the WINS servers of a DHCP lease (`follows_dhcp` is false).")
-                    .blame(self.nbt_setting(host, "follows_dhcp", Some(&false)))
+                    .blame(self.nbt_setting(host, "follows_dhcp", Some(&false))) // TODO(55)
             }
             _ => cause(""),
         };
@@ -230,7 +246,7 @@ impl Case<'_, '_> {
             let summary = format!("{who} is a B-node{by}, so {consequence}.");
             let list = self.server_list(wanted).filter(|_| !has_servers);
             let servers =
-                list.map(|list| format!("{}={list}", self.host_path(host, "nbt.servers")));
+                list.map(|list| format!("{}={list}", self.nbt_path(host, ClientKeys::SERVERS)));
             self.wrong_node_type((host, NodeType::B), code, summary, servers)
         } else if !has_servers {
             let summary = format!("{who} has no WINS server, so {consequence}.");
@@ -240,7 +256,7 @@ impl Case<'_, '_> {
                 "{who} has stopped using its only WINS server after an unanswered registration \
                  (Q155501), so {consequence}."
             );
-            let setting = self.nbt_setting(host, "single_server_stays_b", Some(&true));
+            let setting = self.nbt_setting(host, "single_server_stays_b", Some(&true)); // TODO(55)
             self.report(reason(host, Event, "nbt.server-given-up", summary).fix(setting, [false]))
         } else {
             false
@@ -259,28 +275,33 @@ impl Case<'_, '_> {
             true => " without a scope".to_string(),
             false => in_scope(scope).replacen("scope", "the NetBIOS scope", 1),
         };
-        let asker = client
-            .map_or("the name is needed".into(), |it| format!("{} asks", self.inquiry.name(it)));
+        let asker = client.map_or("the name is needed".into(), |client| {
+            format!("{} asks", self.inquiry.name(client))
+        });
         let (who, held, asked) = (self.inquiry.name(holder), phrase(has), phrase(wanted));
-        let server =
-            self.plan.wins_servers().find(|&it| self.active_record(it, name, has).is_some());
-        let summary = match server.map(|it| self.plan.server_name(it)) {
+        let server = self
+            .plan
+            .wins_servers()
+            .find(|&server| self.active_record(server, name, has).is_some());
+        let summary = match server.map(|server| self.plan.server_name(server)) {
             Some(own) => format!("{own} has {name}{held} (from {who}), but {asker}{asked}."),
             None => format!("{who} has {name}{held}, but {asker}{asked}."),
         };
         // The side to blame has the rarer scope or, in a tie, is the one that has a scope at all.
-        let clients = self.plan.host_refs().filter(|&it| self.plan.server_on(it).is_none());
+        let clients = self.plan.host_refs().filter(|&host| self.plan.server_on(host).is_none());
         let scopes = Vec::from_iter(
-            clients.filter_map(|it| Some(&self.world.host(it).nbt()?.config().scope)),
+            clients.filter_map(|host| Some(&self.world.host(host).nbt()?.config().scope)),
         );
-        let rank = |own: &ScopeId| (scopes.iter().filter(|it| **it == own).count(), own.is_none());
+        let rank =
+            |own: &ScopeId| (scopes.iter().filter(|scope| **scope == own).count(), own.is_none());
         let (host, own, other) = match client {
             Some(client) if rank(wanted) <= rank(has) => (client, wanted, has),
             _ => (holder, has, wanted),
         };
         let value =
             |scope: &ScopeId| quoted(&if scope.is_none() { "*".into() } else { scope.text() });
-        let setting = self.nbt_setting(host, "scope", (!own.is_none()).then_some(&value(own)));
+        let setting =
+            self.nbt_setting(host, ClientKeys::SCOPE, (!own.is_none()).then_some(&value(own)));
         let is_static = self.plan.nbt_of(host).is_some_and(|nbt| nbt.scope.is_some());
         if self.lease(host).is_some() && !is_static {
             let question = LeaseOption { host, option: OPTION_SCOPE, wanted: vec![value(other)] };
