@@ -5,9 +5,11 @@ use super::current::{
     owner_host_of, owner_impediment, resource, serves_on, state_of,
 };
 use super::explain::{describe_group, describe_resource, node_names};
-use super::grammar::CLUSTER_SELECTOR;
+use super::grammar::SelectorKeys;
 use super::history::observed;
-use super::interval_conditions::{downtime, lost_changes, no_violation, violation_condition};
+use super::interval_conditions::{
+    DowntimeKeys, LostChangesKeys, downtime, lost_changes, no_violation, violation_condition,
+};
 use super::keywords::ANY_CLUSTER;
 use super::lowering::node_of;
 use super::lowering::refs::{
@@ -20,11 +22,11 @@ use super::storage::own_path;
 use super::{ClusterHost, ClusterProtocolEvent, ClusterSite, ClusterWorld, ClusteredHost};
 use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
 use winstorm_base::SortedSet;
+use winstorm_language::{Keys, Spanned};
 use winstorm_registry::{Caller, EVERYONE, KeyPath};
-use winstorm_scenario::document::{Item, Span, Table};
+use winstorm_scenario::document::{Entry, Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
-use winstorm_scenario::parameters::EnumKind;
+use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::serving::{Hung, is_unreachable};
 use winstorm_scenario::{
     Condition, CountRange, DependsOnHistory, Keyword, Offenders, PlanBuilder, View, amounts,
@@ -40,99 +42,24 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         |builder, entry| group_is_online(builder, &entry.node),
     ),
     table_keyword(
-        key("group_owner", Table(&GROUP_OWNER), "The given node owns the given group."),
+        key("group_owner", Table(GroupOwnerKeys::SPEC), "The given node owns the given group."),
         "Cluster Administrator shows this node as the owner of the group.",
-        |builder, table| {
-            let (cluster, group) = group_named(builder, table.get("group")?)?;
-            let node = read_member(builder, cluster, table.get("node")?)?;
-            let owner = node_names(builder, cluster, &[node]);
-            let description = format!("{owner} owns {}", describe_group(builder, cluster, group));
-            let now = move |site: &ClusterSite, world: &World| {
-                site.owner(group) == Some(node)
-                    && site.host(node).is_some_and(|it| world.host(it).state() != HostState::Paused)
-            };
-            Some(on_state(
-                builder,
-                cluster,
-                Subject::Owner(group, node),
-                description,
-                now,
-                move |site, view| {
-                    let state = owner_impediment(group, site, view.world);
-                    let state = state.map_or(String::new(), |state| format!(", which is {state}"));
-                    Some(format!(
-                        "the owner is {}{state}",
-                        node_name(site, site.owner(group), view)
-                    ))
-                },
-            ))
-        },
+        group_owner,
     ),
     table_keyword(
-        key("resource_state", Table(&RESOURCE_STATE), "A resource is in the given state."),
+        key("resource_state", Table(ResourceStateKeys::SPEC), "A resource is in the given state."),
         "Cluster Administrator shows this state in the \"State\" column.",
-        |builder, table| {
-            let (cluster, id) = resource_named(builder, table.get("resource")?)?;
-            let wanted = table.value("state")?;
-            let name = describe_resource(builder, cluster, id);
-            let description = format!("{name} is {}", describe_state(wanted));
-            let state = move |site: &ClusterSite, world: &World| {
-                let owner = owner_host_of(id, site, world)
-                    .filter(|&it| world.host(it).state() != HostState::Paused);
-                match owner.zip(state_of(id, site, world)) {
-                    Some((owner, ResourceState::Online)) if is_unreachable(owner, world) => {
-                        ResourceState::Offline
-                    }
-                    Some((_, state)) => state,
-                    None => ResourceState::Offline,
-                }
-            };
-            let now = move |site: &ClusterSite, world: &World| state(site, world) == wanted;
-            Some(on_state(
-                builder,
-                cluster,
-                Subject::State(id, wanted),
-                description,
-                now,
-                move |site, view| {
-                    let name = name_of(id, site, view.world);
-                    Some(match resource(id, site, view.world) {
-                        None => format!("{name} has been deleted"),
-                        Some(_) => format!("{name} is {}", describe_state(state(site, view.world))),
-                    })
-                },
-            ))
-        },
+        resource_state,
     ),
     table_keyword(
         key(
             "resources_online",
-            Table(&RESOURCES_ONLINE),
+            Table(ResourcesOnlineKeys::SPEC),
             "The number of online resources in a group is within the given limits.",
         ),
         "A large group, such as a file server with a thousand shares, comes online gradually. \
          This condition checks how far it has progressed.",
-        |builder, table| {
-            let range = builder.legacy_count_range(table, ["at_least", "at_most"], true);
-            let (cluster, group) = group_named(builder, table.get("group")?)?;
-            let there = move |site: &ClusterSite, world: &World| {
-                at_owner(group, site, world)
-                    .filter(|_| owner_impediment(group, site, world).is_none())
-                    .map_or(0, |owner| owner.online_in(group)) as u64
-            };
-            let many = amounts::limits(range, "resource");
-            let description =
-                format!("{} has {many} online", describe_group(builder, cluster, group));
-            let now = move |site: &ClusterSite, world: &World| range.holds(there(site, world));
-            Some(on_state(
-                builder,
-                cluster,
-                Subject::Resources(group, range),
-                description,
-                now,
-                move |site, view| Some(format!("{} online", there(site, view.world))),
-            ))
-        },
+        resources_online,
     ),
     keyword(
         key("one_owner", Either(ANY_CLUSTER), "No group is owned by two nodes at once."),
@@ -176,45 +103,21 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key(
             "nodes_up",
-            Table(&NODES_UP),
+            Table(NodesUpKeys::SPEC),
             "The given nodes, or the given number of nodes, are up in a cluster.",
         ),
         "Cluster Administrator shows these nodes without a red cross.",
         |builder, entry| nodes_up(builder, entry.node.table()?, entry.key_span),
     ),
     table_keyword(
-        key("checkpoint_equals", Table(&CHECKPOINT_EQUALS), CHECKPOINT_DOC),
+        key("checkpoint_equals", Table(CheckpointEqualsKeys::SPEC), CHECKPOINT_DOC),
         "If the owner failed now, another node would start the program with the same settings.",
-        |builder, table| {
-            let (cluster, id) = resource_named(builder, table.get("resource")?)?;
-            let key = checkpointed_key(builder, cluster, id, table.get("key"))?;
-            let what = key.as_ref().map_or("every checkpointed key".into(), |k| format!("`{k}`"));
-            let whose = describe_resource(builder, cluster, id);
-            let description =
-                format!("{what} of {whose} is saved and matches the owner's registry");
-            let about = builder.plan.cluster(cluster).hosts.clone();
-            let concerns = |what: &HostEventKind| {
-                let key = matches!(what.protocol_event(), Some(ClusterProtocolEvent::Key { .. }));
-                key || what.moves_roles()
-                    || matches!(
-                        what,
-                        HostEventKind::Registry | HostEventKind::Up | HostEventKind::Down(_)
-                    )
-            };
-            let now = move |view: &View<'_>| {
-                let site = &view.world.clusters()[cluster.index()];
-                Some(checkpoint_equals(site, id, key.as_deref(), view.world).unwrap_or(false))
-            };
-            let check = ClusterCheck(cluster, Subject::Checkpoint(id));
-            let condition = Condition::level(description, about, concerns, now, |_| None);
-            let condition = condition.with_objects(check.1.objects(builder.plan.cluster(cluster)));
-            Some(condition.with_fact(check).with_fact(DependsOnHistory))
-        },
+        checkpoint_condition,
     ),
     keyword(
         key(
             "lost_changes",
-            Table(&LOST_CHANGES),
+            Table(LostChangesKeys::SPEC),
             "The number of lost changes to checkpointed registry keys is within the given limits.",
         ),
         "A setting was changed, but no node has the change after a failover.",
@@ -223,7 +126,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key(
             "downtime",
-            Table(&DOWNTIME),
+            Table(DowntimeKeys::SPEC),
             "The longest downtime of a group is within the given limits.",
         ),
         "This is the longest continuous time for which users could not use the application.",
@@ -249,25 +152,12 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
              bugs.",
         ),
         "The Windows version has a known bug, and nothing else goes wrong.",
-        |builder, entry| {
-            let list = entry.node.or_key("only")?;
-            let names: Vec<Option<String>> =
-                list.items().iter().map(|item| parse_article(builder, item)).collect();
-            let cluster = cluster_named(builder, entry.node.keys().get("cluster"), entry.key_span)?;
-            let except: Option<Vec<String>> = names.into_iter().collect();
-            Some(no_violation(builder, cluster, except?))
-        },
+        violation_only,
     ),
     keyword(
         key("violation_seen", Either(SEEN), SEEN_DOC),
         "The known bug occurs as its Knowledge Base article describes.",
-        |builder, entry| {
-            let quirk = parse_article(builder, entry.node.or_key("by")?)?;
-            let cluster = cluster_named(builder, entry.node.keys().get("cluster"), entry.key_span)?;
-            let name = &builder.plan.cluster(cluster).name;
-            let description = format!("{quirk} causes an invariant violation in cluster {name}");
-            Some(violation_condition(builder, cluster, description, vec![quirk], true))
-        },
+        violation_seen,
     ),
 ];
 
@@ -277,147 +167,201 @@ const CHECKPOINT_DOC: &str =
     "The saved registry checkpoints of a resource match the registry of its owner.";
 const SEEN_DOC: &str = "A known Windows bug, such as Q289863, has caused an invariant violation.";
 /// The forms that the value of `group_online` may take: a table, or just the names of groups.
-const ONLINE: &[Kind] = &[Table(&GROUP_ONLINE), Refs("group")];
+const ONLINE: &[Kind] = &[Table(GroupOnlineKeys::SPEC), Refs("group")];
 /// The value of `violation_only`: a list of articles, or a table that also names the cluster.
-const VIOLATION_ONLY: &[Kind] = &[List(&Text), Table(&VIOLATIONS)];
+const VIOLATION_ONLY: &[Kind] = &[List(&Text), Table(ViolationOnlyKeys::SPEC)];
 /// The value of `violation_seen`: an article, or a table that also names the cluster.
-const SEEN: &[Kind] = &[Text, Table(&VIOLATION)];
+const SEEN: &[Kind] = &[Text, Table(ViolationSeenKeys::SPEC)];
 
-static GROUP_ONLINE: Spec = spec(
-    "a group online condition",
-    &[
-        required_key("group", Refs("group"), "The groups that must be online."),
-        key("on", Ref("host"), "The node on which the groups must be online. Default: any node."),
-    ],
-);
-static GROUP_OWNER: Spec = spec(
-    "a group owner condition",
-    &[
-        required_key("group", Ref("group"), "The cluster group to check."),
-        required_key("node", Ref("host"), "The node that must own the group."),
-    ],
-);
-static RESOURCE_STATE: Spec = spec(
-    "a resource state condition",
-    &[
-        required_key("resource", Ref("resource"), "The cluster resource to check."),
-        required_key("state", ResourceState::KIND, "The state that the resource must be in."),
-    ],
-);
-static RESOURCES_ONLINE: Spec = spec(
-    "an online resource count",
-    &[
-        required_key(
-            "group",
-            Ref("group"),
-            "The group whose resources are counted, including resources that are created during \
-             the run.",
-        ),
-        key(
-            "at_least",
-            Number(0, 65_535),
-            "The smallest count that satisfies the condition. Default: no minimum.",
-        ),
-        key(
-            "at_most",
-            Number(0, 65_535),
-            "The largest count that satisfies the condition. Default: no maximum.",
-        ),
-    ],
-);
-static NODES_UP: Spec = spec(
-    "a nodes up condition",
-    &[
-        CLUSTER_SELECTOR,
-        key(
-            "nodes",
-            Hosts,
-            "The nodes that must be up; other nodes may be up too. Default: no particular nodes.",
-        ),
-        key(
-            "at_least",
-            Number(0, 64),
-            "The smallest count that satisfies the condition. Default: no minimum.",
-        ),
-        key(
-            "at_most",
-            Number(0, 64),
-            "The largest count that satisfies the condition. Default: no maximum.",
-        ),
-    ],
-);
-static CHECKPOINT_EQUALS: Spec = spec(
-    "a checkpoint condition",
-    &[
-        required_key("resource", Ref("resource"), "The cluster resource to check."),
-        key(
-            "key",
-            Text,
-            "The checkpointed registry key to compare. Default: every checkpointed key of the \
-             resource.",
-        ),
-    ],
-);
-static LOST_CHANGES: Spec = spec(
-    "a lost changes condition",
-    &[
-        key(
-            "resource",
-            Ref("resource"),
-            "The resource whose checkpointed keys are examined. Default: all resources.",
-        ),
-        CLUSTER_SELECTOR,
-        key(
-            "at_least",
-            Number(0, 1_000_000_000),
-            "The smallest count that satisfies the condition. Default: no minimum.",
-        ),
-        key(
-            "at_most",
-            Number(0, 1_000_000_000),
-            "The largest count that satisfies the condition. Default: no maximum.",
-        ),
-    ],
-);
-static DOWNTIME: Spec = spec(
-    "a downtime condition",
-    &[
-        required_key("group", Ref("group"), "The cluster group to check."),
-        key(
-            "at_least",
-            Duration,
-            "The minimum length of the longest downtime. Default: no minimum.",
-        ),
-        key(
-            "at_most",
-            Duration,
-            "The maximum length of the longest downtime. Default: no maximum.",
-        ),
-    ],
-);
-static VIOLATIONS: Spec = spec(
-    "a list of allowed violations",
-    &[
-        CLUSTER_SELECTOR,
-        required_key(
-            "only",
-            List(&Text),
-            "The known Windows bugs that may cause violations, as article numbers such as Q289863.",
-        ),
-    ],
-);
-static VIOLATION: Spec = spec(
-    "an expected violation",
-    &[
-        CLUSTER_SELECTOR,
-        required_key(
-            "by",
-            Text,
-            "The known Windows bug that must cause the violation, as an article number such as \
-             Q289863.",
-        ),
-    ],
-);
+#[derive(Keys)]
+#[keys(table = "a group owner condition")]
+struct GroupOwnerKeys<'a> {
+    /// The cluster group to check.
+    #[key(required, kind = Ref("group"))]
+    group: Option<&'a Item>,
+    /// The node that must own the group.
+    #[key(required, kind = Ref("host"))]
+    node: Option<&'a Item>,
+}
+
+fn group_owner(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = GroupOwnerKeys::read(table);
+    let (cluster, group) = group_named(builder, keys.group?)?;
+    let node = read_member(builder, cluster, keys.node?)?;
+    let owner = node_names(builder, cluster, &[node]);
+    let description = format!("{owner} owns {}", describe_group(builder, cluster, group));
+    let now = move |site: &ClusterSite, world: &World| {
+        site.owner(group) == Some(node)
+            && site.host(node).is_some_and(|host| world.host(host).state() != HostState::Paused)
+    };
+    Some(on_state(
+        builder,
+        cluster,
+        Subject::Owner(group, node),
+        description,
+        now,
+        move |site, view| {
+            let state = owner_impediment(group, site, view.world);
+            let state = state.map_or(String::new(), |state| format!(", which is {state}"));
+            Some(format!("the owner is {}{state}", node_name(site, site.owner(group), view)))
+        },
+    ))
+}
+
+#[derive(Keys)]
+#[keys(table = "a resource state condition")]
+struct ResourceStateKeys<'a> {
+    /// The cluster resource to check.
+    #[key(required, kind = Ref("resource"))]
+    resource: Option<&'a Item>,
+    /// The state that the resource must be in.
+    #[key(required)]
+    state: Option<ResourceState>,
+}
+
+fn resource_state(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = ResourceStateKeys::read(table);
+    let (cluster, id) = resource_named(builder, keys.resource?)?;
+    let wanted = keys.state?;
+    let name = describe_resource(builder, cluster, id);
+    let description = format!("{name} is {}", describe_state(wanted));
+    let state = move |site: &ClusterSite, world: &World| {
+        let owner = owner_host_of(id, site, world)
+            .filter(|&host| world.host(host).state() != HostState::Paused);
+        match owner.zip(state_of(id, site, world)) {
+            Some((owner, ResourceState::Online)) if is_unreachable(owner, world) => {
+                ResourceState::Offline
+            }
+            Some((_, state)) => state,
+            None => ResourceState::Offline,
+        }
+    };
+    let now = move |site: &ClusterSite, world: &World| state(site, world) == wanted;
+    Some(on_state(
+        builder,
+        cluster,
+        Subject::State(id, wanted),
+        description,
+        now,
+        move |site, view| {
+            let name = name_of(id, site, view.world);
+            Some(match resource(id, site, view.world) {
+                None => format!("{name} has been deleted"),
+                Some(_) => format!("{name} is {}", describe_state(state(site, view.world))),
+            })
+        },
+    ))
+}
+
+#[derive(Keys)]
+#[keys(table = "an online resource count")]
+struct ResourcesOnlineKeys<'a> {
+    /// The group whose resources are counted, including resources that are created during the run.
+    #[key(required, kind = Ref("group"))]
+    group: Option<&'a Item>,
+    /// The smallest count that satisfies the condition. Default: no minimum.
+    #[key(range = 0..=65_535)]
+    at_least: Spanned<'a, Option<u64>>,
+    /// The largest count that satisfies the condition. Default: no maximum.
+    #[key(range = 0..=65_535)]
+    at_most: Spanned<'a, Option<u64>>,
+}
+
+fn resources_online(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = ResourcesOnlineKeys::read(table);
+    let range = builder.count_range(keys.at_least, keys.at_most, Some(table.start()));
+    let (cluster, group) = group_named(builder, keys.group?)?;
+    let there = move |site: &ClusterSite, world: &World| {
+        at_owner(group, site, world)
+            .filter(|_| owner_impediment(group, site, world).is_none())
+            .map_or(0, |owner| owner.online_in(group)) as u64
+    };
+    let many = amounts::limits(range, "resource");
+    let description = format!("{} has {many} online", describe_group(builder, cluster, group));
+    let now = move |site: &ClusterSite, world: &World| range.holds(there(site, world));
+    Some(on_state(
+        builder,
+        cluster,
+        Subject::Resources(group, range),
+        description,
+        now,
+        move |site, view| Some(format!("{} online", there(site, view.world))),
+    ))
+}
+
+#[derive(Keys)]
+#[keys(table = "a checkpoint condition")]
+struct CheckpointEqualsKeys<'a> {
+    /// The cluster resource to check.
+    #[key(required, kind = Ref("resource"))]
+    resource: Option<&'a Item>,
+    /// The checkpointed registry key to compare. Default: every checkpointed key of the resource.
+    #[key(kind = Text)]
+    key: Option<&'a Item>,
+}
+
+fn checkpoint_condition(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = CheckpointEqualsKeys::read(table);
+    let (cluster, id) = resource_named(builder, keys.resource?)?;
+    let key = checkpointed_key(builder, cluster, id, keys.key)?;
+    let what = key.as_ref().map_or("every checkpointed key".into(), |k| format!("`{k}`"));
+    let whose = describe_resource(builder, cluster, id);
+    let description = format!("{what} of {whose} is saved and matches the owner's registry");
+    let about = builder.plan.cluster(cluster).hosts.clone();
+    let concerns = |what: &HostEventKind| {
+        let key = matches!(what.protocol_event(), Some(ClusterProtocolEvent::Key { .. }));
+        key || what.moves_roles()
+            || matches!(what, HostEventKind::Registry | HostEventKind::Up | HostEventKind::Down(_))
+    };
+    let now = move |view: &View<'_>| {
+        let site = &view.world.clusters()[cluster.index()];
+        Some(checkpoint_equals(site, id, key.as_deref(), view.world).unwrap_or(false))
+    };
+    let check = ClusterCheck(cluster, Subject::Checkpoint(id));
+    let condition = Condition::level(description, about, concerns, now, |_| None);
+    let condition = condition.with_objects(check.1.objects(builder.plan.cluster(cluster)));
+    Some(condition.with_fact(check).with_fact(DependsOnHistory))
+}
+
+#[derive(Keys)]
+#[keys(table = "a list of allowed violations")]
+struct ViolationOnlyKeys<'a> {
+    #[key(flatten)]
+    selector: SelectorKeys<'a>,
+    /// The known Windows bugs that may cause violations, as article numbers such as Q289863.
+    #[key(required, kind = List(&Text))]
+    only: Option<&'a Item>,
+}
+
+fn violation_only(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
+    let keys = ViolationOnlyKeys::read(entry.node.keys());
+    let list = if entry.node.table().is_some() { keys.only? } else { &entry.node };
+    let names: Vec<Option<String>> =
+        list.items().iter().map(|item| parse_article(builder, item)).collect();
+    let cluster = cluster_named(builder, keys.selector.cluster, entry.key_span)?;
+    let except: Option<Vec<String>> = names.into_iter().collect();
+    Some(no_violation(builder, cluster, except?))
+}
+
+#[derive(Keys)]
+#[keys(table = "an expected violation")]
+struct ViolationSeenKeys<'a> {
+    #[key(flatten)]
+    selector: SelectorKeys<'a>,
+    /// The known Windows bug that must cause the violation, as an article number such as Q289863.
+    #[key(required, kind = Text)]
+    by: Option<&'a Item>,
+}
+
+fn violation_seen(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
+    let keys = ViolationSeenKeys::read(entry.node.keys());
+    let article = if entry.node.table().is_some() { keys.by? } else { &entry.node };
+    let quirk = parse_article(builder, article)?;
+    let cluster = cluster_named(builder, keys.selector.cluster, entry.key_span)?;
+    let name = &builder.plan.cluster(cluster).name;
+    let description = format!("{quirk} causes an invariant violation in cluster {name}");
+    Some(violation_condition(builder, cluster, description, vec![quirk], true))
+}
 
 /// Builds a condition on the current state of a cluster. `now` returns whether the condition holds,
 /// and `found` describes the observed state.
@@ -483,9 +427,25 @@ fn describe_state(state: ResourceState) -> &'static str {
     }
 }
 
+#[derive(Keys)]
+#[keys(table = "a group online condition")]
+struct GroupOnlineKeys<'a> {
+    /// The groups that must be online.
+    #[key(required, kind = Refs("group"))]
+    group: Option<&'a Item>,
+    /// The node on which the groups must be online. Default: any node.
+    #[key(kind = Ref("host"))]
+    on: Option<&'a Item>,
+}
+
 fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Condition> {
-    let (cluster, groups) = all_named(builder, "group", node.or_key("group")?, group_named)?;
-    let on = node.keys().optional("on", |node| read_member(builder, cluster, node))?;
+    let keys = GroupOnlineKeys::read(node.keys());
+    let list = if node.table().is_some() { keys.group? } else { node };
+    let (cluster, groups) = all_named(builder, "group", list, group_named)?;
+    let on = match keys.on {
+        Some(node) => Some(read_member(builder, cluster, node)?),
+        None => None,
+    };
     let names = Vec::from_iter(groups.iter().map(|g| describe_group(builder, cluster, *g)));
     let where_to =
         on.map_or(String::new(), |on| format!(" on {}", node_names(builder, cluster, &[on])));
@@ -552,9 +512,26 @@ fn nodes_that_are_up(site: &ClusterSite, world: &World) -> impl Iterator<Item = 
     })
 }
 
+#[derive(Keys)]
+#[keys(table = "a nodes up condition")]
+struct NodesUpKeys<'a> {
+    #[key(flatten)]
+    selector: SelectorKeys<'a>,
+    /// The nodes that must be up; other nodes may be up too. Default: no particular nodes.
+    #[key(kind = Hosts)]
+    nodes: Option<&'a Item>,
+    /// The smallest count that satisfies the condition. Default: no minimum.
+    #[key(range = 0..=64)]
+    at_least: Spanned<'a, Option<u64>>,
+    /// The largest count that satisfies the condition. Default: no maximum.
+    #[key(range = 0..=64)]
+    at_most: Spanned<'a, Option<u64>>,
+}
+
 fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Condition> {
-    let nodes = table.get("nodes");
-    let range = builder.legacy_count_range(table, ["at_least", "at_most"], false);
+    let keys = NodesUpKeys::read(table);
+    let nodes = keys.nodes;
+    let range = builder.count_range(keys.at_least, keys.at_most, None);
     if nodes.is_none() && range.is_open() {
         let hint = "add `nodes`, `at_least` or `at_most`";
         builder.out.refuse(
@@ -570,12 +547,13 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
             let ids = target.hosts.iter().filter_map(|h| node_of(builder, &plan, *h, node.span));
             (cluster, ids.collect::<Vec<NodeId>>())
         }
-        None => (cluster_named(builder, table.get("cluster"), span)?, Vec::new()),
+        None => (cluster_named(builder, keys.selector.cluster, span)?, Vec::new()),
     };
     let plan = builder.plan.cluster(cluster);
-    let who = match nodes.is_empty() {
-        true => amounts::limits(range, "node"),
-        false => node_names(builder, cluster, &nodes),
+    let who = if nodes.is_empty() {
+        amounts::limits(range, "node")
+    } else {
+        node_names(builder, cluster, &nodes)
     };
     let description = format!("cluster {} has {who} up", plan.name);
     let (subject, wanted) = (Subject::Members(nodes.clone(), range), nodes.clone());

@@ -3,25 +3,27 @@
 
 use super::current::service;
 use super::explain::{describe_group, describe_resource};
-use super::grammar::CLUSTER_SELECTOR;
+use super::grammar::SelectorKeys;
 use super::lowering::refs::{cluster_named, group_named, resource_named};
-use super::lowering::resources::{ResourceType, plain_kind};
+use super::lowering::resources::ResourceType;
 use super::plan::{ClusterPlanExt, ClusterRef};
-use super::steps::{Recipient, THROUGH, request};
+use super::steps::{Recipient, RecipientKeys, request};
 use crate::{
     ClusterVersion, Control, DbChange, DbData, GroupId, ResourceConfig, ResourceId, ResourceKind,
 };
+use winstorm_base::keyword_of;
+use winstorm_language::{Keys, Spanned};
 use winstorm_registry::Value as Data;
 use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::{Span, Table, Toml};
+use winstorm_scenario::document::{Item, Span, Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Spec, data, key, required_key, spec};
+use winstorm_scenario::grammar::key;
 use winstorm_scenario::{Keyword, PlanBuilder, Step, amounts, data_of, keyword, value_name};
 
 pub(super) const CREATE_RESOURCE: Keyword<Step> = keyword(
     key(
         "create_resource",
-        Table(&CREATE_RESOURCE_KEYS),
+        Table(CreateResourceKeys::SPEC),
         "Creates a resource in a running cluster.",
     ),
     "An administrator adds a service or share that must fail over with the group.",
@@ -29,13 +31,17 @@ pub(super) const CREATE_RESOURCE: Keyword<Step> = keyword(
 );
 
 pub(super) const CREATE_SHARES: Keyword<Step> = keyword(
-    key("create_shares", Table(&CREATE_SHARES_KEYS), "Creates many File Share resources at once."),
+    key(
+        "create_shares",
+        Table(CreateSharesKeys::SPEC),
+        "Creates many File Share resources at once.",
+    ),
     "Every user gets a home directory on the clustered file server.",
     |builder, entry| create_shares(builder, entry.node.table()?, entry.key_span),
 );
 
 pub(super) const SET_PROPERTY: Keyword<Step> = keyword(
-    key("set_property", Table(&SET_PROPERTY_KEYS), "Sets a property of a group or resource."),
+    key("set_property", Table(SetPropertyKeys::SPEC), "Sets a property of a group or resource."),
     "An administrator changes how often a service is restarted before its group moves.",
     |builder, entry| set_property(builder, entry.node.table()?, entry.key_span),
 );
@@ -43,109 +49,12 @@ pub(super) const SET_PROPERTY: Keyword<Step> = keyword(
 pub(super) const CLUSTER_REGISTRY: Keyword<Step> = keyword(
     key(
         "cluster_registry",
-        Table(&CLUSTER_REGISTRY_KEYS),
+        Table(ClusterRegistryKeys::SPEC),
         "Sets or deletes a value in the cluster registry.",
     ),
     "A cluster-aware program stores its settings in the cluster registry, which is replicated to \
      every node immediately.",
     |builder, entry| cluster_registry(builder, entry.node.table()?, entry.key_span),
-);
-
-static SET_PROPERTY_KEYS: Spec = spec(
-    "a property change",
-    &[
-        key(
-            "resource",
-            Ref("resource"),
-            "The resource to change. Specify either `resource` or `group`. Default: none.",
-        ),
-        key(
-            "group",
-            Ref("group"),
-            "The group to change. Specify either `resource` or `group`. Default: none.",
-        ),
-        required_key("property", Text, "The name of the property, such as RestartThreshold."),
-        required_key("value", Any, "The new value: an integer, a string or an array of strings."),
-    ],
-);
-static CREATE_RESOURCE_KEYS: Spec = Spec {
-    more: &[
-        required_key(
-            "type",
-            Keyword(&["file-share", "generic-service", "generic-application"]),
-            "The type of the new resource.",
-        ),
-        key(
-            "depends_on",
-            List(&Ref("resource")),
-            "The resources in the same group that must be online before this resource. Default: \
-             none.",
-        ),
-        key(
-            "service",
-            Text,
-            "The service that a `generic-service` resource runs. Required for that type. Default: \
-             none.",
-        ),
-        key(
-            "command",
-            Text,
-            "The command line that a `generic-application` resource runs. Required for that type. \
-             Default: none.",
-        ),
-        key(
-            "share",
-            Text,
-            "The share name of a `file-share` resource. Required for that type. Default: none.",
-        ),
-        key(
-            "path",
-            Text,
-            "The folder that a `file-share` resource shares. Required for that type. Default: \
-             none.",
-        ),
-    ],
-    ..spec(
-        "a new resource",
-        &[
-            required_key("group", Ref("group"), "The group in which the resource is created."),
-            required_key("resource", Text, "The name of the new resource."),
-            THROUGH,
-        ],
-    )
-};
-static CREATE_SHARES_KEYS: Spec = spec(
-    "a set of new file shares",
-    &[
-        required_key("group", Ref("group"), "The group in which the shares are created."),
-        required_key("count", Number(1, 5000), "The number of shares to create."),
-        required_key(
-            "path",
-            Text,
-            "The folder of each share; `{n}` is replaced by the share's number.",
-        ),
-        key(
-            "share",
-            Text,
-            "The name of each share; `{n}` is replaced by the share's number. Default: \
-             `share-{n}`.",
-        ),
-        key(
-            "depends_on",
-            List(&Ref("resource")),
-            "The resources in the same group that must be online before the shares. Default: none.",
-        ),
-    ],
-);
-static CLUSTER_REGISTRY_KEYS: Spec = spec(
-    "a cluster registry change",
-    &[
-        CLUSTER_SELECTOR,
-        required_key("key", Text, "The registry key, relative to `HKLM\\Cluster`."),
-        key("value", Text, "The name of the registry value. Default: the key's default value."),
-        data("data", "The data to store in the value. Default: the value is deleted."),
-        THROUGH,
-    ],
 );
 
 /// The settable properties of every resource, spelled as in the SDK.
@@ -177,6 +86,23 @@ const GROUP_PROPERTIES: [&str; 7] = [
 /// properties.
 const PRIVATE_PROPERTIES: [&str; 2] = ["RestartDelay", "EnableNetBIOS"];
 
+#[derive(Keys)]
+#[keys(table = "a property change")]
+struct SetPropertyKeys<'a> {
+    /// The resource to change. Specify either `resource` or `group`. Default: none.
+    #[key(kind = Ref("resource"))]
+    resource: Option<&'a Item>,
+    /// The group to change. Specify either `resource` or `group`. Default: none.
+    #[key(kind = Ref("group"))]
+    group: Option<&'a Item>,
+    /// The name of the property, such as RestartThreshold.
+    #[key(required, kind = Text)]
+    property: Option<&'a Item>,
+    /// The new value: an integer, a string or an array of strings.
+    #[key(required)]
+    value: Spanned<'a, Option<&'a Item>>,
+}
+
 fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
     /// A cluster object that has properties.
     #[derive(Copy, Clone)]
@@ -184,7 +110,8 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
         Group(GroupId),
         Resource(ResourceId),
     }
-    if table.get("resource").is_some() == table.get("group").is_some() {
+    let keys = SetPropertyKeys::read(table);
+    if keys.resource.is_some() == keys.group.is_some() {
         builder.out.refuse(
             span,
             "a property change needs exactly one resource or group",
@@ -192,24 +119,24 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
         );
         return None;
     }
-    let (cluster, object, what, known) = if let Some(node) = table.get("resource") {
+    let (cluster, object, what, known) = if let Some(node) = keys.resource {
         let (cluster, id) = resource_named(builder, node)?;
         let is_ip =
             matches!(builder.plan.cluster(cluster).kind(id), ResourceKind::IpAddress { .. });
         let own: &[&str] = if is_ip { &ADDRESS_PROPERTIES } else { &[] };
         (cluster, Object::Resource(id), "resource", [&RESOURCE_PROPERTIES, own].concat())
     } else {
-        let (cluster, group) = group_named(builder, table.get("group")?)?;
+        let (cluster, group) = group_named(builder, keys.group?)?;
         (cluster, Object::Group(group), "group", GROUP_PROPERTIES.to_vec())
     };
-    let name = table.get("property")?;
+    let name = keys.property?;
     let property = name.text()?.to_string();
     if !known.contains(&property.as_str()) {
         let diagnostic =
             Diagnostic::new(name.span, format!("a {what} has no property `{property}`"));
         builder.out.add(diagnostic.suggest_among(&property, "properties", &known));
     }
-    let data = match table.get("value").map(|n| &n.value) {
+    let data = match keys.value.item().map(|item| &item.value) {
         Some(Toml::Integer(Some(n))) => u32::try_from(*n).ok().map(DbData::Number),
         Some(Toml::Switch(on)) => Some(DbData::Number(u32::from(*on))),
         Some(Toml::Text(text)) => Some(DbData::Text(text.clone())),
@@ -220,7 +147,7 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
         _ => None,
     };
     let Some(data) = data else {
-        let span = table.span_or("value", name.span);
+        let span = keys.value.span_or(name.span);
         let message = format!("`{property}` needs a value");
         builder.out.refuse(
             span,
@@ -251,12 +178,29 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
     }))
 }
 
+#[derive(Keys)]
+#[keys(table = "a cluster registry change")]
+struct ClusterRegistryKeys<'a> {
+    #[key(flatten)]
+    selector: SelectorKeys<'a>,
+    /// The registry key, relative to `HKLM\Cluster`.
+    #[key(required, kind = Text)]
+    key: Option<&'a Item>,
+    /// The name of the registry value. Default: the key's default value.
+    value: Option<&'a str>,
+    /// The data to store in the value. Default: the value is deleted.
+    data: Option<&'a Item>,
+    #[key(flatten)]
+    recipient: RecipientKeys<'a>,
+}
+
 /// Builds the step in which a cluster-aware program or an administrator changes the cluster hive.
 fn cluster_registry(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
-    let cluster = cluster_named(builder, table.get("cluster"), span);
-    let path = table.get("key").and_then(|n| builder.registry_key(n));
-    let name = table.text("value").unwrap_or_default().to_string();
-    let data = table.get("data").map(|n| (n, builder.registry_data(n)));
+    let keys = ClusterRegistryKeys::read(table);
+    let cluster = cluster_named(builder, keys.selector.cluster, span);
+    let path = keys.key.and_then(|key| builder.registry_key(key));
+    let name = keys.value.unwrap_or_default().to_string();
+    let data = keys.data.map(|node| (node, builder.registry_data(node)));
     let (cluster, path) = (cluster?, path?);
     let key = path.as_str().to_string();
     let of = format!("{} of {key}", value_name(&name));
@@ -284,30 +228,28 @@ fn cluster_registry(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) ->
     };
     let what = format!("the cluster registry is changed: {what}");
     let control = Control::ChangeDatabase([change].into());
-    Some(Recipient::read(builder, cluster, table).step(what, control, |_| None))
+    Some(Recipient::read(builder, cluster, &keys.recipient).step(what, control, |_| None))
 }
 
-/// Reads a step's cluster, group and `depends_on` resources. The dependencies are `None` if any of
-/// them is invalid.
-fn group_and_dependencies(
+/// Resolves the dependencies of a new resource in `group`. Returns `None` if one is invalid.
+fn dependencies(
     builder: &mut PlanBuilder<'_>,
-    table: &Table,
-) -> Option<(ClusterRef, GroupId, Option<Vec<ResourceId>>)> {
-    let (cluster, group) = group_named(builder, table.get("group")?)?;
-    let found = table.items("depends_on").iter().map(|node| {
-        let (text, (other, resource)) = (node.text()?, resource_named(builder, node)?);
+    cluster: ClusterRef,
+    group: GroupId,
+    depends_on: &[Item],
+) -> Option<Vec<ResourceId>> {
+    let mut found = Vec::new();
+    for node in depends_on {
+        let text = node.text()?;
+        let (other, resource) = resource_named(builder, node)?;
         if other != cluster || builder.plan.cluster(other).resource(resource).group != group {
-            let message = format!("`{text}` is in another group");
-            builder.out.refuse(
-                node.span,
-                message,
-                "a resource can depend only on resources in its own group (Q171791)",
-            );
+            let hint = "a resource can depend only on resources in its own group (Q171791)";
+            builder.out.refuse(node.span, format!("`{text}` is in another group"), hint);
             return None;
         }
-        Some(resource)
-    });
-    Some((cluster, group, found.collect()))
+        found.push(resource);
+    }
+    Some(found)
 }
 
 /// Reports an error if a file share on NT 4.0 does not depend on a network name (Q171791).
@@ -315,14 +257,12 @@ fn check_share_has_network_name(
     builder: &mut PlanBuilder<'_>,
     cluster: ClusterRef,
     depends_on: &[ResourceId],
-    table: &Table,
     span: Span,
 ) {
     let plan = builder.plan.cluster(cluster);
     let is_name = |on: &ResourceId| matches!(plan.kind(*on), ResourceKind::NetworkName { .. });
     let nt40 = plan.config.profile.version == ClusterVersion::Nt40;
     if nt40 && !depends_on.iter().any(is_name) {
-        let span = table.span_or("depends_on", span);
         let message = "this file share does not depend on a Network Name resource";
         builder.out.refuse(
             span,
@@ -332,46 +272,112 @@ fn check_share_has_network_name(
     }
 }
 
+#[derive(Keys)]
+#[keys(table = "a new resource")]
+struct CreateResourceKeys<'a> {
+    /// The group in which the resource is created.
+    #[key(required, kind = Ref("group"))]
+    group: Option<&'a Item>,
+    /// The name of the new resource.
+    #[key(required)]
+    resource: Spanned<'a, Option<&'a str>>,
+    #[key(flatten)]
+    recipient: RecipientKeys<'a>,
+    /// The type of the new resource.
+    #[key(required, kind = Keyword(&["file-share", "generic-service", "generic-application"]))]
+    r#type: Option<ResourceType>,
+    /// The resources in the same group that must be online before this resource. Default: none.
+    #[key(kind = List(&Ref("resource")))]
+    depends_on: Spanned<'a, &'a [Item]>,
+    /// The service that a `generic-service` resource runs. Required for that type. Default: none.
+    service: Spanned<'a, Option<&'a str>>,
+    /// The command line that a `generic-application` resource runs. Required for that type.
+    /// Default: none.
+    command: Option<&'a str>,
+    /// The share name of a `file-share` resource. Required for that type. Default: none.
+    share: Option<&'a str>,
+    /// The folder that a `file-share` resource shares. Required for that type. Default: none.
+    path: Option<&'a str>,
+}
+
 fn create_resource(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
-    let (cluster, group, depends_on) = group_and_dependencies(builder, table)?;
-    let word = table.text("type")?;
-    let needed = ResourceType::named(word)?.required;
-    for key in needed.iter().filter(|key| table.get(key).is_none()) {
-        builder.report_error(span, format!("a {word} resource requires the key `{key}`"));
+    let keys = CreateResourceKeys::read(table);
+    let (cluster, group) = group_named(builder, keys.group?)?;
+    let depends_on = dependencies(builder, cluster, group, keys.depends_on.value);
+    let resource_type = keys.r#type?;
+    let word = keyword_of(resource_type);
+    for key in resource_type.required() {
+        if table.get(key).is_none() {
+            builder.report_error(span, format!("a {word} resource requires the key `{key}`"));
+        }
     }
-    let kind = plain_kind(word, table, builder.plan.code_page)
-        .filter(|_| needed.iter().all(|k| table.text(k).is_some()))?;
+    let kind = match resource_type {
+        ResourceType::FileShare => {
+            ResourceKind::FileShare { share: keys.share?.into(), path: keys.path?.into() }
+        }
+        ResourceType::GenericService => ResourceKind::GenericService {
+            service: keys.service.value?.into(),
+            use_network_name: false,
+        },
+        ResourceType::GenericApplication => ResourceKind::GenericApplication {
+            command_line: keys.command?.into(),
+            use_network_name: false,
+        },
+        // The grammar check has reported any other type.
+        _ => return None,
+    };
     if let (ResourceKind::FileShare { .. }, Some(on)) = (&kind, &depends_on) {
-        check_share_has_network_name(builder, cluster, on, table, span);
+        check_share_has_network_name(builder, cluster, on, keys.depends_on.span_or(span));
     }
     if let ResourceKind::GenericService { service, .. } = &kind {
         let hosts = builder.plan.cluster(cluster).hosts.clone();
-        builder.require_program(&hosts, service, table.span("service"));
+        builder.require_program(&hosts, service, keys.service.span());
     }
-    let name = table.text("resource")?;
+    let name = keys.resource.value?;
     let config = &builder.plan.cluster(cluster).config;
     if config.resources.iter().any(|r| r.name == name) {
         let message = format!("a resource named `{name}` already exists");
         builder.out.refuse(
-            table.span("resource"),
+            keys.resource.span(),
             message,
             "choose another name; Windows rejects a duplicate with error 5010",
         );
     }
-    let recipient = Recipient::read(builder, cluster, table);
+    let recipient = Recipient::read(builder, cluster, &keys.recipient);
     Some(create(builder, recipient, vec![ResourceConfig::new(name, kind, group, depends_on?)]))
 }
 
+#[derive(Keys)]
+#[keys(table = "a set of new file shares")]
+struct CreateSharesKeys<'a> {
+    /// The group in which the shares are created.
+    #[key(required, kind = Ref("group"))]
+    group: Option<&'a Item>,
+    /// The number of shares to create.
+    #[key(required, range = 1..=5000)]
+    count: Option<u64>,
+    /// The folder of each share; `{n}` is replaced by the share's number.
+    #[key(required)]
+    path: Option<&'a str>,
+    /// The name of each share; `{n}` is replaced by the share's number.
+    #[key(default = "share-{n}")]
+    share: Spanned<'a, String>,
+    /// The resources in the same group that must be online before the shares. Default: none.
+    #[key(kind = List(&Ref("resource")))]
+    depends_on: Spanned<'a, &'a [Item]>,
+}
+
 fn create_shares(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
-    let (cluster, group, depends_on) = group_and_dependencies(builder, table)?;
-    let depends_on = depends_on?;
-    check_share_has_network_name(builder, cluster, &depends_on, table, span);
-    let path = table.text("path")?;
-    let share = table.text("share").unwrap_or("share-{n}");
-    let count = table.count("count")?;
-    if let (true, Some(node)) = (count > 1 && !share.contains("{n}"), table.get("share")) {
+    let keys = CreateSharesKeys::read(table);
+    let (cluster, group) = group_named(builder, keys.group?)?;
+    let depends_on = dependencies(builder, cluster, group, keys.depends_on.value)?;
+    check_share_has_network_name(builder, cluster, &depends_on, keys.depends_on.span_or(span));
+    let path = keys.path?;
+    let share = &keys.share.value;
+    let count = keys.count?;
+    if count > 1 && !share.contains("{n}") {
         let message = format!("all {count} shares would be named `{share}`");
-        builder.out.refuse(node.span, message, "include {n} in the name");
+        builder.out.refuse(keys.share.span(), message, "include {n} in the name");
     }
     let list = (1..=count).map(|n| {
         let fill = |text: &str| text.replace("{n}", &n.to_string());

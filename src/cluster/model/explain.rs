@@ -1,13 +1,14 @@
 //! Text descriptions of a cluster's configuration: nodes, networks, disks and the contents of each
 //! group.
 
-use super::grammar::SWITCHES;
+use super::grammar::StartSwitch;
 use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef, SharedDiskPlan};
 use crate::{
     ClusterConfig, ClusterProfile, ClusterVersion, DiskConfig, DiskId, FAILOVER_PERIOD,
     FAILOVER_THRESHOLD, Failback, GroupId, NetworkRole, NodeId, QuorumKind, ResourceConfig,
     ResourceId, ResourceKind, RestartAction, StartSwitches,
 };
+use winstorm_base::keyword_of;
 use winstorm_netbios::wins::model::descriptions::server_lines;
 use winstorm_netbios::wins::model::plan::ClusteredWins;
 use winstorm_scenario::amounts::{drawn, plural, size, time};
@@ -208,9 +209,20 @@ pub(crate) fn describe_disks(builder: &PlanBuilder<'_>, of: ClusterRef, ids: &[D
 
 /// Lists the start switches that are set, separated by commas.
 pub(crate) fn start_switches(switches: &StartSwitches) -> String {
-    let on = [switches.fix_quorum, switches.no_quorum_logging, switches.reset_quorum_log];
-    let alone = SWITCHES.into_iter().zip(on).filter_map(|(word, on)| on.then_some(word));
-    Vec::from_iter(alone.chain(switches.force_quorum.map(|_| "forcequorum"))).join(", ")
+    let mut words = Vec::new();
+    if switches.fix_quorum {
+        words.push(keyword_of(StartSwitch::FixQuorum));
+    }
+    if switches.no_quorum_logging {
+        words.push(keyword_of(StartSwitch::NoQuorumLogging));
+    }
+    if switches.reset_quorum_log {
+        words.push(keyword_of(StartSwitch::ResetQuorumLog));
+    }
+    if switches.force_quorum.is_some() {
+        words.push("forcequorum");
+    }
+    words.join(", ")
 }
 
 /// Formats a version and its service pack, such as `NT 4.0 SP6`.

@@ -11,9 +11,11 @@ use super::plan::{ClusterPlanExt, ClusterRef};
 use super::{ClusterHost, ClusterWorld};
 use crate::DiskId;
 use winstorm_base::{ActorId, Odds, SortedMap};
+use winstorm_language::Keys;
+use winstorm_language::parameters::keyword_enum;
 use winstorm_scenario::document::Item;
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
+use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::{
     ActionContext, DiskImpairment, Fault, HostTarget, Keyword, Occurrence, PlanBuilder, Selection,
     Undo, keyword, off_already,
@@ -132,28 +134,45 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
 ];
 
 /// The value of `cut_network`: a table, or a network name alone.
-const CUT_KINDS: &[Kind] = &[Table(&CUT), Ref("network")];
-
-static CUT: Spec = spec(
-    "a network cut",
-    &[
-        required_key("network", Ref("network"), "The cluster network to cut."),
-        key("nodes", Hosts, "The nodes whose adapters are disconnected. Default: all nodes."),
-        key(
-            "way",
-            Keyword(&["both", "out", "in"]),
-            "The direction in which packets are dropped, as seen from the node. Default: `both`.",
-        ),
-    ],
-);
+const CUT_KINDS: &[Kind] = &[Table(CutKeys::SPEC), Ref("network")];
 
 /// The name of the counter that tracks how many active faults have disconnected a host's adapter.
 /// The adapter is reconnected only when the last of these faults ends.
 const ADAPTER: &str = "adapter";
 
+#[derive(Keys)]
+#[keys(table = "a network cut")]
+struct CutKeys<'a> {
+    /// The cluster network to cut.
+    #[key(required, kind = Ref("network"))]
+    network: Option<&'a Item>,
+    /// The nodes whose adapters are disconnected. Default: all nodes.
+    #[key(kind = Hosts)]
+    nodes: Option<&'a Item>,
+    /// The direction in which packets are dropped, as seen from the node.
+    #[key(default = "both")]
+    way: Direction,
+}
+
+/// The direction of the packets that a cut drops, as seen from the node.
+#[derive(Copy, Clone, PartialEq)]
+enum Direction {
+    Both,
+    Out,
+    In,
+}
+
+keyword_enum! { Direction {
+    "both" => Both,
+    "out" => Out,
+    "in" => In,
+} }
+
 fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
-    let (cluster, network) = network_named(builder, node.or_key("network")?)?;
-    let nodes = match node.keys().get("nodes") {
+    let keys = CutKeys::read(node.keys());
+    let name = if node.table().is_some() { keys.network? } else { node };
+    let (cluster, network) = network_named(builder, name)?;
+    let nodes = match keys.nodes {
         Some(node) => {
             let (other, nodes) = node_target(builder, node)?;
             if other != cluster {
@@ -166,10 +185,10 @@ fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
             HostTarget { hosts, selection: Selection::All }
         }
     };
-    let (is, scope): (_, Option<fn(ActorId, _) -> RuleScope>) = match node.keys().text("way") {
-        Some("out") => ("can receive but not send", Some(RuleScope::Sent)),
-        Some("in") => ("can send but not receive", Some(RuleScope::Received)),
-        _ => ("cannot send or receive", None),
+    let (is, scope): (_, Option<fn(ActorId, _) -> RuleScope>) = match keys.way {
+        Direction::Out => ("can receive but not send", Some(RuleScope::Sent)),
+        Direction::In => ("can send but not receive", Some(RuleScope::Received)),
+        Direction::Both => ("cannot send or receive", None),
     };
     let plan = builder.plan.cluster(cluster);
     let name = &plan.config.networks[usize::from(network.0)].name;

@@ -3,6 +3,7 @@
 
 use super::current::{name_of, resource};
 use super::explain::{describe_group, describe_resource};
+use super::grammar::SelectorKeys;
 use super::history::{KeyLoss, Outage, describe_give_up, describe_outage_cause, observed};
 use super::lowering::refs::{cluster_named, group_named, resource_named};
 use super::plan::{ClusterPlanExt, ClusterRef};
@@ -11,7 +12,8 @@ use super::{ClusterWorld, invariant};
 use crate::{GroupId, NodeId, ResourceId};
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::document::{Span, Table};
+use winstorm_language::{Keys, Spanned};
+use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::metrics::{Excuse, Violation};
 use winstorm_scenario::{
     Bounds, Condition, ConditionEvaluation, CountRange, IntervalCondition, InvariantLog,
@@ -29,10 +31,23 @@ type Interval = (SimTime, SimTime);
 /// violate its invariants.
 pub(super) struct ExpectedQuirks(pub ClusterRef, pub Vec<String>);
 
+#[derive(Keys)]
+#[keys(table = "a downtime condition")]
+pub(super) struct DowntimeKeys<'a> {
+    /// The cluster group to check.
+    #[key(required, kind = Ref("group"))]
+    group: Option<&'a Item>,
+    /// The minimum length of the longest downtime. Default: no minimum.
+    at_least: Spanned<'a, Option<SimDuration>>,
+    /// The maximum length of the longest downtime. Default: no maximum.
+    at_most: Spanned<'a, Option<SimDuration>>,
+}
+
 pub(super) fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let node = table.get("group")?;
+    let keys = DowntimeKeys::read(table);
+    let node = keys.group?;
     let found = group_named(builder, node);
-    let range = builder.legacy_bounds(table, "a downtime", node.span);
+    let range = builder.bounds(keys.at_least, keys.at_most, "a downtime", node.span);
     let (cluster, group) = found?;
     let (who, long) = (describe_group(builder, cluster, group), range.describe(amounts::time));
     let description = format!("the longest downtime of {who} is {long}");
@@ -40,16 +55,36 @@ pub(super) fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<C
     Some(condition.with_fact(ClusterCheck(cluster, Subject::Downtime(group, range))))
 }
 
+#[derive(Keys)]
+#[keys(table = "a lost changes condition")]
+pub(super) struct LostChangesKeys<'a> {
+    /// The resource whose checkpointed keys are examined. Default: all resources.
+    #[key(kind = Ref("resource"))]
+    resource: Option<&'a Item>,
+    #[key(flatten)]
+    selector: SelectorKeys<'a>,
+    /// The smallest count that satisfies the condition. Default: no minimum.
+    #[key(range = 0..=1_000_000_000)]
+    at_least: Spanned<'a, Option<u64>>,
+    /// The largest count that satisfies the condition. Default: no maximum.
+    #[key(range = 0..=1_000_000_000)]
+    at_most: Spanned<'a, Option<u64>>,
+}
+
 pub(super) fn lost_changes(
     builder: &mut PlanBuilder<'_>,
     table: &Table,
     span: Span,
 ) -> Option<Condition> {
-    let found = table.optional("resource", |node| resource_named(builder, node))?;
-    let range = builder.legacy_count_range(table, ["at_least", "at_most"], true);
+    let keys = LostChangesKeys::read(table);
+    let found = match keys.resource {
+        Some(node) => Some(resource_named(builder, node)?),
+        None => None,
+    };
+    let range = builder.count_range(keys.at_least, keys.at_most, Some(table.start()));
     let (cluster, resource) = match found {
         Some((cluster, id)) => (cluster, Some(id)),
-        None => (cluster_named(builder, table.get("cluster"), span)?, None),
+        None => (cluster_named(builder, keys.selector.cluster, span)?, None),
     };
     let of = match resource {
         Some(id) => describe_resource(builder, cluster, id),

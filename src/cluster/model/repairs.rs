@@ -4,7 +4,7 @@
 use super::admin::at_service;
 use super::current::service;
 use super::explain::{describe_disks, describe_resource};
-use super::grammar::{CLUSTER_SELECTOR, SWITCHES};
+use super::grammar::{SelectorKeys, StartSwitch};
 use super::keywords::ANY_CLUSTER;
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::site::Clusters;
@@ -14,14 +14,16 @@ use super::{ClusterHost, ClusterSite, ClusterWorld};
 use crate::model::lowering::refs::{cluster_named, disk_named, one_cluster, resource_named};
 use crate::model::lowering::{signature_in, start_switches};
 use crate::{CLUSDB, ClusterNode, DiskId, ResourceId, quorum};
+use winstorm_language::parameters::keyword_enum;
+use winstorm_language::{Keys, Spanned};
 use winstorm_registry::KeyPath;
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
-use winstorm_scenario::document::{Entry, Item};
+use winstorm_scenario::document::{Entry, Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
+use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::{
-    ActionContext, DurationRange, HostTarget, Keyword, NODES_HELP, PlanBuilder, Selection, Step,
-    amounts, keyword, table_keyword, unavailable_reason, values,
+    ActionContext, DurationRange, HostTarget, Keyword, PlanBuilder, Selection, Step, amounts,
+    keyword, table_keyword, unavailable_reason,
 };
 use winstorm_sim::shared::{BusChangeError, SharedBus, SharedDiskSpec, Signature};
 use winstorm_sim::{HostId, World};
@@ -76,20 +78,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         ),
         "The cluster service is deadlocked. Its drivers keep sending heartbeats and renewing disk \
          reservations, so the other nodes detect no failure and do not take over (Q257901).",
-        |builder, entry| {
-            let (_, nodes) = nodes_of(builder, entry.node.or_key("on")?)?;
-            let lasts = entry.node.keys().parse("lasts", values::range);
-            let long =
-                lasts.map_or("indefinitely".into(), |l| format!("for {}", amounts::drawn(l)));
-            let how = format!("hangs {long}");
-            Some(at_services(builder, nodes, &how, why_not_running, move |host, context| {
-                set_hung(host, true, context);
-                if let Some(DurationRange { low, high }) = lasts {
-                    let at = context.now() + context.rng("lasts").duration(low, high);
-                    context.defer(at, host, move |context| set_hung(host, false, context));
-                }
-            }))
-        },
+        hang_service,
     ),
     keyword(
         key(
@@ -111,34 +100,23 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("delete_file", Table(&FILE), "Deletes a cluster file, such as the quorum log."),
+        key(
+            "delete_file",
+            Table(FileKeys::SPEC),
+            "Deletes a cluster file, such as the quorum log.",
+        ),
         "An administrator or a virus scanner removes files from the quorum disk.",
-        |builder, entry| {
-            if let Some(how) = entry.node.table()?.get("how") {
-                builder.report_error(how.span, "`how` does not apply to `delete_file`");
-            }
-            change_file(builder, entry, "is deleted", |_| None)
-        },
+        delete_file,
     ),
     keyword(
-        key("damage_file", Table(&FILE), "Damages a cluster file, such as the quorum log."),
+        key(
+            "damage_file",
+            Table(FileKeys::SPEC),
+            "Damages a cluster file, such as the quorum log.",
+        ),
         "A bad sector, or a power cut in the middle of a write, leaves a file with corrupt \
          contents.",
-        |builder, entry| match entry.node.table()?.text("how") {
-            Some("truncate") => {
-                change_file(builder, entry, "is truncated to half its size", |mut bytes| {
-                    bytes.truncate(bytes.len() / 2);
-                    Some(bytes)
-                })
-            }
-            Some("empty") => change_file(builder, entry, "is emptied", |_| None),
-            _ => change_file(builder, entry, "is damaged", |mut bytes| {
-                let middle = bytes.len() / 2;
-                let end = (middle + 16).min(bytes.len());
-                bytes[middle..end].iter_mut().for_each(|byte| *byte = !*byte);
-                Some(bytes)
-            }),
-        },
+        damage_file,
     ),
     keyword(
         key("replace_disk", Ref("disk"), "Replaces a shared disk with a new, empty disk."),
@@ -165,24 +143,10 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     table_keyword(
-        key("set_signature", Table(&SIGNATURE), "Changes the signature of a shared disk."),
+        key("set_signature", Table(SignatureKeys::SPEC), "Changes the signature of a shared disk."),
         "An administrator writes the old signature to the new disk with dumpcfg, so that the \
          cluster recognizes the disk.",
-        |builder, table| {
-            let (cluster, disk) = disk_named(builder, table.get("disk")?)?;
-            let signature = signature_in(builder, table.get("signature")?)?;
-            let whose = describe_disks(builder, cluster, &[disk]);
-            let description = format!("{whose} gets the signature {signature:08X}");
-            Some(Step::new(description, move |context| {
-                let sign = |bus: &mut SharedBus, now| {
-                    let old = bus.signatures().nth(usize::from(disk.0))?;
-                    bus.set_signature(old, Signature(signature), now).ok()
-                };
-                if context.world.with_bus(cluster.index(), sign, context.sched).is_none() {
-                    context.note("no effect: another disk has that signature");
-                }
-            }))
-        },
+        set_signature,
     ),
 ];
 
@@ -190,75 +154,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
 const SIGNATURE_STEP: u32 = 0x5A5A_0000;
 /// The forms that the value of `start_cluster_service` can take: a table of options, or just the
 /// nodes.
-const START_KINDS: &[Kind] = &[Table(&START), Hosts];
-const HANG_KINDS: &[Kind] = &[Table(&HANG), Hosts];
-
-static START: Spec = spec(
-    "a cluster service start",
-    &[
-        required_key("on", Hosts, NODES_HELP),
-        key(
-            "switches",
-            List(&Keyword(&SWITCHES)),
-            "The command-line switches with which the service starts (KB 258078). Default: none.",
-        ),
-        key(
-            "force_quorum",
-            Hosts,
-            "The nodes on which a majority node set quorum is forced. A node that finds a running \
-             cluster joins it and counts its voters instead. Default: none.",
-        ),
-    ],
-);
-static HANG: Spec = spec(
-    "a hung cluster service",
-    &[
-        required_key("on", Hosts, NODES_HELP),
-        key("lasts", Range, "How long the service hangs. Default: until the service is killed."),
-    ],
-);
-static FILE: Spec = spec(
-    "a cluster file",
-    &[
-        required_key(
-            "file",
-            Text,
-            "The file to change: `quorum-log`, `hive-checkpoint`, `checkpoint`, `clusdb`, or a \
-             path such as `Q:\\MSCS\\x`.",
-        ),
-        CLUSTER_SELECTOR,
-        key(
-            "resource",
-            Ref("resource"),
-            "The resource whose checkpoint is changed. Required if `file` is `checkpoint`. \
-             Default: none.",
-        ),
-        key(
-            "key",
-            Text,
-            "The registry key whose checkpoint is changed, if `file` is `checkpoint`. Default: \
-             all checkpointed keys of the resource.",
-        ),
-        key(
-            "on",
-            Hosts,
-            "The nodes whose copy is changed, if `file` is `clusdb`. Default: all nodes.",
-        ),
-        key(
-            "how",
-            Keyword(&["damage", "truncate", "empty"]),
-            "How `damage_file` damages the file. An empty file is treated as missing. Default: \
-             `damage`.",
-        ),
-    ],
-);
-static SIGNATURE: Spec = spec(
-    "a signature change",
-    &[
-        required_key("disk", Ref("disk"), "The shared disk whose signature is changed."),
-        required_key("signature", Text, "The new signature, as eight hexadecimal digits."),
-    ],
-);
+const START_KINDS: &[Kind] = &[Table(StartKeys::SPEC), Hosts];
+const HANG_KINDS: &[Kind] = &[Table(HangKeys::SPEC), Hosts];
 
 /// Hangs or resumes the cluster service of `host`.
 fn set_hung(host: HostId, hung: bool, context: &mut ActionContext<'_>) {
@@ -300,9 +197,27 @@ fn at_services(
     })
 }
 
+#[derive(Keys)]
+#[keys(table = "a cluster service start")]
+struct StartKeys<'a> {
+    /// The hosts to act on. Cluster nodes can also be selected as `quorum-owner`, `owner-of GROUP`,
+    /// `both-nodes` or `all but owner-of GROUP`.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+    /// The command-line switches with which the service starts (KB 258078). Default: none.
+    switches: Vec<StartSwitch>,
+    /// The nodes on which a majority node set quorum is forced. A node that finds a running cluster
+    /// joins it and counts its voters instead. Default: none.
+    #[key(kind = Hosts)]
+    force_quorum: Option<&'a Item>,
+}
+
 fn start_service(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
-    let (cluster, nodes) = nodes_of(builder, node.or_key("on")?)?;
-    let switches = start_switches(builder, &builder.plan.cluster(cluster).clone(), node.keys());
+    let keys = StartKeys::read(node.keys());
+    let on = if node.table().is_some() { keys.on? } else { node };
+    let (cluster, nodes) = nodes_of(builder, on)?;
+    let plan = builder.plan.cluster(cluster).clone();
+    let switches = start_switches(builder, &plan, &keys.switches, keys.force_quorum);
     let with = super::explain::start_switches(&switches);
     let how = if with.is_empty() { "is started".into() } else { format!("is started with {with}") };
     let why_not = |host, world: &World| {
@@ -310,7 +225,66 @@ fn start_service(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
             .or(runs(host, world).then_some("is already running the cluster service"))
     };
     Some(at_services(builder, nodes, &how, why_not, move |host, context| {
-        at_service(context.world, host, context.sched, |it, cx| it.start_with(switches, cx));
+        at_service(context.world, host, context.sched, |service, cx| {
+            service.start_with(switches, cx)
+        });
+    }))
+}
+
+#[derive(Keys)]
+#[keys(table = "a hung cluster service")]
+struct HangKeys<'a> {
+    /// The hosts to act on. Cluster nodes can also be selected as `quorum-owner`, `owner-of GROUP`,
+    /// `both-nodes` or `all but owner-of GROUP`.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+    /// How long the service hangs. Default: until the service is killed.
+    lasts: Option<DurationRange>,
+}
+
+fn hang_service(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
+    let keys = HangKeys::read(entry.node.keys());
+    let on = if entry.node.table().is_some() { keys.on? } else { &entry.node };
+    let (_, nodes) = nodes_of(builder, on)?;
+    let lasts = keys.lasts;
+    let how = match lasts {
+        Some(range) => format!("hangs for {}", amounts::drawn(range)),
+        None => "hangs indefinitely".into(),
+    };
+    Some(at_services(builder, nodes, &how, why_not_running, move |host, context| {
+        set_hung(host, true, context);
+        if let Some(DurationRange { low, high }) = lasts {
+            let at = context.now() + context.rng("lasts").duration(low, high);
+            context.defer(at, host, move |context| set_hung(host, false, context));
+        }
+    }))
+}
+
+#[derive(Keys)]
+#[keys(table = "a signature change")]
+struct SignatureKeys<'a> {
+    /// The shared disk whose signature is changed.
+    #[key(required, kind = Ref("disk"))]
+    disk: Option<&'a Item>,
+    /// The new signature, as eight hexadecimal digits.
+    #[key(required, kind = Text)]
+    signature: Option<&'a Item>,
+}
+
+fn set_signature(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let keys = SignatureKeys::read(table);
+    let (cluster, disk) = disk_named(builder, keys.disk?)?;
+    let signature = signature_in(builder, keys.signature?)?;
+    let whose = describe_disks(builder, cluster, &[disk]);
+    let description = format!("{whose} gets the signature {signature:08X}");
+    Some(Step::new(description, move |context| {
+        let sign = |bus: &mut SharedBus, now| {
+            let old = bus.signatures().nth(usize::from(disk.0))?;
+            bus.set_signature(old, Signature(signature), now).ok()
+        };
+        if context.world.with_bus(cluster.index(), sign, context.sched).is_none() {
+            context.note("no effect: another disk has that signature");
+        }
     }))
 }
 
@@ -322,22 +296,93 @@ type FileEdit = fn(Vec<u8>) -> Option<Vec<u8>>;
 /// that holds the files, and their paths on that disk.
 type FileLocator = Box<dyn Fn(&ClusterSite, &World) -> Option<(usize, Vec<String>)> + Send + Sync>;
 
+#[derive(Keys)]
+#[keys(table = "a cluster file")]
+struct FileKeys<'a> {
+    /// The file to change: `quorum-log`, `hive-checkpoint`, `checkpoint`, `clusdb`, or a path such
+    /// as `Q:\MSCS\x`.
+    #[key(required, kind = Text)]
+    file: Option<&'a Item>,
+    #[key(flatten)]
+    selector: SelectorKeys<'a>,
+    /// The resource whose checkpoint is changed. Required if `file` is `checkpoint`. Default: none.
+    #[key(kind = Ref("resource"))]
+    resource: Option<&'a Item>,
+    /// The registry key whose checkpoint is changed, if `file` is `checkpoint`. Default: all
+    /// checkpointed keys of the resource.
+    #[key(kind = Text)]
+    key: Option<&'a Item>,
+    /// The nodes whose copy is changed, if `file` is `clusdb`. Default: all nodes.
+    #[key(kind = Hosts)]
+    on: Option<&'a Item>,
+    /// How `damage_file` damages the file. An empty file is treated as missing.
+    #[key(default = "damage")]
+    how: Spanned<'a, Damage>,
+}
+
+/// The way in which `damage_file` changes a file.
+#[derive(Copy, Clone, PartialEq)]
+enum Damage {
+    Corrupt,
+    Truncate,
+    Empty,
+}
+
+keyword_enum! { Damage {
+    "damage" => Corrupt,
+    "truncate" => Truncate,
+    "empty" => Empty,
+} }
+
+fn delete_file(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
+    let keys = FileKeys::read(entry.node.table()?);
+    if let Some(how) = keys.how.item() {
+        builder.report_error(how.span, "`how` does not apply to `delete_file`");
+    }
+    change_file(builder, &keys, entry.key_span, "is deleted", |_| None)
+}
+
+fn damage_file(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
+    let keys = FileKeys::read(entry.node.table()?);
+    match keys.how.value {
+        Damage::Truncate => change_file(
+            builder,
+            &keys,
+            entry.key_span,
+            "is truncated to half its size",
+            |mut bytes| {
+                bytes.truncate(bytes.len() / 2);
+                Some(bytes)
+            },
+        ),
+        Damage::Empty => change_file(builder, &keys, entry.key_span, "is emptied", |_| None),
+        Damage::Corrupt => {
+            change_file(builder, &keys, entry.key_span, "is damaged", |mut bytes| {
+                let middle = bytes.len() / 2;
+                let end = (middle + 16).min(bytes.len());
+                bytes[middle..end].iter_mut().for_each(|byte| *byte = !*byte);
+                Some(bytes)
+            })
+        }
+    }
+}
+
 fn change_file(
     builder: &mut PlanBuilder<'_>,
-    entry: &Entry,
+    keys: &FileKeys<'_>,
+    span: Span,
     is: &str,
     edit: FileEdit,
 ) -> Option<Step> {
-    let table = entry.node.table()?;
-    let node = table.get("file")?;
+    let node = keys.file?;
     let text = node.text()?;
     if text == "checkpoint" {
-        let Some(of) = table.get("resource") else {
+        let Some(of) = keys.resource else {
             builder.out.refuse(node.span, "`checkpoint` requires a resource", "add `resource`");
             return None;
         };
         let (cluster, resource) = resource_named(builder, of)?;
-        let key = checkpointed_key(builder, cluster, resource, table.get("key"))?;
+        let key = checkpointed_key(builder, cluster, resource, keys.key)?;
         let which = key.as_ref().map_or("every key".to_string(), |key| format!("`{key}`"));
         let whose = describe_resource(builder, cluster, resource);
         let description = format!("the checkpoint of {which} of {whose} {is}");
@@ -346,13 +391,13 @@ fn change_file(
         });
         return Some(tamper(cluster, description, find, edit));
     }
-    let nodes = match text {
-        "clusdb" => table.optional("on", |on| nodes_of(builder, on))?,
+    let nodes = match keys.on {
+        Some(on) if text == "clusdb" => Some(nodes_of(builder, on)?),
         _ => None,
     };
     let cluster = match &nodes {
         Some((cluster, _)) => *cluster,
-        None => cluster_named(builder, table.get("cluster"), entry.key_span)?,
+        None => cluster_named(builder, keys.selector.cluster, span)?,
     };
     let plan = builder.plan.cluster(cluster);
     let name = &plan.name;

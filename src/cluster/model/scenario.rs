@@ -34,7 +34,7 @@ impl Setup for ClusterSetup {
     }
 
     fn entity_kind_of(&self, table: &str) -> Option<EntityKind> {
-        (table == "cluster").then_some(EntityKind::HostComposite)
+        (table == grammar::ClusterScenarioKeys::CLUSTER).then_some(EntityKind::HostComposite)
     }
 
     fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {

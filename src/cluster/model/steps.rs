@@ -3,7 +3,7 @@
 
 use super::current::{at_owner, group_online, member, service, state_of};
 use super::explain::{describe_group, describe_resource, node_names};
-use super::grammar::CLUSTER_SELECTOR;
+use super::grammar::SelectorKeys;
 use super::keywords::ANY_CLUSTER;
 use super::lowering::refs::{cluster_named, group_named, node_named, read_member, resource_named};
 use super::plan::{ClusterPlanExt, ClusterRef};
@@ -11,20 +11,21 @@ use super::questions::{FailsResource, MovesGroup};
 use super::{ClusterSite, ClusterWorld, configuration};
 use crate::{ClusterNode, Control, GroupId, NodeId, QuorumKind, ResourceId, ResourceState};
 use std::sync::Arc;
+use winstorm_language::Keys;
 use winstorm_registry::KeyPath;
 use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::{Item, Span, Table};
+use winstorm_scenario::document::{Entry, Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Key, REGISTRY_KEY, Spec, key, required_key, spec};
+use winstorm_scenario::grammar::key;
 use winstorm_scenario::{
-    ActionContext, EffectCheck, Keyword, PlanBuilder, Step, amounts, keyword, table_keyword, values,
+    ActionContext, EffectCheck, Keyword, PlanBuilder, Step, amounts, keyword, table_keyword,
 };
 use winstorm_sim::{HostId, World};
 
 /// The cluster step keywords, most commonly used first.
 pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
-        key("move_group", Table(&MOVE_GROUP), "Moves a group to another node."),
+        key("move_group", Table(MoveGroupKeys::SPEC), "Moves a group to another node."),
         "Before servicing a node, an administrator moves its groups to another node.",
         move_group,
     ),
@@ -126,13 +127,13 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key(
             "add_checkpoint",
-            Table(&CHECKPOINT),
+            Table(CheckpointKeys::SPEC),
             "Adds a registry key to the checkpoints of a resource.",
         ),
         "A program stores its settings in the registry, and an administrator makes those settings \
          fail over with the program.",
         |builder, table| {
-            let (recipient, resource, key) = checkpoint(builder, table)?;
+            let CheckpointChange { recipient, resource, key } = checkpoint(builder, table)?;
             let whose = describe_resource(builder, recipient.cluster, resource);
             let what = format!("a checkpoint of {key} is added to {whose}");
             let control = Control::AddCheckpoint { resource, key: key.clone() };
@@ -143,12 +144,12 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key(
             "remove_checkpoint",
-            Table(&CHECKPOINT),
+            Table(CheckpointKeys::SPEC),
             "Removes a registry key from the checkpoints of a resource.",
         ),
         "The key no longer fails over with its program, and each node keeps its own copy.",
         |builder, table| {
-            let (recipient, resource, key) = checkpoint(builder, table)?;
+            let CheckpointChange { recipient, resource, key } = checkpoint(builder, table)?;
             let whose = describe_resource(builder, recipient.cluster, resource);
             let what = format!("the checkpoint of {key} is removed from {whose}");
             let control = Control::DeleteCheckpoint { resource, key };
@@ -198,17 +199,14 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("set_quorum_log_max", Table(&QUORUM_LOG), "Sets the maximum size of the quorum log."),
+        key(
+            "set_quorum_log_max",
+            Table(QuorumLogKeys::SPEC),
+            "Sets the maximum size of the quorum log.",
+        ),
         "In a cluster with many resources, the quorum log fills up too quickly (Q225081), so an \
          administrator raises its size limit.",
-        |builder, entry| {
-            let table = entry.node.table()?;
-            let cluster = cluster_named(builder, table.get("cluster"), entry.key_span)?;
-            let bytes = u32::try_from(table.parse("size", values::size)?).unwrap_or(u32::MAX);
-            let what =
-                format!("the quorum log size limit is set to {}", amounts::size(u64::from(bytes)));
-            Some(Recipient::any(cluster).step(what, Control::SetQuorumLogMax(bytes), |_| None))
-        },
+        set_quorum_log_max,
     ),
 ];
 
@@ -218,39 +216,6 @@ pub(super) struct AddedKey {
     pub cluster: ClusterRef,
     pub key: KeyPath,
 }
-
-static MOVE_GROUP: Spec = spec(
-    "a group move",
-    &[
-        required_key("group", Ref("group"), "The cluster group to move."),
-        key(
-            "to",
-            Ref("host"),
-            "The node to which the group is moved. Default: the best available other node.",
-        ),
-        THROUGH,
-    ],
-);
-static CHECKPOINT: Spec = spec(
-    "a registry checkpoint",
-    &[
-        required_key("resource", Ref("resource"), "The resource to which the checkpoint belongs."),
-        REGISTRY_KEY,
-        THROUGH,
-    ],
-);
-static QUORUM_LOG: Spec = spec(
-    "a quorum log size",
-    &[
-        CLUSTER_SELECTOR,
-        required_key("size", Size, "The size at which the quorum log is reset, such as 4096KB."),
-    ],
-);
-pub(super) const THROUGH: Key = key(
-    "through",
-    Ref("host"),
-    "The node to which the request is sent. Default: the first node that is up.",
-);
 
 /// The view of the cluster from the node to which a scenario step sends its request.
 pub(super) struct RequestView<'a> {
@@ -269,6 +234,14 @@ impl RequestView<'_> {
     }
 }
 
+/// The key that selects the [`Recipient`] of a request.
+#[derive(Keys)]
+pub(super) struct RecipientKeys<'a> {
+    /// The node to which the request is sent. Default: the first node that is up.
+    #[key(kind = Ref("host"))]
+    through: Option<&'a Item>,
+}
+
 /// The node to which a step sends an administrator's request.
 pub(super) struct Recipient {
     pub cluster: ClusterRef,
@@ -285,8 +258,12 @@ impl Recipient {
     }
 
     /// Reads the optional `through` key, which must name a node of `cluster`.
-    pub(super) fn read(builder: &mut PlanBuilder<'_>, cluster: ClusterRef, table: &Table) -> Self {
-        let node = table.get("through").and_then(|node| read_member(builder, cluster, node));
+    pub(super) fn read(
+        builder: &mut PlanBuilder<'_>,
+        cluster: ClusterRef,
+        keys: &RecipientKeys<'_>,
+    ) -> Self {
+        let node = keys.through.and_then(|node| read_member(builder, cluster, node));
         let suffix = node.map(|node| format!(", via {}", node_names(builder, cluster, &[node])));
         Recipient { cluster, node, suffix: suffix.unwrap_or_default() }
     }
@@ -379,10 +356,27 @@ fn refuse_quorum(
     }
 }
 
+#[derive(Keys)]
+#[keys(table = "a group move")]
+struct MoveGroupKeys<'a> {
+    /// The cluster group to move.
+    #[key(required, kind = Ref("group"))]
+    group: Option<&'a Item>,
+    /// The node to which the group is moved. Default: the best available other node.
+    #[key(kind = Ref("host"))]
+    to: Option<&'a Item>,
+    #[key(flatten)]
+    recipient: RecipientKeys<'a>,
+}
+
 fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let (cluster, group) = group_named(builder, table.get("group")?)?;
-    let to = table.optional("to", |node| read_member(builder, cluster, node))?;
-    let recipient = Recipient::read(builder, cluster, table);
+    let keys = MoveGroupKeys::read(table);
+    let (cluster, group) = group_named(builder, keys.group?)?;
+    let to = match keys.to {
+        Some(node) => Some(read_member(builder, cluster, node)?),
+        None => None,
+    };
+    let recipient = Recipient::read(builder, cluster, &keys.recipient);
     let there = to.map_or("the best other node".into(), |to| node_names(builder, cluster, &[to]));
     let what = format!("{} is moved to {there}", describe_group(builder, cluster, group));
     let control = Control::MoveGroup { group, to };
@@ -406,15 +400,53 @@ fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     ))
 }
 
+#[derive(Keys)]
+#[keys(table = "a quorum log size")]
+struct QuorumLogKeys<'a> {
+    #[key(flatten)]
+    selector: SelectorKeys<'a>,
+    /// The size at which the quorum log is reset, such as 4096KB.
+    #[key(required, kind = Size)]
+    size: Option<u32>,
+}
+
+fn set_quorum_log_max(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
+    let keys = QuorumLogKeys::read(entry.node.table()?);
+    let cluster = cluster_named(builder, keys.selector.cluster, entry.key_span)?;
+    let bytes = keys.size?;
+    let what = format!("the quorum log size limit is set to {}", amounts::size(u64::from(bytes)));
+    Some(Recipient::any(cluster).step(what, Control::SetQuorumLogMax(bytes), |_| None))
+}
+
+#[derive(Keys)]
+#[keys(table = "a registry checkpoint")]
+struct CheckpointKeys<'a> {
+    /// The resource to which the checkpoint belongs.
+    #[key(required, kind = Ref("resource"))]
+    resource: Option<&'a Item>,
+    /// The registry key, relative to HKEY_LOCAL_MACHINE or with a root such as `HKLM`.
+    #[key(required, kind = Text)]
+    key: Option<&'a Item>,
+    #[key(flatten)]
+    recipient: RecipientKeys<'a>,
+}
+
+/// The arguments of a step that adds or removes a checkpoint.
+struct CheckpointChange {
+    recipient: Recipient,
+    resource: ResourceId,
+    key: KeyPath,
+}
+
 /// Reads the arguments of a checkpoint step.
-fn checkpoint(
-    builder: &mut PlanBuilder<'_>,
-    table: &Table,
-) -> Option<(Recipient, ResourceId, KeyPath)> {
-    let found = resource_named(builder, table.get("resource")?);
-    let key = table.get("key").and_then(|n| builder.registry_key(n));
-    let ((cluster, resource), key) = (found?, key?);
-    Some((Recipient::read(builder, cluster, table), resource, key))
+fn checkpoint(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<CheckpointChange> {
+    let keys = CheckpointKeys::read(table);
+    let found = resource_named(builder, keys.resource?);
+    let key = keys.key.and_then(|key| builder.registry_key(key));
+    let (cluster, resource) = found?;
+    let key = key?;
+    let recipient = Recipient::read(builder, cluster, &keys.recipient);
+    Some(CheckpointChange { recipient, resource, key })
 }
 
 /// Reads the name of a registry key and checks that the key is a checkpoint of `resource`.

@@ -7,6 +7,7 @@ use super::case::Case;
 use crate::ClusterObservation::CheckpointSaved;
 use crate::model::ClusterProtocolEvent::Observed;
 use crate::model::current::{group_online, member, owner_of, resource, service};
+use crate::model::grammar::ResourceKeys;
 use crate::model::history::{NodeEvent, NodeEventKind};
 use crate::model::registry::CALLER;
 use crate::model::{CLUSTER_KEY, KeyEvent};
@@ -221,7 +222,7 @@ impl Case<'_, '_> {
             "{changed}, but {outcome}: a change is saved {delay} after it is made \
              (`checkpoint_save_delay`)."
         );
-        let suspect = self.timer("checkpoint_save_delay", delay, "0s");
+        let suspect = self.timer("checkpoint_save_delay", delay, "0s"); // TODO(55)
         self.report(node, Timer, "cluster.checkpoint-not-saved", summary, [suspect])
     }
 
@@ -250,11 +251,11 @@ impl Case<'_, '_> {
             let (reason, suspect) = match program.leaks_handles {
                 true => (
                     "leaves the key open when it stops",
-                    self.program_key(node, program, "leaks_handles", true, "false"),
+                    self.program_key(node, program, "leaks_handles", true, "false"), // TODO(55)
                 ),
                 false => (
                     "keeps the key open",
-                    self.program_key(node, program, "keeps_open", open, "[]"),
+                    self.program_key(node, program, "keeps_open", open, "[]"), // TODO(55)
                 ),
             };
             let summary = format!("{failed}: the service {name} {reason} (Q316772).");
@@ -349,6 +350,6 @@ impl Case<'_, '_> {
         let absent = all.iter().filter(|it| it.0 == id && !exists(&it.2)).map(|it| it.2.as_str());
         let misspelled = nearest(key.as_str(), absent);
         let wanted = keys().filter(|&it| Some(it) != misspelled).chain([key.as_str()]);
-        self.resource_key(id, "checkpoints", quoted_list(keys()), quoted_list(wanted))
+        self.resource_key(id, ResourceKeys::CHECKPOINTS, quoted_list(keys()), quoted_list(wanted))
     }
 }

@@ -4,6 +4,7 @@ use super::REQUEST_TIME;
 use super::case::Case;
 use crate::model::ClusterProtocolEvent::ResourceError;
 use crate::model::current::resource;
+use crate::model::grammar::{GroupKeys, PropertyKeys, ResourceKeys};
 use crate::model::history::{NodeEvent, NodeEventKind, describe_give_up};
 use crate::model::questions::FailsResource;
 use crate::{GiveUpReason, ResourceId, ResourceKind, ResourceState};
@@ -65,7 +66,8 @@ impl Case<'_, '_> {
                     let summary = format!(
                         "{failed}: its volume is not clean, and `conditional_mount` is true."
                     );
-                    let suspect = self.resource_key(id, "conditional_mount", true, false);
+                    let suspect =
+                        self.resource_key(id, PropertyKeys::CONDITIONAL_MOUNT, true, false);
                     return self.report(node, Setting, "cluster.mount-refused", summary, suspect);
                 }
                 None => {
@@ -86,10 +88,14 @@ impl Case<'_, '_> {
                 );
                 let enough =
                     (timeout + program.map_or(timeout, |it| it.starts_in.1)).to_exact_string();
-                let timeout =
-                    self.policy(id, "pending_timeout", timeout.to_exact_string(), &enough);
+                let timeout = self.policy(
+                    id,
+                    ResourceKeys::PENDING_TIMEOUT,
+                    timeout.to_exact_string(),
+                    &enough,
+                );
                 let start = program.map(|it| {
-                    self.program_key(node, it, "starts_in", it.starts_in.1.to_exact_string(), "1s")
+                    self.program_key(node, it, "starts_in", it.starts_in.1.to_exact_string(), "1s") // TODO(55)
                 });
                 return self.report(
                     node,
@@ -185,7 +191,7 @@ impl Case<'_, '_> {
         why: GiveUpReason,
     ) -> Option<()> {
         let (node, group) = (event.node, event.group?);
-        let restart = |value| self.resource_key(id, "restart", value, "affect-group");
+        let restart = |value| self.resource_key(id, ResourceKeys::RESTART, value, "affect-group");
         let (code, detail, suspect) = match why {
             GiveUpReason::NeverRestarted => {
                 ("cluster.never-restarted", " (`restart` is never)", restart("never"))
@@ -198,14 +204,14 @@ impl Case<'_, '_> {
             GiveUpReason::Failovers { allowed, .. } => (
                 "cluster.failover-threshold",
                 "",
-                Some(self.group_key(group, "failover_threshold", allowed, 1000)),
+                Some(self.group_key(group, GroupKeys::FAILOVER_THRESHOLD, allowed, 1000)),
             ),
             GiveUpReason::NoRoom => {
                 let most = self.plan.config.profile.resources_max;
                 (
                     "cluster.too-many-resources",
                     "",
-                    Some(self.parameter("resources_max", most, "65535")),
+                    Some(self.parameter("resources_max", most, "65535")), // TODO(55)
                 )
             }
             GiveUpReason::NoOtherNode => {

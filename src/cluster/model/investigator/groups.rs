@@ -3,6 +3,7 @@
 use super::case::Case;
 use crate::model::ClusterProtocolEvent::Up;
 use crate::model::current::{GroupState, resource, service};
+use crate::model::grammar::{GroupKeys, PropertyKeys};
 use crate::model::history::{NodeEvent, NodeEventKind, Outage, OutageCause, describe_outage_cause};
 use crate::{
     ClusterObservation, Failback, GiveUpReason, GroupId, Inaction, NodeId, QuorumKind, ResourceId,
@@ -130,7 +131,7 @@ impl Case<'_, '_> {
                 "{name} took {what} offline at {at} to fail it back to {to} (`failback` is \
                  {policy})."
             );
-            let suspect = self.group_key(group, "failback", policy, "never");
+            let suspect = self.group_key(group, GroupKeys::FAILBACK, policy, "never");
             self.report(node, Setting, "cluster.failed-back", summary, [suspect])
         }
     }
@@ -292,8 +293,8 @@ impl Case<'_, '_> {
                 let summary = format!(
                     "{effect}: `regroup_tick` is {tick}, and `regroup_stage_timeout` is {stage}."
                 );
-                let tick = self.timer("regroup_tick", tick, "100ms");
-                let stage = self.timer("regroup_stage_timeout", stage, "1s");
+                let tick = self.timer("regroup_tick", tick, "100ms"); // TODO(55)
+                let stage = self.timer("regroup_stage_timeout", stage, "1s"); // TODO(55)
                 self.report(node, Timer, "cluster.slow-regroup", summary, [tick, stage])
             }
             Phase::Declined(index) => self.inaction(history.events().nth(index)?),
@@ -497,15 +498,15 @@ impl Case<'_, '_> {
                 if !spent.is_explained_by(delay) {
                     return None;
                 }
-                let suspect = self.timer("restart_delay", delay, "500ms");
+                let suspect = self.timer("restart_delay", delay, "500ms"); // TODO(55)
                 ("cluster.restart-delay", format!(": `restart_delay` is {delay}"), vec![suspect])
             }
             (_, Some(program), _) => {
                 let (code, key, takes) = match state {
                     ResourceState::OnlinePending => {
-                        ("cluster.slow-start", "starts_in", program.starts_in)
+                        ("cluster.slow-start", "starts_in", program.starts_in) // TODO(55)
                     }
-                    _ => ("cluster.slow-stop", "stops_in", program.stops_in),
+                    _ => ("cluster.slow-stop", "stops_in", program.stops_in), // TODO(55)
                 };
                 if !spent.is_explained_by(takes.1) {
                     return None;
@@ -526,7 +527,7 @@ impl Case<'_, '_> {
                 let wait = self.plan.config.profile.data_disk_wait;
                 match phase.needs_check {
                     true => {
-                        let skip = self.resource_key(id, "skip_chkdsk", false, true);
+                        let skip = self.resource_key(id, PropertyKeys::SKIP_CHKDSK, false, true);
                         let reason = ": its volume is dirty, so chkdsk runs first".to_string();
                         ("cluster.chkdsk", reason, Vec::from_iter(skip))
                     }
@@ -537,7 +538,7 @@ impl Case<'_, '_> {
                         (
                             "cluster.slow-disk",
                             reason,
-                            vec![self.timer("data_disk_wait", wait, "1s")],
+                            vec![self.timer("data_disk_wait", wait, "1s")], // TODO(55)
                         )
                     }
                 }

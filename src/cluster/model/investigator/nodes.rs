@@ -5,6 +5,7 @@ use crate::model::ClusterProtocolEvent::{Down, Up};
 use crate::model::ClusteredHost;
 use crate::model::current;
 use crate::model::events::ENDED_WITH_ERROR;
+use crate::model::grammar::ClusterKeys;
 use crate::model::history::{NodeEvent, NodeEventKind, describe_halt};
 use crate::model::service::SERVICE;
 use crate::votes::{Partition, Verdict};
@@ -89,8 +90,8 @@ impl Case<'_, '_> {
                  arbitration ends after {most} (`arbitration_max`)."
             );
             let suspects = [
-                self.timer("challenge_wait", wait, "7s"),
-                self.timer("arbitration_max", most, &(wait * 2).to_exact_string()),
+                self.timer("challenge_wait", wait, "7s"), // TODO(55)
+                self.timer("arbitration_max", most, &(wait * 2).to_exact_string()), // TODO(55)
             ];
             return self.report(node, Setting, "cluster.arbitration-too-short", summary, suspects);
         }
@@ -151,8 +152,8 @@ impl Case<'_, '_> {
             self.name(node),
             amounts::drawn(delay)
         );
-        let delay = self.key("starts_after", delay.high.to_exact_string(), "1s");
-        let wait = Some(self.timer("join_wait", wait, "5s")).filter(|it| self.is_set(it));
+        let delay = self.key(ClusterKeys::STARTS_AFTER, delay.high.to_exact_string(), "1s");
+        let wait = Some(self.timer("join_wait", wait, "5s")).filter(|it| self.is_set(it)); // TODO(55)
         self.report(
             node,
             Timer,
@@ -215,7 +216,7 @@ impl Case<'_, '_> {
             let summary = format!(
                 "{halted}, because the quorum log or the cluster database is damaged or missing."
             );
-            let reset = self.key("switches", "[]", r#"["resetquorumlog"]"#);
+            let reset = self.key(ClusterKeys::SWITCHES, "[]", r#"["resetquorumlog"]"#);
             return self.report(node, Event, "cluster.damaged-files", summary, [reset]);
         }
         if self.history.logged_with(event, &[JOIN_DENIED]) {
@@ -238,10 +239,10 @@ impl Case<'_, '_> {
         }
         let profile = &config.profile;
         let timers = [
-            self.timer("reservation_renewal", profile.reservation_renewal, "3s"),
-            self.timer("challenge_wait", profile.challenge_wait, "7s"),
-            self.timer("heartbeat", profile.heartbeat, "1200ms"),
-            self.parameter("node_lost_after", profile.node_lost_after, "6"),
+            self.timer("reservation_renewal", profile.reservation_renewal, "3s"), // TODO(55)
+            self.timer("challenge_wait", profile.challenge_wait, "7s"),           // TODO(55)
+            self.timer("heartbeat", profile.heartbeat, "1200ms"),                 // TODO(55)
+            self.parameter("node_lost_after", profile.node_lost_after, "6"),      // TODO(55)
         ];
         let timers = Vec::from_iter(timers.into_iter().filter(|it| self.is_set(it)));
         let set = timers
@@ -272,7 +273,8 @@ impl Case<'_, '_> {
             votes.voters.len(),
             running.len()
         );
-        let force = self.key("force_quorum", "[]", self.list(Vec::from_iter(running.iter())));
+        let force =
+            self.key(ClusterKeys::FORCE_QUORUM, "[]", self.list(Vec::from_iter(running.iter())));
         self.report(node, Setting, "cluster.no-majority", summary, [force])
     }
 
@@ -367,8 +369,8 @@ impl Case<'_, '_> {
              (`node_lost_after`), which are sent every {every} (`heartbeat`)."
         );
         let suspects = [
-            self.timer("heartbeat", every, "500ms"),
-            self.parameter("node_lost_after", missed, "3"),
+            self.timer("heartbeat", every, "500ms"),        // TODO(55)
+            self.parameter("node_lost_after", missed, "3"), // TODO(55)
         ];
         self.report(node, Timer, "cluster.slow-detection", summary, suspects)
     }
@@ -383,7 +385,7 @@ impl Case<'_, '_> {
              disk (`challenge_wait`). No arbitration is shorter than {least} (`arbitration_min`)."
         );
         let suspects =
-            [self.timer("challenge_wait", wait, "4s"), self.timer("arbitration_min", least, "4s")];
+            [self.timer("challenge_wait", wait, "4s"), self.timer("arbitration_min", least, "4s")]; // TODO(55)
         self.report(node, Timer, "cluster.slow-arbitration", summary, suspects)
     }
 
@@ -396,15 +398,15 @@ impl Case<'_, '_> {
             .rfind(|it| matches!(it.kind.observed(), Some(ClusterObservation::GroupTaken(_))))?;
         let (code, reason, suspects) = if switches.fix_quorum {
             let reason = "the switch `fixquorum` lets a node form a cluster without the quorum";
-            let suspect = self.key("switches", r#"["fixquorum"]"#, "[]");
+            let suspect = self.key(ClusterKeys::SWITCHES, r#"["fixquorum"]"#, "[]");
             ("cluster.quorum-bypassed", reason.to_string(), vec![suspect])
         } else if wait < renewal && self.plan.config.quorum_disk().is_some() {
             let reason = format!(
                 "a challenger waits only {wait} (`challenge_wait`), but the owner renews its \
                  reservation every {renewal} (`reservation_renewal`)"
             );
-            let wait = self.timer("challenge_wait", wait, &(renewal * 2).to_exact_string());
-            let renewal = self.timer("reservation_renewal", renewal, "3s");
+            let wait = self.timer("challenge_wait", wait, &(renewal * 2).to_exact_string()); // TODO(55)
+            let renewal = self.timer("reservation_renewal", renewal, "3s"); // TODO(55)
             ("cluster.challenge-too-short", reason, vec![wait, renewal])
         } else {
             return None;

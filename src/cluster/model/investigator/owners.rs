@@ -4,6 +4,7 @@ use super::REQUEST_TIME;
 use super::case::Case;
 use crate::model::ClusterProtocolEvent::Answer;
 use crate::model::current::{GroupState, group_online, group_state, resource, service};
+use crate::model::grammar::{GroupKeys, ResourceKeys};
 use crate::model::history::{NodeEvent, NodeEventKind, Outage, describe_inaction};
 use crate::model::questions::MovesGroup;
 use crate::{
@@ -85,10 +86,10 @@ impl<'a> Case<'a, '_> {
         let period = config.restart_period.unwrap_or(profile.restart_period);
         let restarted =
             format!("{} restarted {} after its failure at {at}", self.name(owner), config.name);
-        let threshold = self.policy(id, "restart_threshold", allowed, "0");
+        let threshold = self.policy(id, ResourceKeys::RESTART_THRESHOLD, allowed, "0");
         let (reason, suspects) = match config.restart_action {
             RestartAction::Restart => {
-                let restart = self.resource_key(id, "restart", "alone", "affect-group");
+                let restart = self.resource_key(id, ResourceKeys::RESTART, "alone", "affect-group");
                 ("its failures never move the group (`restart` is alone)".into(), restart)
             }
             _ => (
@@ -125,8 +126,8 @@ impl<'a> Case<'a, '_> {
     pub(super) fn slow_poll(&mut self, id: ResourceId, owner: NodeId, effect: &str) -> Option<()> {
         let (config, profile) = (resource(id, self.site, self.world)?, &self.plan.config.profile);
         let (key, every) = std::cmp::min_by_key(
-            ("looks_alive", config.looks_alive.unwrap_or(profile.looks_alive)),
-            ("is_alive", config.is_alive.unwrap_or(profile.is_alive)),
+            (ResourceKeys::LOOKS_ALIVE, config.looks_alive.unwrap_or(profile.looks_alive)),
+            (ResourceKeys::IS_ALIVE, config.is_alive.unwrap_or(profile.is_alive)),
             |poll| poll.1,
         );
         let summary = format!("{effect}: it polls the resource only every {every} (`{key}`).");
@@ -160,8 +161,13 @@ impl<'a> Case<'a, '_> {
             let owners = &other.possible_owners;
             let excludes =
                 other.group == config.group && !owners.is_empty() && !owners.contains(&node);
-            self.resource_key(id, "possible_owners", self.list(owners.clone()), with_node(owners))
-                .filter(|_| excludes)
+            self.resource_key(
+                id,
+                ResourceKeys::POSSIBLE_OWNERS,
+                self.list(owners.clone()),
+                with_node(owners),
+            )
+            .filter(|_| excludes)
         });
         let suspects = Vec::from_iter(suspects);
         let summary = format!(
@@ -180,13 +186,14 @@ impl<'a> Case<'a, '_> {
         let declines = describe_inaction(why, &what, &|id| self.resource_name(id), &|node| {
             self.name(node).into()
         });
-        let failback = |value: &str| [self.group_key(group, "failback", value, "immediate")];
+        let failback =
+            |value: &str| [self.group_key(group, GroupKeys::FAILBACK, value, "immediate")];
         match (why, self.group(group).failback) {
             (Inaction::NotPossibleOwner(id), _) => self.not_possible_owner(id, node),
             (Inaction::SetOffline(_), _) if !self.was_wanted(group) => {
                 let summary =
                     format!("{name} does not bring {what} online: `online_at_start` is false.");
-                let suspect = self.group_key(group, "online_at_start", false, true);
+                let suspect = self.group_key(group, GroupKeys::ONLINE_AT_START, false, true);
                 self.report(node, Setting, "cluster.offline-at-start", summary, [suspect])
             }
             (Inaction::SetOffline(id), _) => {
@@ -255,10 +262,14 @@ impl<'a> Case<'a, '_> {
         let summary =
             format!("{name} took {what} at {at}, and nothing moves it to {other}: {reason}.");
         let rest = preferred.iter().copied().filter(|&it| it != wanted);
-        let order =
-            self.group_key(group, "preferred", list, self.list([wanted].into_iter().chain(rest)));
+        let order = self.group_key(
+            group,
+            GroupKeys::PREFERRED,
+            list,
+            self.list([wanted].into_iter().chain(rest)),
+        );
         let failback = (config.failback == Failback::Prevent)
-            .then(|| self.group_key(group, "failback", "never", "immediate"));
+            .then(|| self.group_key(group, GroupKeys::FAILBACK, "never", "immediate"));
         self.report(
             node,
             Setting,

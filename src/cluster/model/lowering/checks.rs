@@ -3,18 +3,20 @@
 
 use super::draft::Draft;
 use crate::model::explain::describe_profile;
+use crate::model::grammar::{PropertyKeys, ResourceKeys};
 use crate::{ClusterVersion, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind};
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_language::{Keys, Spanned};
 use winstorm_registry::KeyPath;
 use winstorm_scenario::PlanBuilder;
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
-use winstorm_scenario::document::{Item, Span};
+use winstorm_scenario::document::Item;
 use winstorm_sim::HostId;
 
 /// Reads and validates the quorum setting.
 pub(super) fn read_quorum(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
-    let Some(node) = draft.table.get("quorum") else { return };
-    let Some(text) = node.text() else { return };
+    let Some(node) = draft.keys.quorum.item() else { return };
+    let Some(text) = draft.keys.quorum.value else { return };
     let profile = &draft.plan.config.profile;
     match text {
         "local" if draft.plan.hosts.len() > 1 => {
@@ -81,7 +83,7 @@ fn quorum_disk(
         return None;
     };
     if !resource.depends_on.is_empty() {
-        let span = draft.span_of(id, "depends_on");
+        let span = draft.span_of(id, ResourceKeys::DEPENDS_ON);
         let message = format!("the quorum resource `{}` cannot have dependencies", resource.name);
         let diagnostic = Diagnostic::new(span, message).hint("remove `depends_on`");
         builder.out.add(diagnostic.note(
@@ -126,7 +128,7 @@ fn check_cycles(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
                 let names = Vec::from_iter(cycle.map(|id| &*of(id).name)).join(" -> ");
                 let message = format!("these resources form a dependency cycle: {names}");
                 let hint = "remove one of the dependencies";
-                builder.out.refuse(draft.span_of(at, "depends_on"), message, hint);
+                builder.out.refuse(draft.span_of(at, ResourceKeys::DEPENDS_ON), message, hint);
             }
         }
     }
@@ -148,7 +150,7 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
     };
     let names = direct.iter().filter(|r| matches!(r.kind, ResourceKind::NetworkName { .. }));
     let names = names.count();
-    let (name, span) = (&resource.name, draft.span_of(id, "depends_on"));
+    let (name, span) = (&resource.name, draft.span_of(id, ResourceKeys::DEPENDS_ON));
     match &resource.kind {
         ResourceKind::NetworkName { .. } if !addresses(false) => {
             let message =
@@ -171,7 +173,7 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
         | ResourceKind::GenericApplication { use_network_name: true, .. }
             if names != 1 =>
         {
-            let span = draft.span_of(id, "use_network_name");
+            let span = draft.span_of(id, PropertyKeys::USE_NETWORK_NAME);
             let several = format!("{names} network names");
             let names = if names == 0 { "no network name" } else { &several };
             let message = format!("`{name}` depends on {names}");
@@ -222,16 +224,18 @@ fn check_database(
         let message =
             format!("the {what} resource `{name}` does not depend on any {kind} resource");
         let hint = "add such a resource from the same group to `depends_on`";
-        builder.out.refuse(draft.span_of(id, "depends_on"), message, hint);
+        builder.out.refuse(draft.span_of(id, ResourceKeys::DEPENDS_ON), message, hint);
     }
-    let table = draft.resources[usize::from(id.0)].table;
-    for key in ["database_path", "backup_path"] {
-        let Some(path) = table.and_then(|table| table.text(key)) else { continue };
-        check_path(builder, path, key, &letters, draft.span_of(id, key));
+    if let Some(table) = draft.resources[usize::from(id.0)].table {
+        let properties = PropertyKeys::read(table);
+        check_path(builder, properties.database_path, &letters);
+        check_path(builder, properties.backup_path, &letters);
     }
 }
 
-fn check_path(builder: &mut PlanBuilder<'_>, path: &str, key: &str, letters: &[char], span: Span) {
+fn check_path(builder: &mut PlanBuilder<'_>, folder: Spanned<'_, Option<&str>>, letters: &[char]) {
+    let Some(path) = folder.value else { return };
+    let key = folder.name;
     let lower = path.to_lowercase();
     let rule = "the path must end with a backslash and be on a disk that the resource depends on";
     let letter = path.chars().next().unwrap_or(' ').to_ascii_uppercase();
@@ -249,7 +253,7 @@ fn check_path(builder: &mut PlanBuilder<'_>, path: &str, key: &str, letters: &[c
     } else {
         return;
     };
-    builder.out.add(Diagnostic::new(span, message).hint(hint).note(rule));
+    builder.out.add(Diagnostic::new(folder.span(), message).hint(hint).note(rule));
 }
 
 /// Checks that every possible owner of an IP Address resource has an adapter on its network.
@@ -263,7 +267,7 @@ fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId
         if there.flatten().is_none() && draft.resources[usize::from(id.0)].table.is_some() {
             let network = &config.networks[usize::from(network.0)].name;
             let name = builder.plan.name_of(draft.plan.host(node));
-            let span = draft.span_of(id, "possible_owners");
+            let span = draft.span_of(id, ResourceKeys::POSSIBLE_OWNERS);
             let message = format!("`{name}` has no adapter on network `{network}`");
             let hint = "remove the node from `possible_owners`, or add an adapter with `also_on`";
             builder.out.refuse(span, message, hint);
@@ -276,7 +280,7 @@ fn check_program(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceI
     let resource = &draft.config().resources[usize::from(id.0)];
     let ResourceKind::GenericService { service, .. } = &resource.kind else { return };
     let hosts = Vec::from_iter(owners(draft, resource).iter().map(|node| draft.plan.host(node)));
-    builder.require_program(&hosts, service, draft.span_of(id, "service"));
+    builder.require_program(&hosts, service, draft.span_of(id, PropertyKeys::SERVICE));
     warn_unused_checkpoints(builder, draft, id, &hosts, service);
 }
 
@@ -297,14 +301,15 @@ fn warn_unused_checkpoints(
     }
     let programs = hosts.iter().flat_map(|&host| &builder.plan.group_of(host).programs);
     // A cluster-aware service writes to the cluster registry, which needs no checkpoint.
-    let own = programs.filter(|it| it.name.eq_ignore_ascii_case(service) && it.hive.is_none());
-    let written = Vec::from_iter(own.flat_map(|it| &it.writes).map(|write| &write.key));
+    let own = programs
+        .filter(|program| program.name.eq_ignore_ascii_case(service) && program.hive.is_none());
+    let written = Vec::from_iter(own.flat_map(|program| &program.writes).map(|write| &write.key));
     let is_covered = |key: &&KeyPath| checkpoints.iter().any(|above| key.is_within(above));
     if let Some(key) = written.first()
         && !written.iter().any(is_covered)
     {
         let message = format!("no checkpoint covers `{key}`, which service `{service}` writes");
-        let warning = Diagnostic::new(draft.span_of(id, "checkpoints"), message)
+        let warning = Diagnostic::new(draft.span_of(id, ResourceKeys::CHECKPOINTS), message)
             .hint("check the spelling, or add the key to `checkpoints`")
             .note("changes to this key do not move with the resource, and `lost_changes` ignores them");
         builder.out.warn(warning);
@@ -317,17 +322,17 @@ fn check_singletons(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let mut first = SortedMap::new();
     for (id, resource) in draft.numbered() {
         let (key, what) = match resource.kind {
-            ResourceKind::TimeService => ("type", "Time Service"),
-            ResourceKind::Wins { .. } => ("type", "WINS service"),
-            ResourceKind::Dhcp { .. } => ("type", "DHCP service"),
+            ResourceKind::TimeService => (ResourceKeys::TYPE, "Time Service"),
+            ResourceKind::Wins { .. } => (ResourceKeys::TYPE, "WINS service"),
+            ResourceKind::Dhcp { .. } => (ResourceKeys::TYPE, "DHCP service"),
             ResourceKind::PhysicalDisk { disk, .. } => {
-                ("disk", &*draft.config().disks[usize::from(disk.0)].name)
+                (PropertyKeys::DISK, &*draft.config().disks[usize::from(disk.0)].name)
             }
             _ => continue,
         };
         let (span, other) =
             (draft.span_of(id, key), *first.entry((key, what)).or_insert(&resource.name));
-        if *other != resource.name && key == "disk" {
+        if *other != resource.name && key == PropertyKeys::DISK {
             let message = format!("disk `{what}` is already used by resource `{other}`");
             builder.out.refuse(span, message, "a disk can belong to only one resource");
         } else if *other != resource.name {
@@ -343,7 +348,9 @@ fn check_singletons(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
 fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let config = draft.config();
     let mut contents = vec![Vec::new(); config.groups.len()];
-    draft.numbered().for_each(|(id, it)| contents[usize::from(it.group.0)].push(id));
+    for (id, resource) in draft.numbered() {
+        contents[usize::from(resource.group.0)].push(id);
+    }
     for (place, group) in config.groups.iter().enumerate() {
         let mut can: NodeSet = config.node_ids().collect();
         for &id in &contents[place] {
@@ -351,7 +358,7 @@ fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
             let before = can;
             can = can.intersection(owners(draft, resource));
             if can.is_empty() && !before.is_empty() && !owners(draft, resource).is_empty() {
-                let span = draft.span_of(id, "possible_owners");
+                let span = draft.span_of(id, ResourceKeys::POSSIBLE_OWNERS);
                 let message = format!("no node can run all resources of group `{}`", group.name);
                 let hint = "this resource shares no possible owner with the rest of the group";
                 let note = "a group can run only on a node that is a possible owner of all its resources \
@@ -360,7 +367,7 @@ fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
             }
         }
         let out = group.preferred_owners.iter().find(|node| !can.contains(**node));
-        let node = draft.groups[place].table.get("preferred");
+        let node = draft.groups[place].keys.preferred;
         if let (Some(node), Some(first)) = (node, out)
             && !can.is_empty()
         {

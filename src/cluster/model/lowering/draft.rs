@@ -1,5 +1,6 @@
 //! A cluster while it is being read, with the tables that later checks point to.
 
+use crate::model::grammar::{ClusterKeys, GroupKeys};
 use crate::model::plan::ClusterPlan;
 use crate::{ClusterConfig, DiskId, GroupId, ResourceConfig, ResourceId};
 use winstorm_base::SortedMap;
@@ -14,7 +15,7 @@ pub(crate) const CLUSTER_GROUP: (&str, &str) = ("cluster-group", "Cluster Group"
 pub(super) struct Draft<'a> {
     /// The default settings of the WINS resource, if the cluster has one.
     pub(super) wins: Option<WinsPlan>,
-    pub(super) table: &'a Table,
+    pub(super) keys: &'a ClusterKeys<'a>,
     pub(super) span: Span,
     pub(super) plan: ClusterPlan,
     pub(super) groups: Vec<DraftGroup<'a>>,
@@ -23,10 +24,10 @@ pub(super) struct Draft<'a> {
     pub(super) by_key: SortedMap<(String, GroupId), ResourceId>,
 }
 
-/// A group's key and table in the scenario file.
+/// A group's key and settings in the scenario file.
 pub(super) struct DraftGroup<'a> {
     pub(super) key: String,
-    pub(super) table: &'a Table,
+    pub(super) keys: GroupKeys<'a>,
 }
 
 /// A resource's key and table in the scenario file. Resources that the setup program creates have

@@ -2,11 +2,14 @@
 //! program creates.
 
 use super::draft::{CLUSTER_GROUP, Draft, DraftGroup, DraftResource};
+use super::resources::ResourceType;
+use crate::model::grammar::{GroupKeys, ResourceKeys};
 use crate::model::lowering::node_list;
 use crate::{Failback, GroupConfig, GroupId, ResourceId};
 use winstorm_base::SortedMap;
+use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::diagnose::{Basis, Diagnostic, nearest};
-use winstorm_scenario::document::{Entry, Item};
+use winstorm_scenario::document::Entry;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{PlanBuilder, values};
 
@@ -19,9 +22,9 @@ pub(super) const CLUSTER_NAME: &str = "cluster-name";
 
 /// Collects the names of all groups and resources, and reads the groups' settings.
 pub(super) fn cluster_groups(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
-    let entries = &draft.table.inner("group").entries;
-    let table = draft.table.inner("group").inner(CLUSTER_GROUP.0);
-    draft.groups.push(DraftGroup { key: CLUSTER_GROUP.0.to_string(), table });
+    let entries = &draft.keys.group.entries;
+    let keys = GroupKeys::read(draft.keys.group.inner(CLUSTER_GROUP.0));
+    draft.groups.push(DraftGroup { key: CLUSTER_GROUP.0.to_string(), keys });
     let mut by_slug = SortedMap::from([(CLUSTER_GROUP.0.to_string(), CLUSTER_GROUP.1)]);
     for entry in entries.iter().filter(|e| e.key != CLUSTER_GROUP.0) {
         if draft.groups.len() >= OBJECTS_MAX {
@@ -29,7 +32,7 @@ pub(super) fn cluster_groups(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_
             builder.report_error(entry.key_span, message);
             break;
         }
-        let table = entry.node.keys();
+        let keys = GroupKeys::read(entry.node.keys());
         if let Some(twin) = by_slug.insert(slug(&entry.key), &entry.key) {
             let message = format!("this name conflicts with the existing group `{twin}`");
             let hint = format!(
@@ -38,12 +41,12 @@ pub(super) fn cluster_groups(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_
             );
             builder.out.refuse(entry.key_span, message, hint);
         }
-        draft.groups.push(DraftGroup { key: entry.key.clone(), table });
+        draft.groups.push(DraftGroup { key: entry.key.clone(), keys });
     }
     add_setup_resources(draft);
     for place in 0..draft.groups.len() {
-        let (group, table) = (GroupId(place as u16), draft.groups[place].table);
-        for entry in &table.inner("resource").entries {
+        let group = GroupId(place as u16);
+        for entry in &draft.groups[place].keys.resource.entries {
             add_resource(builder, draft, group, entry);
         }
         let config = group_config(builder, draft, place);
@@ -84,35 +87,34 @@ fn add_resource<'d>(
 fn group_config(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) -> GroupConfig {
     let group = &draft.groups[place];
     let name = if group.key == CLUSTER_GROUP.0 { CLUSTER_GROUP.1 } else { &group.key };
-    let table = group.table;
-    let preferred = table.get("preferred").map(|n| node_list(builder, &draft.plan, n));
-    let preferred_owners = preferred.unwrap_or_default();
-    let failback = table.get("failback").map_or(Failback::Prevent, |n| read_failback(builder, n));
+    let keys = &group.keys;
+    let preferred_owners = match keys.preferred {
+        Some(nodes) => node_list(builder, &draft.plan, nodes),
+        None => Vec::new(),
+    };
+    let failback = read_failback(builder, &keys.failback);
     if failback != Failback::Prevent && preferred_owners.is_empty() {
         let diagnostic = Diagnostic::new(
-            table.span("failback"),
+            keys.failback.span(),
             format!("group `{name}` has `failback` but no preferred owner"),
         );
         let diagnostic =
             diagnostic.hint("add `preferred`; the group fails back to the first node in that list");
         builder.out.add(diagnostic.based_on(Basis::Around));
     }
-    let threshold = table.count("failover_threshold").and_then(|n| u32::try_from(n).ok());
-    let period = table.parse("failover_period", values::interval);
-    let default = GroupConfig::new(name);
     GroupConfig {
+        name: name.to_string(),
         preferred_owners,
-        failover_threshold: threshold.or(default.failover_threshold),
-        failover_period: period.unwrap_or(default.failover_period),
+        failover_threshold: Some(keys.failover_threshold),
+        failover_period: keys.failover_period,
         failback,
-        online_at_start: table.switch("online_at_start").unwrap_or(default.online_at_start),
-        ..default
+        online_at_start: keys.online_at_start,
     }
 }
 
 /// Parses a failback policy: `never`, `immediate`, or a window between two full hours.
-fn read_failback(builder: &mut PlanBuilder<'_>, node: &Item) -> Failback {
-    let text = node.text().unwrap_or_default().trim();
+fn read_failback(builder: &mut PlanBuilder<'_>, policy: &Spanned<'_, String>) -> Failback {
+    let text = policy.value.trim();
     let hour = |text: &str| {
         let at = values::time_of_day(text).ok()?;
         (at.0 % 3_600_000_000_000 == 0).then_some((at.0 / 3_600_000_000_000) as u8)
@@ -126,7 +128,7 @@ fn read_failback(builder: &mut PlanBuilder<'_>, node: &Item) -> Failback {
     }
     if !text.is_empty() {
         let diagnostic =
-            Diagnostic::new(node.span, format!("`{text}` is not a valid failback setting"));
+            Diagnostic::new(policy.span(), format!("`{text}` is not a valid failback setting"));
         let near = nearest(text, ["never", "immediate"].into_iter());
         let note = "write \"never\", \"immediate\", or a window between two different full hours, such \
              as \"22:00-06:00\"";
@@ -139,19 +141,19 @@ fn read_failback(builder: &mut PlanBuilder<'_>, node: &Item) -> Failback {
 /// unless the scenario already puts it in a group. The cluster's IP address and network name are
 /// added if the scenario gives the cluster an address.
 fn add_setup_resources(draft: &mut Draft<'_>) {
-    let quorum = draft.table.text("quorum").unwrap_or_default();
+    let quorum = draft.keys.quorum.value.unwrap_or_default();
     let disk = draft.disk(quorum);
-    let mut resources = draft.groups.iter().flat_map(|g| &g.table.inner("resource").entries);
-    let has_it = resources.any(|entry| {
-        let table = entry.node.keys();
-        table.text("type") == Some("physical-disk")
-            && table.text("disk").unwrap_or(&entry.key) == quorum
+    let mut resources = draft.groups.iter().flat_map(|group| &group.keys.resource.entries);
+    let is_in_a_group = resources.any(|entry| {
+        let resource = ResourceKeys::read(entry.node.keys());
+        let disk = resource.properties.disk.and_then(|disk| disk.text()).unwrap_or(&entry.key);
+        resource.r#type.value == Some(ResourceType::PhysicalDisk) && disk == quorum
     });
     let mut keys = Vec::new();
-    if disk.is_some() && !has_it {
+    if disk.is_some() && !is_in_a_group {
         keys.push(quorum);
     }
-    if draft.table.get("address").is_some() {
+    if draft.keys.address.is_present() {
         keys.extend([CLUSTER_IP, CLUSTER_NAME]);
     }
     for key in keys {

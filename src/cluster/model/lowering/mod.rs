@@ -21,7 +21,10 @@ use super::CLUSTER_KEY;
 use super::explain::describe_profile;
 use super::plan::{ClusterPlan, SharedDiskPlan};
 use super::publish::publish;
-use crate::model::grammar::SWITCHES;
+use crate::model::grammar::{
+    ClusterKeys, ClusterScenarioKeys, ClusterServiceKeys, GroupKeys, ResourceKeys, SharedDiskKeys,
+    StartSwitch,
+};
 use crate::model::plan::ClusterPlanExt;
 use crate::{
     ClusterConfig, ClusterProfile, DiskConfig, NetworkConfig, NetworkId, NetworkRole, NodeConfig,
@@ -32,19 +35,14 @@ use draft::Draft;
 use groups::cluster_groups;
 use profile::cluster_profile;
 use resources::cluster_resources;
-use winstorm_base::{SimDuration, SortedMap};
+use winstorm_base::SortedMap;
+use winstorm_language::{Keys, Value};
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
-use winstorm_scenario::document::{Entry, Item, Span, Table, text_node};
-use winstorm_scenario::language::DISK_PARAMETERS;
-use winstorm_scenario::{
-    DurationRange, PlanBuilder, ServiceDescription, netbios_uppercase, values,
-};
+use winstorm_scenario::document::{Entry, Item, Span, text_node};
+use winstorm_scenario::{PlanBuilder, ServiceDescription, netbios_uppercase};
 use winstorm_sim::HostId;
-use winstorm_sim::disk::DiskParams;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The default delay between a node's boot and the start of its cluster service.
-const STARTS_AFTER: DurationRange = DurationRange::fixed(SimDuration::from_secs(5));
 /// The signature generated for the first shared disk if the scenario gives it none. The generated
 /// signature of any other disk is this value plus the disk's index.
 const FIRST_SIGNATURE: u32 = 0x5743_0001;
@@ -53,17 +51,19 @@ const FIRST_SIGNATURE: u32 = 0x5743_0001;
 pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
     for (host, table) in builder.first_hosts() {
         let group = builder.plan.hosts[host.index()].group;
+        let services = table.inner("service"); // TODO(55)
         for program in &mut builder.plan.groups[group.index()].programs {
             // A cluster-aware program writes through the cluster registry, so its changes reach
             // every node.
-            if table.inner("service").inner(&program.name).is_on("cluster_aware") {
+            if ClusterServiceKeys::read(services.inner(&program.name)).cluster_aware {
                 program.hive = Some(CLUSTER_KEY);
             }
         }
     }
-    for entry in builder.named("cluster") {
+    for entry in builder.named(ClusterScenarioKeys::CLUSTER) {
         let Some(table) = entry.node.table() else { continue };
-        let mut draft = read_draft(builder, entry, table);
+        let keys = ClusterKeys::read(table);
+        let mut draft = read_draft(builder, entry, &keys);
         read_nodes(builder, &mut draft);
         cluster_profile(builder, &mut draft);
         check_node_count(builder, &draft);
@@ -73,7 +73,8 @@ pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
         cluster_resources(builder, &mut draft);
         read_quorum(builder, &mut draft);
         check_cluster(builder, &draft);
-        draft.plan.switches = start_switches(builder, &draft.plan, table);
+        draft.plan.switches =
+            start_switches(builder, &draft.plan, &keys.switches, keys.force_quorum);
         publish(&mut builder.plan, &mut draft.plan, draft.wins);
         servers::describe_clustered_server(&mut builder.plan, &draft.plan);
         mark_nodes(builder, &draft.plan);
@@ -109,18 +110,24 @@ fn mark_nodes(builder: &mut PlanBuilder<'_>, cluster: &ClusterPlan) {
 
 /// Reserves the clusters' addresses, so that they are not assigned to hosts automatically.
 pub(super) fn reserve_virtual_addresses(builder: &mut PlanBuilder<'_>) {
-    for entry in builder.named("cluster") {
+    for entry in builder.named(ClusterScenarioKeys::CLUSTER) {
         let Some(table) = entry.node.table() else { continue };
-        for table in resource_tables(table).chain([table]) {
-            builder.reserved.extend(table.parse("address", values::address));
+        let cluster = ClusterKeys::read(table);
+        for resource in resources_in(&cluster) {
+            builder.reserved.extend(resource.properties.address.value);
         }
+        builder.reserved.extend(cluster.address.value);
     }
 }
 
-fn read_draft<'a>(builder: &mut PlanBuilder<'_>, entry: &Entry, table: &'a Table) -> Draft<'a> {
+fn read_draft<'a>(
+    builder: &mut PlanBuilder<'_>,
+    entry: &Entry,
+    keys: &'a ClusterKeys<'a>,
+) -> Draft<'a> {
     let computer =
-        netbios_uppercase(table.text("computer").unwrap_or(&entry.key), builder.plan.code_page);
-    let span = table.span_or("computer", entry.key_span);
+        netbios_uppercase(keys.computer.value.unwrap_or(&entry.key), builder.plan.code_page);
+    let span = keys.computer.span_or(entry.key_span);
     if let Err(error) = NetbiosName::new_in(&computer, Suffix::SERVER, builder.plan.code_page) {
         builder.refuse_computer_name(span, &error);
     } else if let Some(host) = builder.hosts_by_computer.get(&computer) {
@@ -145,7 +152,7 @@ fn read_draft<'a>(builder: &mut PlanBuilder<'_>, entry: &Entry, table: &'a Table
         hosts: Vec::new(),
         subnets: Vec::new(),
         disks: Vec::new(),
-        starts_after: table.parse("starts_after", values::range).unwrap_or(STARTS_AFTER),
+        starts_after: keys.starts_after,
         switches: StartSwitches::default(),
         wins: None,
         wins_at_nodes: Vec::new(),
@@ -153,12 +160,12 @@ fn read_draft<'a>(builder: &mut PlanBuilder<'_>, entry: &Entry, table: &'a Table
     };
     let span = entry.key_span;
     let by_key = SortedMap::new();
-    Draft { wins: None, table, span, plan, groups: Vec::new(), resources: Vec::new(), by_key }
+    Draft { wins: None, keys, span, plan, groups: Vec::new(), resources: Vec::new(), by_key }
 }
 
 /// Reads the hosts that are the cluster's nodes, in file order.
 fn read_nodes(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
-    let Some(node) = draft.table.get("nodes") else { return };
+    let Some(node) = draft.keys.nodes.item() else { return };
     for item in node.items() {
         let Some(text) = item.text() else { continue };
         for host in builder.select(text, item.span).unwrap_or_default() {
@@ -188,8 +195,8 @@ fn read_nodes(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
 /// Checks that the version supports this many nodes, unless the scenario sets `study`.
 fn check_node_count(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let (count, most) = (draft.plan.hosts.len(), usize::from(draft.plan.config.profile.nodes_max));
-    let Some(node) = draft.table.get("nodes") else { return };
-    if count > most && !draft.table.is_on("study") {
+    let Some(node) = draft.keys.nodes.item() else { return };
+    if count > most && !draft.keys.study {
         let version = describe_profile(&draft.plan.config.profile);
         let message = format!("{version} does not support {count} nodes");
         let diagnostic = Diagnostic::new(node.span, message).hint(format!("the maximum is {most}"));
@@ -200,13 +207,14 @@ fn check_node_count(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
 /// Reads the cluster's networks, each of which names a subnet. Also records each node's address on
 /// each network where the node has an adapter.
 fn read_networks(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
-    let Some(node) = draft.table.get("networks") else { return };
+    let Some(node) = draft.keys.networks else { return };
     let Some(table) = node.table() else { return };
     for entry in &table.entries {
         let Some(subnet) = builder.subnet(&text_node(&entry.key, entry.key_span)) else {
             continue;
         };
-        let role = table.value(&entry.key).unwrap_or(NetworkRole::All);
+        let role =
+            NetworkRole::from_item(&entry.node, &NetworkRole::KIND).unwrap_or(NetworkRole::All);
         let network = NetworkConfig { name: entry.key.clone(), role };
         draft.plan.config.networks.push(network);
         draft.plan.subnets.push(subnet);
@@ -246,21 +254,26 @@ fn check_networks(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, node: &Item)
 }
 
 fn shared_disks(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
-    for entry in &draft.table.inner("disk").entries {
-        let Some(disk) = entry.node.table() else { continue };
-        let letter = read_letter(builder, draft, disk, &entry.key);
-        let signature = read_signature(builder, draft, disk);
+    for entry in &draft.keys.disk.entries {
+        let Some(table) = entry.node.table() else { continue };
+        let disk = SharedDiskKeys::read(table);
+        let letter = read_letter(builder, draft, disk.letter, &entry.key);
+        let signature = read_signature(builder, draft, disk.signature);
         let name = entry.key.clone();
         draft.plan.config.disks.push(DiskConfig { name, signature, letter });
-        let platter = DISK_PARAMETERS.read(Some(disk), DiskParams::default());
-        let chkdsk = disk.parse("chkdsk", values::duration);
-        draft.plan.disks.push(SharedDiskPlan { platter, chkdsk, dirty: disk.is_on("dirty") });
+        let platter = disk.platter.0; // TODO(55)
+        draft.plan.disks.push(SharedDiskPlan { platter, chkdsk: disk.chkdsk, dirty: disk.dirty });
     }
 }
 
 /// Reads a drive letter, and checks that no other shared or local disk uses it.
-fn read_letter(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, disk: &Table, name: &str) -> char {
-    let Some(node) = disk.get("letter") else { return '?' };
+fn read_letter(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    written: Option<&Item>,
+    name: &str,
+) -> char {
+    let Some(node) = written else { return '?' };
     let text = node.text().unwrap_or_default().trim().trim_end_matches(':');
     let mut letters = text.chars();
     let letter = match (letters.next(), letters.next()) {
@@ -285,10 +298,10 @@ fn read_letter(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, disk: &Table, n
 }
 
 /// Reads or generates the signature of the next shared disk.
-fn read_signature(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, disk: &Table) -> u32 {
-    let Some(node) = disk.get("signature") else {
+fn read_signature(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, written: Option<&Item>) -> u32 {
+    let Some(node) = written else {
         // An earlier disk may have declared the signature that this one would get.
-        let is_free = |own: &u32| draft.config().disks.iter().all(|it| it.signature != *own);
+        let is_free = |own: &u32| draft.config().disks.iter().all(|disk| disk.signature != *own);
         let first = FIRST_SIGNATURE + draft.plan.disks.len() as u32;
         return (first..).find(is_free).expect("disks are few");
     };
@@ -314,21 +327,25 @@ pub(crate) fn signature_in(builder: &mut PlanBuilder<'_>, node: &Item) -> Option
     u32::from_str_radix(text, 16).ok().filter(|_| digits)
 }
 
-/// Reads the service's start switches from `table`.
+/// Combines the service's start switches with the nodes on which the quorum is `forced`.
 pub(crate) fn start_switches(
     builder: &mut PlanBuilder<'_>,
     cluster: &ClusterPlan,
-    table: &Table,
+    switches: &[StartSwitch],
+    forced: Option<&Item>,
 ) -> StartSwitches {
-    let forced = table.get("force_quorum");
     let force_quorum = forced.map(|node| node_list(builder, cluster, node).into_iter().collect());
     if let Some(node) = forced.filter(|_| cluster.config.quorum != QuorumKind::MajorityNodeSet) {
         let hint = "for a disk quorum, use the `fixquorum` switch (KB 258078)";
         builder.out.refuse(node.span, "`force_quorum` applies only to a majority node set", hint);
     }
-    let given = |word| table.items("switches").iter().any(|n| n.text() == Some(word));
-    let [fix_quorum, no_quorum_logging, reset_quorum_log] = SWITCHES.map(given);
-    StartSwitches { fix_quorum, no_quorum_logging, reset_quorum_log, force_quorum, account: 0 }
+    StartSwitches {
+        fix_quorum: switches.contains(&StartSwitch::FixQuorum),
+        no_quorum_logging: switches.contains(&StartSwitch::NoQuorumLogging),
+        reset_quorum_log: switches.contains(&StartSwitch::ResetQuorumLog),
+        force_quorum,
+        account: 0,
+    }
 }
 
 /// Reads the cluster nodes that a value names, in the order written.
@@ -370,8 +387,9 @@ pub(crate) fn node_of(
     place.map(|place| NodeId(place as u8 + 1))
 }
 
-/// Returns the tables of all resources within a cluster's table.
-fn resource_tables(cluster: &Table) -> impl Iterator<Item = &Table> {
-    let groups = cluster.inner("group").entries.iter().filter_map(|group| group.node.table());
-    groups.flat_map(|group| &group.inner("resource").entries).filter_map(|own| own.node.table())
+/// Returns the keys of the resources in all groups of `cluster`.
+fn resources_in<'a>(cluster: &ClusterKeys<'a>) -> impl Iterator<Item = ResourceKeys<'a>> {
+    let groups = cluster.group.entries.iter().map(|group| GroupKeys::read(group.node.keys()));
+    let resources = groups.flat_map(|group| &group.resource.entries);
+    resources.map(|resource| ResourceKeys::read(resource.node.keys()))
 }

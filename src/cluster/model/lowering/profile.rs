@@ -4,13 +4,11 @@
 use super::draft::Draft;
 use crate::ClusterProfile;
 use crate::model::explain::version_name;
-use crate::model::keywords::PARAMETERS;
 use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{HostProfile, PlanBuilder, values};
 
 pub(super) fn cluster_profile(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
-    let text = draft.table.text("profile").and_then(named);
+    let text = draft.keys.profile.value.and_then(named);
     let profile = text.or_else(|| profile_of_nodes(builder, draft));
     draft.plan.config.profile = profile.unwrap_or_else(|| ClusterProfile::nt40(6));
     warn_of_later_nodes(builder, draft);
@@ -19,7 +17,7 @@ pub(super) fn cluster_profile(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'
 
 /// Warns if the cluster's `profile` applies the rules of an old version to nodes of a newer one.
 fn warn_of_later_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
-    let Some(chosen) = draft.table.get("profile") else { return };
+    let Some(chosen) = draft.keys.profile.item() else { return };
     let mut hosts = draft.plan.hosts.iter().copied();
     let is_later = |host: &_| matches!(builder.plan.group_of(*host).profile, HostProfile::Later(_));
     let Some(host) = hosts.find(is_later) else { return };
@@ -34,7 +32,7 @@ fn warn_of_later_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
 
 /// Returns the profile of the first node, and checks that all nodes have the same version.
 fn profile_of_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) -> Option<ClusterProfile> {
-    let (span, mut first) = (draft.table.span("nodes"), None);
+    let (span, mut first) = (draft.keys.nodes.span(), None);
     for &host in &draft.plan.hosts {
         let name = builder.plan.name_of(host);
         let refuse = |why| builder.out.refuse(span, format!("`{name}` cannot be a node"), why);
@@ -52,17 +50,21 @@ fn profile_of_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) -> Option<
 
 fn cluster_parameters(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let profile = &mut draft.plan.config.profile;
-    draft.plan.changed.extend(set_parameters(&PARAMETERS, profile, draft.table));
-    let at = |key, other| draft.table.span_or(key, draft.table.span_or(other, draft.span));
+    let parameters = &draft.keys.parameters;
+    draft.plan.changed.extend(parameters.apply(profile));
+    let at = |key, other| match parameters.entry(key).or(parameters.entry(other)) {
+        Some(entry) => entry.node.span,
+        None => draft.span,
+    };
     if profile.arbitration_min > profile.arbitration_max {
-        let span = at("arbitration_min", "arbitration_max");
+        let span = at("arbitration_min", "arbitration_max"); // TODO(55)
         let message = "`arbitration_min` is greater than `arbitration_max`";
         let hint =
             format!("the values are {} and {}", profile.arbitration_min, profile.arbitration_max);
         builder.out.refuse(span, message, hint);
     }
     if profile.node_lost_after < profile.interface_lost_after {
-        let span = at("node_lost_after", "interface_lost_after");
+        let span = at("node_lost_after", "interface_lost_after"); // TODO(55)
         let message = "a node would be considered dead before its interfaces are reported as lost";
         let (node, interface) = (profile.node_lost_after, profile.interface_lost_after);
         let hint = format!(

@@ -3,85 +3,109 @@
 use super::draft::{Draft, DraftResource};
 use super::groups::{CLUSTER_IP, CLUSTER_NAME};
 use crate::model::explain::{describe_profile, version_name};
-use crate::model::grammar::RESOURCE_PROPERTIES;
+use crate::model::grammar::{PropertyKeys, ResourceKeys};
 use crate::model::lowering::node_list;
 use crate::{
     ClusterVersion, DiskId, NetworkId, NetworkRole, NodeId, ResourceConfig, ResourceId,
-    ResourceKind, RestartAction,
+    ResourceKind,
 };
-use winstorm_base::SortedSet;
+use winstorm_base::{EnumNames, SortedSet, keyword_of};
+use winstorm_language::Keys;
+use winstorm_language::parameters::keyword_enum;
 use winstorm_netbios::wins::model::plan::{WinsPlan, default_wins_plan};
 use winstorm_registry::KeyPath;
 use winstorm_registry::services::{dhcp, wins};
 use winstorm_scenario::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_scenario::document::{Entry, Item, Span, Table};
-use winstorm_scenario::{HostProfile, PlanBuilder, netbios_uppercase, values};
-use winstorm_wire::CodePage;
+use winstorm_scenario::{HostProfile, PlanBuilder, netbios_uppercase};
 
-/// A resource type, with the scenario keys that are specific to it.
-pub(crate) struct ResourceType {
-    name: &'static str,
-    pub required: Keys,
-    optional: Keys,
+/// The type of a resource. `Dns` exists only so that it can be rejected with an explanation.
+#[derive(Copy, Clone, PartialEq)]
+pub(crate) enum ResourceType {
+    PhysicalDisk,
+    IpAddress,
+    NetworkName,
+    GenericService,
+    GenericApplication,
+    FileShare,
+    TimeService,
+    Wins,
+    Dhcp,
+    Dns,
 }
 
-static RESOURCE_TYPES: [ResourceType; 9] = [
-    ResourceType::new("physical-disk", &[], &["disk", "skip_chkdsk", "conditional_mount"]),
-    ResourceType::new("ip-address", &["address"], &["network", "netbios"]),
-    ResourceType::new("network-name", &["name"], &[]),
-    ResourceType::new("generic-service", &["service"], &["use_network_name"]),
-    ResourceType::new("generic-application", &["command"], &["use_network_name"]),
-    ResourceType::new("file-share", &["share", "path"], &[]),
-    ResourceType::new("time-service", &[], &[]),
-    ResourceType::new("wins", &["database_path"], &["backup_path", "server"]),
-    ResourceType::new("dhcp", &["database_path"], &["backup_path"]),
-];
-
-type Keys = &'static [&'static str];
+keyword_enum! { ResourceType {
+    "physical-disk" => PhysicalDisk,
+    "ip-address" => IpAddress,
+    "network-name" => NetworkName,
+    "generic-service" => GenericService,
+    "generic-application" => GenericApplication,
+    "file-share" => FileShare,
+    "time-service" => TimeService,
+    "wins" => Wins,
+    "dhcp" => Dhcp,
+    "dns" => Dns,
+} }
 
 impl ResourceType {
-    const fn new(name: &'static str, required: Keys, optional: Keys) -> ResourceType {
-        ResourceType { name, required, optional }
+    /// Returns the names of the properties that a resource of this type must have.
+    pub(crate) fn required(self) -> &'static [&'static str] {
+        match self {
+            Self::IpAddress => &[PropertyKeys::ADDRESS],
+            Self::NetworkName => &[PropertyKeys::NAME],
+            Self::GenericService => &[PropertyKeys::SERVICE],
+            Self::GenericApplication => &[PropertyKeys::COMMAND],
+            Self::FileShare => &[PropertyKeys::SHARE, PropertyKeys::PATH],
+            Self::Wins | Self::Dhcp => &[PropertyKeys::DATABASE_PATH],
+            Self::PhysicalDisk | Self::TimeService | Self::Dns => &[],
+        }
     }
 
-    pub(crate) fn named(name: &str) -> Option<&'static ResourceType> {
-        RESOURCE_TYPES.iter().find(|it| it.name == name)
+    fn optional(self) -> &'static [&'static str] {
+        match self {
+            Self::PhysicalDisk => {
+                &[PropertyKeys::DISK, PropertyKeys::SKIP_CHKDSK, PropertyKeys::CONDITIONAL_MOUNT]
+            }
+            Self::IpAddress => &[PropertyKeys::NETWORK, PropertyKeys::NETBIOS],
+            Self::GenericService | Self::GenericApplication => &[PropertyKeys::USE_NETWORK_NAME],
+            Self::Wins => &[PropertyKeys::BACKUP_PATH, PropertyKeys::SERVER],
+            Self::Dhcp => &[PropertyKeys::BACKUP_PATH],
+            Self::NetworkName | Self::FileShare | Self::TimeService | Self::Dns => &[],
+        }
     }
 
-    fn accepts(&self, key: &str) -> bool {
-        self.required.contains(&key) || self.optional.contains(&key)
+    fn accepts(self, key: &str) -> bool {
+        self.required().contains(&key) || self.optional().contains(&key)
     }
 }
 
 pub(super) fn cluster_resources(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     for place in 0..draft.resources.len() {
         let id = ResourceId(place as u16);
-        let kind = resource_kind(builder, draft, id);
-        let own = &draft.resources[place];
-        let (group, table) = (own.group, own.table);
-        let empty = Table::default();
-        let settings = table.unwrap_or(&empty);
+        let DraftResource { group, table, .. } = draft.resources[place];
+        let keys = ResourceKeys::read(table.unwrap_or_default());
+        let kind = resource_kind(builder, draft, id, &keys);
         let name = draft.full_name(id);
         let depends_on = match table {
-            Some(table) => read_dependencies(builder, draft, id, table),
+            Some(_) => read_dependencies(builder, draft, id, keys.depends_on),
             None => setup_dependencies(draft, id),
         };
-        let wanted = table.map_or(depends_on.len(), |t| t.items("depends_on").len());
-        draft.resources[place].known = kind.is_some() && depends_on.len() == wanted;
+        let has_all_dependencies = table.is_none() || depends_on.len() == keys.depends_on.len();
+        draft.resources[place].known = kind.is_some() && has_all_dependencies;
         let config = ResourceConfig {
             name,
             kind: kind.unwrap_or_else(placeholder_kind),
             group,
             depends_on,
-            possible_owners: possible_owners(builder, draft, settings),
-            looks_alive: settings.parse("looks_alive", values::interval),
-            is_alive: settings.parse("is_alive", values::interval),
-            pending_timeout: settings.parse("pending_timeout", values::interval),
-            restart_action: settings.value("restart").unwrap_or(RestartAction::AffectGroup),
-            restart_threshold: settings.count("restart_threshold").map(|n| n as u32),
-            restart_period: settings.parse("restart_period", values::duration),
-            separate_monitor: settings.is_on("separate_monitor"),
-            checkpoints: read_checkpoints(builder, settings),
+            possible_owners: possible_owners(builder, draft, keys.possible_owners),
+            looks_alive: keys.looks_alive,
+            is_alive: keys.is_alive,
+            pending_timeout: keys.pending_timeout,
+            restart_action: keys.restart,
+            restart_threshold: keys.restart_threshold,
+            restart_period: keys.restart_period,
+            separate_monitor: keys.separate_monitor,
+            checkpoints: read_checkpoints(builder, keys.checkpoints),
         };
         draft.plan.config.resources.push(with_own_keys(config));
     }
@@ -92,56 +116,87 @@ fn resource_kind(
     builder: &mut PlanBuilder<'_>,
     draft: &mut Draft<'_>,
     id: ResourceId,
+    keys: &ResourceKeys<'_>,
 ) -> Option<ResourceKind> {
+    let properties = &keys.properties;
     let own = &draft.resources[usize::from(id.0)];
     let Some(table) = own.table else {
         // The resource was created by the setup program.
         return match own.key.as_str() {
-            CLUSTER_IP => virtual_address(builder, draft, draft.table, CLUSTER_IP),
+            CLUSTER_IP => {
+                let properties = PropertyKeys { address: draft.keys.address, ..*properties };
+                virtual_address(builder, draft, &properties, CLUSTER_IP)
+            }
             CLUSTER_NAME => Some(ResourceKind::NetworkName { name: draft.config().name.clone() }),
-            disk => Some(physical_disk(draft.disk(disk)?, &Table::default())),
+            disk => Some(physical_disk(draft.disk(disk)?, properties)),
         };
     };
-    let node = table.get("type")?;
-    let word = node.text().unwrap_or_default();
-    if reject_unsupported_type(builder, draft, word, node.span)
-        || !check_resource_properties(builder, word, table, own.span)
+    let resource_type = keys.r#type.value?;
+    if reject_unsupported_type(builder, draft, resource_type, keys.r#type.span())
+        || !check_resource_properties(builder, resource_type, table, own.span)
     {
         return None;
     }
-    if word == "wins" {
-        draft.wins = Some(clustered_wins(draft));
-    }
-    match word {
-        "physical-disk" => Some(physical_disk(disk_of(builder, draft, own, table)?, table)),
-        "ip-address" => virtual_address(builder, draft, table, &own.key),
-        _ => plain_kind(word, table, draft.plan.code_page),
-    }
+
+    // The grammar check has reported a property that is not a string.
+    let text = |value: Option<&str>| value.unwrap_or_default().to_string();
+    let use_network_name = properties.use_network_name;
+    let database_path = text(properties.database_path.value);
+    let backup_path = match properties.backup_path.value {
+        Some(path) => path.to_string(),
+        None => format!("{database_path}backup\\"),
+    };
+    Some(match resource_type {
+        ResourceType::PhysicalDisk => {
+            physical_disk(disk_of(builder, draft, own, properties.disk)?, properties)
+        }
+        ResourceType::IpAddress => virtual_address(builder, draft, properties, &own.key)?,
+        ResourceType::NetworkName => ResourceKind::NetworkName {
+            name: netbios_uppercase(&text(properties.name), draft.plan.code_page),
+        },
+        ResourceType::GenericService => {
+            ResourceKind::GenericService { service: text(properties.service), use_network_name }
+        }
+        ResourceType::GenericApplication => ResourceKind::GenericApplication {
+            command_line: text(properties.command),
+            use_network_name,
+        },
+        ResourceType::FileShare => {
+            ResourceKind::FileShare { share: text(properties.share), path: text(properties.path) }
+        }
+        ResourceType::TimeService => ResourceKind::TimeService,
+        ResourceType::Wins => {
+            draft.wins = Some(clustered_wins(draft));
+            ResourceKind::Wins { database_path, backup_path }
+        }
+        ResourceType::Dhcp => ResourceKind::Dhcp { database_path, backup_path },
+        ResourceType::Dns => unreachable!("no version supports DNS resources"),
+    })
 }
 
-/// Returns `true` if the cluster's Windows version does not support the resource type `word`. In
+/// Returns `true` if the cluster's Windows version does not support `resource_type`. In
 /// that case, also reports an error that explains why the type was not available.
 fn reject_unsupported_type(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
-    word: &str,
+    resource_type: ResourceType,
     span: Span,
 ) -> bool {
     let profile = &draft.plan.config.profile;
     let version = version_name(profile.version);
-    let service = word.to_uppercase();
-    match word {
-        "dns" | "wins" | "dhcp"
+    let service = keyword_of(resource_type).to_uppercase();
+    match resource_type {
+        ResourceType::Dns | ResourceType::Wins | ResourceType::Dhcp
             if profile.version == ClusterVersion::Nt40
-                && (word == "dns" || !profile.clusters_wins_and_dhcp) =>
+                && (resource_type == ResourceType::Dns || !profile.clusters_wins_and_dhcp) =>
         {
             let message = format!("{service} cannot be a resource in an NT 4.0 cluster");
             let reason = [
                 "Cluster Server 1.0 does not support WINS, DHCP or DNS (Q174956), because their",
                 "databases and bindings belong to one node and do not fail over with a group",
             ];
-            let advice: &[&str] = match word {
-                "dns" => {
+            let advice: &[&str] = match resource_type {
+                ResourceType::Dns => {
                     &["instead, run a secondary DNS server for each zone and configure clients \
                          with both servers"]
                 }
@@ -156,7 +211,7 @@ fn reject_unsupported_type(
                 .out
                 .add(reason.iter().chain(advice).copied().fold(diagnostic, Diagnostic::note));
         }
-        "dns" => {
+        ResourceType::Dns => {
             let message = format!("DNS cannot be a resource in a {version} cluster");
             let notes = [
                 "no version has a DNS resource type, because DNS replicates its zones",
@@ -168,11 +223,11 @@ fn reject_unsupported_type(
                 .out
                 .add(notes.into_iter().fold(Diagnostic::new(span, message), Diagnostic::note));
         }
-        "wins" | "dhcp" if !profile.clusters_wins_and_dhcp => {
+        ResourceType::Wins | ResourceType::Dhcp if !profile.clusters_wins_and_dhcp => {
             let message = format!("{service} cannot be a resource in this cluster");
             builder.out.refuse(span, message, "the profile has clusters_wins_and_dhcp = false");
         }
-        "time-service" if profile.version != ClusterVersion::Nt40 => {
+        ResourceType::TimeService if profile.version != ClusterVersion::Nt40 => {
             let message = format!("a {} cluster has no Time Service", describe_profile(profile));
             builder.out.refuse(
                 span,
@@ -189,16 +244,16 @@ fn reject_unsupported_type(
 /// properties of other types.
 fn check_resource_properties(
     builder: &mut PlanBuilder<'_>,
-    word: &str,
+    resource_type: ResourceType,
     table: &Table,
     span: Span,
 ) -> bool {
-    // The grammar check has reported an unknown type.
-    let Some(own) = ResourceType::named(word) else { return false };
-    let a_type = with_article(word);
+    let a_type = with_article(keyword_of(resource_type));
+    let property = |name: &str| PropertyKeys::KEYS.iter().find(|key| key.name == name);
     for Entry { key, key_span, .. } in &table.entries {
-        if RESOURCE_PROPERTIES.iter().any(|k| k.name == key) && !own.accepts(key) {
-            let others = RESOURCE_TYPES.iter().filter(|it| it.accepts(key)).map(|it| it.name);
+        if property(key).is_some() && !resource_type.accepts(key) {
+            let types = ResourceType::VALUES.iter().copied();
+            let others = types.filter(|other| other.accepts(key)).map(keyword_of);
             let hint = format!("this key applies only to {}", Vec::from_iter(others).join(", "));
             builder.out.refuse(
                 *key_span,
@@ -207,10 +262,13 @@ fn check_resource_properties(
             );
         }
     }
-    let mut missing = own.required.iter().filter(|key| table.get(key).is_none()).peekable();
-    let is_complete = missing.peek().is_none();
-    for key in missing {
-        let doc = RESOURCE_PROPERTIES.iter().find(|k| k.name == *key).map_or("", |k| k.doc);
+    let mut is_complete = true;
+    for key in resource_type.required() {
+        if table.get(key).is_some() {
+            continue;
+        }
+        is_complete = false;
+        let doc = property(key).map_or("", |property| property.doc);
         // The end of the help text only repeats that the key is required.
         let doc = doc.split_once(" Required for").map_or(doc, |(meaning, _)| meaning);
         let diagnostic =
@@ -224,9 +282,9 @@ fn disk_of(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     own: &DraftResource<'_>,
-    table: &Table,
+    disk: Option<&Item>,
 ) -> Option<DiskId> {
-    let (name, span) = match table.get("disk") {
+    let (name, span) = match disk {
         Some(node) => (node.text()?, node.span),
         None => (own.key.as_str(), own.span),
     };
@@ -234,7 +292,7 @@ fn disk_of(
     if found.is_none() {
         let known: Vec<&str> = draft.plan.config.disks.iter().map(|d| d.name.as_str()).collect();
         let diagnostic = Diagnostic::new(span, format!("unknown shared disk `{name}`"));
-        let diagnostic = match table.get("disk") {
+        let diagnostic = match disk {
             Some(_) => diagnostic.suggest(nearest(name, known.iter().copied())),
             None => diagnostic.hint("specify the disk with `disk`"),
         };
@@ -248,16 +306,16 @@ fn disk_of(
 fn virtual_address(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
-    table: &Table,
+    properties: &PropertyKeys<'_>,
     key: &str,
 ) -> Option<ResourceKind> {
-    let node = table.get("address")?;
-    let address = values::address(node.text()?).ok()?;
+    let node = properties.address.item()?;
+    let address = properties.address.value?;
     let networks = &draft.plan.config.networks;
     let subnet =
         |n: NetworkId| builder.plan.subnets[draft.plan.subnets[usize::from(n.0)].index()].prefix;
     let fits = (0..networks.len() as u8).map(NetworkId).find(|n| subnet(*n).contains(address));
-    let text = table.get("network");
+    let text = properties.network;
     let network = match text.and_then(Item::text) {
         Some(name) => networks.iter().position(|n| n.name == name).map(|i| NetworkId(i as u8)),
         None => fits,
@@ -299,12 +357,15 @@ fn virtual_address(
     let owner = format!("resource `{key}` of cluster `{}`", draft.plan.name);
     let subnet = draft.plan.subnets[usize::from(network.0)];
     builder.take_address(subnet, address, &owner, node.span);
-    let netbios = table.switch("netbios").unwrap_or(true);
-    Some(ResourceKind::IpAddress { address, network, netbios })
+    Some(ResourceKind::IpAddress { address, network, netbios: properties.netbios })
 }
 
-fn possible_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, table: &Table) -> Vec<NodeId> {
-    let Some(node) = table.get("possible_owners") else { return Vec::new() };
+fn possible_owners(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    owners: Option<&Item>,
+) -> Vec<NodeId> {
+    let Some(node) = owners else { return Vec::new() };
     if node.items().is_empty() {
         let diagnostic = Diagnostic::new(node.span, "this resource has no possible owner");
         let note = "a group can run only on a node that is a possible owner of all its resources \
@@ -317,9 +378,9 @@ fn possible_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, table: &Tab
 }
 
 /// Reads the keys to checkpoint, relative to `HKLM`, and rejects duplicates.
-fn read_checkpoints(builder: &mut PlanBuilder<'_>, table: &Table) -> Vec<String> {
+fn read_checkpoints(builder: &mut PlanBuilder<'_>, checkpoints: &[Item]) -> Vec<String> {
     let mut keys: Vec<KeyPath> = Vec::new();
-    for node in table.items("checkpoints") {
+    for node in checkpoints {
         let Some(key) = builder.registry_key(node) else { continue };
         if keys.contains(&key) {
             let message = format!("`{key}` is checkpointed twice for this resource");
@@ -337,12 +398,12 @@ fn read_dependencies(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     id: ResourceId,
-    table: &Table,
+    depends_on: &[Item],
 ) -> Vec<ResourceId> {
     let own = &draft.resources[usize::from(id.0)];
     let group = |r: &DraftResource<'_>| draft.groups[usize::from(r.group.0)].key.as_str();
     let (here, mut found, mut seen) = (group(own), Vec::new(), SortedSet::new());
-    for node in table.items("depends_on") {
+    for node in depends_on {
         let Some(text) = node.text() else { continue };
         let is = |r: &DraftResource<'_>| {
             r.key == text || text.split_once('/') == Some((group(r), &r.key))
@@ -431,35 +492,7 @@ fn placeholder_kind() -> ResourceKind {
     ResourceKind::GenericApplication { command_line: String::new(), use_network_name: false }
 }
 
-fn physical_disk(disk: DiskId, table: &Table) -> ResourceKind {
-    let [skip_chkdsk, conditional_mount] =
-        ["skip_chkdsk", "conditional_mount"].map(|key| table.is_on(key));
+fn physical_disk(disk: DiskId, properties: &PropertyKeys<'_>) -> ResourceKind {
+    let PropertyKeys { skip_chkdsk, conditional_mount, .. } = *properties;
     ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount }
-}
-
-/// Reads the type-specific properties of a resource whose type is named by `word`. Returns `None`
-/// for physical disks and IP addresses, which need the cluster's disks or networks, and for unknown
-/// types.
-pub(crate) fn plain_kind(word: &str, table: &Table, page: CodePage) -> Option<ResourceKind> {
-    let text = |key| table.text(key).unwrap_or_default().to_string();
-    let (database_path, use_network_name) =
-        (text("database_path"), table.is_on("use_network_name"));
-    let backup_path =
-        table.text("backup_path").map_or(format!("{database_path}backup\\"), Into::into);
-    Some(match word {
-        "network-name" => {
-            ResourceKind::NetworkName { name: netbios_uppercase(&text("name"), page) }
-        }
-        "generic-service" => {
-            ResourceKind::GenericService { service: text("service"), use_network_name }
-        }
-        "generic-application" => {
-            ResourceKind::GenericApplication { command_line: text("command"), use_network_name }
-        }
-        "file-share" => ResourceKind::FileShare { share: text("share"), path: text("path") },
-        "time-service" => ResourceKind::TimeService,
-        "wins" => ResourceKind::Wins { database_path, backup_path },
-        "dhcp" => ResourceKind::Dhcp { database_path, backup_path },
-        _ => return None,
-    })
 }

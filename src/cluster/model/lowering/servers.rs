@@ -1,21 +1,23 @@
 //! Clustered WINS servers: their configuration, and how a scenario refers to them.
 
 use super::refs::group_key;
+use super::resources::ResourceType;
 use crate::ResourceKind;
+use crate::model::grammar::{ClusterKeys, ClusterScenarioKeys, ResourceKeys};
 use crate::model::plan::{ClusterPlan, ClusterPlanExt};
+use winstorm_language::Keys;
 use winstorm_netbios::wins::model::plan::{ClusteredWins, WINS_SERVICE, WinsPlanExt};
 use winstorm_netbios::wins::model::server_config::read_wins_server;
 use winstorm_netbios::wins::model::warnings::warn_unused_partner_settings;
-use winstorm_scenario::document::Table;
 use winstorm_scenario::{NameServer, PlanBuilder, WorldPlan};
 
 /// Reads the partners, parameters and mappings of each cluster's WINS server.
 pub(crate) fn clustered_servers(builder: &mut PlanBuilder<'_>) {
-    for (place, table) in wins_tables(builder) {
+    for WinsResource { place, keys } in wins_resources(builder) {
         let cluster = &builder.plan.clusters()[place];
         let nodes = cluster.hosts.clone();
         let own = nodes.iter().find(|h| builder.plan.own_wins(**h).is_some());
-        if let Some((host, node)) = own.copied().zip(table.get("type")) {
+        if let Some((host, node)) = own.copied().zip(keys.r#type.item()) {
             let name = builder.plan.name_of(host);
             let message = format!("node `{name}` already runs its own WINS server");
             let hint = "a host can run only one WINS server: the clustered one or its own";
@@ -29,7 +31,7 @@ pub(crate) fn clustered_servers(builder: &mut PlanBuilder<'_>) {
         let mut at_nodes = Vec::new();
         for node in nodes {
             let mut wins = fresh.clone();
-            read_wins_server(builder, [first, node], &mut wins, table.inner("server"));
+            read_wins_server(builder, [first, node], &mut wins, keys.properties.server);
             at_nodes.push(wins);
         }
         let cluster = &mut builder.plan.parts.of_mut::<ClusterPlan>()[place];
@@ -47,29 +49,38 @@ pub(crate) fn clustered_servers(builder: &mut PlanBuilder<'_>) {
 
 /// Reports settings of clustered WINS servers that have no effect.
 pub(crate) fn check_ineffective_cluster_settings(builder: &mut PlanBuilder<'_>) {
-    for (place, table) in wins_tables(builder) {
+    for WinsResource { place, keys } in wins_resources(builder) {
         let cluster = &builder.plan.clusters()[place];
         let is_fixed = !builder.is_varied(&format!("cluster.{}", cluster.name));
         if let Some(&host) = cluster.hosts.first().filter(|_| is_fixed) {
-            warn_unused_partner_settings(builder, host, table.inner("server"));
+            warn_unused_partner_settings(builder, host, keys.properties.server);
         }
     }
 }
 
-/// Returns the tables of the WINS resources, each with the index of its cluster.
-pub(crate) fn wins_tables<'a>(builder: &PlanBuilder<'a>) -> Vec<(usize, &'a Table)> {
-    let clusters = builder.named("cluster").iter().filter_map(|entry| entry.node.table());
+/// A resource of the type `wins`.
+struct WinsResource<'a> {
+    /// The index of the resource's cluster.
+    place: usize,
+    keys: ResourceKeys<'a>,
+}
+
+/// Returns the resource of each clustered WINS server.
+fn wins_resources<'a>(builder: &PlanBuilder<'a>) -> Vec<WinsResource<'a>> {
+    let tables =
+        builder.named(ClusterScenarioKeys::CLUSTER).iter().filter_map(|entry| entry.node.table());
     let mut found = Vec::new();
-    for (place, cluster) in clusters.enumerate() {
-        let wins =
-            super::resource_tables(cluster).filter(|table| table.text("type") == Some("wins"));
-        found.extend(wins.map(|table| (place, table)));
+    for (place, table) in tables.enumerate() {
+        // A rejected resource has no server.
+        if builder.plan.clusters().get(place).is_none_or(|cluster| cluster.wins.is_none()) {
+            continue;
+        }
+        // A second WINS resource in a cluster has already been reported.
+        let is_wins = |keys: &ResourceKeys<'_>| keys.r#type.value == Some(ResourceType::Wins);
+        if let Some(keys) = super::resources_in(&ClusterKeys::read(table)).find(is_wins) {
+            found.push(WinsResource { place, keys });
+        }
     }
-    // A second WINS resource in a cluster has already been reported, and a rejected one has no
-    // server.
-    found.dedup_by_key(|(place, _)| *place);
-    found
-        .retain(|(place, _)| builder.plan.clusters().get(*place).is_some_and(|c| c.wins.is_some()));
     found
 }
 
