@@ -1,15 +1,18 @@
 //! Checks that need the finished plan: impossible domain masters, and keys that have no effect.
 
+use super::keywords::{BrowserHostKeys, BrowserKeys};
 use super::plan::BrowserPlanExt;
 use crate::{DomainRole, MaintainServerList};
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_language::Keys;
 use winstorm_netbios::nbt::Role;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::Table;
+use winstorm_scenario::document::{Table, Toml};
 use winstorm_scenario::{Boot, PlanBuilder};
 use winstorm_sim::HostId;
 
+// TODO(55): the five lists
 /// Keys that apply only to nmbd.
 const NMBD_KEYS: &[&str] = &["announces_after_losing", "master_check", "stuck_after_refusal"];
 /// Keys that apply only to Windows elections and backup browsers.
@@ -54,35 +57,41 @@ const SERVER_KEYS: &[&str] =
 
 pub(super) fn check(builder: &mut PlanBuilder<'_>) {
     for (host, entry) in builder.first_hosts() {
-        domain_master(builder, host, entry.inner("browser"));
-        long_comment(builder, entry.inner("browser"));
-        unelected_master(builder, host, entry.inner("nbt"));
+        let keys = BrowserHostKeys::read(entry).settings();
+        let nbt = entry.inner("nbt"); // TODO(55)
+        domain_master(builder, host, &keys, nbt);
+        long_comment(builder, &keys);
+        unelected_master(builder, host, nbt);
     }
     for (host, entry) in builder.unchanging_hosts() {
-        warn_unused_keys(builder, host, entry.inner("browser"));
+        warn_unused_keys(builder, host, &BrowserHostKeys::read(entry).settings());
     }
     two_primaries(builder);
 }
 
 /// Rejects a server comment longer than 255 bytes. Shorter comments are accepted even if Windows
 /// masters would drop the announcement, because a scenario may test that behaviour (Q231312).
-fn long_comment(builder: &mut PlanBuilder<'_>, table: &Table) {
-    if table.text("comment").is_some_and(|text| text.len() > u8::MAX.into()) {
+fn long_comment(builder: &mut PlanBuilder<'_>, keys: &BrowserKeys<'_>) {
+    let Some(comment) = keys.parameters.entry("comment") else { return }; // TODO(55)
+    if comment.node.text().is_some_and(|text| text.len() > u8::MAX.into()) {
         let hint = "the limit is 255 bytes; Windows master browsers accept only 48 (Q231312)";
-        builder.out.refuse(table.span("comment"), "this comment is too long", hint);
+        builder.out.refuse(comment.node.span, "this comment is too long", hint);
     }
 }
 
 /// Rejects a `domain_master` key that contradicts the host's domain, role or version.
-fn domain_master(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
+fn domain_master(
+    builder: &mut PlanBuilder<'_>,
+    host: HostId,
+    keys: &BrowserKeys<'_>,
+    client: &Table,
+) {
     let (Some(own), Some(nbt)) = (builder.plan.browser_of(host), builder.plan.nbt_of(host)) else {
         return;
     };
-    let has_domain =
-        builder.entry_of(host).and_then(|it| it.node.keys().inner("nbt").get("domain"));
-    let (message, hint) = match (table.switch("domain_master"), nbt.role == Role::PrimaryController)
-    {
-        (Some(true), false) if has_domain.is_none() => {
+    let has_domain = client.get("domain").is_some(); // TODO(55)
+    let (message, hint) = match (keys.domain_master.value, nbt.role == Role::PrimaryController) {
+        (Some(true), false) if !has_domain => {
             ("a domain master browser must belong to a domain", "add `nbt.domain`")
         }
         (Some(true), false) if !own.config.profile.nmbd => (
@@ -95,7 +104,7 @@ fn domain_master(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
         }
         _ => return,
     };
-    builder.out.refuse(table.span("domain_master"), message, hint);
+    builder.out.refuse(keys.domain_master.span(), message, hint);
 }
 
 /// Reports a host that sets `nbt.local_master` where a simulated browser would conflict with it.
@@ -105,9 +114,11 @@ fn domain_master(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
 /// another host of its workgroup on the subnet does.
 fn unelected_master(builder: &mut PlanBuilder<'_>, host: HostId, nbt: &Table) {
     let plan = &builder.plan;
-    let Some(span) = nbt.key_span("local_master").filter(|_| nbt.is_on("local_master")) else {
+    let Some(entry) = nbt.entry("local_master") else { return }; // TODO(55)
+    if !matches!(entry.node.value, Toml::Switch(true)) {
         return;
-    };
+    }
+    let span = entry.key_span;
     let hint = "remove `local_master`; use `browser = { preferred_master = true }` to favor a host in \
          elections";
     if plan.browser_of(host).is_some() {
@@ -116,8 +127,9 @@ fn unelected_master(builder: &mut PlanBuilder<'_>, host: HostId, nbt: &Table) {
         return builder.out.refuse(span, message, hint);
     }
     let subnet = plan.hosts[host.index()].subnet;
-    let mut near = plan.browsers().filter(|it| plan.hosts[it.index()].address_on(subnet).is_some());
-    if let Some(other) = near.find(|&it| plan.workgroup_of(it) == plan.workgroup_of(host)) {
+    let mut near =
+        plan.browsers().filter(|other| plan.hosts[other.index()].address_on(subnet).is_some());
+    if let Some(other) = near.find(|&other| plan.workgroup_of(other) == plan.workgroup_of(host)) {
         let [holder, other] = [host, other].map(|host| plan.name_of(host));
         let message = format!(
             "`{holder}` maintains no browse list but holds the <1D> name that `{other}` needs"
@@ -126,7 +138,7 @@ fn unelected_master(builder: &mut PlanBuilder<'_>, host: HostId, nbt: &Table) {
     }
 }
 
-fn warn_unused_keys(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) {
+fn warn_unused_keys(builder: &mut PlanBuilder<'_>, host: HostId, keys: &BrowserKeys<'_>) {
     let Some(own) = builder.plan.browser_of(host).cloned() else { return };
     let profile = &own.config.profile;
     let has_server = builder.plan.nbt_of(host).is_some_and(|nbt| nbt.role != Role::Minimal);
@@ -146,7 +158,7 @@ fn warn_unused_keys(builder: &mut PlanBuilder<'_>, host: HostId, table: &Table) 
         } else {
             continue;
         };
-        builder.legacy_warn_no_effect(table, key, why);
+        builder.warn_no_effect(keys.parameters.entry(key), why);
     }
 }
 
@@ -189,14 +201,13 @@ fn two_primaries(builder: &mut PlanBuilder<'_>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::keywords::PARAMETERS;
 
     #[test]
     fn all_listed_keys_exist() {
         let lists =
             [NMBD_KEYS, WINDOWS_BROWSER_KEYS, WINDOWS_SERVER_KEYS, BROWSER_KEYS, SERVER_KEYS];
         for name in lists.concat() {
-            assert!(PARAMETERS.keys.iter().any(|key| key.name == name), "{name}");
+            assert!(BrowserKeys::KEYS.iter().any(|key| key.name == name), "{name}");
         }
     }
 }

@@ -12,16 +12,17 @@ use super::plan::{BrowserPlanExt, BrowsingHosts, ElectorateFilter};
 use super::questions::BrowserCheck;
 use super::service::{browser_statuses, lists};
 use super::stranded::LeasedBrowsers;
-use super::targets::{browsers_in, group, listed_servers, named_browsers, read_filter};
+use super::targets::{FilterKeys, browsers_in, group, listed_servers, named_browsers, read_filter};
 use crate::wire::browse::FrameKind;
 use crate::{BrowserRole, ListKind};
 use std::sync::Arc;
-use winstorm_base::EnumNames;
+use winstorm_base::keyword_of;
+use winstorm_language::{Keys, Spanned, Value};
 use winstorm_scenario::Offenders;
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
-use winstorm_scenario::document::{Entry, Span, Table, Toml};
+use winstorm_scenario::document::{Entry, Item, Span, Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
+use winstorm_scenario::grammar::key;
 use winstorm_scenario::serving::{Isolated, is_isolated};
 use winstorm_scenario::{
     Condition, ConditionEvaluation, DependsOnHistory, IntervalCondition, Keyword, Plan,
@@ -34,7 +35,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key(
             "master_browsers",
-            Table(&MASTERS),
+            Table(MastersKeys::SPEC),
             "Each subnet has the given number of master browsers.",
         ),
         "`browstat status` shows the master browser of each subnet on which a host of the domain \
@@ -43,7 +44,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         master_browsers,
     ),
     table_keyword(
-        key("browser_role", Table(&ROLE), "The given hosts have the given browser role."),
+        key("browser_role", Table(RoleKeys::SPEC), "The given hosts have the given browser role."),
         "`nbtstat -n` and `browstat view` show whether a computer maintains the browse list or a \
          copy of it.",
         browser_role,
@@ -51,7 +52,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key(
             "in_browse_list",
-            Table(&LISTED),
+            Table(ListedKeys::SPEC),
             "All of the given servers or domains appear in all of the given browse lists.",
         ),
         "A computer is visible in Network Neighborhood, whichever of these browsers the client \
@@ -61,7 +62,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key(
             "not_in_browse_list",
-            Table(&LISTED),
+            Table(ListedKeys::SPEC),
             "None of the given servers or domains appears in any of the given browse lists.",
         ),
         "A computer that was switched off has disappeared from Network Neighborhood, or never \
@@ -71,7 +72,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key(
             "browse_lists_complete",
-            Either(&[Switch, Table(&PLACE)]),
+            Either(&[Switch, Table(FilterKeys::SPEC)]),
             "Master and backup browsers list every running server in their domain or, for a \
              workgroup, on their subnet.",
         ),
@@ -81,7 +82,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key(
             "browse_succeeds",
-            Table(&BROWSED),
+            Table(BrowsedKeys::SPEC),
             "The latest browse request of each given host returned a list.",
         ),
         "Each user who opens Network Neighborhood sees a list that includes the expected servers.",
@@ -90,7 +91,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key(
             "browse_fails",
-            Table(&BROWSED),
+            Table(BrowsedKeys::SPEC),
             "The latest browse request of each given host failed, or returned a list that lacks \
              one of the given servers.",
         ),
@@ -101,7 +102,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key(
             "frames_sent",
-            Table(&FRAMES),
+            Table(FramesKeys::SPEC),
             "The number of browser frames of one type that the given hosts send during the period \
              is within the given limits.",
         ),
@@ -110,95 +111,6 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         frames_sent,
     ),
 ];
-
-const WHERE: &[Key] = &[
-    key("subnet", Ref("subnet"), "The subnet whose browsers are checked. Default: every subnet."),
-    key(
-        "domain",
-        Ref("domain"),
-        "The domain or workgroup to check. Default: every domain and workgroup.",
-    ),
-];
-static PLACE: Spec = spec("a browse list filter", WHERE);
-static MASTERS: Spec = Spec {
-    more: WHERE,
-    ..spec(
-        "a master browser count",
-        &[key(
-            "count",
-            Number(0, 1000),
-            "The number of master browsers that each subnet must have. Default: `1`.",
-        )],
-    )
-};
-static ROLE: Spec = spec(
-    "a browser role condition",
-    &[
-        required_key(
-            "hosts",
-            Hosts,
-            "The hosts to check; each must have the role on at least one adapter.",
-        ),
-        required_key(
-            "role",
-            Keyword(&["master", "backup", "potential", "non-browser", "domain-master"]),
-            "The role that the hosts must have. A domain master browser is usually also the \
-             master browser of its subnet.",
-        ),
-    ],
-);
-static LISTED: Spec = spec(
-    "a browse list condition",
-    &[
-        key(
-            "hosts",
-            Hosts,
-            "The servers to look for: hosts, or network names of clusters. Specify `hosts`, \
-             `domains` or both. Default: none.",
-        ),
-        key("domains", Refs("domain"), "The domains or workgroups to look for. Default: none."),
-        key(
-            "at",
-            Hosts,
-            "The hosts whose lists are checked; hosts that serve no list at the time are \
-             skipped. Default: `browsers`.",
-        ),
-    ],
-);
-static BROWSED: Spec = spec(
-    "a browse result condition",
-    &[
-        required_key(
-            "hosts",
-            Hosts,
-            "The hosts that requested a list. Hosts that have not made a request yet are ignored, \
-             but at least one host must have made one.",
-        ),
-        key(
-            "shows",
-            Hosts,
-            "The servers that must all be in the list for the request to count as a success. \
-             Default: none.",
-        ),
-    ],
-);
-static FRAMES: Spec = spec(
-    "a frame count",
-    &[
-        required_key("hosts", Hosts, "The hosts whose frames are counted together."),
-        required_key("frame", Keyword(FrameKind::NAMES), "The type of browser frame to count."),
-        key(
-            "at_least",
-            Number(0, 1_000_000_000),
-            "The smallest count that satisfies the condition. Default: no minimum.",
-        ),
-        key(
-            "at_most",
-            Number(0, 1_000_000_000),
-            "The largest count that satisfies the condition. Default: no maximum.",
-        ),
-    ],
-);
 
 fn affects_roles(what: &HostEventKind<'_>) -> bool {
     matches!(event_of(what), Some(EventKind::Status(_)))
@@ -273,10 +185,20 @@ fn electorate_condition(
     })
 }
 
+#[derive(Keys)]
+#[keys(table = "a master browser count")]
+struct MastersKeys<'a> {
+    /// The number of master browsers that each subnet must have.
+    #[key(range = 0..=1000, default = 1)]
+    count: usize,
+    #[key(flatten)]
+    filter: FilterKeys<'a>,
+}
+
 fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
-    let table = entry.node.table()?;
-    let filter = read_filter(builder, table, entry.key_span)?;
-    let count = table.count("count").unwrap_or(1) as usize;
+    let keys = MastersKeys::read(entry.node.table()?);
+    let filter = read_filter(builder, &keys.filter, entry.key_span)?;
+    let count = keys.count;
     let each = if filter.subnet.is_none() { " on each subnet" } else { "" };
     let are = if count == 1 { "is" } else { "are" };
     let masters = amounts::plural(count, "master browser");
@@ -290,8 +212,8 @@ fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condi
         (&builder.plan, filter, count == 0),
         affects_roles,
         fits,
-        |it, view| {
-            let hosts = Vec::from_iter(it.mastership.masters.iter().map(|&(host, _)| host));
+        |state, view| {
+            let hosts = Vec::from_iter(state.mastership.masters.iter().map(|&(host, _)| host));
             if hosts.is_empty() {
                 return Some("no host is master browser".into());
             }
@@ -308,32 +230,48 @@ fn lists_complete(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condit
         let hint = "write `true`; to expect the opposite, use `never`";
         builder.out.refuse(entry.node.span, "`browse_lists_complete` cannot be `false`", hint);
     }
-    let filter = read_filter(builder, entry.node.keys(), entry.key_span)?;
+    let filter = read_filter(builder, &FilterKeys::read(entry.node.keys()), entry.key_span)?;
     let description = format!("the browse lists{} are complete", filter.describe(&builder.plan));
-    let fits = |it: &ElectorateState| it.lists.missing() == 0;
+    let fits = |state: &ElectorateState| state.lists.missing() == 0;
     let condition = electorate_condition(
         description,
         (&builder.plan, filter, false),
         affects_lists,
         fits,
-        |it, view| {
-            let (server, browser) = it.lists.first_missing()?;
+        |state, view| {
+            let (server, browser) = state.lists.first_missing()?;
             let Some((host, _)) = browser else {
                 return Some("no host maintains a browse list".into());
             };
             let name = view.history::<BrowserHistory>()?.census.names[server].text();
             let who = view.plan.name_of(host);
-            Some(format!("{who} does not list {name} ({} missing in total)", it.lists.missing()))
+            Some(format!("{who} does not list {name} ({} missing in total)", state.lists.missing()))
         },
     );
     Some(condition.with_fact(BrowserCheck::Complete(filter)))
 }
 
+const ROLE_NAMES: &[&str] = &["master", "backup", "potential", "non-browser", "domain-master"];
+
+#[derive(Keys)]
+#[keys(table = "a browser role condition")]
+struct RoleKeys<'a> {
+    /// The hosts to check; each must have the role on at least one adapter.
+    #[key(required, kind = Hosts)]
+    hosts: Option<&'a Item>,
+    /// The role that the hosts must have. A domain master browser is usually also the master
+    /// browser of its subnet.
+    #[key(required, kind = Keyword(ROLE_NAMES))]
+    role: Option<&'a Item>,
+}
+
 fn browser_role(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let hosts = named_browsers(builder, table.get("hosts")?)?;
+    let keys = RoleKeys::read(table);
+    let hosts = named_browsers(builder, keys.hosts?)?;
     let description =
-        format!("the role of {} is {}", builder.describer().hosts(&hosts), table.text("role")?);
-    let role = table.value::<BrowserRole>("role");
+        format!("the role of {} is {}", builder.describer().hosts(&hosts), keys.role?.text()?);
+    // `domain-master` gives `None`, because a host has that role beside its `BrowserRole`.
+    let role = BrowserRole::from_item(keys.role?, &BrowserRole::KIND);
     let has = move |status: &BrowserStatus| {
         role.map_or(status.is_domain_master, |role| status.role == role)
     };
@@ -343,7 +281,7 @@ fn browser_role(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
             let serves =
                 |status: &BrowserStatus| !(status.keeps_list() && is_isolated(h, view.world));
             !view.world.host(h).is_running()
-                || !browser_statuses(h, view.world).filter(|it| serves(it)).any(has)
+                || !browser_statuses(h, view.world).filter(|status| serves(status)).any(has)
         })
     };
     let condition = unless(description, hosts, affects_roles, mismatch, |host, view| {
@@ -366,10 +304,29 @@ enum ListMismatch {
     Entry(HostId, NetbiosName),
 }
 
+#[derive(Keys)]
+#[keys(table = "a browse list condition")]
+struct ListedKeys<'a> {
+    /// The servers to look for: hosts, or network names of clusters. Specify `hosts`, `domains` or
+    /// both. Default: none.
+    #[key(kind = Hosts)]
+    hosts: Option<&'a Item>,
+    /// The domains or workgroups to look for. Default: none.
+    #[key(kind = Refs("domain"))]
+    domains: &'a [Item],
+    /// The hosts whose lists are checked; hosts that serve no list at the time are skipped.
+    /// Default: `browsers`.
+    #[key(kind = Hosts)]
+    at: Option<&'a Item>,
+}
+
 fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<Condition> {
-    let table = entry.node.table()?;
-    let (entries, what) = entries_in(builder, table, entry.key_span)?;
-    let at = table.optional("at", |node| browsers_in(builder, node))?;
+    let keys = ListedKeys::read(entry.node.table()?);
+    let (entries, what) = entries_in(builder, &keys, entry.key_span)?;
+    let at = match keys.at {
+        Some(node) => Some(browsers_in(builder, node)?),
+        None => None,
+    };
     let whose = at.as_ref().map_or("the browsers".into(), |at| builder.describer().target(at));
     let are = if entries.len() == 1 { "is" } else { "are" };
     let not = if wanted { "" } else { " not" };
@@ -381,14 +338,15 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     let check = BrowserCheck::Listed { entries: entries.clone(), at: at.clone(), is_in: wanted };
     let keepers = move |view: &View<'_>| {
         let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.resolve(&all, view.world));
-        let census = view.history::<BrowserHistory>().map(|it| &it.census);
-        hosts.retain(|&host| census.is_some_and(|it| it.serves_list(host)));
+        let census = view.history::<BrowserHistory>().map(|history| &history.census);
+        hosts.retain(|&host| census.is_some_and(|census| census.serves_list(host)));
         hosts
     };
     let same = keepers.clone();
     let mismatch = move |view: &View<'_>| {
         let hosts = keepers(view);
-        let mut each = hosts.iter().flat_map(|&host| entries.iter().map(move |&it| (host, it)));
+        let mut each =
+            hosts.iter().flat_map(|&host| entries.iter().map(move |&entry| (host, entry)));
         let wrong = each.find(|&(host, (kind, name))| {
             lists(host, kind, view.world).any(|list| list.get(name).is_some() != wanted)
         });
@@ -408,18 +366,21 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     Some(condition.only_while(move |view| wanted || !same(view).is_empty()).with_fact(check))
 }
 
-/// Reads the servers (`hosts`) and domains (`domains`) named in `table`. Returns each name with the
+/// Reads the servers (`hosts`) and domains (`domains`) named in `keys`. Returns each name with the
 /// kind of browse list in which it belongs, together with a text that describes all the names.
 fn entries_in(
     builder: &mut PlanBuilder<'_>,
-    table: &Table,
+    keys: &ListedKeys<'_>,
     span: Span,
 ) -> Option<(Vec<(ListKind, NetbiosName)>, String)> {
-    let (servers, phrase) = table.optional("hosts", |node| listed_servers(builder, node))?.unzip();
-    let mut phrases = Vec::from_iter(phrase);
-    let mut entries =
-        Vec::from_iter(servers.into_iter().flatten().map(|it| (ListKind::Servers, it)));
-    for node in table.items("domains") {
+    let mut entries = Vec::new();
+    let mut phrases = Vec::new();
+    if let Some(hosts) = keys.hosts {
+        let (servers, phrase) = listed_servers(builder, hosts)?;
+        entries.extend(servers.into_iter().map(|name| (ListKind::Servers, name)));
+        phrases.push(phrase);
+    }
+    for node in keys.domains {
         let name = group(builder, node)?;
         entries.push((ListKind::Domains, name));
         phrases.push(format!("domain {}", name.text()));
@@ -435,14 +396,31 @@ fn entries_in(
     Some((entries, phrases.join(", ")))
 }
 
+#[derive(Keys)]
+#[keys(table = "a browse result condition")]
+struct BrowsedKeys<'a> {
+    /// The hosts that requested a list. Hosts that have not made a request yet are ignored, but at
+    /// least one host must have made one.
+    #[key(required, kind = Hosts)]
+    hosts: Option<&'a Item>,
+    /// The servers that must all be in the list for the request to count as a success. Default:
+    /// none.
+    #[key(kind = Hosts)]
+    shows: Option<&'a Item>,
+}
+
 fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option<Condition> {
-    let hosts = named_browsers(builder, table.get("hosts")?)?;
-    let shows = table.optional("shows", |node| listed_servers(builder, node))?;
+    let keys = BrowsedKeys::read(table);
+    let hosts = named_browsers(builder, keys.hosts?)?;
+    let shows = match keys.shows {
+        Some(node) => Some(listed_servers(builder, node)?),
+        None => None,
+    };
     let is_selected = |host: &HostId| host.index_in(&hosts).is_some();
     if !builder.plan.facts().any(|(_, BrowsingHosts(asking))| asking.iter().any(is_selected)) {
         let hint = "add a `browse` step or a `browsing` workload";
         let diagnostic =
-            Diagnostic::new(table.span("hosts"), "none of these hosts ever requests a browse list");
+            Diagnostic::new(keys.hosts?.span, "none of these hosts ever requests a browse list");
         builder.out.add(diagnostic.hint(hint).based_on(Basis::Scenario));
     }
     let (names, what) = shows.unwrap_or((Vec::new(), "a list".into()));
@@ -460,7 +438,7 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
         }
         asked.find_map(|(&host, result)| {
             let lacks =
-                result.shown.as_ref().map(|shown| names.iter().find(|it| !shown.contains(it)));
+                result.shown.as_ref().map(|shown| names.iter().find(|name| !shown.contains(name)));
             let who = view.plan.name_of(host);
             (wanted != (lacks == Ok(None))).then(|| match lacks {
                 Ok(None) => format!("the result on {who} showed {what}"),
@@ -480,18 +458,37 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
     )
 }
 
+#[derive(Keys)]
+#[keys(table = "a frame count")]
+struct FramesKeys<'a> {
+    /// The hosts whose frames are counted together.
+    #[key(required, kind = Hosts)]
+    hosts: Option<&'a Item>,
+    /// The type of browser frame to count.
+    #[key(required)]
+    frame: Option<FrameKind>,
+    /// The smallest count that satisfies the condition. Default: no minimum.
+    #[key(range = 0..=1_000_000_000)]
+    at_least: Spanned<'a, Option<u64>>,
+    /// The largest count that satisfies the condition. Default: no maximum.
+    #[key(range = 0..=1_000_000_000)]
+    at_most: Spanned<'a, Option<u64>>,
+}
+
 fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let range = builder.legacy_count_range(table, ["at_least", "at_most"], true);
-    let hosts = named_browsers(builder, table.get("hosts")?)?;
+    let keys = FramesKeys::read(table);
+    let range = builder.count_range(keys.at_least, keys.at_most, Some(table.start()));
+    let hosts = named_browsers(builder, keys.hosts?)?;
     let (who, many) = (builder.describer().hosts(&hosts), range.describe(|n| n.to_string()));
-    let description =
-        format!("the number of {} frames sent by {who} is {many}", table.text("frame")?);
-    let which = CountedFrames(table.value("frame")?, hosts.clone());
+    let frame = keys.frame?;
+    let description = format!("the number of {} frames sent by {who} is {many}", keyword_of(frame));
+    let which = CountedFrames(frame, hosts.clone());
     let reported = which.clone();
     let interval = IntervalCondition {
         evaluate: Box::new(move |view, within| {
-            let sent =
-                view.history::<BrowserHistory>().map_or(0, |it| it.sent.within(&which, within));
+            let sent = view
+                .history::<BrowserHistory>()
+                .map_or(0, |history| history.sent.within(&which, within));
             let frames = amounts::plural(sent, "frame");
             (range.holds(sent as u64), frames + &amounts::during(within, view.planned_end()))
         }),

@@ -3,8 +3,10 @@
 use crate::wire::browse::FrameKind;
 use crate::wire::datagram::DatagramFlags;
 use crate::{BrowserProfile, BrowserRole, ElectionCause, InjectedBug, MaintainServerList};
+use winstorm_language::{Keys, Overrides, Spanned};
+use winstorm_scenario::document::{Item, Table, Toml};
+use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{ContributedKeys, Spec, key, spec};
 use winstorm_scenario::parameters::{EnumKind, Parameters, keyword_enum, parameters};
 
 keyword_enum! { MaintainServerList { "auto" => Auto, "yes" => Yes, "no" => No } }
@@ -17,29 +19,48 @@ keyword_enum! { InjectedBug {
     "expires-after-one-period" => ExpiresAfterOnePeriod,
 } }
 
-pub(super) static KEYS: &[ContributedKeys] = &[ContributedKeys {
-    to: "a host",
-    after: "",
-    keys: &[key(
-        "browser",
-        Either(&[Switch, Table(&SERVICE)]),
-        "Whether the host takes part in browsing in the domain set in `nbt`: it announces itself, \
-         requests browse lists and can become a browser. Default: `false`.",
-    )],
-}];
+pub(super) static KEYS: &[ContributedKeys] =
+    &[ContributedKeys { to: "a host", after: "", keys: BrowserHostKeys::KEYS }];
 
-static SERVICE: Spec = Spec {
-    more: PARAMETERS.keys,
-    ..spec(
-        "a browser",
-        &[key(
-            "domain_master",
-            Switch,
-            "Whether the host is the domain master browser (Samba's `domain master`). Default: \
-             `true` only for the PDC.",
-        )],
-    )
-};
+/// The keys that the browser service adds to a host.
+#[derive(Keys)]
+pub struct BrowserHostKeys<'a> {
+    /// Whether the host takes part in browsing in the domain set in `nbt`: it announces itself,
+    /// requests browse lists and can become a browser.
+    #[key(kind = Either(&[Switch, Table(BrowserKeys::SPEC)]), default = false)]
+    pub browser: Spanned<'a, bool>,
+}
+
+impl<'a> BrowserHostKeys<'a> {
+    /// Returns whether the host takes part in browsing. A table of settings implies `true`.
+    pub fn is_enabled(&self) -> bool {
+        match self.browser.item() {
+            Some(item) => !matches!(item.value, Toml::Switch(false)),
+            None => self.browser.value,
+        }
+    }
+
+    /// Returns the settings of the service. None of them is set unless `browser` is a table.
+    pub fn settings(&self) -> BrowserKeys<'a> {
+        BrowserKeys::read(self.table())
+    }
+
+    pub(super) fn table(&self) -> &'a Table {
+        self.browser.item().map(Item::keys).unwrap_or_default()
+    }
+}
+
+/// The keys of a host's `browser` table.
+#[derive(Keys)]
+#[keys(table = "a browser")]
+pub struct BrowserKeys<'a> {
+    /// Whether the host is the domain master browser (Samba's `domain master`). Default: `true`
+    /// only for the PDC.
+    pub domain_master: Spanned<'a, Option<bool>>,
+    /// The settings that override those of the host's version.
+    #[key(flatten)]
+    pub parameters: Overrides<'a, BrowserProfile>,
+}
 
 pub(super) const PARAMETERS: Parameters<BrowserProfile> = parameters! {
     profiles: super::setup::default_profiles();

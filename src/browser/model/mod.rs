@@ -27,6 +27,8 @@ mod stranded;
 mod targets;
 mod tracing;
 
+pub use keywords::{BrowserHostKeys, BrowserKeys};
+
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 

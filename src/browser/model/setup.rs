@@ -1,6 +1,6 @@
 //! Reads, explains and installs the `browser` key of a host.
 
-use super::keywords::{KEYS, PARAMETERS};
+use super::keywords::{BrowserHostKeys, KEYS};
 use super::memory::browser_memory;
 use super::plan::{BrowserPlan, BrowserPlanExt, ExternalBrowser};
 use super::registry::{check_values, configured};
@@ -12,15 +12,15 @@ use crate::{
 };
 use std::sync::Arc;
 use winstorm_base::EnumNames;
+use winstorm_language::Keys;
 use winstorm_netbios::nbt::model::client_config::needs_netbt;
 use winstorm_netbios::nbt::model::plan::{AdditionalNames, NbtPlanExt};
 use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment};
 use winstorm_netbios::nbt::{NameUse, Role};
 use winstorm_registry::Registry;
 use winstorm_registry::services::browser::READS;
-use winstorm_scenario::document::{Span, Table};
+use winstorm_scenario::document::Span;
 use winstorm_scenario::grammar::ContributedKeys;
-use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{
     Assumption, EntityKind, ExplainSections, HostProfile, HostTarget, IdleService, KeywordMatch,
     MemoryUse, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, ServiceDescription,
@@ -155,9 +155,10 @@ impl Setup for BrowserSetup {
 /// Reads the `browser` key of every host entry.
 fn read_browsers(builder: &mut PlanBuilder<'_>) {
     for (host, entry) in builder.first_hosts() {
-        if entry.get("browser").is_some() && entry.switch("browser") != Some(false) {
-            needs_netbt(builder, host, entry.span("browser"));
-            let plan = read(&builder.plan, host, entry.inner("browser"));
+        let keys = BrowserHostKeys::read(entry);
+        if keys.is_enabled() {
+            needs_netbt(builder, host, keys.browser.span());
+            let plan = read(&builder.plan, host, &keys);
             for service in &READS {
                 check_values(builder, &plan, &builder.service_values(host, service.name));
             }
@@ -176,7 +177,8 @@ fn read_browsers(builder: &mut PlanBuilder<'_>) {
     for host in Vec::from_iter(builder.plan.browsers()) {
         plan_names(&mut builder.plan, host);
     }
-    for host in Vec::from_iter(builder.plan.browsers().filter(|&it| builder.plan.runs_program(it)))
+    for host in
+        Vec::from_iter(builder.plan.browsers().filter(|&host| builder.plan.runs_program(host)))
     {
         let own = ExternalBrowser(builder.plan.hosts[host.index()].subnet);
         builder.plan.parts.of_mut().push(own);
@@ -184,23 +186,24 @@ fn read_browsers(builder: &mut PlanBuilder<'_>) {
     }
 }
 
-fn read(plan: &WorldPlan, host: HostId, table: &Table) -> BrowserPlan {
+fn read(plan: &WorldPlan, host: HostId, keys: &BrowserHostKeys<'_>) -> BrowserPlan {
+    let settings = keys.settings();
     let in_domain = plan.nbt_of(host).map(|nbt| nbt.role).unwrap_or_default();
     let role = match in_domain {
-        _ if table.is_on("domain_master") => DomainRole::PrimaryController,
+        _ if settings.domain_master.value == Some(true) => DomainRole::PrimaryController,
         Role::Minimal | Role::Workstation => DomainRole::Workstation,
         Role::Server => DomainRole::Server,
         Role::BackupController => DomainRole::BackupController,
         Role::PrimaryController => DomainRole::PrimaryController,
     };
     let mut profile = profile_of(plan.group_of(host).profile, role);
-    let changed = set_parameters(&PARAMETERS, &mut profile, table);
+    let changed = settings.parameters.apply(&mut profile);
     if in_domain == Role::Minimal {
         // A host without a server service has nothing to announce and cannot serve lists (Q134304).
         (profile.hidden, profile.maintain_server_list) = (true, MaintainServerList::No);
     }
     let config = Arc::new(BrowserConfig { profile, domain: plan.workgroup_of(host) });
-    let keys = table.entries.iter().map(|entry| entry.key.clone()).collect();
+    let keys = keys.table().entries.iter().map(|entry| entry.key.clone()).collect();
     BrowserPlan { config, role, keys, changed }
 }
 

@@ -7,28 +7,23 @@ use super::targets::{browsers_in, group, named_browsers};
 use crate::wire::browse::{RESET_CLEAR_ALL, RESET_STOP_MASTER};
 use crate::{BrowserInput, BrowserRole, ListKind};
 use winstorm_base::RngStream;
+use winstorm_language::Keys;
+use winstorm_language::parameters::keyword_enum;
 use winstorm_scenario::document::{Item, Table};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
+use winstorm_scenario::grammar::key;
 use winstorm_scenario::{
-    ActionContext, Keyword, NextWork, PlanBuilder, Probe, ProbeSource, Step, WorkPace, Workload,
-    keyword, table_keyword, unavailable_reason,
+    ActionContext, Keyword, NextWork, PaceKeys, PlanBuilder, Probe, ProbeSource, Step, WorkPace,
+    Workload, keyword, table_keyword, unavailable_reason,
 };
 use winstorm_sim::{HostContext, HostId, World};
 use winstorm_wire::NetbiosName;
 
 pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
-        key("browse", Table(&ONCE), "Makes hosts request the browse list once."),
+        key("browse", Table(BrowseKeys::SPEC), "Makes hosts request the browse list once."),
         "A user opens Network Neighborhood or runs `net view`.",
-        |builder, table| {
-            let (hosts, domain, description) = request(builder, table, "on")?;
-            let step =
-                Step::at_each(&hosts, description, unavailable_reason, move |host, context| {
-                    browse(host, domain, context)
-                });
-            Some(step.with_fact(BrowsingHosts(hosts)))
-        },
+        browse_once,
     ),
     keyword(
         key("force_election", Hosts, "Makes hosts force a browser election on their subnets."),
@@ -48,8 +43,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         "An administrator runs `net stop browser`. The computer stops maintaining a browse list \
          and taking part in elections, but keeps announcing itself.",
         |builder, entry| {
-            let no_effect = |it: &BrowserStatus| {
-                (it.role == BrowserRole::NonBrowser).then_some("is not a browser")
+            let no_effect = |status: &BrowserStatus| {
+                (status.role == BrowserRole::NonBrowser).then_some("is not a browser")
             };
             let act = input(BrowserInput::Runs(false));
             at_browsers(builder, &entry.node, "the browser is stopped", no_effect, act)
@@ -64,8 +59,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         "An administrator runs `net start browser`, for example after changing MaintainServerList \
          or IsDomainMaster.",
         |builder, entry| {
-            let no_effect = |it: &BrowserStatus| {
-                (it.role != BrowserRole::NonBrowser)
+            let no_effect = |status: &BrowserStatus| {
+                (status.role != BrowserRole::NonBrowser)
                     .then_some("is already running the browser service")
             };
             at_browsers(
@@ -80,7 +75,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key(
             "reset_browser",
-            Table(&RESET),
+            Table(ResetKeys::SPEC),
             "Sends a ResetState frame that tells browsers to step down.",
         ),
         "An administrator runs `browstat tickle` to demote a master browser or clear an incorrect \
@@ -90,27 +85,10 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
 ];
 
 pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
-    key("browsing", Table(&BROWSING), "Makes hosts request the browse list repeatedly."),
+    key("browsing", Table(BrowsingKeys::SPEC), "Makes hosts request the browse list repeatedly."),
     "Users look for shares or printers in Network Neighborhood. A client that cannot find a \
      master browser forces an election.",
-    |builder, table| {
-        let (pace, request) = (WorkPace::read(builder, table), request(builder, table, "hosts"));
-        let (pace, (hosts, domain, description)) = (pace?, request?);
-        let of = table.text("domain").map_or(String::new(), |name| format!(", domain = {name:?}"));
-        let work = move |host, context: &mut ActionContext<'_>, stream: &mut RngStream| {
-            if context.now() >= pace.until {
-                return NextWork::default();
-            }
-            browse(host, domain, context);
-            let keys = |host: &str| format!("browse = {{ on = {host:?}{of} }}");
-            context.record_equivalent_entry("step", context.now(), host, keys);
-            NextWork { returns_at: None, after: Some(pace.gap(stream)) }
-        };
-        let description = format!("{description}, {}", pace.describe());
-        let first = move |stream: &mut RngStream| pace.first(stream);
-        let workload = Workload::new(description, hosts.clone(), first, Some(Box::new(work)));
-        Some(workload.with_fact(BrowsingHosts(hosts)))
-    },
+    browsing,
 )];
 
 pub(super) static PROBES: &[Keyword<Probe>] = &[keyword(
@@ -128,60 +106,96 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[keyword(
             format!("servers in the browse list of {}", builder.describer().hosts(&hosts));
         let lines = hosts.iter().map(|&host| builder.plan.name_of(host).to_string()).collect();
         let source = ProbeSource::World(Box::new(move |_, world| {
-            let length = |&host| lists(host, ListKind::Servers, world).map(|it| it.len()).max();
+            let length = |&host| lists(host, ListKind::Servers, world).map(|list| list.len()).max();
             hosts.iter().map(|host| length(host).map_or(f64::NAN, |n| n as f64)).collect()
         }));
         Some(Probe { lines, ..Probe::new(description, "servers", source) })
     },
 )];
 
-const DOMAIN: Key = key(
-    "domain",
-    Ref("domain"),
-    "The domain or workgroup whose list is requested. Default: the host's own domain.",
-);
-static ONCE: Spec = spec(
-    "a browse request",
-    &[required_key("on", Hosts, "The hosts that request the browse list."), DOMAIN],
-);
-static BROWSING: Spec = Spec {
-    more: WorkPace::KEYS,
-    ..spec(
-        "a browsing workload",
-        &[required_key("hosts", Hosts, "The hosts that request the browse list."), DOMAIN],
-    )
-};
-static RESET: Spec = spec(
-    "a browser reset",
-    &[
-        required_key("from", Hosts, "The hosts that send the ResetState frame."),
-        key(
-            "to",
-            Ref("host"),
-            "The browser to which the frame is sent. Default: all browsers on the subnet.",
-        ),
-        key(
-            "what",
-            Keyword(&["stop-master", "clear-all"]),
-            "The kind of reset: `stop-master` demotes a master browser, and `clear-all` also \
-             demotes backup browsers. Default: `stop-master`.",
-        ),
-    ],
-);
+#[derive(Keys)]
+#[keys(table = "a browse request")]
+struct BrowseKeys<'a> {
+    /// The hosts that request the browse list.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+    #[key(flatten)]
+    list: ListKeys<'a>,
+}
 
-/// Reads a browse request. Returns the requesting hosts, the domain, and a description.
-fn request(
-    builder: &mut PlanBuilder<'_>,
-    table: &Table,
-    who: &str,
-) -> Option<(Vec<HostId>, Option<NetbiosName>, String)> {
-    let hosts = named_browsers(builder, table.get(who)?);
-    let (domain, hosts) = (table.optional("domain", |node| group(builder, node))?, hosts?);
+fn browse_once(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let keys = BrowseKeys::read(table);
+    let Request { hosts, domain, description } = request(builder, keys.on?, &keys.list)?;
+    let step = Step::at_each(&hosts, description, unavailable_reason, move |host, context| {
+        browse(host, domain, context)
+    });
+    Some(step.with_fact(BrowsingHosts(hosts)))
+}
+
+#[derive(Keys)]
+#[keys(table = "a browsing workload")]
+struct BrowsingKeys<'a> {
+    /// The hosts that request the browse list.
+    #[key(required, kind = Hosts)]
+    hosts: Option<&'a Item>,
+    #[key(flatten)]
+    list: ListKeys<'a>,
+    #[key(flatten)]
+    pace: PaceKeys<'a>,
+}
+
+fn browsing(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
+    let keys = BrowsingKeys::read(table);
+    let pace = WorkPace::new(builder, keys.pace);
+    let Request { hosts, domain, description } = request(builder, keys.hosts?, &keys.list)?;
+    let pace = pace?;
+    let of = match keys.list.domain.and_then(Item::text) {
+        Some(name) => format!(", domain = {name:?}"),
+        None => String::new(),
+    };
+    let work = move |host, context: &mut ActionContext<'_>, stream: &mut RngStream| {
+        if context.now() >= pace.until {
+            return NextWork::default();
+        }
+        browse(host, domain, context);
+        let keys = |host: &str| format!("browse = {{ on = {host:?}{of} }}");
+        context.record_equivalent_entry("step", context.now(), host, keys);
+        NextWork { returns_at: None, after: Some(pace.gap(stream)) }
+    };
+    let description = format!("{description}, {}", pace.describe());
+    let first = move |stream: &mut RngStream| pace.first(stream);
+    let workload = Workload::new(description, hosts.clone(), first, Some(Box::new(work)));
+    Some(workload.with_fact(BrowsingHosts(hosts)))
+}
+
+/// The key that selects the list to request.
+#[derive(Keys)]
+struct ListKeys<'a> {
+    /// The domain or workgroup whose list is requested. Default: the host's own domain.
+    #[key(kind = Ref("domain"))]
+    domain: Option<&'a Item>,
+}
+
+/// A request for a browse list.
+struct Request {
+    hosts: Vec<HostId>,
+    /// The domain whose list is requested, or `None` for each host's own domain.
+    domain: Option<NetbiosName>,
+    description: String,
+}
+
+fn request(builder: &mut PlanBuilder<'_>, hosts: &Item, list: &ListKeys<'_>) -> Option<Request> {
+    let hosts = named_browsers(builder, hosts);
+    let domain = match list.domain {
+        Some(node) => Some(group(builder, node)?),
+        None => None,
+    };
+    let hosts = hosts?;
     let of = domain.map_or(String::new(), |domain| format!(" of {}", domain.text()));
     let ask = if hosts.len() == 1 { "asks" } else { "ask" };
     let description =
         format!("{} {ask} for the browse list{of}", builder.describer().hosts(&hosts));
-    Some((hosts, domain, description))
+    Some(Request { hosts, domain, description })
 }
 
 fn browse(host: HostId, domain: Option<NetbiosName>, context: &mut ActionContext<'_>) {
@@ -194,19 +208,50 @@ fn browse(host: HostId, domain: Option<NetbiosName>, context: &mut ActionContext
     }
 }
 
+#[derive(Keys)]
+#[keys(table = "a browser reset")]
+struct ResetKeys<'a> {
+    /// The hosts that send the ResetState frame.
+    #[key(required, kind = Hosts)]
+    from: Option<&'a Item>,
+    /// The browser to which the frame is sent. Default: all browsers on the subnet.
+    #[key(kind = Ref("host"))]
+    to: Option<&'a Item>,
+    /// The kind of reset: `stop-master` demotes a master browser, and `clear-all` also demotes
+    /// backup browsers.
+    #[key(default = "stop-master")]
+    what: ResetKind,
+}
+
+/// What a ResetState frame tells a browser to do.
+#[derive(Copy, Clone, PartialEq)]
+enum ResetKind {
+    StopMaster,
+    ClearAll,
+}
+
+keyword_enum! { ResetKind {
+    "stop-master" => StopMaster,
+    "clear-all" => ClearAll,
+} }
+
 fn reset(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let to = table.optional("to", |node| {
-        builder.host(node).filter(|_| named_browsers(builder, node).is_some())
-    })?;
-    let (bits, what) = match table.text("what") {
-        Some("clear-all") => (RESET_CLEAR_ALL, "discard its browse lists"),
-        _ => (RESET_STOP_MASTER, "stop being master browser"),
+    let keys = ResetKeys::read(table);
+    let mut to = None;
+    if let Some(node) = keys.to {
+        to = Some(builder.host(node)?);
+        // The receiver must run the browser service.
+        named_browsers(builder, node)?;
+    }
+    let (bits, what) = match keys.what {
+        ResetKind::ClearAll => (RESET_CLEAR_ALL, "discard its browse lists"),
+        ResetKind::StopMaster => (RESET_STOP_MASTER, "stop being master browser"),
     };
     let description =
         format!("{} is told to {what}", to.map_or("each browser", |to| builder.plan.name_of(to)));
     let to = to.map(|to| builder.plan.listed_as(to));
     let act = input(BrowserInput::Reset(to, bits));
-    at_browsers(builder, table.get("from")?, &description, |_| None, act)
+    at_browsers(builder, keys.from?, &description, |_| None, act)
 }
 
 /// Returns an action that passes `input` to a host's browser service.

@@ -6,9 +6,10 @@ use super::plan::{BrowserPlanExt, ElectorateFilter, ExternalBrowser};
 use super::service::browser_statuses;
 use crate::BrowserRole;
 use std::sync::Arc;
+use winstorm_language::Keys;
 use winstorm_netbios::nbt::model::client_config::read_domain;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
-use winstorm_scenario::document::{Item, Span, Table, Toml, text_node};
+use winstorm_scenario::document::{Item, Span, Toml, text_node};
 use winstorm_scenario::{
     DynamicTarget, HostTarget, KeywordMatch, PlanBuilder, Reported, Selection,
 };
@@ -56,30 +57,36 @@ pub(super) fn by_role(
 fn parse_filter(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Option<ElectorateFilter> {
     let is_domain = builder.plan.domains().iter().any(|domain| domain.name == text);
     let is_domain = is_domain && builder.subnet_named(text).is_none();
-    let names = text.split_once(" on ").unwrap_or(if is_domain { (text, "") } else { ("", text) });
+    let (domain, subnet) =
+        text.split_once(" on ").unwrap_or(if is_domain { (text, "") } else { ("", text) });
     let node = |name: &str| (!name.is_empty()).then(|| text_node(name, span));
-    build_filter(builder, node(names.0).as_ref(), node(names.1).as_ref(), span)
+    let (domain, subnet) = (node(domain), node(subnet));
+    read_filter(builder, &FilterKeys { subnet: subnet.as_ref(), domain: domain.as_ref() }, span)
 }
 
-/// Reads a filter from the `domain` and `subnet` keys of `table`.
+#[derive(Keys)]
+#[keys(table = "a browse list filter")]
+pub(super) struct FilterKeys<'a> {
+    /// The subnet whose browsers are checked. Default: every subnet.
+    #[key(kind = Ref("subnet"))]
+    subnet: Option<&'a Item>,
+    /// The domain or workgroup to check. Default: every domain and workgroup.
+    #[key(kind = Ref("domain"))]
+    domain: Option<&'a Item>,
+}
+
+/// Resolves a filter, and reports an error at `span` if it cannot select simulated browsers.
 pub(super) fn read_filter(
     builder: &mut PlanBuilder<'_>,
-    table: &Table,
+    keys: &FilterKeys<'_>,
     span: Span,
 ) -> Option<ElectorateFilter> {
-    build_filter(builder, table.get("domain"), table.get("subnet"), span)
-}
-
-fn build_filter(
-    builder: &mut PlanBuilder<'_>,
-    domain: Option<&Item>,
-    subnet: Option<&Item>,
-    span: Span,
-) -> Option<ElectorateFilter> {
-    let group = domain.map_or(Some(None), |node| group(builder, node).map(Some));
-    let subnet = subnet.map_or(Some(None), |node| builder.subnet(node).map(Some));
-    let (group, subnet, plan) = (group?, subnet?, &builder.plan);
-    if plan.parts.of().iter().any(|&ExternalBrowser(on)| subnet.is_none_or(|it| it == on)) {
+    // Resolve both names before giving up, so that both errors are reported.
+    let group = keys.domain.map(|node| group(builder, node).ok_or(Reported)).transpose();
+    let subnet = keys.subnet.map(|node| builder.subnet(node).ok_or(Reported)).transpose();
+    let (Ok(group), Ok(subnet)) = (group, subnet) else { return None };
+    let plan = &builder.plan;
+    if plan.parts.of().iter().any(|&ExternalBrowser(on)| subnet.is_none_or(|own| own == on)) {
         let message = "winstorm cannot see the role and the browse list of an external program";
         builder.out.refuse(
             span,

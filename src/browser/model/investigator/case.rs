@@ -132,7 +132,7 @@ impl<'a, 'i> Case<'a, 'i> {
 
     pub(super) fn maintain_server_list(&self, host: HostId, remedy: MaintainServerList) -> Suspect {
         let value = self.profile(host).maintain_server_list;
-        self.key(host, "maintain_server_list", keyword_of(value), keyword_of(remedy))
+        self.key(host, "maintain_server_list", keyword_of(value), keyword_of(remedy)) // TODO(55)
     }
 
     /// Reports that a host takes no part in browsing now, if that is so.
@@ -153,7 +153,7 @@ impl<'a, 'i> Case<'a, 'i> {
                 let delay = self.profile(host).start_delay;
                 let summary =
                     format!("The browser on {name} has not started: `start_delay` is {delay}.");
-                let suspect = self.key(host, "start_delay", delay.to_exact_string(), "0s");
+                let suspect = self.key(host, "start_delay", delay.to_exact_string(), "0s"); // TODO(55)
                 self.report(host, CauseKind::Timer, "browser.not-started", summary, [suspect])
             }
         }

@@ -103,7 +103,7 @@ impl<'a> Case<'a, '_> {
             self.inquiry.name(client),
             self.inquiry.name(host)
         );
-        let suspect = self.key(host, "long_lists", false, true);
+        let suspect = self.key(host, "long_lists", false, true); // TODO(55)
         self.report(host, Setting, "browser.list-truncated", summary, [suspect])
     }
 
@@ -146,7 +146,7 @@ impl<'a> Case<'a, '_> {
                 "The adapter driver of the master browser {other} drops the requests of clients \
                  (`drops_backup_list_requests`, Q141119)."
             );
-            let suspect = self.key(master.host, "drops_backup_list_requests", true, false);
+            let suspect = self.key(master.host, "drops_backup_list_requests", true, false); // TODO(55)
             return self.report(
                 master.host,
                 Setting,

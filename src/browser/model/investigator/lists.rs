@@ -112,7 +112,7 @@ impl<'a> Case<'a, '_> {
             "The browse list of {} is full: `entries_max` is {most}.",
             self.inquiry.name(host)
         );
-        let suspect = self.key(host, "entries_max", most, 100_000);
+        let suspect = self.key(host, "entries_max", most, 100_000); // TODO(55)
         self.report(host, Setting, "browser.list-full", summary, [suspect])
     }
 
@@ -128,7 +128,7 @@ impl<'a> Case<'a, '_> {
             (self.inquiry.name(host), self.profile(host), &reader.status.electorate);
         if profile.hidden {
             let summary = format!("{server} does not announce itself: `hidden` is true.");
-            let suspect = self.key(host, "hidden", true, false);
+            let suspect = self.key(host, "hidden", true, false); // TODO(55)
             return self.report(host, Setting, "browser.hidden", summary, [suspect]);
         }
         let adapters = self.browsers().filter(|it| it.host == host);
@@ -149,7 +149,7 @@ impl<'a> Case<'a, '_> {
                  limit is {limit} (Q231312).",
                 profile.comment.len()
             );
-            let suspect = self.key(host, "comment", quoted(&profile.comment), quoted("server"));
+            let suspect = self.key(host, "comment", quoted(&profile.comment), quoted("server")); // TODO(55)
             return self.report(host, Setting, "browser.comment-too-long", summary, [suspect]);
         }
         let (every, since) = (profile.announce, self.details(master.host).role_since);
@@ -165,7 +165,7 @@ impl<'a> Case<'a, '_> {
             "{other} has been master browser since {since} and has not heard from {server}, which \
              announces itself only every {every} (`announce`)."
         );
-        let suspect = self.interval(host, "announce", every);
+        let suspect = self.interval(host, "announce", every); // TODO(55)
         self.report(host, Timer, "browser.announcement-not-due", summary, [suspect])
     }
 
@@ -262,7 +262,7 @@ impl<'a> Case<'a, '_> {
             self.inquiry.name(hub.host),
             name.text()
         );
-        let suspect = self.interval(hub.host, "master_periodicity", every);
+        let suspect = self.interval(hub.host, "master_periodicity", every); // TODO(55)
         self.plan.uses_wins(hub.host).then(|| {
             self.report(hub.host, Timer, "browser.domain-query-not-due", summary, [suspect])
         })?
@@ -289,7 +289,7 @@ impl<'a> Case<'a, '_> {
                         "{server_name} is running and announces itself: `hidden` was false when \
                          it started."
                     );
-                    ("browser.not-hidden", summary, self.key(host, "hidden", false, true))
+                    ("browser.not-hidden", summary, self.key(host, "hidden", false, true)) // TODO(55)
                 }
                 false => {
                     let summary = format!(
@@ -326,7 +326,7 @@ impl<'a> Case<'a, '_> {
                 self.inquiry.name(master.host),
                 kept.expires
             );
-            let suspect = every.map(|(host, every)| self.interval(host, "announce", every));
+            let suspect = every.map(|(host, every)| self.interval(host, "announce", every)); // TODO(55)
             return self.report(master.host, Timer, "browser.entry-not-expired", summary, suspect);
         }
         let electorate = &browser.status.electorate;
@@ -349,7 +349,7 @@ impl<'a> Case<'a, '_> {
         }
         let (key, lifetime) = profile
             .max_ttl
-            .map_or(("backup_periodicity", profile.backup_periodicity), |ttl| ("max_ttl", ttl));
+            .map_or(("backup_periodicity", profile.backup_periodicity), |ttl| ("max_ttl", ttl)); // TODO(55)
         let summary = format!(
             "{} keeps {name} until {}: no later fetch removes the entry, so it expires only after \
              three times {lifetime} (`{key}`).",

@@ -6,6 +6,7 @@ use crate::model::descriptions::{describe_electorate, describe_role};
 use crate::model::events::Electorate;
 use crate::model::plan::{BrowserPlanExt, ElectorateFilter, ExternalBrowser};
 use crate::model::service::{browser_statuses, machine_of};
+use crate::model::{BrowserHostKeys, BrowserKeys};
 use crate::wire::datagram::PORT;
 use crate::{
     BrowserProfile, BrowserRole, DomainRole, ElectionGround, ElectionStep, MaintainServerList,
@@ -115,8 +116,8 @@ impl Case<'_, '_> {
                 self.details(host).role_since
             );
             let suspects = [
-                self.key(host, "search_wait", wait.to_exact_string(), "1s"),
-                self.key(host, "search_tries", tries, 1),
+                self.key(host, "search_wait", wait.to_exact_string(), "1s"), // TODO(55)
+                self.key(host, "search_tries", tries, 1),                    // TODO(55)
             ];
             return self.report(host, Timer, "browser.election-pending", summary, suspects);
         };
@@ -127,13 +128,13 @@ impl Case<'_, '_> {
                     "the backup browser {name} fetches its list only every {every} \
                      (`backup_periodicity`)"
                 );
-                (check, self.interval(host, "backup_periodicity", every))
+                (check, self.interval(host, "backup_periodicity", every)) // TODO(55)
             }
             (_, true) => {
                 let every = profile.master_check;
                 (
                     format!("{name} checks for a master only every {every} (`master_check`)"),
-                    self.interval(host, "master_check", every),
+                    self.interval(host, "master_check", every), // TODO(55)
                 )
             }
             _ => {
@@ -150,7 +151,7 @@ impl Case<'_, '_> {
         let since = outage.map_or(since, |outage| outage.from.max(since));
         let stop = outage.and_then(|outage| outage.stop);
         let is_quiet = stop == Some(StopKind::ShutDown) && !self.profile(former).elects_at_shutdown;
-        let quiet = is_quiet.then(|| self.key(former, "elects_at_shutdown", false, true));
+        let quiet = is_quiet.then(|| self.key(former, "elects_at_shutdown", false, true)); // TODO(55)
         let how = if is_quiet { " without forcing an election" } else { "" };
         let summary = format!(
             "{vacant}: {} stopped at {since}{how}, and no host has noticed, because {check}.",
@@ -288,8 +289,8 @@ impl Case<'_, '_> {
             .details(host)
             .contest
             .filter(|it| it.0 >= started || own.os_level < rival.os_level);
-        let prefer = self.key(host, "preferred_master", is_preferred(own), true);
-        let level = self.key(host, "os_level", own.os_level, rival.os_level.saturating_add(1));
+        let prefer = self.key(host, "preferred_master", is_preferred(own), true); // TODO(55)
+        let level = self.key(host, "os_level", own.os_level, rival.os_level.saturating_add(1)); // TODO(55)
         let (code, reason, suspects) = if own.os_level < rival.os_level {
             let reason = format!(
                 "its `os_level` is {}, and that of {other} is {}",
@@ -298,7 +299,7 @@ impl Case<'_, '_> {
             (
                 "browser.lower-os-level",
                 reason,
-                vec![level, self.key(master, "os_level", rival.os_level, 0)],
+                vec![level, self.key(master, "os_level", rival.os_level, 0)], // TODO(55)
             )
         } else if lost.is_none() && since < started {
             let reason = format!(
@@ -313,7 +314,7 @@ impl Case<'_, '_> {
                 vec![level],
             )
         } else if is_preferred(rival) {
-            let demote = self.key(master, "preferred_master", true, false);
+            let demote = self.key(master, "preferred_master", true, false); // TODO(55)
             (
                 "browser.other-preferred",
                 format!("{other} is a preferred master (`preferred_master`)"),
@@ -367,7 +368,7 @@ impl Case<'_, '_> {
         let demote = profile
             .preferred_master
             .filter(|&it| it)
-            .map(|_| self.key(host, "preferred_master", true, false));
+            .map(|_| self.key(host, "preferred_master", true, false)); // TODO(55)
         let suspects =
             demote.into_iter().chain([self.maintain_server_list(host, MaintainServerList::No)]);
         self.report(host, Setting, "browser.won-election", summary, suspects)
@@ -400,7 +401,8 @@ impl Case<'_, '_> {
                 "{vacant}: its PDC, {}, does not run the browser service.",
                 self.inquiry.name(primary)
             );
-            let suspect = Suspect::new(self.inquiry.key_of(primary, "browser"), false, true);
+            let suspect =
+                Suspect::new(self.inquiry.key_of(primary, BrowserHostKeys::BROWSER), false, true);
             return self.report(
                 primary,
                 Setting,
@@ -426,7 +428,7 @@ impl Case<'_, '_> {
     /// Returns a suspect that makes `host` the domain master browser.
     fn as_domain_master(&self, host: HostId) -> Option<Suspect> {
         if self.profile(host).nmbd {
-            return Some(self.key(host, "domain_master", false, true));
+            return Some(self.key(host, BrowserKeys::DOMAIN_MASTER, false, true));
         }
         let (path, role) = (self.inquiry.key_of(host, "nbt.role"), self.plan.nbt_of(host)?.role);
         Some(Suspect::new(path, keyword_of(role), "pdc"))

@@ -41,7 +41,7 @@ impl<'a> Case<'a, '_> {
                 "The master browser {local} never contacts the domain master browser: \
                  `knows_domain_master` is false, as on Windows for Workgroups (Q117633)."
             );
-            let suspect = self.key(host, "knows_domain_master", false, true);
+            let suspect = self.key(host, "knows_domain_master", false, true); // TODO(55)
             return self.report(host, Setting, "browser.ignores-domain-master", summary, [suspect]);
         }
         let contact = details.contact.filter(|it| it.0 >= details.role_since);
@@ -103,7 +103,7 @@ impl<'a> Case<'a, '_> {
                          does so \
                          until it restarts (`deaf_after_promotion`, Q130401)."
                     );
-                    let suspect = self.key(fetcher, "deaf_after_promotion", true, false);
+                    let suspect = self.key(fetcher, "deaf_after_promotion", true, false); // TODO(55)
                     return self.report(
                         fetcher,
                         Setting,
@@ -128,7 +128,7 @@ impl<'a> Case<'a, '_> {
              last tried at {last}, so the list of {} is out of date about {name}.",
             self.inquiry.name(fetcher)
         );
-        let suspect = self.interval(host, "master_periodicity", every);
+        let suspect = self.interval(host, "master_periodicity", every); // TODO(55)
         self.report(host, Timer, "browser.exchange-not-due", summary, [suspect])
     }
 
@@ -158,7 +158,7 @@ impl<'a> Case<'a, '_> {
             self.inquiry.name(host),
             self.inquiry.name(master.host)
         );
-        let suspect = self.interval(host, "backup_periodicity", every);
+        let suspect = self.interval(host, "backup_periodicity", every); // TODO(55)
         self.report(host, Timer, "browser.fetch-not-due", summary, [suspect])
     }
 
@@ -184,14 +184,14 @@ impl<'a> Case<'a, '_> {
                 (
                     "browser.anonymous-refused",
                     reason,
-                    self.key(server, "restrict_anonymous", true, false),
+                    self.key(server, "restrict_anonymous", true, false), // TODO(55)
                 )
             }
             (FetchFailure::RefusesSmb1, _) => {
                 let reason = format!(
                     "{other} does not serve SMB1 (`smb1` is false), which browsing requires"
                 );
-                ("browser.smb1-refused", reason, self.key(server, "smb1", false, true))
+                ("browser.smb1-refused", reason, self.key(server, "smb1", false, true)) // TODO(55)
             }
             (FetchFailure::Code(code), Some(most))
                 if code != NOT_ACCEPTED && code != NO_BROWSERS =>
@@ -200,7 +200,7 @@ impl<'a> Case<'a, '_> {
                     "the list contains a name of more than {most} characters (`listed_name_max`, \
                      Q123771)"
                 );
-                ("browser.name-too-long", reason, self.key(server, "listed_name_max", most, 15))
+                ("browser.name-too-long", reason, self.key(server, "listed_name_max", most, 15)) // TODO(55)
             }
             _ => {
                 let running = self.browsers().find(|it| it.host == server);

@@ -3,13 +3,14 @@
 use super::history::{DatagramEvent, DatagramHistory, describe_destination};
 use super::service::MailslotProgram;
 use winstorm_base::Odds;
+use winstorm_language::{Keys, Spanned};
 use winstorm_netbios::nbt::model::client_config::netbt_hosts;
 use winstorm_netbios::nbt::model::netbios_unavailable;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::targets::lookup_target;
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Spec, key, required_key, spec};
+use winstorm_scenario::grammar::key;
 use winstorm_scenario::{
     Condition, ConditionEvaluation, CountRange, Keyword, PerHostCondition, PlanBuilder, Step, View,
     first_mismatch, table_keyword,
@@ -17,13 +18,10 @@ use winstorm_scenario::{
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
-/// The default message length in bytes, roughly that of a logon request.
-const BYTES_DEFAULT: u64 = 64;
-
 pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
     key(
         "send_datagram",
-        Table(&SEND),
+        Table(SendKeys::SPEC),
         "Sends a mailslot message to the hosts that own a NetBIOS name.",
     ),
     "A workstation looks for a domain controller, or a user runs `net send /domain`. One message \
@@ -34,56 +32,13 @@ pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[table_keyword(
     key(
         "received_datagrams",
-        Table(&RECEIVED),
+        Table(ReceivedKeys::SPEC),
         "The number of datagrams that each given host has received is within the given limits.",
     ),
     "The message has appeared on these computers' screens, or these domain controllers have \
      received the logon request.",
     received,
 )];
-
-static SEND: Spec = spec(
-    "a datagram",
-    &[
-        required_key("on", Hosts, "The hosts that send the datagram."),
-        required_key(
-            "to",
-            Text,
-            "The destination: a host, a NetBIOS name with its suffix, or `*` for all hosts on the \
-             subnet.",
-        ),
-        key(
-            "bytes",
-            Number(1, 424),
-            "The length of the message in bytes. A message longer than 378 bytes is fragmented. \
-             Default: `64`.",
-        ),
-    ],
-);
-static RECEIVED: Spec = spec(
-    "a datagram count",
-    &[
-        required_key("hosts", Hosts, "The hosts whose received datagrams are counted."),
-        key(
-            "to",
-            Text,
-            "Counts only datagrams sent to this host or name, or to `*`. Default: any destination.",
-        ),
-        key("sender", Ref("host"), "Counts only datagrams sent by this host. Default: any sender."),
-        key(
-            "at_least",
-            Number(0, 1 << 32),
-            "The minimum number of datagrams received since the start of the run. Default: `1`, \
-             unless `at_most` is set.",
-        ),
-        key(
-            "at_most",
-            Number(0, 1 << 32),
-            "The maximum number of datagrams received; a broadcast and a directed copy count as \
-             two. Default: no maximum.",
-        ),
-    ],
-);
 
 /// The source computer and destination name of a datagram that a step sends.
 #[derive(Debug)]
@@ -132,10 +87,27 @@ pub(super) fn check(builder: &mut PlanBuilder<'_>) {
     }
 }
 
+#[derive(Keys)]
+#[keys(table = "a datagram")]
+struct SendKeys<'a> {
+    /// The hosts that send the datagram.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+    /// The destination: a host, a NetBIOS name with its suffix, or `*` for all hosts on the subnet.
+    #[key(required, kind = Text)]
+    to: Option<&'a Item>,
+    /// The length of the message in bytes. A message longer than 378 bytes is fragmented.
+    ///
+    /// The default is roughly the length of a logon request.
+    #[key(range = 1..=424, default = 64)]
+    bytes: usize,
+}
+
 fn send(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
-    let hosts = netbt_hosts(builder, table.get("on")?);
-    let to = destination(builder, table.get("to")?)?;
-    let message = vec![b'.'; table.count("bytes").unwrap_or(BYTES_DEFAULT) as usize];
+    let keys = SendKeys::read(table);
+    let hosts = netbt_hosts(builder, keys.on?);
+    let to = destination(builder, keys.to?)?;
+    let message = vec![b'.'; keys.bytes];
     for &host in &hosts {
         let from = builder.plan.identity(host).ok()?.computer;
         builder.plan.parts.of_mut().push(PlannedDatagram(from, to));
@@ -154,14 +126,43 @@ fn send(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     Some(step.with_fact(SendsDatagram(hosts, to)))
 }
 
+#[derive(Keys)]
+#[keys(table = "a datagram count")]
+struct ReceivedKeys<'a> {
+    /// The hosts whose received datagrams are counted.
+    #[key(required, kind = Hosts)]
+    hosts: Option<&'a Item>,
+    /// Counts only datagrams sent to this host or name, or to `*`. Default: any destination.
+    #[key(kind = Text)]
+    to: Spanned<'a, Option<&'a Item>>,
+    /// Counts only datagrams sent by this host. Default: any sender.
+    #[key(kind = Ref("host"))]
+    sender: Option<&'a Item>,
+    /// The minimum number of datagrams received since the start of the run. Default: `1`, unless
+    /// `at_most` is set.
+    #[key(range = 0..=1 << 32)]
+    at_least: Spanned<'a, Option<u64>>,
+    /// The maximum number of datagrams received; a broadcast and a directed copy count as two.
+    /// Default: no maximum.
+    #[key(range = 0..=1 << 32)]
+    at_most: Spanned<'a, Option<u64>>,
+}
+
 fn received(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
-    let hosts = netbt_hosts(builder, table.get("hosts")?);
-    let to = table.optional("to", |node| destination(builder, node))?;
-    let sender = table.optional("sender", |node| builder.host(node))?;
+    let keys = ReceivedKeys::read(table);
+    let hosts = netbt_hosts(builder, keys.hosts?);
+    let to = match keys.to.value {
+        Some(node) => Some(destination(builder, node)?),
+        None => None,
+    };
+    let sender = match keys.sender {
+        Some(node) => Some(builder.host(node)?),
+        None => None,
+    };
     let from = sender.and_then(|host| Some(builder.plan.identity(host).ok()?.computer));
-    let counted = CountedDatagrams { from, to, span: table.span_or("to", table.start()) };
+    let counted = CountedDatagrams { from, to, span: keys.to.span_or(table.start()) };
     builder.plan.parts.of_mut().push(counted);
-    let mut within = builder.legacy_count_range(table, ["at_least", "at_most"], false);
+    let mut within = builder.count_range(keys.at_least, keys.at_most, None);
     if within.is_open() {
         within.at_least = Some(1);
     }
