@@ -6,14 +6,18 @@
 mod ctdb;
 mod dhcpd;
 
+use crate::keywords::ProgramEntry;
 use crate::linux::{find_domain, find_executable};
 use crate::plan::{ProgramPlan, START_SCRIPT};
-use crate::setup::preset_of;
 use std::net::Ipv4Addr;
 use winstorm_base::unique_in_order;
+use winstorm_browser::MaintainServerList;
+use winstorm_browser::model::BrowserHostKeys;
+use winstorm_language::{Keys, Value};
+use winstorm_netbios::nbt::Role;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
-use winstorm_scenario::document::Table;
+use winstorm_scenario::document::Entry;
 use winstorm_scenario::{Diagnostic, PlanBuilder, values};
 use winstorm_sim::HostId;
 
@@ -25,6 +29,8 @@ pub(crate) struct Preset {
     pub arguments: &'static [&'static str],
     /// The keys of the host that the preset translates, such as `wins` and `wins.ttl_min`.
     pub keys: &'static [&'static str],
+    /// Whether the preset uses `program.members`.
+    pub has_members: bool,
     pub configure: fn(&mut Configuration<'_, '_>),
 }
 
@@ -45,6 +51,7 @@ pub(crate) const PRESETS: [Preset; 7] = [
         packages: "samba",
         arguments: &["--foreground", "--debug-stdout", "--configfile={run}/smb.conf"],
         keys: NMBD_KEYS,
+        has_members: false,
         configure: nmbd,
     },
     Preset {
@@ -53,6 +60,7 @@ pub(crate) const PRESETS: [Preset; 7] = [
         packages: "samba-common-bin",
         arguments: &["--configfile={run}/smb.conf"],
         keys: &["nbt", "nbt.servers"],
+        has_members: false,
         configure: nmblookup,
     },
     Preset {
@@ -61,6 +69,7 @@ pub(crate) const PRESETS: [Preset; 7] = [
         packages: "dnsmasq-base",
         arguments: &["--keep-in-foreground", "--conf-file={run}/dnsmasq.conf"],
         keys: &[],
+        has_members: false,
         configure: dnsmasq,
     },
     Preset {
@@ -85,6 +94,7 @@ pub(crate) const PRESETS: [Preset; 7] = [
             "wins.extinction_interval",
             "wins.extinction_timeout",
         ],
+        has_members: false,
         configure: domain_controller,
     },
     Preset {
@@ -93,6 +103,7 @@ pub(crate) const PRESETS: [Preset; 7] = [
         packages: "samba",
         arguments: &["--foreground", "--debug-stdout", "--configfile={run}/smb.conf"],
         keys: NMBD_KEYS,
+        has_members: false,
         configure: smbd,
     },
     Preset {
@@ -100,7 +111,8 @@ pub(crate) const PRESETS: [Preset; 7] = [
         executable: "ctdbd",
         packages: "ctdb",
         arguments: &["--interactive"],
-        keys: &["program.members"],
+        keys: &[],
+        has_members: true,
         configure: ctdb::ctdb,
     },
     Preset {
@@ -109,7 +121,6 @@ pub(crate) const PRESETS: [Preset; 7] = [
         packages: "isc-dhcp-server",
         arguments: &["-4", "-d", "--no-pid", "-cf", "{run}/dhcpd.conf"],
         keys: &[
-            "program.members",
             "dhcp_server",
             "dhcp_server.conflict_detection",
             "dhcp_server.origins",
@@ -122,6 +133,7 @@ pub(crate) const PRESETS: [Preset; 7] = [
             "dhcp_server.netbios_scope",
             "dhcp_server.netbios",
         ],
+        has_members: true,
         configure: dhcpd::dhcpd,
     },
 ];
@@ -158,6 +170,7 @@ const CONTROLLER_PACKAGES: &str =
 
 /// The durations of the `wins` table, each with its name in smb.conf.
 const WINS_DURATIONS: [(&str, &str); 6] = [
+    // TODO(55)
     ("ttl_min", "min wins ttl"),
     // As in the model, `ttl_max` defaults to the renewal interval. The later line takes precedence.
     ("renewal_interval", "max wins ttl"),
@@ -194,37 +207,46 @@ pub(crate) struct Configuration<'a, 'b> {
     pub builder: &'a mut PlanBuilder<'b>,
     pub host: HostId,
     /// The host's entry in the scenario.
-    pub entry: &'a Table,
-    /// The texts of `config_file` and `config`.
-    pub own: [String; 2],
+    pub entry: &'a ProgramEntry<'a>,
+    /// The text of `config_file`.
+    pub own_file: String,
+    /// The text of `config`.
+    pub own_lines: String,
     pub program: &'a mut ProgramPlan,
 }
 
 impl Configuration<'_, '_> {
     /// Returns the addresses of the WINS servers that the host's entry names.
     fn wins_servers(&self) -> Vec<String> {
-        let nbt = self
-            .builder
-            .plan
-            .nbt_of(self.host)
-            .filter(|_| self.entry.inner("nbt").get("servers").is_some());
-        nbt.iter().flat_map(|it| &it.server_addresses).map(Ipv4Addr::to_string).collect()
+        let has_servers = self.entry.host.inner("nbt").get("servers").is_some(); // TODO(55)
+        match self.builder.plan.nbt_of(self.host) {
+            Some(nbt) if has_servers => {
+                nbt.server_addresses.iter().map(Ipv4Addr::to_string).collect()
+            }
+            _ => Vec::new(),
+        }
     }
 
     fn write_smb_conf(&mut self, mut lines: Vec<String>, fixed: &str) {
-        let wins = self.entry.inner("wins");
+        let wins = self.entry.host.inner("wins"); // TODO(55)
+        let is_dns_proxy = written(wins.entry("dns_proxy")) == Some(true); // TODO(55)
         lines.push(format!("wins support = {}", self.program.wins_partners.is_some()));
-        lines.push(format!("dns proxy = {}", wins.is_on("dns_proxy")));
+        lines.push(format!("dns proxy = {is_dns_proxy}"));
         for (key, name) in WINS_DURATIONS {
-            lines.extend(
-                wins.parse(key, values::interval).map(|it| format!("{name} = {}", it.secs())),
-            );
+            if let Some(item) = wins.get(key)
+                && let Some(duration) = item.parse(values::interval)
+            {
+                lines.push(format!("{name} = {}", duration.secs()));
+            }
         }
         let derived = format!("netbios name = {{computer}}\n{}", lines.join("\n"));
-        let parts = [&derived, &self.own[0], &self.own[1], &format!("{fixed}\n{SAMBA_FOLDERS}")];
+        let parts =
+            [&derived, &self.own_file, &self.own_lines, &format!("{fixed}\n{SAMBA_FOLDERS}")];
         // The user's text may end in another section.
-        let sections =
-            parts.into_iter().filter(|it| !it.is_empty()).flat_map(|it| ["[global]\n", it, "\n\n"]);
+        let sections = parts
+            .into_iter()
+            .filter(|part| !part.is_empty())
+            .flat_map(|part| ["[global]\n", part, "\n\n"]);
         self.program.generated.push(("smb.conf", sections.collect()));
     }
 
@@ -241,10 +263,13 @@ impl Configuration<'_, '_> {
             self.refuse(&message, "list all members, including this host");
             return None;
         }
-        let preset_name = |entry| preset_of(entry).map(|preset| preset.name);
         for &member in &members {
-            let entry = self.builder.entry_of(member)?.node.keys();
-            if preset_name(entry) != preset_name(self.entry) || self.members_in(entry) != members {
+            let other = ProgramEntry::read(self.builder.entry_of(member)?.node.keys());
+            let agrees = other.is_some_and(|other| {
+                other.preset_name() == self.entry.preset_name()
+                    && self.members_in(&other) == members
+            });
+            if !agrees {
                 let name = self.builder.plan.name_of(member);
                 let message = format!("the member `{name}` has another preset or other `members`");
                 self.refuse(&message, "give all members the same list, in the same order");
@@ -256,8 +281,8 @@ impl Configuration<'_, '_> {
     }
 
     /// Returns the hosts in `program.members` of `entry`, in the order in which they are written.
-    fn members_in(&mut self, entry: &Table) -> Vec<HostId> {
-        let patterns = entry.inner("program").items("members");
+    fn members_in(&mut self, entry: &ProgramEntry<'_>) -> Vec<HostId> {
+        let patterns = entry.keys.members.value;
         unique_in_order(patterns.iter().flat_map(|pattern| self.builder.host_set(pattern)))
     }
 
@@ -274,7 +299,7 @@ impl Configuration<'_, '_> {
     }
 
     fn refuse(&mut self, message: &str, hint: impl Into<String>) {
-        self.builder.out.add(Diagnostic::new(self.entry.span("program"), message).note(hint));
+        self.builder.out.add(Diagnostic::new(self.entry.span, message).note(hint));
     }
 }
 
@@ -297,45 +322,56 @@ fn smbd(config: &mut Configuration<'_, '_>) {
 
 /// Returns the lines of smb.conf for the host's keys `nbt` and `browser`.
 fn nmbd_settings(config: &mut Configuration<'_, '_>) -> Vec<String> {
+    let host = BrowserHostKeys::read(config.entry.host);
+    let uses_netbios = written(config.entry.host.entry("nbt")) != Some(false); // TODO(55)
     if config.program.wins_partners.is_some() && !config.wins_servers().is_empty() {
         config.refuse(
             "nmbd cannot be a WINS server and the client of one",
             "remove `wins` or `nbt.servers`",
         );
-    } else if config.entry.switch("nbt") == Some(false) {
+    } else if !uses_netbios {
         config.refuse("nmbd always uses NetBIOS", "remove `nbt = false`");
-    } else if !config.own[0].is_empty() && config.entry.get("browser").is_none() {
+    } else if !config.own_file.is_empty() && !host.browser.is_present() {
         config.refuse(
             "a host with its own smb.conf must state whether it is a browser",
             "add `browser = true`, or `browser = false` if the file has `local master = no`",
         );
     }
-    let (plan, entry) = (&config.builder.plan, config.entry);
-    let (browser, role) = (entry.inner("browser"), entry.inner("nbt").text("role"));
-    let is_browser = entry.get("browser").is_some() && entry.switch("browser") != Some(false);
+    let plan = &config.builder.plan;
+    let browser = host.settings();
+    let role: Option<Role> = written(config.entry.host.inner("nbt").entry("role")); // TODO(55)
+    let domain = plan.nbt_of(config.host).and_then(|nbt| nbt.domain);
+    let keeps_list = written(browser.parameters.entry("maintain_server_list")); // TODO(55)
+    let is_electable = host.is_enabled() && keeps_list != Some(MaintainServerList::No);
     let mut lines = vec![
-        format!(
-            "workgroup = {}",
-            plan.domain_name(plan.nbt_of(config.host).and_then(|it| it.domain))
-        ),
+        format!("workgroup = {}", plan.domain_name(domain)),
         format!("wins server = {}", config.wins_servers().join(" ")),
-        format!(
-            "local master = {}",
-            is_browser && browser.text("maintain_server_list") != Some("no")
-        ),
+        format!("local master = {is_electable}"),
     ];
-    let is_domain_master = browser.switch("domain_master").or(role.map(|it| it == "pdc"));
-    lines.extend(is_domain_master.map(|it| format!("domain master = {it}")));
-    lines.extend(browser.count("os_level").map(|it| format!("os level = {it}")));
-    lines.extend(browser.switch("preferred_master").map(|it| format!("preferred master = {it}")));
-    lines.extend(matches!(role, Some("pdc" | "bdc")).then(|| "domain logons = yes".into()));
+    let is_primary = role.map(|role| role == Role::PrimaryController);
+    if let Some(is_domain_master) = browser.domain_master.value.or(is_primary) {
+        lines.push(format!("domain master = {is_domain_master}"));
+    }
+    let os_level: Option<u8> = written(browser.parameters.entry("os_level")); // TODO(55)
+    if let Some(os_level) = os_level {
+        lines.push(format!("os level = {os_level}"));
+    }
+    let is_preferred: Option<bool> = written(browser.parameters.entry("preferred_master")); // TODO(55)
+    if let Some(is_preferred) = is_preferred {
+        lines.push(format!("preferred master = {is_preferred}"));
+    }
+    if matches!(role, Some(Role::PrimaryController | Role::BackupController)) {
+        lines.push("domain logons = yes".into());
+    }
     // Samba 4.22 does not report the results of elections at the default level, as 4.17 does.
-    lines.extend(is_browser.then(|| "log level = 1".into()));
+    if host.is_enabled() {
+        lines.push("log level = 1".into());
+    }
     lines
 }
 
 fn nmblookup(config: &mut Configuration<'_, '_>) {
-    if config.entry.inner("program").items("args").is_empty() {
+    if config.entry.keys.args.item().is_none_or(|args| args.items().is_empty()) {
         config.refuse(
             "nmblookup needs a name to look up",
             "write program = { preset = \"nmblookup\", args = [\"NAME\"] }",
@@ -354,17 +390,13 @@ fn nmblookup(config: &mut Configuration<'_, '_>) {
 }
 
 fn dnsmasq(config: &mut Configuration<'_, '_>) {
-    let is_fixed = |line: &str| {
-        DNSMASQ_FIXED.iter().any(|it| line.split('=').next().map(str::trim) == Some(it.0))
-    };
-    let mut lines = Vec::from_iter(
-        config
-            .own
-            .iter()
-            .flat_map(|it| it.lines())
-            .map(|it| if is_fixed(it) { format!("#{it}") } else { it.into() }),
-    );
-    if config.own[0].is_empty() && !config.own[1].contains("dhcp-range") {
+    let mut lines = Vec::new();
+    for line in config.own_file.lines().chain(config.own_lines.lines()) {
+        let option = line.split('=').next().map(str::trim);
+        let is_fixed = DNSMASQ_FIXED.iter().any(|&(name, _)| option == Some(name));
+        lines.push(if is_fixed { format!("#{line}") } else { line.into() });
+    }
+    if config.own_file.is_empty() && !config.own_lines.contains("dhcp-range") {
         let plan = &config.builder.plan;
         let prefix = plan.subnets[plan.hosts[config.host.index()].subnet.index()].prefix;
         let (network, broadcast) = (prefix.network().to_bits(), prefix.broadcast().to_bits());
@@ -372,12 +404,15 @@ fn dnsmasq(config: &mut Configuration<'_, '_>) {
             [network.midpoint(broadcast) + 1, broadcast - 1].map(Ipv4Addr::from_bits);
         lines.push(format!("dhcp-range={first},{last},12h"));
     }
-    if config.own[0].is_empty() && !config.own[1].contains("domain=") {
+    if config.own_file.is_empty() && !config.own_lines.contains("domain=") {
         lines.push("domain=lan\nlocal=/lan/".into());
     }
     let has_upstream = config.program.files.iter().any(|file| file.path == "etc/resolv.conf")
-        || config.own.concat().contains("resolv-file");
-    lines.extend((!has_upstream).then(|| "no-resolv".into()));
+        || config.own_file.contains("resolv-file")
+        || config.own_lines.contains("resolv-file");
+    if !has_upstream {
+        lines.push("no-resolv".into());
+    }
     config.program.arguments.extend(DNSMASQ_FIXED.map(|(name, value)| format!("--{name}={value}")));
     config.program.generated.push(("dnsmasq.conf", lines.join("\n") + "\n"));
 }
@@ -404,7 +439,8 @@ fn domain_controller(config: &mut Configuration<'_, '_>) {
             config.refuse("Samba's domain controller needs a provisioned domain", hint);
         }
     }
-    let changes = config.entry.inner("wins").count("push_after_changes").unwrap_or(0);
+    let wins = config.entry.host.inner("wins"); // TODO(55)
+    let changes: u64 = written(wins.entry("push_after_changes")).unwrap_or(0); // TODO(55)
     let entries = partners.iter().map(|&(partner, interval)| {
         let (address, interval) = (config.builder.plan.server_address(partner), interval.secs().max(1));
         format!(
@@ -422,4 +458,10 @@ fn domain_controller(config: &mut Configuration<'_, '_>) {
     let fixed = "private dir = {dir}/private\nworkgroup = STORM\nrealm = STORM.TEST\n\
                  server role = active directory domain controller\nserver services = nbt, wrepl";
     config.write_smb_conf(Vec::new(), fixed);
+}
+
+/// Returns the value that the scenario gives a setting of a simulated service. The plan cannot tell
+/// that value from a default of the model, which must not override the program's own default.
+fn written<'a, T: Value<'a>>(setting: Option<&'a Entry>) -> Option<T> {
+    T::from_item(&setting?.node, &T::KIND)
 }

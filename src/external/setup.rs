@@ -1,22 +1,22 @@
 //! Reads the `program` of each host, and puts it in the place of the host's simulated services.
 
 use crate::events::Executables;
-use crate::keywords::KEYS;
+use crate::keywords::{Interface, KEYS, ProgramEntry};
 use crate::linux;
 use crate::plan::{InitialFile, ProgramPlan, SERVICE, program_of, programs, pull_partners};
-use crate::presets::{Configuration, PRESETS, Preset};
+use crate::presets::{Configuration, Preset};
 use std::sync::Arc;
-use winstorm_base::{ActorId, SimDuration, sorted_by_key};
+use winstorm_base::{ActorId, sorted_by_key};
 use winstorm_netbios::nbt::NameUse;
 use winstorm_netbios::nbt::model::plan::{NbtPlan, NbtPlanExt};
 use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment};
 use winstorm_netbios::wins::model::plan::{WinsPlan, WinsPlanExt};
-use winstorm_scenario::document::{Item, Table, Toml};
+use winstorm_scenario::document::{Item, Toml};
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::{ProgramIdentity, Topology};
 use winstorm_scenario::{
     Assumption, Diagnostic, ExplainSections, InputFile, MemoryUse, Plan, PlanBuilder, ReadPass,
-    RunsProgram, ServiceDescription, Setup, WorldBuilder, WorldPlan, values,
+    RunsProgram, ServiceDescription, Setup, WorldBuilder, WorldPlan,
 };
 use winstorm_sim::{HostId, World};
 use winstorm_wire::NameError;
@@ -28,7 +28,7 @@ const PROGRAM_BYTES: u64 = 30 << 20;
 
 /// The keys of a host that configure what a program replaces.
 const REPLACED_KEYS: [&str; 10] =
-    ["nbt", "wins", "browser", "dns", "names", "group_names", "user", "cpu", "disk", "timer_phase"];
+    ["nbt", "wins", "browser", "dns", "names", "group_names", "user", "cpu", "disk", "timer_phase"]; // TODO(55)
 /// The keys with which a scenario declares what a program without a preset does.
 const DECLARING_KEYS: &[&str] =
     &["nbt", "names", "group_names", "wins", "wins.partners", "wins.pull_interval"];
@@ -41,26 +41,33 @@ impl Setup for ProgramSetup {
     }
 
     fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {
-        let mut entries = builder.first_hosts();
-        entries.retain(|it| it.1.get("program").is_some());
-        if pass == ReadPass::AfterHosts {
-            entries.iter().for_each(|it| builder.plan.set_part_of_group(it.0, RunsProgram));
+        let mut entries = Vec::new();
+        for (host, table) in builder.first_hosts() {
+            if let Some(entry) = ProgramEntry::read(table) {
+                entries.push((host, entry));
+            }
         }
-        let Some((_, first)) = entries.first().filter(|_| pass == ReadPass::Settings) else {
+        if pass == ReadPass::AfterHosts {
+            for &(host, _) in &entries {
+                builder.plan.set_part_of_group(host, RunsProgram);
+            }
+        }
+        if pass != ReadPass::Settings {
             return;
-        };
+        }
+        let Some((_, first)) = entries.first() else { return };
         let refusal = refusal(builder);
         if let Some((message, hint)) = &refusal {
-            builder.out.add(Diagnostic::new(first.span("program"), message).note(*hint));
+            builder.out.add(Diagnostic::new(first.span, message).note(*hint));
         }
         for (host, entry) in entries {
             // The real machine is not inspected without permission.
-            if let Some(program) =
-                refusal.is_none().then(|| read_program(builder, host, entry)).flatten()
+            if refusal.is_none()
+                && let Some(program) = read_program(builder, host, &entry)
             {
                 builder.plan.set_part_of_group(host, Arc::new(program));
             }
-            replace_services(&mut builder.plan, host, entry);
+            replace_services(&mut builder.plan, host, entry.preset_name());
             let service = ServiceDescription {
                 process_name: Some(SERVICE),
                 reads_date: true,
@@ -201,29 +208,29 @@ fn refusal(builder: &PlanBuilder<'_>) -> Option<(String, &'static str)> {
     }
 }
 
-pub(crate) fn preset_of(entry: &Table) -> Option<&'static Preset> {
-    let name = entry.get("program")?.or_key("preset")?.text()?;
-    PRESETS.iter().find(|it| it.name == name)
-}
-
-fn read_program(builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table) -> Option<ProgramPlan> {
-    let (table, preset) = (entry.inner("program"), preset_of(entry));
-    let Some(command) = table.text("command").or(preset.map(|it| it.executable)) else {
+fn read_program(
+    builder: &mut PlanBuilder<'_>,
+    host: HostId,
+    entry: &ProgramEntry<'_>,
+) -> Option<ProgramPlan> {
+    let keys = &entry.keys;
+    let preset = entry.preset();
+    let Some(command) = keys.command.value.or(preset.map(|preset| preset.executable)) else {
         // Any other problem is an invalid value, which has been reported.
-        if entry.get("program")?.or_key("preset").or(table.get("command")).is_none() {
-            builder.report_error(entry.span("program"), "a program needs `preset` or `command`");
+        if keys.preset.is_none() && !keys.command.is_present() {
+            builder.report_error(entry.span, "a program needs `preset` or `command`");
         }
         return None;
     };
     check_keys(builder, host, entry, preset);
-    let copies = copies(builder, table);
+    let copies = copies(builder, keys.files);
     let mut files = Vec::new();
-    for &(path, node) in &copies {
-        let Some(InputFile { bytes, mut mode }) = builder.read_file_with_mode(node) else {
+    for &FileCopy { path, source } in &copies {
+        let Some(InputFile { bytes, mut mode }) = builder.read_file_with_mode(source) else {
             continue;
         };
         // Archives and editors lose modes, and the scenario has said that this file is a program.
-        if node.text() == Some(command) || path == command.trim_start_matches("./") {
+        if source.text() == Some(command) || path == command.trim_start_matches("./") {
             mode |= 0o111;
         }
         files.push(InitialFile { path: path.into(), bytes, mode });
@@ -232,77 +239,97 @@ fn read_program(builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table) -> O
         return None;
     }
     // A word that names one of the files stands for its copy.
-    let copy_of = |word: &str| copies.iter().find(|it| it.1.text() == Some(word)).map(|it| it.0);
+    let copy_of = |word: &str| {
+        copies.iter().find(|copy| copy.source.text() == Some(word)).map(|copy| copy.path)
+    };
     let Some(executable) = linux::find_executable(copy_of(command).unwrap_or(command), &files)
     else {
-        let hint = match preset.filter(|it| it.executable == command) {
-            Some(it) => format!("on Debian, install it with: sudo apt-get install {}", it.packages),
+        let hint = match preset.filter(|preset| preset.executable == command) {
+            Some(preset) => {
+                format!("on Debian, install it with: sudo apt-get install {}", preset.packages)
+            }
             None => "write an absolute path or a name in PATH, or list the file in `files`".into(),
         };
-        let span = table.span_or("command", entry.span("program"));
+        let span = keys.command.span_or(entry.span);
         builder.out.add(
             Diagnostic::new(span, format!("the program `{command}` is not installed")).note(hint),
         );
         return None;
     };
-    let texts = |key| table.items(key).iter().filter_map(Item::text);
-    let script = texts("args")
-        .next()
-        .and_then(copy_of)
-        .filter(|_| preset.is_none() && copy_of(command).is_none());
-    let variables = table.inner("env").entries.iter();
-    let code =
-        |it: &Item| if let Toml::Integer(Some(code)) = it.value { Some(code as i32) } else { None };
+    // An installed interpreter is named after the script that it runs.
+    let script = match keys.args.value.first() {
+        Some(first) if preset.is_none() && copy_of(command).is_none() => copy_of(first),
+        _ => None,
+    };
+    let mut environment = Vec::new();
+    for variable in &keys.env.entries {
+        if let Some(value) = variable.node.text() {
+            environment.push((variable.key.clone(), value.into()));
+        }
+    }
     let mut program = ProgramPlan {
         title: script.unwrap_or(file_name(command)).into(),
         executable,
-        arguments: preset.iter().flat_map(|it| it.arguments).map(|it| it.to_string()).collect(),
-        environment: variables
-            .filter_map(|it| Some((it.key.clone(), it.node.text()?.into())))
-            .collect(),
+        environment,
         files,
-        uses_json_lines: table.text("interface") == Some("json-lines"),
-        every: table.parse("every", values::interval),
-        exit_codes: table.items("exit_codes").iter().filter_map(code).collect(),
-        turn_limit: table
-            .parse("turn_limit", values::interval)
-            .unwrap_or(SimDuration::from_secs(20)),
-        offsets_clock: entry.get("clock").is_none(),
+        uses_json_lines: keys.interface.value == Interface::JsonLines,
+        every: keys.every,
+        exit_codes: keys.exit_codes.iter().copied().map(i32::from).collect(),
+        turn_limit: keys.turn_limit,
+        offsets_clock: entry.host.get("clock").is_none(), // TODO(55)
         wins_partners: builder.plan.own_wins(host).map(|_| pull_partners(&builder.plan, host)),
-        version_option: table
-            .text("version_option")
-            .or(preset.map(|_| "--version"))
-            .map(String::from),
+        version_option: keys.version_option.or(preset.map(|_| "--version")).map(String::from),
         ..ProgramPlan::default()
     };
     if let Some(preset) = preset {
-        let file =
-            table.get("config_file").and_then(|it| builder.read_lines(it)).unwrap_or_default();
-        let own =
-            [String::from_utf8_lossy(&file).into(), Vec::from_iter(texts("config")).join("\n")];
-        (preset.configure)(&mut Configuration { builder, host, entry, own, program: &mut program });
+        program.arguments.extend(preset.arguments.iter().copied().map(String::from));
+        let file = keys.config_file.value.and_then(|path| builder.read_lines(path));
+        (preset.configure)(&mut Configuration {
+            builder,
+            host,
+            entry,
+            own_file: String::from_utf8_lossy(&file.unwrap_or_default()).into(),
+            own_lines: keys.config.value.join("\n"),
+            program: &mut program,
+        });
     }
-    program.arguments.extend(texts("args").map(|it| copy_of(it).unwrap_or(it).into()));
+    for argument in &keys.args.value {
+        program.arguments.push(copy_of(argument).unwrap_or(argument).into());
+    }
     Some(program)
 }
 
-/// Returns the path on the host's disk and the source of each entry of `files`.
-fn copies<'a>(builder: &mut PlanBuilder<'_>, table: &'a Table) -> Vec<(&'a str, &'a Item)> {
-    let listed = table.items("files").iter().filter_map(|it| Some((file_name(it.text()?), it)));
-    let all = Vec::from_iter(
-        listed.chain(table.inner("files").entries.iter().map(|it| (&*it.key, &it.node))),
-    );
-    for (index, (path, node)) in all.iter().enumerate() {
-        if path.split('/').any(|it| matches!(it, "" | "." | "..")) {
+/// A file to copy to a host's disk.
+struct FileCopy<'a> {
+    /// The path on the host's disk.
+    path: &'a str,
+    /// The path in the scenario's folder.
+    source: &'a Item,
+}
+
+/// Reads the value of `files`, which is a list of sources or a table of sources by path.
+fn copies<'a>(builder: &mut PlanBuilder<'_>, files: Option<&'a Item>) -> Vec<FileCopy<'a>> {
+    let Some(files) = files else { return Vec::new() };
+    let mut all = Vec::new();
+    for source in files.items() {
+        if let Some(text) = source.text() {
+            all.push(FileCopy { path: file_name(text), source });
+        }
+    }
+    for entry in &files.keys().entries {
+        all.push(FileCopy { path: &entry.key, source: &entry.node });
+    }
+    for (index, &FileCopy { path, source }) in all.iter().enumerate() {
+        if path.split('/').any(|part| matches!(part, "" | "." | "..")) {
             let message = format!("`{path}` is not a path on the host's disk");
             builder.out.refuse(
-                node.span,
+                source.span,
                 message,
                 "write a relative path without `..`, such as `etc/hosts`",
             );
-        } else if all[..index].iter().any(|it| it.0 == *path) {
+        } else if all[..index].iter().any(|earlier| earlier.path == path) {
             builder.out.refuse(
-                node.span,
+                source.span,
                 format!("two files are copied to `{path}`"),
                 "name the copies in a table",
             );
@@ -312,50 +339,61 @@ fn copies<'a>(builder: &mut PlanBuilder<'_>, table: &'a Table) -> Vec<(&'a str, 
 }
 
 /// Reports the keys of a host that its program would ignore.
-fn check_keys(builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table, preset: Option<&Preset>) {
-    let known = preset.map_or(DECLARING_KEYS, |it| it.keys);
-    let subject = preset
-        .map_or("a program without a preset".into(), |it| format!("the preset `{}`", it.name));
-    let mut ignored = Vec::new();
+fn check_keys(
+    builder: &mut PlanBuilder<'_>,
+    host: HostId,
+    entry: &ProgramEntry<'_>,
+    preset: Option<&Preset>,
+) {
+    let known = preset.map_or(DECLARING_KEYS, |preset| preset.keys);
+    let subject = preset.map_or("a program without a preset".into(), |preset| {
+        format!("the preset `{}`", preset.name)
+    });
+    let mut reject = |path: &str, span| {
+        let error = Diagnostic::new(span, format!("`{path}` does not apply to {subject}"));
+        builder.out.add(error.hint("remove the key, and use the program's own configuration"));
+    };
+
     // Beside any other program, `dhcp_server` runs the simulated server.
-    let dhcp_server = Some("dhcp_server").filter(|key| known.contains(key));
-    for key in
-        REPLACED_KEYS.into_iter().chain(dhcp_server).filter(|key| entry.switch(key) != Some(false))
-    {
-        if !known.contains(&key) {
-            ignored.extend(entry.key_span(key).map(|span| (key.to_string(), span)));
+    let dhcp_server = Some("dhcp_server").filter(|key| known.contains(key)); // TODO(55)
+    for key in REPLACED_KEYS.into_iter().chain(dhcp_server) {
+        let Some(service) = entry.host.entry(key) else { continue };
+        if matches!(service.node.value, Toml::Switch(false)) {
             continue;
         }
-        let names_preset = |it: &Item| preset.is_some_and(|preset| it.text() == Some(preset.name));
-        let inner = entry
-            .inner(key)
-            .entries
-            .iter()
-            .filter(|it| !(it.key == "software" && names_preset(&it.node)));
-        ignored.extend(
-            inner
-                .map(|it| (format!("{key}.{}", it.key), it.key_span))
-                .filter(|it| !known.contains(&&*it.0)),
-        );
+        if !known.contains(&key) {
+            reject(key, service.key_span);
+            continue;
+        }
+        for setting in &service.node.keys().entries {
+            let path = format!("{key}.{}", setting.key);
+            let is_software = setting.key == "software"; // TODO(55)
+            let names_preset = is_software
+                && preset.is_some_and(|preset| setting.node.text() == Some(preset.name));
+            if !names_preset && !known.contains(&path.as_str()) {
+                reject(&path, setting.key_span);
+            }
+        }
     }
-    let own: &[&str] = if preset.is_some() { &["interface"] } else { &["config", "config_file"] };
-    ignored.extend(
-        own.iter().filter_map(|key| Some((key.to_string(), entry.inner("program").key_span(key)?))),
-    );
-    if !known.contains(&"program.members") {
-        ignored.extend(
-            entry.inner("program").key_span("members").map(|span| ("members".into(), span)),
-        );
+
+    let keys = &entry.keys;
+    let mut ignored = match preset {
+        Some(_) => vec![keys.interface.entry],
+        None => vec![keys.config.entry, keys.config_file.entry],
+    };
+    if !preset.is_some_and(|preset| preset.has_members) {
+        ignored.push(keys.members.entry);
     }
-    let profile = entry.key_span("profile").filter(|_| entry.text("profile") != Some("samba"));
-    ignored.extend(profile.map(|span| ("profile".into(), span)));
-    for (key, span) in ignored {
-        let error = Diagnostic::new(span, format!("`{key}` does not apply to {subject}"));
-        builder.out.add(error.hint("remove the key, and use the program's own configuration"));
+    let profile = entry.host.entry("profile"); // TODO(55)
+    if profile.is_some_and(|profile| profile.node.text() != Some("samba")) {
+        ignored.push(profile);
     }
+    for setting in ignored.into_iter().flatten() {
+        reject(&setting.key, setting.key_span);
+    }
+
     if builder.plan.failover_set_of(host).is_some() {
-        builder
-            .report_error(entry.span("program"), "a cluster node cannot run an external program");
+        builder.report_error(entry.span, "a cluster node cannot run an external program");
     }
 }
 
@@ -363,18 +401,20 @@ fn check_keys(builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table, preset
 ///
 /// They were planned so that other hosts could name this one as their server or partner. The names
 /// that they would have owned remain the truth against which lookups are judged.
-fn replace_services(plan: &mut WorldPlan, first: HostId, entry: &Table) {
-    let (group, preset) = (plan.hosts[first.index()].group, preset_of(entry).map(|it| it.name));
-    for host in Vec::from_iter(plan.host_refs().filter(|it| plan.hosts[it.index()].group == group))
+fn replace_services(plan: &mut WorldPlan, first: HostId, preset: Option<&str>) {
+    let group = plan.hosts[first.index()].group;
+    for host in
+        Vec::from_iter(plan.host_refs().filter(|host| plan.hosts[host.index()].group == group))
     {
         if matches!(preset, None | Some("nmbd" | "smbd" | "samba-ad"))
             && plan.nbt_of(host).is_some()
         {
-            let names = plan.identity(host).into_iter().flat_map(|it| it.startup_names());
+            let names =
+                plan.identity(host).into_iter().flat_map(|identity| identity.startup_names());
             let holder = Assignee::Host(host);
-            plan.parts.of_mut().extend(names.map(|it| NameAssignment {
-                name: it.name,
-                group: it.kind == NameUse::Group,
+            plan.parts.of_mut().extend(names.map(|owned| NameAssignment {
+                name: owned.name,
+                group: owned.kind == NameUse::Group,
                 holder,
             }));
         }

@@ -25,7 +25,7 @@ state database directory = {dir}/state
 
 pub(super) fn ctdb(config: &mut Configuration<'_, '_>) {
     config.require_fixed_address();
-    if config.entry.inner("program").get("members").is_none() {
+    if !config.entry.keys.members.is_present() {
         let hint = "write program = { preset = \"ctdb\", members = \"node-*\" }";
         return config.refuse("a CTDB node needs the list of all nodes", hint);
     }
@@ -35,11 +35,13 @@ pub(super) fn ctdb(config: &mut Configuration<'_, '_>) {
         nodes += &format!("{}\n", config.builder.plan.hosts[member.index()].address);
     }
     // The names of tunables are capitalized, and those in ctdb.conf are not.
-    let (tunables, settings): (Vec<_>, Vec<_>) =
-        config.own[1].lines().partition(|line| line.trim_start().starts_with(char::is_uppercase));
+    let (tunables, settings): (Vec<_>, Vec<_>) = config
+        .own_lines
+        .lines()
+        .partition(|line| line.trim_start().starts_with(char::is_uppercase));
     config.program.generated.extend([
         ("nodes", nodes),
-        ("ctdb.conf", format!("{}\n{}\n{FIXED}", config.own[0], settings.join("\n"))),
+        ("ctdb.conf", format!("{}\n{}\n{FIXED}", config.own_file, settings.join("\n"))),
         ("ctdb.tunables", tunables.join("\n") + "\n"),
     ]);
     // Only in test mode does CTDB keep its sockets and its process ID file in its base folder.

@@ -27,8 +27,10 @@ const FAILOVER_STATEMENTS: [&str; 10] = [
 
 pub(super) fn dhcpd(config: &mut Configuration<'_, '_>) {
     config.require_fixed_address();
-    let [file, own_lines] = config.own.clone();
-    let is_pair = config.entry.inner("program").get("members").is_some();
+    let file = config.own_file.clone();
+    let own_lines = config.own_lines.clone();
+    let is_pair = config.entry.keys.members.is_present();
+    let has_server = config.entry.host.get("dhcp_server").is_some(); // TODO(55)
     let (failover_lines, other_lines): (Vec<_>, Vec<_>) = own_lines.lines().partition(|line| {
         is_pair && FAILOVER_STATEMENTS.iter().any(|name| line.trim_start().starts_with(name))
     });
@@ -36,11 +38,10 @@ pub(super) fn dhcpd(config: &mut Configuration<'_, '_>) {
     if is_pair {
         lines.extend(failover_declaration(config, &failover_lines));
     }
-    if let Some(server) = replace_server(config.builder, config.host, config.entry) {
+    if let Some(server) = replace_server(config.builder, config.host, config.entry.host) {
         check(config, &server);
         lines.extend(server_lines(config, &server, is_pair));
-    } else if config.entry.get("dhcp_server").is_none() && file.is_empty() && other_lines.is_empty()
-    {
+    } else if !has_server && file.is_empty() && other_lines.is_empty() {
         let hint = "add `dhcp_server` to the host, or `config_file` to its program";
         config.refuse("dhcpd needs a subnet to serve", hint);
     }
