@@ -9,6 +9,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use winstorm_report::{command_line, path_argument};
+use winstorm_scenario::language::ScenarioKeys;
 use winstorm_scenario::{
     Diagnostics, FileSource, Loader, Plugins, SCHEMA_TITLE, document, nearest, schema,
 };
@@ -173,7 +174,8 @@ fn list_templates() -> String {
 fn list_examples() -> String {
     let mut out = String::from("Examples:\n");
     for Example { name, text } in examples() {
-        if let Some(title) = document::parse(text, &mut Diagnostics::default()).text("title") {
+        let root = document::parse(text, &mut Diagnostics::default());
+        if let Some(title) = root.text(ScenarioKeys::TITLE) {
             out += &format!("  {name:30}  {title}\n");
         }
     }

@@ -10,26 +10,26 @@ use super::diagnose::{Basis, Diagnostic, Diagnostics, nearest};
 use super::document::{Entry, Item, Span, Table, Toml};
 use super::expand::matches;
 use super::grammar::{Kind, Spec};
-use super::language::SCENARIO;
 use super::lower::{ReadFile, default_label, default_step_label, lower};
 use super::plan::Plan;
 use super::setup::{EntityKind, Setup};
 use super::vary::{Axis, axes};
 use crate::grammar::Vocabulary;
+use crate::language::{HostKeys, ScenarioKeys};
 use crate::metrics::values::slug;
 use crate::plugins::Plugins;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 
 /// The top-level keys of the core language that define entities.
 const ENTITY_TABLES: [(&str, EntityKind); 8] = [
-    ("subnet", EntityKind::Subnet),
-    ("router", EntityKind::Router),
-    ("link", EntityKind::Link),
-    ("host", EntityKind::Host),
-    ("workload", EntityKind::Workload),
-    ("fault", EntityKind::Action),
-    ("step", EntityKind::Action),
-    ("expect", EntityKind::Expectation),
+    (ScenarioKeys::SUBNET, EntityKind::Subnet),
+    (ScenarioKeys::ROUTER, EntityKind::Router),
+    (ScenarioKeys::LINK, EntityKind::Link),
+    (ScenarioKeys::HOST, EntityKind::Host),
+    (ScenarioKeys::WORKLOAD, EntityKind::Workload),
+    (ScenarioKeys::FAULT, EntityKind::Action),
+    (ScenarioKeys::STEP, EntityKind::Action),
+    (ScenarioKeys::EXPECT, EntityKind::Expectation),
 ];
 
 /// Something that a scenario defines, such as a subnet, a host or a fault.
@@ -154,15 +154,15 @@ impl<'a> Outline<'a> {
     fn read(plugins: &Plugins, root: &'a Table) -> Outline<'a> {
         let vocabulary = plugins.vocabulary();
         let mut outline = Outline { setups: plugins.setups().collect(), ..Outline::default() };
-        for key in SCENARIO.all_keys(vocabulary) {
+        for key in ScenarioKeys::SPEC.all_keys(vocabulary) {
             if let Kind::Named(_, Kind::Table(spec)) = key.kind {
                 outline.collect_named_keys(vocabulary, spec);
             }
         }
         for entry in &root.entries {
             // The entries under a misspelled `host` key are still treated as hosts.
-            let key = SCENARIO.find(vocabulary, &entry.key).map(|key| key.name);
-            let key = key.or_else(|| meant_key(vocabulary, &entry.key, &SCENARIO));
+            let key = ScenarioKeys::SPEC.find(vocabulary, &entry.key).map(|key| key.name);
+            let key = key.or_else(|| meant_key(vocabulary, &entry.key, ScenarioKeys::SPEC));
             let core = ENTITY_TABLES.iter().find(|(name, _)| Some(*name) == key).map(|it| it.1);
             let kind = core.or_else(|| plugins.setups().find_map(|it| it.entity_kind_of(key?)));
             let from = outline.entities.len();
@@ -230,7 +230,8 @@ impl<'a> Outline<'a> {
         slot: Option<TableSlot>,
     ) {
         let mut names = vec![entry.key.clone()];
-        let others = ["computer", "name", "address"].map(|key| entry.node.keys().text(key));
+        let others =
+            [HostKeys::COMPUTER, "name", HostKeys::ADDRESS].map(|key| entry.node.keys().text(key));
         names.extend(others.into_iter().flatten().map(str::to_string));
         let entity = self.add_entity(kind, names, &entry.node, parent);
         let slot = self.add_wrapper_table(slot);
@@ -451,8 +452,11 @@ fn names_in<'a>(setups: &[&dyn Setup], text: &'a str) -> Vec<&'a str> {
 /// The result includes any explicit label, even under a misspelled key, and the default label that
 /// is derived from the table's contents.
 fn labels(vocabulary: &Vocabulary, kind: &str, table: &Table) -> Vec<String> {
-    let made =
-        if kind == "step" { default_step_label(table) } else { default_label(vocabulary, table) };
+    let made = if kind == ScenarioKeys::STEP {
+        default_step_label(table)
+    } else {
+        default_label(vocabulary, table)
+    };
     let is_label = |key: &str| nearest(key, ["label", "name", "title"].into_iter()).is_some();
     let text = table.entries.iter().filter(|entry| is_label(&entry.key));
     text.filter_map(|entry| entry.node.text().map(str::to_string)).chain([made]).collect()

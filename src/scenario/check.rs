@@ -7,9 +7,8 @@ use super::diagnose::{Basis, Diagnostic, Diagnostics, has_word, listed, nearest,
 use super::document::{Entry, Item, Span, Table, Toml, text_node, write_value};
 use super::grammar::{Key, Kind, Spec, Vocabulary};
 use super::host_templates::HostTemplates;
-use super::include::INCLUDE;
 use super::language::{
-    AliasTarget, EACH_OF, HOST, SCENARIO, keys_for_alias, resolve_alias, tables_of,
+    AliasTarget, EACH_OF, HostKeys, ScenarioKeys, keys_for_alias, resolve_alias, tables_of,
 };
 use super::values::{self, ParseError};
 use winstorm_base::parse::{parse_error, split_unit};
@@ -32,7 +31,7 @@ pub(crate) fn check_scenario(
     out: &mut Diagnostics,
 ) {
     let page = code_page(root).unwrap_or_default();
-    let hosts = root.inner("host");
+    let hosts = root.inner(ScenarioKeys::HOST);
     Checker {
         vocabulary,
         page,
@@ -41,10 +40,10 @@ pub(crate) fn check_scenario(
         inherited: Vec::new(),
         out,
     }
-    .check_table(root, &SCENARIO, "", start);
+    .check_table(root, ScenarioKeys::SPEC, "", start);
     if let Err(error) = code_page(root) {
         // This error lists the code pages, so it replaces one that only gives their range.
-        let span = root.span_or("code_page", start);
+        let span = root.span_or(ScenarioKeys::CODE_PAGE, start);
         out.retain(|other| other.span != span || other.basis != Basis::Value);
         out.add(Diagnostic::new(span, error.to_string()));
     }
@@ -52,9 +51,15 @@ pub(crate) fn check_scenario(
 
 /// Returns the code page in which the scenario's names are written.
 pub(crate) fn code_page(root: &Table) -> Result<CodePage, UnknownCodePage> {
+    // The number is taken as written: moving it into the key's range would select another page.
+    if let Some(item) = root.get(ScenarioKeys::CODE_PAGE)
+        && let Toml::Integer(Some(number)) = item.value
+        && let Ok(number) = u16::try_from(number)
+    {
+        return CodePage::try_from(number);
+    }
     // Structural validation reports a value that is not a valid number.
-    let number = root.count("code_page").and_then(|number| u16::try_from(number).ok());
-    number.map_or(Ok(CodePage::DEFAULT), CodePage::try_from)
+    Ok(CodePage::DEFAULT)
 }
 
 /// Returns `true` if the table has `key`, or an unknown key that was probably meant to be `key`.
@@ -102,7 +107,7 @@ fn unknown_key(
         let hint = "to simulate the failure of a service, use the fault `service_crash`";
         return (Diagnostic::new(span, format!("`{key}` has been removed")).hint(hint), None);
     }
-    if key == INCLUDE {
+    if key == ScenarioKeys::INCLUDE {
         return (diagnostic.hint("move `include` above the first [table] of the file"), None);
     }
     if let Some(inner) = belongs_in(vocabulary, key, spec, table) {
@@ -169,8 +174,8 @@ impl Checker<'_> {
         // An entry for some members of a template inherits the template's keys, also nested ones.
         let mut inherited = std::mem::take(&mut self.inherited);
         let (mut entry, mut entry_name) = (table, name);
-        while std::ptr::eq(spec, &HOST)
-            && entry.get("on").is_none()
+        while std::ptr::eq(spec, HostKeys::SPEC)
+            && entry.get(HostKeys::ON).is_none()
             && let Some(index) = self.templates.enclosing(entry_name)
         {
             let template = &self.hosts.entries[index];
@@ -311,7 +316,7 @@ impl Checker<'_> {
         };
         let diagnostic = Diagnostic::new(node.span, message);
         if is_blank || why.is_empty() {
-            let top_level = SCENARIO.find(self.vocabulary, key);
+            let top_level = ScenarioKeys::SPEC.find(self.vocabulary, key);
             let is_entry = top_level.is_some_and(|outer| std::ptr::eq(&outer.kind, kind));
             let hint = match node.table() {
                 Some(_) if is_entry => Some(format!("write [[{key}]] above each entry")),

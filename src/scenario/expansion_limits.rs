@@ -7,7 +7,7 @@ use crate::diagnose::Diagnostic;
 use crate::document::{Entry, Item, Span, Table, Toml};
 use crate::expand::{TEXT_BYTES_MAX, longest, size};
 use crate::host_templates::HostTemplates;
-use crate::language::EACH_OF;
+use crate::language::{EACH_OF, HostKeys, ScenarioKeys};
 use crate::plugins::Plugins;
 use crate::vary_ranges::{EXPANDED_MAX, VALUES_MAX};
 
@@ -30,11 +30,13 @@ const ITEM_BYTES: usize = 64;
 /// Returns an error at the entry that first exceeds a limit.
 pub(crate) fn check_expansion(plugins: &Plugins, root: &Table) -> Result<(), Diagnostic> {
     let mut totals = Totals::default();
-    for entry in root.entries.iter().filter(|it| it.key != "vary" && it.key != "small") {
-        totals.add_item(&entry.node)?;
+    for entry in &root.entries {
+        if entry.key != ScenarioKeys::VARY && entry.key != ScenarioKeys::SMALL {
+            totals.add_item(&entry.node)?;
+        }
     }
     let mut all_values = 0;
-    for axis in &root.inner("vary").entries {
+    for axis in &root.inner(ScenarioKeys::VARY).entries {
         let values = axis.node.items().len().max(axis.node.keys().entries.len());
         totals.add_bytes(axis.key.len().saturating_mul(values), axis.key_span)?;
         all_values += values;
@@ -43,7 +45,7 @@ pub(crate) fn check_expansion(plugins: &Plugins, root: &Table) -> Result<(), Dia
             return Err(Diagnostic::new(axis.key_span, message));
         }
     }
-    let hosts = root.inner("host");
+    let hosts = root.inner(ScenarioKeys::HOST);
     for entry in &hosts.entries {
         if plugins.describe_entry(entry.node.keys()).is_individual {
             totals.add_individual_hosts(entry)?;
@@ -146,14 +148,14 @@ impl Totals {
 
 /// Returns the number of hosts in a host entry. An invalid template has none.
 fn host_count(entry: &Entry) -> usize {
-    let count = entry.node.keys().count("count").and_then(|count| usize::try_from(count).ok());
+    let count = HostKeys::unchecked_count(entry.node.keys());
     size(&entry.key).unwrap_or(0).min(count.unwrap_or(usize::MAX))
 }
 
 /// Returns an upper bound on the bytes of the strings that differ between the hosts of an entry.
 fn host_text(entry: &Entry) -> usize {
     let name = longest(&entry.key);
-    let computer = entry.node.keys().text("computer").filter(|text| !text.contains("{n}"));
+    let computer = entry.node.keys().text(HostKeys::COMPUTER).filter(|text| !text.contains("{n}"));
     let numbered = sum_over(&entry.node, &|item| {
         let text = item.text().filter(|text| text.contains("{n}")).unwrap_or_default();
         text.matches("{n}").count().saturating_mul(name).saturating_add(text.len())

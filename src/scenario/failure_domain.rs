@@ -2,6 +2,7 @@
 //! supply.
 
 use crate::document::quoted;
+use crate::language::HostKeys;
 use winstorm_base::SortedMap;
 use winstorm_sim::HostId;
 
@@ -21,8 +22,8 @@ impl FailureDomainKind {
     /// selector for the domain's hosts.
     pub const fn key(self) -> &'static str {
         match self {
-            Self::Switch => "switch",
-            Self::Power => "power",
+            Self::Switch => HostKeys::SWITCH,
+            Self::Power => HostKeys::POWER,
         }
     }
 

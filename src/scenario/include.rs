@@ -10,6 +10,7 @@ use crate::document::{self, Entry, Item, Span, Table, Toml};
 use crate::expand::{PrefixIndex, covers, expand, may_overlap, size};
 use crate::expansion_limits::check_expansion;
 use crate::host_templates::enclosing_template;
+use crate::language::{HostKeys, ScenarioKeys, SubnetKeys};
 use crate::normalize::Normalizer;
 use crate::paths::split_path;
 use crate::plugins::Plugins;
@@ -17,12 +18,17 @@ use crate::sources::Sources;
 use crate::vary::{REMOVE, pin};
 use std::path::PathBuf;
 
-/// The key that names the included files.
-pub(crate) const INCLUDE: &str = "include";
 /// The top-level arrays to which an including file adds entries.
-const APPENDED: [&str; 5] = ["fault", "step", "expect", "probe", "plugins"];
+const APPENDED: [&str; 5] = [
+    ScenarioKeys::FAULT,
+    ScenarioKeys::STEP,
+    ScenarioKeys::EXPECT,
+    ScenarioKeys::PROBE,
+    ScenarioKeys::PLUGINS,
+];
 /// The tables whose entries may be a plain string, each with the key that the string stands for.
-const SHORTHANDS: [(&str, &str); 2] = [("subnet", "network"), ("domain", "name")];
+const SHORTHANDS: [(&str, &str); 2] =
+    [(ScenarioKeys::SUBNET, SubnetKeys::NETWORK), ("domain", "name")];
 /// The maximum number of files that one scenario may include, directly or indirectly.
 const FILES_MAX: usize = 64;
 
@@ -73,7 +79,7 @@ impl<'a> Includer<'a> {
         }
         errors.for_each(|error| self.out.add(error));
         Normalizer { plugins: self.plugins, out: self.out }.document(&mut own);
-        let Some(include) = own.remove(INCLUDE) else { return own };
+        let Some(include) = own.remove(ScenarioKeys::INCLUDE) else { return own };
         if !self.is_within_limits(&own) {
             return Table::default();
         }
@@ -94,7 +100,7 @@ impl<'a> Includer<'a> {
             }
         }
         // `kb` describes what one particular file demonstrates.
-        merged.remove("kb");
+        merged.remove(ScenarioKeys::KB);
         merge_files(&mut merged, own, self.out);
         merged
     }
@@ -156,14 +162,15 @@ pub(crate) fn confined(folder: &str, name: &str) -> Option<String> {
 
 /// Merges the top-level table of a later file into `base`.
 fn merge_files(base: &mut Table, mut later: Table, out: &mut Diagnostics) {
-    let old = base.inner("host").entries.iter().map(|it| it.key.as_str());
+    let old = base.inner(ScenarioKeys::HOST).entries.iter().map(|it| it.key.as_str());
     let old = PrefixIndex::new(&mut old.enumerate());
-    let new = later.inner("host").entries.iter().map(|it| &it.key);
+    let new = later.inner(ScenarioKeys::HOST).entries.iter().map(|it| &it.key);
     for key in Vec::from_iter(new.filter(|key| !old.candidates(key).is_empty()).cloned()) {
         extend_template(base, &mut later, &key).unwrap_or_else(|error| out.add(error));
     }
     // Like `--set`, a value in the later file stops its path from varying.
-    for path in Vec::from_iter(base.inner("vary").entries.iter().map(|it| it.key.clone())) {
+    let axes = &base.inner(ScenarioKeys::VARY).entries;
+    for path in Vec::from_iter(axes.iter().map(|axis| axis.key.clone())) {
         let mut keys = split_path(0, &path).into_iter();
         if keys.try_fold(&later, |table, (key, _)| table.get(&key).map(Item::keys)).is_some() {
             pin(base, &path);
@@ -177,7 +184,9 @@ fn merge_files(base: &mut Table, mut later: Table, out: &mut Diagnostics) {
                 old.append(new);
                 continue;
             }
-            (Some(Toml::Table(old)), Toml::Table(new)) if key == "vary" || key == "small" => {
+            (Some(Toml::Table(old)), Toml::Table(new))
+                if key == ScenarioKeys::VARY || key == ScenarioKeys::SMALL =>
+            {
                 old.entries.retain(|old| new.get(&old.key).is_none());
             }
             (Some(Toml::Table(old)), Toml::Table(new)) => {
@@ -200,7 +209,7 @@ fn merge_files(base: &mut Table, mut later: Table, out: &mut Diagnostics) {
 ///
 /// Fails if the template adds hosts, and `base` has no single template for them to inherit from.
 fn extend_template(base: &mut Table, later: &mut Table, key: &str) -> Result<(), Diagnostic> {
-    let (old, new) = (base.inner("host"), later.inner("host"));
+    let (old, new) = (base.inner(ScenarioKeys::HOST), later.inner(ScenarioKeys::HOST));
     let is_outermost = |hosts, key| enclosing_template(hosts, key).is_none();
     if !key.contains('{') || old.get(key).is_some() {
         return Ok(());
@@ -211,7 +220,7 @@ fn extend_template(base: &mut Table, later: &mut Table, key: &str) -> Result<(),
     };
     // An entry without `on` defines no hosts, and is meant as an override.
     let contained = old.entries.iter().filter(|it| {
-        it.node.keys().get("on").is_some()
+        it.node.keys().get(HostKeys::ON).is_some()
             && size(&it.key) <= Some(own_size)
             && may_overlap(&it.key, key)
             && expand(&it.key).is_ok_and(|names| names.iter().all(|it| covers(key, &it.name)))
@@ -219,7 +228,9 @@ fn extend_template(base: &mut Table, later: &mut Table, key: &str) -> Result<(),
     });
     let contained = Vec::from_iter(contained.map(|it| it.key.clone()));
     let span = new.key_span(key).unwrap_or_default();
-    let (Some(old), Some(new)) = (base.inner_mut("host"), later.inner_mut("host")) else {
+    let (Some(old), Some(new)) =
+        (base.inner_mut(ScenarioKeys::HOST), later.inner_mut(ScenarioKeys::HOST))
+    else {
         return Ok(());
     };
     match &contained[..] {
@@ -229,11 +240,12 @@ fn extend_template(base: &mut Table, later: &mut Table, key: &str) -> Result<(),
                 (entry.key, entry.key_span) = (key.to_string(), span);
                 if let Toml::Table(keys) = &mut entry.node.value {
                     // The old count would exclude the added hosts.
-                    keys.remove("count");
+                    keys.remove(HostKeys::COUNT);
                 }
             }
-            let variants =
-                base.entries.iter_mut().filter(|it| it.key == "vary" || it.key == "small");
+            let variants = base.entries.iter_mut().filter(|entry| {
+                entry.key == ScenarioKeys::VARY || entry.key == ScenarioKeys::SMALL
+            });
             variants.for_each(|it| rename_host(&mut it.node, template, key));
         }
         several => {
@@ -254,7 +266,9 @@ fn extend_template(base: &mut Table, later: &mut Table, key: &str) -> Result<(),
 /// Replaces the host entry `old` by `new` in the paths of a `vary` or `small` table.
 fn rename_host(node: &mut Item, old: &str, new: &str) {
     let rename = |path: &mut String| {
-        if matches!(&split_path(0, path)[..], [(top, _), (name, _), ..] if top == "host" && name == old)
+        if let [(top, _), (name, _), ..] = &split_path(0, path)[..]
+            && top == ScenarioKeys::HOST
+            && name == old
         {
             *path = path.replacen(old, new, 1);
         }

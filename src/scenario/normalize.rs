@@ -8,7 +8,7 @@
 use crate::diagnose::{Diagnostic, Diagnostics};
 use crate::document::{Item, Span, Table, Toml, bare_value, override_value, write_value};
 use crate::grammar::{Kind, Spec};
-use crate::language::SCENARIO;
+use crate::language::{GuessKeys, ImpactKeys, KbKeys, ScenarioKeys};
 use crate::metrics::renamed::current_name;
 use crate::paths::split_path;
 use crate::plugins::Plugins;
@@ -17,7 +17,7 @@ use crate::vary::REMOVE;
 use crate::vary_ranges::expand_ranges;
 
 /// The lists whose entries name their target with `on`.
-const ACTIONS: &[&str] = &["fault", "step", "probe"];
+const ACTIONS: &[&str] = &[ScenarioKeys::FAULT, ScenarioKeys::STEP, ScenarioKeys::PROBE];
 const ANYWHERE: &[&str] = &[];
 
 /// The keys of earlier versions, their current names, and the top-level keys below which they were
@@ -56,7 +56,7 @@ struct Position {
 
 impl Position {
     fn root() -> Position {
-        Position::new([Kind::Table(&SCENARIO)], &[])
+        Position::new([Kind::Table(ScenarioKeys::SPEC)], &[])
     }
 
     fn new(kinds: impl IntoIterator<Item = Kind>, keys: &[&'static str]) -> Position {
@@ -95,22 +95,27 @@ impl Normalizer<'_> {
         self.table(root, &Position::root());
         for entry in &mut root.entries {
             match (entry.key.as_str(), &mut entry.node.value) {
-                ("vary", Toml::Table(axes)) => self.paths(axes, true),
-                ("small", Toml::Table(changes)) => self.paths(changes, false),
-                ("impact", Toml::Table(impact)) => {
-                    let guesses = impact.entries.iter_mut().filter(|it| it.key == "guess");
+                (ScenarioKeys::VARY, Toml::Table(axes)) => self.paths(axes, true),
+                (ScenarioKeys::SMALL, Toml::Table(changes)) => self.paths(changes, false),
+                (ScenarioKeys::IMPACT, Toml::Table(impact)) => {
+                    let guesses =
+                        impact.entries.iter_mut().filter(|it| it.key == ImpactKeys::GUESS);
                     for guess in guesses.flat_map(|it| it.node.items_mut()) {
                         if let Toml::Table(guess) = &mut guess.value
-                            && let Some(alternatives) = guess.inner_mut("alternatives")
+                            && let Some(alternatives) = guess.inner_mut(GuessKeys::ALTERNATIVES)
                         {
                             self.alternatives(alternatives);
                         }
                     }
                 }
-                ("kb", Toml::Table(kb)) => {
-                    let lists =
-                        kb.entries.iter_mut().filter(|it| it.key == "cure" || it.key == "harm");
-                    lists.flat_map(|it| it.node.items_mut()).for_each(|it| self.assignment(it));
+                (ScenarioKeys::KB, Toml::Table(kb)) => {
+                    for list in &mut kb.entries {
+                        if list.key == KbKeys::CURE || list.key == KbKeys::HARM {
+                            for item in list.node.items_mut() {
+                                self.assignment(item);
+                            }
+                        }
+                    }
                 }
                 _ => {}
             }
@@ -119,7 +124,7 @@ impl Normalizer<'_> {
 
     /// Returns the current spelling of the path of a `--set` or `--vary` option for `root`.
     pub(crate) fn option_path(&mut self, root: &Table, path: &str, span: Span) -> String {
-        let ((old, new), axes) = (RENAMED_AXIS, root.inner("vary"));
+        let ((old, new), axes) = (RENAMED_AXIS, root.inner(ScenarioKeys::VARY));
         let is_axis = path.strip_prefix("vary.").unwrap_or(path) == old;
         if is_axis && axes.get(old).is_none() && axes.get(new).is_some() {
             self.warn_renamed(span, old, new);

@@ -3,7 +3,7 @@
 use crate::defaults::DEPENDS_ON_PROFILE;
 use crate::document::write_value;
 use crate::grammar::{Key, Kind, Vocabulary};
-use crate::language::SCENARIO;
+use crate::language::{HostKeys, ScenarioKeys};
 use crate::metrics::{BlamedSetting, CauseKind, Origin};
 use crate::source_paths::{keys_of, path_of};
 use crate::{Inquiry, Plan, View};
@@ -57,11 +57,11 @@ impl Inquiry<'_> {
 fn trace(path: &str, known: Origin, view: &View<'_>) -> Vec<Origin> {
     let keys = keys_of(path);
     match (&keys[..], &known) {
-        ([top, entry, ..], Origin::Registry { value }) if top == "host" => {
+        ([top, entry, ..], Origin::Registry { value }) if top == ScenarioKeys::HOST => {
             let line = registry_line(entry, value, view);
             [known].into_iter().chain(line).collect()
         }
-        ([top, _, ..], Origin::Default) if top == "host" => {
+        ([top, _, ..], Origin::Default) if top == ScenarioKeys::HOST => {
             profile(&keys, view.plan).unwrap_or_else(|| vec![known])
         }
         _ => vec![known],
@@ -70,10 +70,10 @@ fn trace(path: &str, known: Origin, view: &View<'_>) -> Vec<Origin> {
 
 /// Returns the host's profile and the place that selects it, if the default at `keys` depends on it.
 fn profile(keys: &[String], plan: &Plan) -> Option<Vec<Origin>> {
-    let path = path_of(&[&keys[..2], &["profile".into()]].concat());
+    let path = path_of(&[&keys[..2], &[HostKeys::PROFILE.into()]].concat());
     let profile = plan.source.get(&path)?.text()?.into();
     let vocabulary = plan.plugins.vocabulary();
-    let key = key_in(SCENARIO.find(vocabulary, &keys[0])?.kind, &keys[1..], vocabulary)?;
+    let key = key_in(ScenarioKeys::SPEC.find(vocabulary, &keys[0])?.kind, &keys[1..], vocabulary)?;
     let place = plan.source.origin_of(&path)?;
     key.help().contains(DEPENDS_ON_PROFILE).then(|| vec![Origin::Profile { profile }, place])
 }
@@ -111,7 +111,8 @@ fn registry_line(entry: &str, value: &str, view: &View<'_>) -> Option<Origin> {
         if !file.path.is_empty() {
             return Some(Origin::File { file: file.path.clone(), line });
         }
-        let all = source.get(&path_of(&["host".into(), entry.into(), "registry".into()]))?;
+        let path = path_of(&[ScenarioKeys::HOST.into(), entry.into(), HostKeys::REGISTRY.into()]);
+        let all = source.get(&path)?;
         let text = if all.text().is_some() { all } else { all.items().get(index)? };
         Some(source.place_of(source.texts.line_within(text.span, line)))
     })

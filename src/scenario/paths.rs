@@ -3,10 +3,10 @@
 use super::diagnose::Diagnostic;
 use super::document::{Item, Span, Table, Toml, span_of};
 use super::grammar::Kind;
-use super::language::SCENARIO;
 use crate::expand::{expand_first, matches};
 use crate::grammar::Vocabulary;
 use crate::host_templates::{HostTemplates, enclosing_template};
+use crate::language::{FaultKeys, HostKeys, ProbeKeys, ScenarioKeys};
 use std::iter::successors;
 
 /// A segment of a path, with its source location.
@@ -52,8 +52,8 @@ pub(crate) fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagn
 }
 
 fn take_one(root: &mut Table, path: &[PathSegment], span: Span) -> Result<(), Diagnostic> {
-    if let ([(top, _), (name, _)], Some(hosts)) = (path, root.inner_mut("host"))
-        && top == "host"
+    if let ([(top, _), (name, _)], Some(hosts)) = (path, root.inner_mut(ScenarioKeys::HOST))
+        && top == ScenarioKeys::HOST
     {
         if let Some(index) = enclosing_template(hosts, name) {
             let template = &hosts.entries[index].key;
@@ -83,13 +83,13 @@ fn expand_host_pattern(
     path: &[PathSegment],
 ) -> Result<Option<Vec<Vec<PathSegment>>>, Diagnostic> {
     let [top, (pattern, span), rest @ ..] = path else { return Ok(None) };
-    if top.0 != "host" || !pattern.contains('*') {
+    if top.0 != ScenarioKeys::HOST || !pattern.contains('*') {
         return Ok(None);
     }
-    let (hosts, mut keys) = (root.inner("host"), Vec::new());
+    let (hosts, mut keys) = (root.inner(ScenarioKeys::HOST), Vec::new());
     // An entry whose own name has a `*` is an error, which the loader reports later.
     for entry in hosts.entries.iter().filter(|entry| !entry.key.contains('*')) {
-        let count = entry.node.keys().count("count").map_or(usize::MAX, |count| count as usize);
+        let count = HostKeys::unchecked_count(entry.node.keys()).unwrap_or(usize::MAX);
         let mut members = expand_first(&entry.key, count).unwrap_or_default();
         let all = members.len();
         members.retain(|member| matches(pattern, &member.name));
@@ -199,7 +199,7 @@ pub(crate) fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
 
 /// The scenario lists whose entries are identified by labels. Assigning a table to a path such as
 /// `fault.LABEL` adds a new entry if no entry has that label.
-const LABELLED: [&str; 2] = ["fault", "step"];
+const LABELLED: [&str; 2] = [ScenarioKeys::FAULT, ScenarioKeys::STEP];
 
 /// Appends `node` to the `fault` or `step` list if `path` has the form `list.label` and no entry
 /// has that label yet. Otherwise, gives `node` back in `Err`.
@@ -214,7 +214,7 @@ fn add_labelled(root: &mut Table, path: &[PathSegment], mut node: Item) -> Resul
     if entry_of(items, label, *span).is_ok() {
         return Err(node);
     }
-    entry.or_insert("label", *span, Toml::Text(label.clone()));
+    entry.or_insert(FaultKeys::LABEL, *span, Toml::Text(label.clone()));
     items.push(node);
     Ok(())
 }
@@ -235,7 +235,7 @@ pub(crate) fn set(
     }
     let Err(node) = add_labelled(root, path, node) else { return Ok(()) };
     if let [(hosts, _), (name, span), _, ..] = path
-        && hosts == "host"
+        && hosts == ScenarioKeys::HOST
         && root.inner(hosts).get(name).is_none()
         && enclosing_template(root.inner(hosts), name).is_some()
     {
@@ -244,7 +244,7 @@ pub(crate) fn set(
         set_in(root, &path[..2], entry, 2)?;
     }
     // A named entry must already exist before keys inside it can be set.
-    let top = path.first().and_then(|(key, _)| SCENARIO.find(vocabulary, key));
+    let top = path.first().and_then(|(key, _)| ScenarioKeys::SPEC.find(vocabulary, key));
     let named = top.is_some_and(|key| matches!(key.kind, Kind::Named(..)));
     set_in(root, path, node, if named { 2 } else { 1 })
 }
@@ -284,7 +284,7 @@ pub(crate) fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, D
     let count = items.len();
     let index = key.parse::<usize>().ok().filter(|&i| (1..=count).contains(&i));
     let labelled = |n: &Item| {
-        let label = n.table().and_then(|t| t.get("label").or_else(|| t.get("name")));
+        let label = n.keys().get(FaultKeys::LABEL).or(n.keys().get(ProbeKeys::NAME));
         label.and_then(Item::text) == Some(key)
     };
     let found = index.map(|i| i - 1).or_else(|| items.iter().position(labelled));

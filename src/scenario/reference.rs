@@ -6,7 +6,7 @@
 use super::check::describe;
 use super::grammar::{Key, KeywordKind, Kind, Spec};
 use super::keyword::KeywordSelector;
-use super::language::SCENARIO;
+use crate::language::ScenarioKeys;
 use crate::plugins::Plugins;
 
 const INTRODUCTION: &str = "\
@@ -23,22 +23,22 @@ This page is generated from the program by `cargo xtask regenerate`.
 /// The top-level keys that have a section, in page order, with the section's title and the noun
 /// that starts the titles of its subsections. Tables that are not listed follow at the end.
 const SECTIONS: &[(&str, &str, &str)] = &[
-    ("subnet", "Subnets", "Subnet"),
-    ("link", "Links", "Link"),
-    ("router", "Routers", "Router"),
-    ("host", "Hosts", "Host"),
+    (ScenarioKeys::SUBNET, "Subnets", "Subnet"),
+    (ScenarioKeys::LINK, "Links", "Link"),
+    (ScenarioKeys::ROUTER, "Routers", "Router"),
+    (ScenarioKeys::HOST, "Hosts", "Host"),
     ("domain", "Domains", "Domain"),
     ("cluster", "Clusters", "Cluster"),
-    ("fault", "Faults", "Fault"),
-    ("step", "Steps", "Step"),
-    ("workload", "Workloads", "Workload"),
-    ("expect", "Expectations and conditions", "Condition"),
-    ("probe", "Probes", "Probe"),
-    ("vary", "Vary", "Vary"),
-    ("small", "Small", "Small"),
-    ("swarm", "Swarm", "Swarm"),
-    ("impact", "Impact", "Impact"),
-    ("kb", "Knowledge Base failures", "KB"),
+    (ScenarioKeys::FAULT, "Faults", "Fault"),
+    (ScenarioKeys::STEP, "Steps", "Step"),
+    (ScenarioKeys::WORKLOAD, "Workloads", "Workload"),
+    (ScenarioKeys::EXPECT, "Expectations and conditions", "Condition"),
+    (ScenarioKeys::PROBE, "Probes", "Probe"),
+    (ScenarioKeys::VARY, "Vary", "Vary"),
+    (ScenarioKeys::SMALL, "Small", "Small"),
+    (ScenarioKeys::SWARM, "Swarm", "Swarm"),
+    (ScenarioKeys::IMPACT, "Impact", "Impact"),
+    (ScenarioKeys::KB, "Knowledge Base failures", "KB"),
 ];
 
 /// Nested tables that are important enough for a section of their own, by path.
@@ -50,12 +50,12 @@ const NESTED_SECTIONS: &[(&str, &str, &str)] = &[
 /// Markdown for what the grammar does not describe, by the path of its section.
 const SUPPLEMENTS: &[(&str, &str)] = &[
     (
-        "vary",
+        ScenarioKeys::VARY,
         "```toml\n[vary]\n\"link.wan.delay\" = [\"5ms\", \"50ms\"]\n\n[vary.servers]\ntwo = {}\n\
          one = { remove = [\"host.dhcp-2\"] }\n```\n",
     ),
     (
-        "small",
+        ScenarioKeys::SMALL,
         "```toml\n[small]\nduration = \"1h\"\n'host.\"client-{1..2500}\".count' = 250\n```\n",
     ),
     ("cluster.NAME.group.NAME.resource", include_str!("reference/resources.md")),
@@ -150,7 +150,7 @@ impl Place {
 
 impl ReferencePage<'_> {
     fn write_top_level(&mut self) {
-        let keys = Vec::from_iter(SCENARIO.all_keys(self.plugins.vocabulary()));
+        let keys = Vec::from_iter(ScenarioKeys::SPEC.all_keys(self.plugins.vocabulary()));
         let mut sections = Vec::new();
         for (name, title, noun) in SECTIONS {
             let key = keys.iter().find(|key| key.name == *name);

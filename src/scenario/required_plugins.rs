@@ -3,9 +3,10 @@
 use crate::diagnose::{Diagnostic, Diagnostics, nearest};
 use crate::document::{Item, Span, Table, Toml, quoted};
 use crate::grammar::{Kind, Spec, Vocabulary};
-use crate::language::SCENARIO;
+use crate::language::ScenarioKeys;
 use crate::plugin_conflicts::vocabulary_of;
 use crate::plugins::Plugins;
+use winstorm_language::Keys;
 
 /// Checks the scenario's `plugins` key, and warns about third-party plugins that are used but not
 /// listed.
@@ -19,7 +20,8 @@ pub(crate) fn check_required_plugins(
     root: &Table,
     out: &mut Diagnostics,
 ) -> Result<(), Diagnostics> {
-    let listed = root.items("plugins").iter().filter_map(|item| Some((item.text()?, item.span)));
+    let listed =
+        ScenarioKeys::read(root).plugins.iter().filter_map(|item| Some((item.text()?, item.span)));
     let known = Vec::from_iter(plugins.iter().map(|plugin| plugin.name));
     let mut missing = out.emptied();
     for (name, span) in listed.clone().filter(|(name, _)| !known.contains(name)) {
@@ -36,7 +38,7 @@ pub(crate) fn check_required_plugins(
             continue;
         }
         let search = KeySearch { all: plugins.vocabulary(), wanted: &vocabulary_of(&[plugin]) };
-        if let Some((key, span)) = search.in_table(root, &SCENARIO) {
+        if let Some((key, span)) = search.in_table(root, ScenarioKeys::SPEC) {
             let name = plugin.name;
             let message = format!("`{key}` belongs to the plugin `{name}`, which is not listed");
             let hint = format!("add {} to `plugins` at the top of the file", quoted(name));

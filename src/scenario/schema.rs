@@ -6,7 +6,7 @@
 
 use super::check::describe;
 use super::grammar::{Choice, Kind, Spec, Vocabulary};
-use super::language::{EACH_OF, SCENARIO};
+use super::language::{EACH_OF, ScenarioKeys};
 use crate::plugins::Plugins;
 use serde_json::{Map, Value, json};
 
@@ -20,7 +20,7 @@ const UNIT: &str = r"\d\s*[^\d\s.]|^\s*0\s*$";
 pub fn schema(plugins: &Plugins) -> String {
     let mut tables =
         SchemaTables { vocabulary: plugins.vocabulary(), done: Map::new(), in_array: false };
-    let mut root = tables.table(&SCENARIO);
+    let mut root = tables.table(ScenarioKeys::SPEC);
     root["$schema"] = json!("https://json-schema.org/draft/2020-12/schema");
     root["title"] = json!(SCHEMA_TITLE);
     root["$defs"] = Value::Object(tables.done);

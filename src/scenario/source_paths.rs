@@ -5,6 +5,7 @@ use super::host_templates::HostTemplates;
 use super::paths::split_path;
 use super::source::ScenarioSource;
 use crate::expand::matches;
+use crate::language::ScenarioKeys;
 use crate::metrics::Origin;
 use std::iter::successors;
 
@@ -23,7 +24,7 @@ impl ScenarioSource {
 
     /// Returns the key of the innermost `host` entry that covers the host `name`.
     pub fn entry_of_host(&self, name: &str) -> Option<String> {
-        self.find(&path_of(&["host".into(), name.into()]))?.0.pop()
+        self.find(&path_of(&[ScenarioKeys::HOST.into(), name.into()]))?.0.pop()
     }
 
     /// Returns the `path=value` overrides with which the scenario was loaded.
@@ -56,10 +57,10 @@ impl ScenarioSource {
     fn find(&self, path: &str) -> Option<(Vec<String>, &Item)> {
         let mut keys = keys_of(path);
         let (top, rest) = keys.split_first()?;
-        if top == "host"
+        if top == ScenarioKeys::HOST
             && let Some((name, rest)) = rest.split_first()
         {
-            let hosts = self.root.inner("host");
+            let hosts = self.root.inner(ScenarioKeys::HOST);
             let templates = self.templates.get_or_init(|| HostTemplates::of(hosts));
             let parent = |key: &&str| Some(&*hosts.entries[templates.enclosing(key)?].key);
             let (entry, item) = successors(Some(&**name), parent)
@@ -108,7 +109,7 @@ pub(crate) fn is_within(path: &str, above: &str) -> bool {
     let (path, above) = (keys_of(path), keys_of(above));
     match (&path[..], &above[..]) {
         ([top, host, rest @ ..], [other, pattern, start @ ..])
-            if top == "host" && other == top && pattern.contains('*') =>
+            if top == ScenarioKeys::HOST && other == top && pattern.contains('*') =>
         {
             matches(pattern, host) && rest.starts_with(start)
         }

@@ -13,8 +13,10 @@ use super::vary::{
     Variant, apply, axes, base, combinations, combined, guess_axes, small, without_guesses,
 };
 use super::vary_ranges::VALUES_MAX;
+use crate::language::{ManualKey, ScenarioKeys};
 use crate::plugins::Plugins;
 use std::cell::LazyCell;
+use winstorm_language::{Keys, Spanned};
 
 /// The maximum number of combinations of varied values. Each combination is checked as a whole
 /// scenario.
@@ -67,7 +69,7 @@ impl VariantChecker<'_> {
                  {COMBINATIONS_MAX}"
             );
             out.refuse(
-                root.key_span("vary").unwrap_or(self.start),
+                root.key_span(ScenarioKeys::VARY).unwrap_or(self.start),
                 message,
                 "vary fewer settings at once",
             );
@@ -114,14 +116,16 @@ impl VariantChecker<'_> {
     /// that does not. `cure` removes the failure from the first part, and `harm` introduces it into
     /// the second. Each override should make an expectation fail, which is not checked here.
     pub(crate) fn check_kb(&self, root: &Table, out: &mut Diagnostics) {
-        for key in ["cure", "harm"] {
-            let Some(list) = root.inner("kb").get(key) else { continue };
+        let Some(kb) = ScenarioKeys::read(root).kb else { return };
+        for Spanned { name: key, entry, .. } in [kb.cure, kb.harm] {
+            let Some(entry) = entry else { continue };
+            let list = &entry.node;
             if list.items().is_empty() {
                 let hint = "write [\"host.wins.profile=nt40-sp5\"]";
                 out.refuse(list.span, format!("`{key}` is empty"), hint);
             }
             let mut base = base(root);
-            base.entries.retain(|entry| entry.key != "kb");
+            base.entries.retain(|entry| entry.key != ScenarioKeys::KB);
             let (mut changed, before) = (base.clone(), out.len());
             for (text, span) in list.items().iter().filter_map(|it| Some((it.text()?, it.span))) {
                 let done = split_assignment(text, span).and_then(|(path, value)| {
@@ -176,9 +180,16 @@ impl VariantChecker<'_> {
 /// Returns whether `span` is in a fault or step that is marked as `manual`. Such an entry may use a
 /// time or a host that a variant does not have.
 fn is_in_manual_entry(root: &Table, span: Span) -> bool {
-    let all = root.items("fault").iter().chain(root.items("step")).map(Item::keys);
-    all.filter(|it| it.is_on("manual")).flat_map(|it| &it.entries).any(|it| {
-        it.key_span.source == span.source
-            && (it.key_span.start..it.node.span.end).contains(&span.start)
-    })
+    for action in root.items(ScenarioKeys::FAULT).iter().chain(root.items(ScenarioKeys::STEP)) {
+        for entry in &action.keys().entries {
+            let written = entry.key_span.start..entry.node.span.end;
+            if entry.key_span.source == span.source
+                && written.contains(&span.start)
+                && ManualKey::read(action.keys()).manual
+            {
+                return true;
+            }
+        }
+    }
+    false
 }

@@ -8,13 +8,14 @@
 
 use super::diagnose::{Diagnostic, Diagnostics, nearest};
 use super::document::{Entry, Item, Span, Table, Toml, bare_value, span_of, write_value};
-use super::language::SCENARIO;
 use super::paths::{put, remove_gaps, take};
 use super::types::{VaryPlan, VaryValue};
 use crate::grammar::Vocabulary;
+use crate::language::{ImpactKeys, ManualKey, ScenarioKeys};
 use crate::metrics::values::slug;
 use crate::source_paths::is_within;
 use winstorm_base::SortedMap;
+use winstorm_language::Keys;
 
 /// The maximum length, in characters, of a varied value whose text is used as its name in reports.
 /// A longer value is named by its position in the list, as in `value 3`.
@@ -22,8 +23,6 @@ const NAME_MAX: usize = 32;
 /// The name of the key under which an alternative in a `vary` table lists the paths to delete from
 /// the scenario.
 pub(crate) const REMOVE: &str = "remove";
-/// The key of the `[small]` table, which defines a scaled-down version of the scenario.
-const SMALL: &str = "small";
 /// The override that selects the scaled-down version of a scenario, which its `[small]` table
 /// defines.
 pub const SMALL_PICK: &str = "small=true";
@@ -73,7 +72,7 @@ impl Axis {
 
 /// Reads the `vary` table and reports structural errors to `out`.
 pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec<Axis> {
-    let Some(node) = root.get("vary") else { return Vec::new() };
+    let Some(node) = root.get(ScenarioKeys::VARY) else { return Vec::new() };
     let Some(table) = node.table() else {
         let message =
             "`vary` must be a table that maps paths to arrays of values, and names to alternatives";
@@ -91,7 +90,7 @@ pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics)
                 let all = items.iter().enumerate();
                 all.map(|(i, node)| one_value(name, span, i, node)).collect()
             }
-            Toml::Table(_) if SCENARIO.find(vocabulary, name).is_some() => {
+            Toml::Table(_) if ScenarioKeys::SPEC.find(vocabulary, name).is_some() => {
                 let message =
                     format!("`{name}` is a top-level key, so it cannot name a set of alternatives");
                 let hint = "quote the whole path: \"link.wan.delay\" = [\"5ms\", \"50ms\"]";
@@ -133,7 +132,7 @@ pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics)
             }
         }
         let mut settings = variants.iter().flat_map(|variant| &variant.set);
-        if let Some(span) = settings.find(|it| it.key == "seed").map(|it| it.key_span) {
+        if let Some(span) = settings.find(|it| it.key == ScenarioKeys::SEED).map(|it| it.key_span) {
             out.refuse(
                 span,
                 "`seed` cannot be varied, because every setting runs with the same seeds",
@@ -153,13 +152,16 @@ pub(crate) fn guess_axes(
     out: &mut Diagnostics,
 ) -> Vec<Axis> {
     let mut axes = Vec::new();
-    for guess in root.inner("impact").items("guess").iter().map(Item::keys) {
-        if let Some(node) = guess.get("alternatives").filter(|it| it.keys().entries.is_empty()) {
+    for guess in ImpactKeys::read(root.inner(ScenarioKeys::IMPACT)).guess {
+        let alternatives = guess.alternatives.map(Item::keys).unwrap_or_default();
+        if let Some(node) = guess.alternatives
+            && alternatives.entries.is_empty()
+        {
             let hint = "write alternatives.\"it is old\" = { \"host.press.profile\" = \"nt40\" }";
             out.refuse(node.span, "expected a table with at least one alternative", hint);
         }
-        let name = guess.text("unknown").unwrap_or_default();
-        let all = guess.inner("alternatives").entries.iter();
+        let name = guess.unknown.unwrap_or_default();
+        let all = alternatives.entries.iter();
         let variants = all.filter_map(|entry| alternative(vocabulary, name, entry, out)).collect();
         axes.push(Axis { name: name.into(), variants });
     }
@@ -170,8 +172,8 @@ pub(crate) fn guess_axes(
 /// neither variations nor guesses.
 pub(crate) fn without_guesses(root: &Table) -> Table {
     let mut base = base(root);
-    if let Some(impact) = base.inner_mut("impact") {
-        impact.remove("guess");
+    if let Some(impact) = base.inner_mut(ScenarioKeys::IMPACT) {
+        impact.remove(ImpactKeys::GUESS);
     }
     base
 }
@@ -221,7 +223,8 @@ fn alternative(
             }
             continue;
         }
-        if entry.node.table().is_some() && SCENARIO.find(vocabulary, &entry.key).is_some() {
+        if entry.node.table().is_some() && ScenarioKeys::SPEC.find(vocabulary, &entry.key).is_some()
+        {
             let message = format!("this would replace everything below `{}`", entry.key);
             let hint = "quote the whole path: \"host.wins-a.profile\" = \"nt40\"";
             out.refuse(entry.key_span, message, hint);
@@ -289,8 +292,11 @@ pub(crate) fn apply(
     remove_gaps(&mut changed);
     // A variant that replaces all faults or steps keeps those that were added on top of the scenario.
     let paths = variant.set.iter().map(|it| &it.key).chain(variant.removed.iter().map(|it| &it.0));
-    for key in ["fault", "step"].into_iter().filter(|key| paths.clone().any(|it| it == key)) {
-        for manual in root.items(key).iter().filter(|it| it.keys().is_on("manual")) {
+    for key in [ScenarioKeys::FAULT, ScenarioKeys::STEP] {
+        if !paths.clone().any(|path| path == key) {
+            continue;
+        }
+        for manual in root.items(key).iter().filter(|item| ManualKey::read(item.keys()).manual) {
             let list = changed.or_insert(key, manual.span, Toml::List(Vec::new()));
             list.value = Toml::List([list.items(), std::slice::from_ref(manual)].concat());
         }
@@ -304,8 +310,8 @@ pub(crate) fn small(
     root: &Table,
     out: &mut Diagnostics,
 ) -> Option<Variant> {
-    let entry = root.entries.iter().find(|entry| entry.key == SMALL)?;
-    let variant = alternative(vocabulary, SMALL, entry, out)?;
+    let entry = root.entries.iter().find(|entry| entry.key == ScenarioKeys::SMALL)?;
+    let variant = alternative(vocabulary, ScenarioKeys::SMALL, entry, out)?;
     Some(Variant { pick: SMALL_PICK.to_string(), ..variant })
 }
 
@@ -316,7 +322,7 @@ fn choose_small(vocabulary: &Vocabulary, root: &mut Table, span: Span) -> Result
         return Err(diagnostic.hint("add a [small] table of paths and values"));
     };
     *root = apply(vocabulary, root, &variant)?;
-    root.entries.retain(|entry| entry.key != SMALL);
+    root.entries.retain(|entry| entry.key != ScenarioKeys::SMALL);
     Ok(())
 }
 
@@ -329,11 +335,11 @@ pub(crate) fn choose(
     value: &str,
     span: Span,
 ) -> Option<Result<(), Diagnostic>> {
-    if path == SMALL {
+    if path == ScenarioKeys::SMALL {
         return Some(choose_small(vocabulary, root, span));
     }
     let axis = path.strip_prefix("vary.")?;
-    let known = root.get("vary").and_then(Item::table);
+    let known = root.get(ScenarioKeys::VARY).and_then(Item::table);
     let Some(alternatives) = known.and_then(|table| table.get(axis)) else {
         let named_axes = known?.entries.iter().filter(|entry| entry.node.table().is_some());
         let near = nearest(axis, named_axes.map(|entry| entry.key.as_str()))?;
@@ -379,7 +385,7 @@ pub(crate) fn apply_vary(
     // Structural errors are reported when the file itself is checked.
     let all = axes(vocabulary, root, &mut Diagnostics::default());
     let known = all.into_iter().find(|axis| axis.name == name);
-    let mut table = root.inner("vary").clone();
+    let mut table = root.inner(ScenarioKeys::VARY).clone();
     if let (Some(axis), Some(all)) = (known, table.get(name).and_then(Item::table)) {
         let chosen = values.iter().map(|value| {
             let wanted = bare_value(value);
@@ -396,7 +402,8 @@ pub(crate) fn apply_vary(
             None => table.entries.push(entry),
         }
     }
-    root.or_insert("vary", span, Toml::Table(Table::default())).value = Toml::Table(table);
+    root.or_insert(ScenarioKeys::VARY, span, Toml::Table(Table::default())).value =
+        Toml::Table(table);
     Ok(())
 }
 
@@ -406,7 +413,7 @@ pub(crate) fn pin(root: &mut Table, path: &str) {
 }
 
 fn keep_axes(root: &mut Table, keep: impl Fn(&Entry) -> bool) {
-    if let Some(table) = root.inner_mut("vary") {
+    if let Some(table) = root.inner_mut(ScenarioKeys::VARY) {
         table.entries.retain(keep);
     }
 }
@@ -466,7 +473,7 @@ pub(crate) fn check_options(
 /// to this copy.
 pub(crate) fn base(root: &Table) -> Table {
     let mut base = root.clone();
-    base.entries.retain(|entry| entry.key != "vary");
+    base.entries.retain(|entry| entry.key != ScenarioKeys::VARY);
     base
 }
 

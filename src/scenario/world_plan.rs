@@ -12,7 +12,7 @@ use super::types::{DurationRange, GroupRef, WorkloadRef};
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, RngFactory, SimDuration, SimTime, SortedMap, TimerPhase};
+use winstorm_base::{Prefix, RngFactory, SimTime, SortedMap, TimerPhase};
 use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId, TcpConfig};
@@ -218,19 +218,6 @@ pub struct GroupPlan {
 }
 
 impl GroupPlan {
-    /// The default time from power-on to the first packet.
-    pub const BOOT_TAKES: DurationRange = DurationRange::fixed(SimDuration::from_secs(30));
-
-    /// The default processor. The queue limits are those of a WINS server (Q154410).
-    pub const CPU: CpuConfig = CpuConfig {
-        registration: SimDuration::from_millis(1),
-        release: SimDuration::from_millis(1),
-        query: SimDuration::from_micros(300),
-        replication: SimDuration::from_micros(500),
-        name_changes_max: 25_000,
-        queries_max: 25_000,
-    };
-
     /// Returns the processor, disk and TCP parameters for a server in this group.
     pub fn hardware(&self) -> HardwareSpec {
         use HostProfile::{Later, W2k, W2k3, Xp};

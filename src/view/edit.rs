@@ -6,6 +6,7 @@ use std::ops::Range;
 use ts_rs::TS;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::document::{self, Item, Table, Toml, quoted};
+use winstorm_scenario::language::{FaultKeys, ScenarioKeys};
 use winstorm_scenario::metrics::EntryKind;
 use winstorm_scenario::{Diagnostics, amounts};
 
@@ -25,7 +26,11 @@ pub(crate) struct NewEntry {
 
 /// Returns `text` with `entry` after its last fault or step, in the syntax of the existing ones.
 pub(crate) fn append(text: &str, entry: &NewEntry) -> Answer<String> {
-    let list = if matches!(entry.kind, EntryKind::Step) { "step" } else { "fault" };
+    let list = if matches!(entry.kind, EntryKind::Step) {
+        ScenarioKeys::STEP
+    } else {
+        ScenarioKeys::FAULT
+    };
     let at = time_text(entry.at);
     let lasts = entry.lasts.map(|it| SimDuration::from_secs(it.into()).to_exact_string());
     let mut keys = vec![format!("at = {}", quoted(&at))];
@@ -91,7 +96,7 @@ pub(crate) fn with_entry_key(
         text.replace_range(range_of(old), value);
         return Ok(text);
     }
-    let at = range_of(entry.keys().get("at").ok_or("the entry has no `at`")?);
+    let at = range_of(entry.keys().get(FaultKeys::AT).ok_or("the entry has no `at`")?);
     if is_inline(&text, entry) {
         text.insert_str(at.end, &format!(", {key} = {value}"));
     } else {
@@ -140,7 +145,7 @@ pub(crate) fn without_entry(text: &str, list: &str, start: u32) -> Answer<String
 pub(crate) fn with_seed(text: &str, seed: &str) -> Answer<String> {
     let number = seed.trim().parse::<i64>().ok().filter(|it| *it >= 0);
     let seed = number.ok_or(format!("the seed must be a number from 0 to {}", i64::MAX))?;
-    Ok(with_key(text, "seed", &seed.to_string()))
+    Ok(with_key(text, ScenarioKeys::SEED, &seed.to_string()))
 }
 
 /// Returns `text` with a top-level key set to the TOML `value`. A new key follows the opening comment.

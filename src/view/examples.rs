@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use ts_rs::TS;
+use winstorm_scenario::language::{KbKeys, ScenarioKeys};
 use winstorm_scenario::{Diagnostics, document};
 
 /// The path below `scenarios/` and the contents of each file, sorted by path.
@@ -41,7 +42,8 @@ pub(crate) fn list() -> Vec<Example> {
 
 fn entry(name: &str, section: &str) -> Option<Example> {
     let root = document::parse(text(name)?, &mut Diagnostics::default());
-    let (title, symptom) = (root.text("title")?, root.inner("kb").text("symptom"));
+    let title = root.text(ScenarioKeys::TITLE)?;
+    let symptom = root.inner(ScenarioKeys::KB).text(KbKeys::SYMPTOM);
     Some(Example {
         name: name.into(),
         section: section.into(),

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::document::{Item, Table, quoted, write_value};
-use winstorm_scenario::language::FAULT;
+use winstorm_scenario::language::{FaultEntryKeys, FaultKeys, ScenarioKeys};
 use winstorm_scenario::metrics::Origin;
 use winstorm_scenario::{FaultPlan, FaultSchedule, Plan, bundle_members};
 
@@ -58,7 +58,8 @@ struct Written<'a> {
 pub(crate) fn entries(plan: &Plan) -> Vec<FaultEntry> {
     let mut entries = Vec::new();
     for written in written_faults(plan) {
-        let keyword = written.keys.entries.iter().find(|entry| !FAULT.is_common_key(&entry.key));
+        let mut keys = written.keys.entries.iter();
+        let keyword = keys.find(|entry| !FaultEntryKeys::SPEC.is_common_key(&entry.key));
         let keyword = keyword.expect("a valid fault has a keyword");
         entries.push(FaultEntry {
             label: written.fault.label.clone(),
@@ -99,7 +100,7 @@ pub(crate) fn change(plan: &Plan, label: &str, change: &FaultChange) -> Answer<S
                     format!("the path `{path}` in the text would then mean another fault").into()
                 );
             }
-            return edit::without_entry(text, "fault", start);
+            return edit::without_entry(text, ScenarioKeys::FAULT, start);
         }
         FaultChange::Move { at } => (at, None),
         FaultChange::Resize { at, until } => (at, Some(until)),
@@ -111,7 +112,8 @@ pub(crate) fn change(plan: &Plan, label: &str, change: &FaultChange) -> Answer<S
     }
     let mut text = text.to_string();
     if written.fault.schedule != FaultSchedule::At(time(at)) {
-        text = edit::with_entry_key(&text, "fault", start, "at", &quoted(&edit::time_text(at)))?;
+        let value = quoted(&edit::time_text(at));
+        text = edit::with_entry_key(&text, ScenarioKeys::FAULT, start, FaultKeys::AT, &value)?;
     }
     let Some(until) = until else { return Ok(text) };
     if written.fault.what.is_instantaneous {
@@ -125,7 +127,8 @@ pub(crate) fn change(plan: &Plan, label: &str, change: &FaultChange) -> Answer<S
     if time(until) >= end && written.fault.length().is_none() {
         return Ok(text);
     }
-    edit::with_entry_key(&text, "fault", start, "lasts", &quoted(&lasts.to_exact_string()))
+    let value = quoted(&lasts.to_exact_string());
+    edit::with_entry_key(&text, ScenarioKeys::FAULT, start, FaultKeys::LASTS, &value)
 }
 
 /// Returns a path, such as a key of `vary`, that names the fault at position `first` or a later one.
@@ -145,7 +148,7 @@ fn path_from(plan: &Plan, first: usize) -> Option<String> {
 
 fn written_faults(plan: &Plan) -> Vec<Written<'_>> {
     let (mut all, mut faults) = (Vec::new(), plan.faults.iter());
-    let entries = plan.source.get("fault").map_or(&[][..], Item::items);
+    let entries = plan.source.get(ScenarioKeys::FAULT).map_or(&[][..], Item::items);
     for (number, entry) in (1..).zip(entries) {
         let mut members = Vec::from_iter(bundle_members(entry.keys()));
         if members.is_empty() {

@@ -13,6 +13,7 @@ use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime, unique_in_order};
 use winstorm_explore::{RunOptions, catch_panic, flattened};
 use winstorm_report::data;
+use winstorm_scenario::language::ScenarioKeys;
 use winstorm_scenario::metrics::{Note, RunResult};
 use winstorm_scenario::{Diagnostics, FileSource, Loader, Plan, Plugins, SweepPlan};
 use winstorm_sim::HostId;
@@ -189,7 +190,7 @@ impl Session {
             Request::Extend { source } => {
                 let duration = self.load(&source, &[])?.plan.duration * 2;
                 let value = format!("{:?}", duration.to_exact_string());
-                Ok(Reply::Extend(edit::with_key(&source.text, "duration", &value)))
+                Ok(Reply::Extend(edit::with_key(&source.text, ScenarioKeys::DURATION, &value)))
             }
             Request::Run { source, previous } => {
                 let previous = previous.and_then(|it| run(it).ok());

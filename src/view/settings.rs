@@ -4,13 +4,22 @@ use serde::Serialize;
 use ts_rs::TS;
 use winstorm_base::{SimDuration, SortedMap};
 use winstorm_scenario::document::{Item, Toml};
+use winstorm_scenario::language::ScenarioKeys;
 use winstorm_scenario::{Plan, path_of, values};
 
 /// The maximum number of settings that are suggested for a sweep.
 const SUGGESTIONS_MAX: usize = 300;
 /// The top-level keys whose values do not describe the simulated network or what happens to it.
-const NOT_SIMULATED: [&str; 8] =
-    ["title", "seed", "expect", "vary", "small", "kb", "impact", "probe"];
+const NOT_SIMULATED: [&str; 8] = [
+    ScenarioKeys::TITLE,
+    ScenarioKeys::SEED,
+    ScenarioKeys::EXPECT,
+    ScenarioKeys::VARY,
+    ScenarioKeys::SMALL,
+    ScenarioKeys::KB,
+    ScenarioKeys::IMPACT,
+    ScenarioKeys::PROBE,
+];
 
 /// An entry of the scenario's `vary` table.
 #[derive(Serialize, TS)]
@@ -60,7 +69,7 @@ pub(crate) fn suggestions(plan: &Plan) -> Vec<Suggestion> {
             continue;
         };
         if let [top, host, rest @ ..] = &keys[..]
-            && top == "host"
+            && top == ScenarioKeys::HOST
         {
             shared
                 .entry(rest.to_vec())
@@ -85,7 +94,7 @@ pub(crate) fn suggestions(plan: &Plan) -> Vec<Suggestion> {
 fn pattern_of(plan: &Plan, hosts: &[String]) -> Option<String> {
     let [first, _, ..] = hosts else { return None };
     let stem = &first[..=first.find('-')?];
-    let entries = plan.source.get("host")?.keys().entries.iter();
+    let entries = plan.source.get(ScenarioKeys::HOST)?.keys().entries.iter();
     let matching = entries.map(|entry| &entry.key).filter(|name| name.starts_with(stem));
     matching.eq(hosts).then(|| format!("{stem}*"))
 }

@@ -6,7 +6,7 @@ use crate::support::runs::errors_of;
 use std::path::Path;
 use winstorm::plugins;
 use winstorm_scenario::grammar::{Kind, Spec};
-use winstorm_scenario::language::{AliasTarget, SCENARIO, all_tables, resolve_alias, synonyms};
+use winstorm_scenario::language::{AliasTarget, ScenarioKeys, all_tables, resolve_alias, synonyms};
 use winstorm_scenario::metrics::catalogue::describe_event;
 use winstorm_scenario::{explain, load_file, schema};
 use winstorm_sim::LogEntry;
@@ -124,7 +124,7 @@ fn tables(kind: &Kind, found: &mut Vec<&'static Spec>) {
 #[test]
 fn no_two_tables_share_a_name() {
     let mut found = Vec::new();
-    tables(&Kind::Table(&SCENARIO), &mut found);
+    tables(&Kind::Table(ScenarioKeys::SPEC), &mut found);
     let mut names: Vec<String> = found
         .iter()
         .map(|spec| spec.what.trim_start_matches("an ").trim_start_matches("a ").to_lowercase())

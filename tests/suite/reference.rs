@@ -85,7 +85,7 @@ fn defaults_of_parameters_come_from_the_profiles() {
     let page = reference(&winstorm::plugins());
     let description = |name| descriptions_of(&page, name).concat();
     assert_contains(&description("server_tries"), &["Default: `3`"]);
-    assert_contains(&description("capacity"), &["Default: `\"2GB\"`."]);
+    assert_contains(&description("capacity"), &["Default: `2GB`."]);
     assert_contains(&description("os_level"), &["Default: `16`, but", "`20` for samba"]);
     assert_contains(&description("backup_every"), &["Default: not set."]);
 }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SortedSet, sort_by_key};
 use winstorm_scenario::document::{Item, Toml, write_value};
+use winstorm_scenario::language::{HostKeys, ScenarioKeys, ServiceKeys};
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
 use winstorm_scenario::metrics::lookups::{FAILED, SUCCESS};
 use winstorm_scenario::metrics::{
@@ -30,28 +31,37 @@ const VALUE_MAX: usize = 60;
 
 /// The top-level keys that define the experiment rather than the network. No trial removes them.
 const EXPERIMENT: [&str; 15] = [
-    "title",
-    "duration",
-    "seed",
-    "epoch",
-    "code_page",
-    "plugins",
-    "fault",
-    "step",
-    "workload",
-    "expect",
-    "probe",
-    "impact",
-    "swarm",
-    "vary",
-    "small",
+    ScenarioKeys::TITLE,
+    ScenarioKeys::DURATION,
+    ScenarioKeys::SEED,
+    ScenarioKeys::EPOCH,
+    ScenarioKeys::CODE_PAGE,
+    ScenarioKeys::PLUGINS,
+    ScenarioKeys::FAULT,
+    ScenarioKeys::STEP,
+    ScenarioKeys::WORKLOAD,
+    ScenarioKeys::EXPECT,
+    ScenarioKeys::PROBE,
+    ScenarioKeys::IMPACT,
+    ScenarioKeys::SWARM,
+    ScenarioKeys::VARY,
+    ScenarioKeys::SMALL,
 ];
 /// The keys that the search leaves alone wherever they occur. They define the hosts and their
 /// activity, or would give away a bug that the diagnosis must find by itself.
-const PROTECTED: [&str; 5] = ["on", "count", "writes", "kb", "injected_bugs"];
+const PROTECTED: [&str; 5] =
+    [HostKeys::ON, HostKeys::COUNT, ServiceKeys::WRITES, ScenarioKeys::KB, "injected_bugs"];
 /// The keys that make a host what it is, or that supply what an expectation tests. A run without
 /// one of them passes only because it tests something else, so no trial removes them.
-const FIXTURES: [&str; 7] = ["computer", "names", "domain", "role", "registry", "needs", "cpu"];
+const FIXTURES: [&str; 7] = [
+    HostKeys::COMPUTER,
+    "names",
+    "domain",
+    "role",
+    HostKeys::REGISTRY,
+    ServiceKeys::NEEDS,
+    HostKeys::CPU,
+];
 
 /// A change that the search tries.
 struct Change {
@@ -268,7 +278,7 @@ impl<'a> Trials<'a> {
             }
             if !causes.iter().flat_map(|it| &it.settings).any(|it| paths.contains(&it.path)) {
                 let host = match &keys_of(&paths[0])[..] {
-                    [top, name, ..] if top == "host" => name.clone(),
+                    [top, name, ..] if top == ScenarioKeys::HOST => name.clone(),
                     _ => String::new(),
                 };
                 let summary = format!("Found by trial: the failure does not occur {description}.");
@@ -357,7 +367,7 @@ fn evades(overrides: &[String], causes: &[Cause], plan: &Plan) -> bool {
         let [top, name, ..] = &keys[..] else { return false };
         let is_member = |host| plan.group_of(host).template == *name;
         let mut origins = diagnosed.iter().filter_map(|it| plan.host(&it.host));
-        top == "host" && plan.host(name).is_none() && !origins.any(is_member)
+        top == ScenarioKeys::HOST && plan.host(name).is_none() && !origins.any(is_member)
     };
     diagnosed.iter().any(|it| it.fault.is_none())
         && !diagnosed.iter().any(is_changed)
@@ -395,7 +405,7 @@ fn candidates(cause: &Cause, plan: &Plan) -> Vec<Vec<String>> {
     let for_template = |change: &String| {
         let (name, rest) = change.strip_prefix("host.")?.split_once('.')?;
         let template = &plan.group_of(plan.host(name)?).template;
-        Some(format!("{}.{rest}", path_of(&["host".into(), template.clone()])))
+        Some(format!("{}.{rest}", path_of(&[ScenarioKeys::HOST.into(), template.clone()])))
     };
     let widened = cause.candidates.iter().map(|candidate| {
         Vec::from_iter(candidate.iter().map(|it| for_template(it).unwrap_or_else(|| it.clone())))
@@ -426,7 +436,8 @@ impl Diagnosis<'_> {
             && self.plan.hosts.len() <= plan.hosts.len();
         // A change may shift the lookups of a workload, and with them their number.
         // If the change restores the workload of the file, that workload sets the number.
-        let [old, new] = [&**self.plan, plan].map(|it| it.source.get("workload").map(write_value));
+        let [old, new] =
+            [&**self.plan, plan].map(|it| it.source.get(ScenarioKeys::WORKLOAD).map(write_value));
         let least = self.result.evaluated_lookups;
         let least = if old == new { least } else { least.min(1) };
         let keeps_lookups = result.evaluated_lookups * 10 >= least * 9;
@@ -526,12 +537,12 @@ impl Diagnosis<'_> {
         }
         match (keys, &item.value) {
             // This would uninstall a service.
-            ([_, _, _], Toml::Switch(true)) => keys[0] != "host",
+            ([_, _, _], Toml::Switch(true)) => keys[0] != ScenarioKeys::HOST,
             // A boot time is usually the occasion of a failure, like the time of a step.
-            ([_, _, key], _) if key == "boot" => item.text() == Some("off"),
+            ([_, _, key], _) if key == HostKeys::BOOT => item.text() == Some("off"),
             // Another product version or the loss of a whole list would only evade a known cause.
             ([.., key], value)
-                if is_diagnosed && (key == "profile" || matches!(value, Toml::List(_))) =>
+                if is_diagnosed && (key == HostKeys::PROFILE || matches!(value, Toml::List(_))) =>
             {
                 false
             }

@@ -14,6 +14,7 @@ use crate::run::RunOptions;
 use std::cmp::Reverse;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
+use winstorm_scenario::language::ScenarioKeys;
 use winstorm_scenario::metrics::{
     Cause, CauseKind, Explanation, Findings, IncidentKind, Note, Origin, Reason, Verdict, Violation,
 };
@@ -153,8 +154,8 @@ impl Diagnosis<'_> {
         let (source, index) =
             (&self.plan.source, self.failure_index().map(|it| (it + 1).to_string()));
         let is_related = |keys: &[String]| match keys {
-            [top, name, ..] if top == "host" => hosts.contains(name),
-            [top, number, ..] => top == "expect" && Some(number) == index.as_ref(),
+            [top, name, ..] if top == ScenarioKeys::HOST => hosts.contains(name),
+            [top, number, ..] => top == ScenarioKeys::EXPECT && Some(number) == index.as_ref(),
             _ => false,
         };
         let settings = if self.plan.notes.is_empty() { Vec::new() } else { source.settings() };

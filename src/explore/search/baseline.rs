@@ -6,19 +6,19 @@
 
 use crate::pool::catch_panic;
 use crate::run::{RunOptions, run};
-use crate::shrink::{
-    EXPECT, NodeForm, SWARM, ScenarioNode, fault_entry, inline, time_form, toml_of,
-};
+use crate::shrink::{NodeForm, ScenarioNode, fault_entry, inline, time_form, toml_of};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_base::SimTime;
+use winstorm_language::Keys;
 use winstorm_scenario::document::override_value;
-use winstorm_scenario::language::Kind;
+use winstorm_scenario::grammar::Kind;
+use winstorm_scenario::language::{
+    ExpectKindKeys, FaultKeys, ImpactKeys, ScenarioKeys, StepLabelKey, SwarmKeys,
+};
 use winstorm_scenario::metrics::search::{AddedFault, Reproduction};
 use winstorm_scenario::{DrawnActions, FaultPlan, FaultSchedule, Loader, Plan, SweepPlan, Trigger};
 
-const FAULT: &str = "fault";
-const STEP: &str = "step";
 const ALL_INVARIANTS: &str = r#"{ always = "all invariants hold", invariants_hold = true }"#;
 
 /// An error that prevents a search from starting or continuing.
@@ -69,26 +69,28 @@ impl Document {
         let loader = loaded.plan.loader();
         let mut scenario =
             ScenarioNode::from_document(loader.plugins.vocabulary(), &loaded.document());
-        scenario.unset(&["small", "kb"]);
-        scenario.get_mut("impact").into_iter().for_each(|impact| impact.unset(&["guess"]));
-        scenario.set("seed", NodeForm::Bare(seed.to_string()));
+        scenario.unset(&[ScenarioKeys::SMALL, ScenarioKeys::KB]);
+        if let Some(impact) = scenario.get_mut(ScenarioKeys::IMPACT) {
+            impact.unset(&[ImpactKeys::GUESS]);
+        }
+        scenario.set(ScenarioKeys::SEED, NodeForm::Bare(seed.to_string()));
         let original =
             Document { description: String::new(), scenario, loader, parts: Default::default() };
         let original = original.changed("", |_| ());
-        let checked = original.changed("", |it| append(it, EXPECT, ALL_INVARIANTS));
+        let checked = original.changed("", |it| append(it, ScenarioKeys::EXPECT, ALL_INVARIANTS));
         let checks_all = |it: &ScenarioNode| {
             it.children.len() == 2
-                && it.get("always").is_some()
+                && it.get(ExpectKindKeys::ALWAYS).is_some()
                 && it.get("invariants_hold").map(inline) == Some("true".into())
         };
         // The expectation is an error in a scenario to which no invariant applies.
-        let is_checked = original.scenario.children_of(EXPECT).iter().any(checks_all);
+        let is_checked = original.scenario.children_of(ScenarioKeys::EXPECT).iter().any(checks_all);
         if is_checked || checked.load(&[]).is_err() { original } else { checked }
     }
 
     /// Returns this scenario with another seed.
     pub(super) fn with_seed(&self, seed: u64) -> Document {
-        self.changed("", |it| _ = it.set("seed", NodeForm::Bare(seed.to_string())))
+        self.changed("", |it| _ = it.set(ScenarioKeys::SEED, NodeForm::Bare(seed.to_string())))
     }
 
     /// Returns the baselines of this scenario and the number of runs that finding them took. Adds to
@@ -99,15 +101,17 @@ impl Document {
         stopped: &dyn Fn() -> bool,
     ) -> Result<(Vec<Document>, u64), SearchError> {
         let original = self.changed("", |scenario| {
-            if let Some(swarm) = scenario.get_mut(SWARM) {
-                swarm.unset(&["beyond"]);
-                swarm.set("odds", NodeForm::Text("100%".into()));
+            if let Some(swarm) = scenario.get_mut(ScenarioKeys::SWARM) {
+                swarm.unset(&[SwarmKeys::BEYOND]);
+                swarm.set(SwarmKeys::ODDS, NodeForm::Text("100%".into()));
             }
         });
         let is_heal = |it: &ScenarioNode| {
             matches!(it.kind, Kind::Moment) && it.text().map(str::trim) == Some("heal")
         };
-        if original.scenario.get(SWARM).is_none() && original.scenario.paths(is_heal).is_empty() {
+        if original.scenario.get(ScenarioKeys::SWARM).is_none()
+            && original.scenario.paths(is_heal).is_empty()
+        {
             return Ok((vec![original], 0));
         }
         let (plan, mut drawn) = (Arc::new(original.load(&[])?), DrawnActions::default());
@@ -119,7 +123,7 @@ impl Document {
         let last_heal = own.map(|it| it.until.unwrap_or(it.from)).max();
         let heal = plan.swarm.as_ref().map(|it| it.heal_at).or(last_heal).unwrap_or(SimTime::MAX);
         let pinned = original.changed("", |scenario| {
-            scenario.unset(&[SWARM]);
+            scenario.unset(&[ScenarioKeys::SWARM]);
             scenario.change_all(&mut |it| {
                 if is_heal(it) {
                     it.form = time_form(heal.0);
@@ -128,12 +132,13 @@ impl Document {
         });
         let mut all = vec![pinned];
         if plan.swarm.is_some() {
-            let quiet =
-                all[0].changed("without the swarm's random faults", |it| it.unset(&[FAULT]));
+            let quiet = all[0].changed("without the swarm's random faults", |scenario| {
+                scenario.unset(&[ScenarioKeys::FAULT])
+            });
             let entries = fixed_faults(&original.scenario, &plan, &drawn);
             let busy = (!entries.is_empty()).then(|| {
                 all[0].changed("with the random faults of all the swarm's families", |it| {
-                    it.set(FAULT, NodeForm::List).children = entries;
+                    it.set(ScenarioKeys::FAULT, NodeForm::List).children = entries;
                 })
             });
             all = [quiet].into_iter().chain(busy).collect();
@@ -150,7 +155,7 @@ impl Document {
                 || fault.lasts.is_some()
         };
         let events = plan.faults.iter().enumerate().filter(|it| is_event(it.1));
-        let list = self.scenario.index_of(FAULT)?;
+        let list = self.scenario.index_of(ScenarioKeys::FAULT)?;
         let paths = Vec::from_iter(events.map(|(index, _)| [list, index]));
         let quiet = || self.changed("without the scenario's faults", |it| _ = it.cut(&paths));
         (!paths.is_empty()).then(|| quiet().without_invalid_expectations(&mut Vec::new()))
@@ -160,7 +165,7 @@ impl Document {
     pub(super) fn with_assumed_lookups(&self, workload: &str) -> Document {
         let and = if self.description.is_empty() { "" } else { ", and " };
         self.changed(&format!("{}{and}with assumed lookups", self.description), |scenario| {
-            let all = scenario.set("workload", NodeForm::Table);
+            let all = scenario.set(ScenarioKeys::WORKLOAD, NodeForm::Table);
             let entry = override_value(0, 0, &format!("{{ assumed-lookups = {workload} }}"));
             all.children.extend(ScenarioNode::read(&all.vocabulary, "", &entry, all.kind).children);
         })
@@ -168,8 +173,8 @@ impl Document {
 
     /// Returns the step with this index as an inline table, without its label.
     pub(super) fn step_entry(&self, index: usize) -> String {
-        let mut step = self.scenario.children_of(STEP)[index].clone();
-        step.unset(&["label"]);
+        let mut step = self.scenario.children_of(ScenarioKeys::STEP)[index].clone();
+        step.unset(&[StepLabelKey::LABEL]);
         inline(&step)
     }
 
@@ -180,7 +185,7 @@ impl Document {
         }
         let faults = self.parts.0.iter().chain(added.iter().map(|it| &it.entry));
         let faults = Vec::from_iter(faults.map(String::as_str)).join(", ");
-        format!("{FAULT} = [{faults}]\n{}", self.parts.1)
+        format!("{} = [{faults}]\n{}", ScenarioKeys::FAULT, self.parts.1)
     }
 
     /// Returns the plan of the scenario with the faults `added`, which become its last faults.
@@ -193,7 +198,8 @@ impl Document {
     pub(super) fn with_faults(&self, added: &[AddedFault]) -> ScenarioNode {
         let mut scenario = self.scenario.clone();
         for added in added {
-            append(&mut scenario, if added.is_step { STEP } else { FAULT }, &added.entry);
+            let list = if added.is_step { ScenarioKeys::STEP } else { ScenarioKeys::FAULT };
+            append(&mut scenario, list, &added.entry);
         }
         scenario
     }
@@ -206,7 +212,7 @@ impl Document {
         rename: &mut dyn FnMut(&Path) -> String,
     ) -> ScenarioNode {
         let mut scenario = self.with_faults(&reproduction.faults);
-        if let Some(list) = scenario.index_of(EXPECT) {
+        if let Some(list) = scenario.index_of(ScenarioKeys::EXPECT) {
             scenario.cut(&Vec::from_iter(reproduction.excused.iter().map(|&index| [list, index])));
         }
         scenario.rename_files(&self.loader.path, files, rename);
@@ -216,9 +222,9 @@ impl Document {
     fn changed(&self, description: &str, change: impl FnOnce(&mut ScenarioNode)) -> Document {
         let mut scenario = self.scenario.clone();
         change(&mut scenario);
-        let (faults, mut rest) =
-            (scenario.children_of(FAULT).iter().map(inline).collect(), scenario.clone());
-        rest.unset(&[FAULT]);
+        let faults = scenario.children_of(ScenarioKeys::FAULT).iter().map(inline).collect();
+        let mut rest = scenario.clone();
+        rest.unset(&[ScenarioKeys::FAULT]);
         Document {
             description: description.into(),
             scenario,
@@ -233,14 +239,15 @@ impl Document {
             return self;
         }
         let with = |expects: Vec<ScenarioNode>| {
-            self.changed(&self.description, |it| it.set(EXPECT, NodeForm::List).children = expects)
+            self.changed(&self.description, |scenario| {
+                scenario.set(ScenarioKeys::EXPECT, NodeForm::List).children = expects
+            })
         };
-        let all = self.scenario.children_of(EXPECT).iter().cloned();
+        let all = self.scenario.children_of(ScenarioKeys::EXPECT).iter().cloned();
         let (valid, invalid): (Vec<_>, Vec<_>) =
             all.partition(|it| with(vec![it.clone()]).load(&[]).is_ok());
         for expect in invalid {
-            let name =
-                ["always", "never", "goal", "reach"].iter().find_map(|key| expect.get(key)?.text());
+            let name = ExpectKindKeys::KEYS.iter().find_map(|key| expect.get(key.name)?.text());
             let (name, run) = (name.unwrap_or_default(), format!("the run {}", self.description));
             notes.push(format!(
                 "`{name}` is not checked: it refers to a fault that {} does not have.",
@@ -260,7 +267,7 @@ fn fixed_faults(scenario: &ScenarioNode, plan: &Plan, drawn: &DrawnActions) -> V
         if fault.what.hosts.is_none() || !it.hosts.is_empty() {
             let mut entry = fault_entry(scenario, plan, it);
             if fault.has_own_label && !std::mem::replace(&mut labeled[it.fault.index()], true) {
-                entry.set("label", NodeForm::Text(fault.label.clone()));
+                entry.set(FaultKeys::LABEL, NodeForm::Text(fault.label.clone()));
             }
             entries.push(entry);
         }

@@ -3,6 +3,7 @@
 use super::cuts::hosts_of;
 use super::node::ScenarioNode;
 use winstorm_base::SortedSet;
+use winstorm_scenario::language::{HostKeys, ScenarioKeys};
 use winstorm_scenario::metrics::failures::role_of;
 use winstorm_scenario::metrics::{Cause, Findings, Origin};
 
@@ -61,13 +62,14 @@ pub(super) fn has_same_configuration(
     with_network: bool,
 ) -> bool {
     let is_configuration = |it: &&ScenarioNode| match &*it.key {
-        "boot" | "count" | "timer_phase" => false,
-        "on" | "address" => with_network,
+        HostKeys::BOOT | HostKeys::COUNT | HostKeys::TIMER_PHASE => false,
+        HostKeys::ON | HostKeys::ADDRESS => with_network,
         _ => true,
     };
     let is_unchanged = |new: &ScenarioNode| {
         let name = hosts_of(new).pop().unwrap_or_default();
-        let mut old = then.children_of("host").iter().filter(|it| hosts_of(it).contains(&name));
+        let mut old =
+            then.children_of(ScenarioKeys::HOST).iter().filter(|it| hosts_of(it).contains(&name));
         old.any(|old| {
             let mut settings = old.children.iter().filter(is_configuration);
             settings.all(|it| new.get(&it.key).is_some_and(|own| own.has_same_content(it)))
@@ -77,6 +79,6 @@ pub(super) fn has_same_configuration(
         (Some(new), Some(old)) => new.has_same_content(old),
         (new, old) => new.is_none() && old.is_none(),
     };
-    now.children_of("host").iter().all(is_unchanged)
-        && (!with_network || ["router", "link"].into_iter().all(has_same))
+    now.children_of(ScenarioKeys::HOST).iter().all(is_unchanged)
+        && (!with_network || [ScenarioKeys::ROUTER, ScenarioKeys::LINK].into_iter().all(has_same))
 }

@@ -5,11 +5,12 @@
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, PropertyKind};
 use super::layout::inline;
-use super::node::{EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
+use super::node::{NodeForm, NodePath, ScenarioNode};
 use super::times::action_paths;
 use winstorm_base::SortedSet;
 use winstorm_scenario::expand::expand;
 use winstorm_scenario::grammar::Kind;
+use winstorm_scenario::language::{ExpectKeys, FaultKeys, HostKeys, ScenarioKeys};
 
 /// The maximum number of pieces into which the shrinker splits a list when it tries to remove one
 /// piece at a time. If a failure needs thousands of items, removing a single one is not worth the
@@ -55,17 +56,17 @@ fn entries_of(scenario: &ScenarioNode, key: &str) -> Vec<NodePath> {
 
 /// Returns candidates that remove probes, and expectations other than the one that failed.
 pub(super) fn fewer_observers(best: &Counterexample) -> Vec<Candidate> {
-    let mut paths = entries_of(&best.scenario, EXPECT);
+    let mut paths = entries_of(&best.scenario, ScenarioKeys::EXPECT);
     paths.retain(|path| best.plan.expects[path[1]].title() != best.fingerprint.violated);
-    paths.extend(entries_of(&best.scenario, "probe"));
+    paths.extend(entries_of(&best.scenario, ScenarioKeys::PROBE));
     // `lookups_min` would make a smaller scenario fail just for being small. Removing it only
     // weakens an expectation.
-    paths.extend(best.scenario.paths(|node| node.key == "lookups_min"));
+    paths.extend(best.scenario.paths(|node| node.key == ExpectKeys::LOOKUPS_MIN));
     without_pieces(&best.scenario, &paths)
 }
 
 pub(super) fn fewer_workloads(best: &Counterexample) -> Vec<Candidate> {
-    without_pieces(&best.scenario, &entries_of(&best.scenario, "workload"))
+    without_pieces(&best.scenario, &entries_of(&best.scenario, ScenarioKeys::WORKLOAD))
 }
 
 pub(super) fn fewer_actions(best: &Counterexample) -> Vec<Candidate> {
@@ -82,7 +83,8 @@ pub(super) fn far_fewer_actions(best: &Counterexample) -> Vec<Candidate> {
 /// Returns candidates that remove hosts. The last hosts are removed first, so that the remaining
 /// hosts keep their automatically assigned addresses.
 pub(super) fn fewer_hosts(best: &Counterexample) -> Vec<Candidate> {
-    let names = Vec::from_iter(best.scenario.children_of("host").iter().flat_map(hosts_of).rev());
+    let entries = best.scenario.children_of(ScenarioKeys::HOST);
+    let names = Vec::from_iter(entries.iter().flat_map(hosts_of).rev());
     let candidate = |piece: Vec<String>| {
         let description = without_some(&format!("host {}", piece[0]), piece.len());
         let gone = SortedSet::from_iter(piece);
@@ -94,7 +96,7 @@ pub(super) fn fewer_hosts(best: &Counterexample) -> Vec<Candidate> {
 /// Returns candidates that each remove one host and redirect all references to it to another host
 /// with the same services. For example, a scenario with two servers may be reduced to one.
 pub(super) fn merged_hosts(best: &Counterexample) -> Vec<Candidate> {
-    let entries = best.scenario.children_of("host");
+    let entries = best.scenario.children_of(ScenarioKeys::HOST);
     let hosts = entries.iter().flat_map(|it| hosts_of(it).into_iter().map(move |name| (name, it)));
     let hosts = Vec::from_iter(hosts);
     let mut all = Vec::new();
@@ -117,7 +119,7 @@ pub(super) fn merged_hosts(best: &Counterexample) -> Vec<Candidate> {
 
 fn references_to(scenario: &ScenarioNode, host: &str) -> Vec<NodePath> {
     let paths = scenario.paths(|it| can_name_hosts(it) && it.text() == Some(host));
-    paths.into_iter().filter(|path| scenario.section(path) != EXPECT).collect()
+    paths.into_iter().filter(|path| scenario.section(path) != ScenarioKeys::EXPECT).collect()
 }
 
 /// Returns a candidate that simplifies name templates with a single host, such as `client-{7}` to
@@ -132,7 +134,7 @@ fn names_in(template: &str) -> Vec<String> {
 
 /// Returns the names of the hosts that an entry expands to.
 pub(super) fn hosts_of(entry: &ScenarioNode) -> Vec<String> {
-    let count = entry.get("count").and_then(|count| inline(count).parse().ok());
+    let count = entry.get(HostKeys::COUNT).and_then(|count| inline(count).parse().ok());
     names_in(&entry.key).into_iter().take(count.unwrap_or(usize::MAX)).collect()
 }
 
@@ -144,11 +146,11 @@ fn remove_hosts(scenario: &mut ScenarioNode, gone: &SortedSet<String>) {
     // A selector may precede the name: `one of client-{1..9}`.
     let stays = |text: &String| text.rsplit(' ').next().is_some_and(|name| !gone.contains(name));
     let left = |names: Vec<String>| Vec::from_iter(names.into_iter().filter(stays));
-    if let Some(hosts) = scenario.get_mut("host") {
+    if let Some(hosts) = scenario.get_mut(ScenarioKeys::HOST) {
         hosts.children.retain_mut(|entry| {
             let names = left(hosts_of(entry));
             entry.key = template_of(&entry.key, &names, inline(entry).contains("{n}"));
-            entry.unset(&["count"]);
+            entry.unset(&[HostKeys::COUNT]);
             !names.is_empty()
         });
     }
@@ -165,7 +167,7 @@ fn remove_hosts(scenario: &mut ScenarioNode, gone: &SortedSet<String>) {
     // Without its hosts, an expectation would apply to every host. Leave it for the loader to
     // reject.
     let mut dangling = scenario.paths(is_gone);
-    dangling.retain(|path| scenario.section(path) != EXPECT);
+    dangling.retain(|path| scenario.section(path) != ScenarioKeys::EXPECT);
     scenario.cut(&dangling);
 }
 
@@ -197,22 +199,25 @@ fn template_of(template: &str, names: &[String], uses_number: bool) -> String {
 
 /// Returns candidates that each remove a subnet and move its hosts to the first remaining one.
 pub(super) fn fewer_subnets(best: &Counterexample) -> Vec<Candidate> {
-    let subnets = best.scenario.children_of("subnet");
+    let subnets = best.scenario.children_of(ScenarioKeys::SUBNET);
     let candidate = |path: NodePath| {
         let from = subnets[path[1]].key.clone();
         let to = subnets.iter().find(|other| other.key != from)?.key.clone();
         Some(Candidate::new(
             format!("remove subnet {from} and move its hosts to {to}"),
             move |it| {
-                let hosts = it.get_mut("host").into_iter().flat_map(|all| &mut all.children);
-                let there =
-                    hosts.filter_map(|it| it.get_mut("on")).filter(|it| it.text() == Some(&from));
+                let hosts =
+                    it.get_mut(ScenarioKeys::HOST).into_iter().flat_map(|all| &mut all.children);
+                let there = hosts
+                    .filter_map(|host| host.get_mut(HostKeys::ON))
+                    .filter(|on| on.text() == Some(&from));
                 there.for_each(|on| on.form = NodeForm::Text(to.clone()));
                 it.cut(&[&path]);
             },
         ))
     };
-    entries_of(&best.scenario, "subnet").into_iter().rev().filter_map(candidate).collect()
+    let paths = entries_of(&best.scenario, ScenarioKeys::SUBNET);
+    paths.into_iter().rev().filter_map(candidate).collect()
 }
 
 /// Returns candidates that each remove one table, such as a service or link.
@@ -228,12 +233,20 @@ pub(super) fn fewer_keys(best: &Counterexample) -> Vec<Candidate> {
 fn without_each(best: &Counterexample, wanted: fn(&ScenarioNode) -> bool) -> Vec<Candidate> {
     let scenario = &best.scenario;
     let may_go = |path: &NodePath| match (scenario.section(path), &*scenario.at(path).key) {
-        (EXPECT | SWARM | "code_page" | "plugins", _) => false,
+        (ScenarioKeys::EXPECT | ScenarioKeys::SWARM, _) => false,
+        (ScenarioKeys::CODE_PAGE | ScenarioKeys::PLUGINS, _) => false,
         // Whole hosts, faults and steps have reductions of their own.
-        ("host" | "fault" | "step", _) if path.len() <= 2 => false,
-        ("fault", "label") => !inline(scenario.at(path)).contains(BACKGROUND_LOSS_LABEL),
-        ("host", "count") | ("fault", "at" | "family") => false,
-        ("fault" | "workload", "lasts" | "until") => best.property == PropertyKind::Invariant,
+        (ScenarioKeys::HOST | ScenarioKeys::FAULT | ScenarioKeys::STEP, _) if path.len() <= 2 => {
+            false
+        }
+        (ScenarioKeys::FAULT, FaultKeys::LABEL) => {
+            !inline(scenario.at(path)).contains(BACKGROUND_LOSS_LABEL)
+        }
+        (ScenarioKeys::HOST, HostKeys::COUNT)
+        | (ScenarioKeys::FAULT, FaultKeys::AT | FaultKeys::FAMILY) => false,
+        (ScenarioKeys::FAULT | ScenarioKeys::WORKLOAD, FaultKeys::LASTS | FaultKeys::UNTIL) => {
+            best.property == PropertyKind::Invariant
+        }
         _ => true,
     };
     let paths = scenario.paths(|it| !it.is_required && wanted(it));
@@ -244,7 +257,8 @@ fn without_each(best: &Counterexample, wanted: fn(&ScenarioNode) -> bool) -> Vec
 pub(super) fn shorter_texts(best: &Counterexample) -> Vec<Candidate> {
     let mut all = Vec::new();
     let paths = best.scenario.paths(|it| it.text().is_some_and(|text| text.contains('\n')));
-    for path in paths.into_iter().filter(|path| best.scenario.section(path) != EXPECT) {
+    for path in paths.into_iter().filter(|path| best.scenario.section(path) != ScenarioKeys::EXPECT)
+    {
         let text = best.scenario.at(&path).text().expect("the path leads to a text");
         for piece in pieces(&Vec::from_iter(0..text.lines().count())).into_iter().skip(1) {
             let lines = text.split_inclusive('\n').enumerate();

@@ -6,13 +6,16 @@
 use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, PropertyKind};
 use super::cuts::hosts_of;
 use super::layout::inline;
-use super::node::{EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
+use super::node::{NodeForm, NodePath, ScenarioNode};
 use super::times::{ends_of, exactly, grain_within, shift, time_at, time_form};
 use std::sync::Arc;
 use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime, sort_by_key};
 use winstorm_scenario::Plan;
 use winstorm_scenario::document::override_value;
 use winstorm_scenario::grammar::Kind;
+use winstorm_scenario::language::{
+    FaultKeys, HostKeys, MediumKeys, ScenarioKeys, SwarmKeys, WhenKey,
+};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{Boot, DrawnFault, Selection, WorkloadAction, WorkloadRef};
 
@@ -49,7 +52,7 @@ pub(super) fn faults_as_drawn(best: &Counterexample) -> Vec<Candidate> {
     let hits_hosts = |it: &DrawnFault| best.plan.faults[it.fault.index()].what.hosts.is_some();
     let happened = best.drawn.faults.iter().filter(|it| !it.hosts.is_empty() || !hits_hosts(it));
     let happened = Vec::from_iter(happened);
-    let expected = best.scenario.get(EXPECT).map(inline).unwrap_or_default();
+    let expected = best.scenario.get(ScenarioKeys::EXPECT).map(inline).unwrap_or_default();
     let candidate = |later: usize| {
         let mut entries = Vec::from_iter(
             happened.iter().map(|drawn| fault_entry(&best.scenario, &best.plan, drawn)),
@@ -60,13 +63,17 @@ pub(super) fn faults_as_drawn(best: &Counterexample) -> Vec<Candidate> {
             let before = own.clone().filter(|&at| happened[at].from <= best.violated_at).count();
             let meant = own.clone().nth(before.saturating_sub(later + 1));
             if let Some(at) = meant.filter(|_| names.iter().any(|name| expected.contains(name))) {
-                entries[at].set("label", NodeForm::Text(fault.label.clone()));
+                entries[at].set(FaultKeys::LABEL, NodeForm::Text(fault.label.clone()));
             }
         }
-        let heal = best.scenario.get(SWARM).and_then(|swarm| time_at(swarm, "heal_at"));
+        let swarm = best.scenario.get(ScenarioKeys::SWARM);
+        let heal = swarm.and_then(|swarm| time_at(swarm, SwarmKeys::HEAL_AT));
         Candidate::new("replace random faults with fixed faults", move |scenario| {
-            scenario.set("fault", NodeForm::List).children.clone_from(&entries);
-            scenario.unset(if entries.is_empty() { &[SWARM, "fault"] } else { &[SWARM] });
+            scenario.set(ScenarioKeys::FAULT, NodeForm::List).children.clone_from(&entries);
+            scenario.unset(&[ScenarioKeys::SWARM]);
+            if entries.is_empty() {
+                scenario.unset(&[ScenarioKeys::FAULT]);
+            }
             // In a swarm, `heal` is a fixed time, whichever faults occur.
             scenario.change_all(&mut |it| {
                 if let (Some(heal), Kind::Moment, Some("heal")) = (heal, it.kind, it.text()) {
@@ -85,20 +92,22 @@ pub(crate) fn fault_entry(
     drawn: &DrawnFault,
 ) -> ScenarioNode {
     let fault = &plan.faults[drawn.fault.index()];
-    let mut entry = scenario.children_of("fault")[drawn.fault.index()].clone();
-    entry.unset(&["label", "family"]);
+    let mut entry = scenario.children_of(ScenarioKeys::FAULT)[drawn.fault.index()].clone();
+    entry.unset(&[FaultKeys::LABEL, FaultKeys::FAMILY]);
     // A message is identified by its position, which is counted from the entry's own start time.
     if fault.what.trigger.is_some() {
         return entry;
     }
-    entry.unset(&["between", "every", "until", "when"]);
-    entry.set("at", time_form(drawn.from.0));
+    entry.unset(&[FaultKeys::BETWEEN, FaultKeys::EVERY, FaultKeys::UNTIL, WhenKey::WHEN]);
+    entry.set(FaultKeys::AT, time_form(drawn.from.0));
     let lasts = drawn.until.map(|until| until.since(drawn.from));
     let is_default = fault.lasts.is_none() && lasts == fault.what.default_duration;
     if let Some(lasts) = lasts.filter(|_| !is_default) {
-        entry.set("lasts", time_form(lasts.0));
+        entry.set(FaultKeys::LASTS, time_form(lasts.0));
     }
-    sort_by_key(&mut entry.children, |part| (part.key != "at", part.key != "lasts"));
+    sort_by_key(&mut entry.children, |part| {
+        (part.key != FaultKeys::AT, part.key != FaultKeys::LASTS)
+    });
     let is_chosen = fault.what.hosts.as_ref().is_some_and(|it| it.selection != Selection::All);
     let victims = entry.paths(|it| matches!(it.kind, Kind::Hosts)).into_iter().next();
     if let Some(path) = victims.filter(|_| is_chosen) {
@@ -114,7 +123,7 @@ pub(crate) fn fault_entry(
 
 /// Returns candidates that each replace a workload with the steps that it performed.
 pub(super) fn workloads_as_drawn(best: &Counterexample) -> Vec<Candidate> {
-    let list = best.scenario.index_of("workload");
+    let list = best.scenario.index_of(ScenarioKeys::WORKLOAD);
     let workloads =
         best.plan.workloads.iter().enumerate().filter(|(_, it)| it.workload.work.is_some());
     let candidates = workloads.filter_map(|(index, workload)| {
@@ -140,13 +149,13 @@ fn add_action<'a>(scenario: &'a mut ScenarioNode, action: &WorkloadAction) -> &'
 }
 
 fn add_actions(scenario: &mut ScenarioNode, actions: &[WorkloadAction]) {
-    let end = time_at(scenario, "duration").unwrap_or_default();
+    let end = time_at(scenario, ScenarioKeys::DURATION).unwrap_or_default();
     for action in actions.iter().filter(|action| action.at.0 < end) {
         add_action(scenario, action);
     }
     let has_grown = |list: &ScenarioNode| actions.iter().any(|it| it.list == list.key);
     for list in scenario.children.iter_mut().filter(|list| has_grown(list)) {
-        sort_by_key(&mut list.children, |entry| time_at(entry, "at"));
+        sort_by_key(&mut list.children, |entry| time_at(entry, FaultKeys::AT));
     }
 }
 
@@ -167,19 +176,20 @@ pub(super) fn boots_as_drawn(best: &Counterexample) -> Vec<Candidate> {
     }
     let storms =
         best.plan.workloads.iter().enumerate().filter(|(_, it)| it.workload.work.is_none());
-    let list = best.scenario.index_of("workload");
+    let list = best.scenario.index_of(ScenarioKeys::WORKLOAD);
     let storms = Vec::from_iter(storms.filter_map(|(index, _)| Some([list?, index])));
     vec![Candidate::new("replace random boot times with fixed times", move |scenario| {
         let mut steps = Vec::new();
-        for entry in scenario.get_mut("host").into_iter().flat_map(|all| &mut all.children) {
+        let host_table = scenario.get_mut(ScenarioKeys::HOST);
+        for entry in host_table.into_iter().flat_map(|all| &mut all.children) {
             let names = hosts_of(entry);
             for (name, at) in boots.iter().filter(|(name, _)| names.contains(name)) {
                 if names.len() == 1 {
-                    entry.set("boot", time_form(at.0)).kind = Kind::TimeRange;
+                    entry.set(HostKeys::BOOT, time_form(at.0)).kind = Kind::TimeRange;
                 } else {
-                    entry.set("boot", NodeForm::Text("off".to_string()));
+                    entry.set(HostKeys::BOOT, NodeForm::Text("off".to_string()));
                     let keys = format!("boot = {name:?}");
-                    steps.push(WorkloadAction { at: *at, list: "step", keys });
+                    steps.push(WorkloadAction { at: *at, list: ScenarioKeys::STEP, keys });
                 }
             }
         }
@@ -202,10 +212,11 @@ pub(super) fn timer_phases_as_drawn(best: &Counterexample) -> Vec<Candidate> {
         let description = format!("fix the timer phases, modulo {cycle} and rounded to {grain}");
         let drawn = drawn.clone();
         Candidate::new(description, move |scenario| {
-            for entry in scenario.get_mut("host").into_iter().flat_map(|all| &mut all.children) {
+            let host_table = scenario.get_mut(ScenarioKeys::HOST);
+            for entry in host_table.into_iter().flat_map(|all| &mut all.children) {
                 let names = hosts_of(entry);
                 if let Some((_, phase)) = drawn.iter().find(|(name, _)| names.contains(name)) {
-                    entry.set("timer_phase", time_form(phase % cycle.0 - phase % grain.0));
+                    entry.set(HostKeys::TIMER_PHASE, time_form(phase % cycle.0 - phase % grain.0));
                 }
             }
         })
@@ -217,13 +228,15 @@ pub(super) fn timer_phases_as_drawn(best: &Counterexample) -> Vec<Candidate> {
 /// a fault. The fault drops every packet, starting shortly before the failure.
 pub(super) fn losses_as_faults(best: &Counterexample) -> Vec<Candidate> {
     let mut all = Vec::new();
-    for path in best.scenario.paths(|it| it.key == "loss" && matches!(it.kind, Kind::Odds)) {
+    let is_loss =
+        |node: &ScenarioNode| node.key == MediumKeys::LOSS && matches!(node.kind, Kind::Odds);
+    for path in best.scenario.paths(is_loss) {
         let on = &best.scenario.at(&path[..path.len() - 1]).key;
         for lead in LOSS_LEADS_S.map(SimDuration::from_secs) {
             let (at, path) = (SimTime(best.violated_at.0.saturating_sub(lead.0)), path.clone());
             let label = format!("{BACKGROUND_LOSS_LABEL} {on}");
             let keys = format!("loss = {{ on = {on:?}, odds = '{CERTAIN}' }}, label = {label:?}");
-            let action = WorkloadAction { at, list: "fault", keys };
+            let action = WorkloadAction { at, list: ScenarioKeys::FAULT, keys };
             all.push(Candidate::new(format!("drop all packets on {on} from {at}"), move |it| {
                 let is_suspect = it.at(&path).is_suspect;
                 it.cut(&[&path]);
@@ -253,7 +266,8 @@ fn fixed_values(node: &ScenarioNode) -> Vec<String> {
 /// Returns the paths of a scenario's ranges and probabilities.
 pub(super) fn random_values(scenario: &ScenarioNode) -> Vec<NodePath> {
     let paths = scenario.paths(|node| !fixed_values(node).is_empty());
-    paths.into_iter().filter(|path| ![EXPECT, SWARM].contains(&scenario.section(path))).collect()
+    let exempt = [ScenarioKeys::EXPECT, ScenarioKeys::SWARM];
+    paths.into_iter().filter(|path| !exempt.contains(&scenario.section(path))).collect()
 }
 
 /// Returns candidates that each replace one range with its midpoint or an end, or one probability
@@ -302,7 +316,7 @@ pub(super) fn variant(of: Arc<Counterexample>, number: u64) -> Candidate {
 /// failure more likely. For example, a disk that is twice as slow gives another fault twice as long
 /// to interrupt a write.
 fn double_faults(scenario: &mut ScenarioNode) {
-    let Some(faults) = scenario.get_mut("fault") else { return };
+    let Some(faults) = scenario.get_mut(ScenarioKeys::FAULT) else { return };
     faults.change_all(&mut |node| {
         if let (Kind::Number(_, most), Ok(number)) = (node.kind, inline(node).parse::<u64>()) {
             node.form = NodeForm::Bare(number.saturating_mul(2).min(most).to_string());

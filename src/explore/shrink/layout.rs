@@ -3,17 +3,24 @@
 //!
 //! The topology comes first, then the actions, then the expectations.
 
-use super::node::{EXPECT, NodeForm, ScenarioNode};
+use super::node::{NodeForm, ScenarioNode};
 use winstorm_base::sort_by_key;
 use winstorm_scenario::document::{is_literal, quoted, quoted_key};
+use winstorm_scenario::language::ScenarioKeys;
 
 /// The maximum line length, unless a single value is longer.
 pub(crate) const COLUMNS_MAX: usize = 110;
 const INDENT: &str = "    ";
 /// The top-level keys that are written at the start of a shrunk scenario file. The keys in `LAST`
 /// are written at the end, and all remaining keys keep their original order.
-const FIRST: [&str; 3] = ["title", "duration", "seed"];
-const LAST: [&str; 5] = ["workload", "step", "fault", "probe", EXPECT];
+const FIRST: [&str; 3] = [ScenarioKeys::TITLE, ScenarioKeys::DURATION, ScenarioKeys::SEED];
+const LAST: [&str; 5] = [
+    ScenarioKeys::WORKLOAD,
+    ScenarioKeys::STEP,
+    ScenarioKeys::FAULT,
+    ScenarioKeys::PROBE,
+    ScenarioKeys::EXPECT,
+];
 
 /// Formats a scenario as TOML in as few lines as possible.
 pub(crate) fn toml_of(scenario: &ScenarioNode) -> String {

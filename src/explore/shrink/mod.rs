@@ -20,7 +20,7 @@ mod trial;
 
 pub(crate) use derandomize::fault_entry;
 pub(crate) use layout::{inline, pretty_toml_of, toml_of};
-pub(crate) use node::{EXPECT, NodeForm, SWARM, ScenarioNode};
+pub(crate) use node::{NodeForm, ScenarioNode};
 pub use original::flattened;
 pub(crate) use outcome::comment;
 pub use outcome::{ScenarioSize, ShrinkError, ShrunkScenario, TriedChange};

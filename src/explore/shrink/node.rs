@@ -4,17 +4,11 @@
 use std::sync::Arc;
 use winstorm_scenario::document::{Item, Table, Toml, write_value};
 use winstorm_scenario::grammar::{Kind, Vocabulary};
-use winstorm_scenario::language::{EACH_OF, SCENARIO};
+use winstorm_scenario::language::{EACH_OF, ScenarioKeys};
 use winstorm_scenario::{Span, bundle_members};
 
 /// The keys of the lists of timed actions.
-pub(crate) const ACTION_LISTS: [&str; 2] = ["fault", "step"];
-/// The scenario key that holds the expectations. The shrinker never makes an expectation harder to
-/// satisfy.
-pub(crate) const EXPECT: &str = "expect";
-/// The scenario key that holds the swarm table. The shrinker never reduces this table. It removes
-/// the table when it replaces the table's random faults with explicit ones.
-pub(crate) const SWARM: &str = "swarm";
+pub(crate) const ACTION_LISTS: [&str; 2] = [ScenarioKeys::FAULT, ScenarioKeys::STEP];
 
 /// The path to a node: its index among its siblings at each level.
 pub(crate) type NodePath = Vec<usize>;
@@ -65,7 +59,7 @@ impl ScenarioNode {
             list.node.value = Toml::List(list.node.items().iter().flat_map(alone).collect());
         }
         let whole = Item { span: Span::default(), value: Toml::Table(document) };
-        ScenarioNode::read(vocabulary, "", &whole, Kind::Table(&SCENARIO))
+        ScenarioNode::read(vocabulary, "", &whole, Kind::Table(ScenarioKeys::SPEC))
     }
 
     pub(crate) fn new(vocabulary: &Arc<Vocabulary>, key: &str, form: NodeForm, kind: Kind) -> Self {

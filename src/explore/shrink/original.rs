@@ -11,7 +11,9 @@ use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::ConditionEvaluation::Metric;
 use winstorm_scenario::grammar::Kind;
-use winstorm_scenario::language::{FAULT, STEP, WORKLOAD};
+use winstorm_scenario::language::{
+    BackgroundKey, FaultEntryKeys, ScenarioKeys, StepEntryKeys, WorkloadKeys,
+};
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 use winstorm_scenario::{DrawnActions, ExpectKind, Plan, SMALL, SweepPlan};
@@ -38,7 +40,7 @@ impl From<Rejection> for ShrinkError {
 pub fn flattened(loaded: &SweepPlan) -> String {
     let vocabulary = loaded.plan.plugins.vocabulary();
     let mut scenario = ScenarioNode::from_document(vocabulary, &loaded.document());
-    scenario.unset(&["small", "kb"]);
+    scenario.unset(&[ScenarioKeys::SMALL, ScenarioKeys::KB]);
     pretty_toml_of(&scenario)
 }
 
@@ -50,11 +52,12 @@ fn load_with_overrides(plan: &Plan, overrides: &[String]) -> Result<ScenarioNode
         .load(plan.own_text(), overrides, &[])
         .map_err(|all| Rejection::Invalid(all.to_string()))?;
     let mut scenario = ScenarioNode::from_document(plan.plugins.vocabulary(), &loaded.document());
-    scenario.unset(&["seed", "small", "kb"]);
+    scenario.unset(&[ScenarioKeys::SEED, ScenarioKeys::SMALL, ScenarioKeys::KB]);
     scenario.change_all(&mut |node| {
-        let entries = [FAULT.what, STEP.what, WORKLOAD.what];
+        let entries =
+            [FaultEntryKeys::SPEC.what, StepEntryKeys::SPEC.what, WorkloadKeys::SPEC.what];
         if matches!(node.kind, Kind::Table(it) if entries.contains(&it.what)) {
-            node.unset(&["background"]);
+            node.unset(&[BackgroundKey::BACKGROUND]);
         }
     });
     Ok(scenario)

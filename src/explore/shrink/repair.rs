@@ -4,9 +4,10 @@
 //! removed too.
 
 use super::layout::toml_of;
-use super::node::{EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
+use super::node::{NodeForm, NodePath, ScenarioNode};
 use std::path::Path;
 use winstorm_scenario::document::{Item, Toml};
+use winstorm_scenario::language::ScenarioKeys;
 use winstorm_scenario::metrics::Note;
 use winstorm_scenario::{Diagnostics, Loader, Plan, Span, document};
 
@@ -24,7 +25,7 @@ pub(super) fn load_repaired(
     scenario: &mut ScenarioNode,
     known: &[Note],
 ) -> Result<Plan, String> {
-    let expected = scenario.children_of(EXPECT).len();
+    let expected = scenario.children_of(ScenarioKeys::EXPECT).len();
     let mut why = String::new();
     for _ in 0..ROUNDS_MAX {
         let text = toml_of(scenario);
@@ -44,7 +45,7 @@ pub(super) fn load_repaired(
         if paths.is_empty() {
             return loaded.map_err(|_| why);
         }
-        if scenario.cut(&paths) || scenario.children_of(EXPECT).len() < expected {
+        if scenario.cut(&paths) || scenario.children_of(ScenarioKeys::EXPECT).len() < expected {
             break;
         }
     }
@@ -60,7 +61,8 @@ fn to_cut(scenario: &ScenarioNode, text: &str, offsets: &[u32]) -> Vec<NodePath>
     let value = Toml::Table(document::parse(text, &mut Diagnostics::default()));
     let whole = Item { span: Span::default(), value };
     let paths = offsets.iter().filter_map(|&offset| innermost(scenario, &whole, offset));
-    paths.filter(|path| ![EXPECT, SWARM].contains(&scenario.section(path))).collect()
+    let exempt = [ScenarioKeys::EXPECT, ScenarioKeys::SWARM];
+    paths.filter(|path| !exempt.contains(&scenario.section(path))).collect()
 }
 
 fn innermost(node: &ScenarioNode, item: &Item, offset: u32) -> Option<NodePath> {

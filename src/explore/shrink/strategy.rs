@@ -26,6 +26,7 @@ use std::cell::LazyCell;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use winstorm_scenario::Plan;
+use winstorm_scenario::language::ScenarioKeys;
 use winstorm_scenario::metrics::{Cause, ExpectationResult, RunResult};
 
 /// The percentage of the shrinking budget by which the first phase, which makes the scenario small,
@@ -211,13 +212,13 @@ fn finish(search: Shrinker<'_>, first: &Counterexample, mut hidden: Vec<Cause>) 
     let best = unseeded.filter(|it| trial.check_controls(it, &best).is_ok()).unwrap_or(best);
     let mut scenario = best.scenario.clone();
     if best.seed != best.plan.seed {
-        scenario.set("seed", NodeForm::Bare(best.seed.to_string()));
+        scenario.set(ScenarioKeys::SEED, NodeForm::Bare(best.seed.to_string()));
     }
     // The original title no longer describes the scenario.
     let is_descriptive = best.property == PropertyKind::Invariant
         && format!("title = ''{}", best.found).len() <= COLUMNS_MAX;
     let title = if is_descriptive { &best.found } else { &best.fingerprint.violated };
-    scenario.set("title", NodeForm::Text(title.clone()));
+    scenario.set(ScenarioKeys::TITLE, NodeForm::Text(title.clone()));
     // The original's description is the fallback, in case the budget has run out.
     let mut causes = trial.investigate(&best).unwrap_or_else(|_| trial.findings.clone()).causes;
     if !hidden.is_empty()

@@ -1,10 +1,11 @@
 //! Reductions of time: an earlier end, shorter pauses, rounder numbers and small shifts.
 
 use super::candidate::{Candidate, Counterexample, PropertyKind};
-use super::node::{ACTION_LISTS, EXPECT, NodeForm, NodePath, ScenarioNode};
+use super::node::{ACTION_LISTS, NodeForm, NodePath, ScenarioNode};
 use winstorm_base::{RngStream, SimDuration, SimTime, sort_by_key};
 use winstorm_scenario::amounts;
 use winstorm_scenario::grammar::Kind;
+use winstorm_scenario::language::{FaultKeys, ScenarioKeys};
 use winstorm_scenario::values;
 
 // All times in this module are in nanoseconds.
@@ -65,7 +66,7 @@ pub(super) fn action_paths(scenario: &ScenarioNode) -> Vec<NodePath> {
     let each =
         |list: usize| (0..scenario.children[list].children.len()).map(move |at| vec![list, at]);
     let mut all: Vec<NodePath> = lists.flat_map(each).collect();
-    sort_by_key(&mut all, |path| time_at(scenario.at(path), "at"));
+    sort_by_key(&mut all, |path| time_at(scenario.at(path), FaultKeys::AT));
     all
 }
 
@@ -87,11 +88,11 @@ pub(super) fn ending_at(end: u64) -> Candidate {
 }
 
 fn end_at(scenario: &mut ScenarioNode, end: u64) {
-    scenario.set("duration", time_form(end));
+    scenario.set(ScenarioKeys::DURATION, time_form(end));
     let is_late =
         |it: &ScenarioNode| is_moment(it) && ends_of(it).is_some_and(|(low, _)| low >= end);
-    let mut late = scenario.paths(|it| it.key == "until" && is_late(it));
-    let begins_late = |path: &NodePath| scenario.at(path).get("at").is_some_and(is_late);
+    let mut late = scenario.paths(|it| it.key == FaultKeys::UNTIL && is_late(it));
+    let begins_late = |path: &NodePath| scenario.at(path).get(FaultKeys::AT).is_some_and(is_late);
     late.extend(action_paths(scenario).into_iter().filter(begins_late));
     scenario.cut(&late);
 }
@@ -105,10 +106,17 @@ pub(super) fn shorter_pauses(best: &Counterexample) -> Vec<Candidate> {
     for path in scenario.paths(is_moment) {
         let ends = <[u64; 2]>::from(ends_of(scenario.at(&path)).expect("a moment is a time"));
         marks.extend(ends);
-        granted.extend(ends.into_iter().filter(|_| scenario.section(&path) == EXPECT));
+        if scenario.section(&path) == ScenarioKeys::EXPECT {
+            granted.extend(ends);
+        }
     }
-    let heals = scenario.children_of("fault").iter();
-    marks.extend(heals.filter_map(|it| Some(time_at(it, "at")? + time_at(it, "lasts")?)));
+    for fault in scenario.children_of(ScenarioKeys::FAULT) {
+        if let Some(at) = time_at(fault, FaultKeys::AT)
+            && let Some(lasts) = time_at(fault, FaultKeys::LASTS)
+        {
+            marks.push(at + lasts);
+        }
+    }
     marks.sort_unstable();
     let worth = (best.plan.duration.0 / PAUSES_MAX).max(10 * SECOND);
     let pauses = marks.windows(2).map(|pair| (pair[1], pair[1] - pair[0]));
@@ -132,8 +140,11 @@ pub(super) fn shorter_pauses(best: &Counterexample) -> Vec<Candidate> {
 fn retime(scenario: &mut ScenarioNode, moved: impl Fn(u64) -> u64) {
     for path in action_paths(scenario) {
         let entry = scenario.at_mut(&path);
-        if let Some((at, lasts)) = time_at(entry, "at").zip(time_at(entry, "lasts")) {
-            entry.set("lasts", time_form(moved(at + lasts).saturating_sub(moved(at)).max(1)));
+        if let Some(at) = time_at(entry, FaultKeys::AT)
+            && let Some(lasts) = time_at(entry, FaultKeys::LASTS)
+        {
+            let shortened = moved(at + lasts).saturating_sub(moved(at)).max(1);
+            entry.set(FaultKeys::LASTS, time_form(shortened));
         }
     }
     scenario.change_all(&mut |node| match ends_of(node).filter(|_| is_moment(node)) {
@@ -143,15 +154,15 @@ fn retime(scenario: &mut ScenarioNode, moved: impl Fn(u64) -> u64) {
         }
         None => {}
     });
-    let end = time_at(scenario, "duration").unwrap_or_default();
-    scenario.set("duration", time_form(moved(end)));
+    let end = time_at(scenario, ScenarioKeys::DURATION).unwrap_or_default();
+    scenario.set(ScenarioKeys::DURATION, time_form(moved(end)));
 }
 
 /// Returns the path and value of each time and fault duration in the scenario. Random ranges and
 /// the times inside expectations are left out.
 fn free_times(scenario: &ScenarioNode) -> Vec<(NodePath, u64)> {
-    let paths = scenario.paths(|it| is_moment(it) || it.key == "lasts");
-    let paths = paths.into_iter().filter(|path| scenario.section(path) != EXPECT);
+    let paths = scenario.paths(|it| is_moment(it) || it.key == FaultKeys::LASTS);
+    let paths = paths.into_iter().filter(|path| scenario.section(path) != ScenarioKeys::EXPECT);
     let ends = paths.filter_map(|path| Some((ends_of(scenario.at(&path))?, path)));
     ends.filter(|((low, high), _)| low == high).map(|((time, _), path)| (path, time)).collect()
 }
@@ -204,7 +215,7 @@ pub(super) fn shift(scenario: &mut ScenarioNode, property: PropertyKind, stream:
     let by = by - by % grain_within(reach / 64);
     let is_later = property == PropertyKind::Invariant && stream.below(2) == 0;
     let moved = |time: u64| if is_later { time + by } else { time.saturating_sub(by) };
-    let is_begin = |path: &NodePath| scenario.at(path).key == "at";
+    let is_begin = |path: &NodePath| scenario.at(path).key == FaultKeys::AT;
     let takes_others = is_begin(path) && stream.below(2) == 0;
     let moves =
         times.iter().filter(|it| it.0 == *path || takes_others && is_begin(&it.0) && it.1 >= *time);

@@ -6,7 +6,7 @@
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Counterexample, PropertyKind};
 use super::causes::{has_same_configuration, is_same_cause};
-use super::node::{EXPECT, ScenarioNode};
+use super::node::ScenarioNode;
 use super::repair::load_repaired;
 use super::times::{time_at, time_form};
 use crate::diagnosis::Diagnosis;
@@ -15,6 +15,7 @@ use crate::run::{RunOptions, run};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::language::{ExpectKeys, ScenarioKeys};
 use winstorm_scenario::metrics::{CauseKind, ExpectationResult, Findings, RunResult, Verdict};
 use winstorm_scenario::{Boot, Boots, DrawnActions, PerformsLookups, Plan, Step, Undo};
 
@@ -392,8 +393,9 @@ fn with_more_time(mut scenario: ScenarioNode, more: u64) -> ScenarioNode {
             table.set(key, time_form(time + more));
         }
     };
-    lengthen(&mut scenario, "duration");
-    let expectations = scenario.get_mut(EXPECT).into_iter().flat_map(|all| &mut all.children);
-    expectations.for_each(|goal| lengthen(goal, "within"));
+    lengthen(&mut scenario, ScenarioKeys::DURATION);
+    let expectations =
+        scenario.get_mut(ScenarioKeys::EXPECT).into_iter().flat_map(|all| &mut all.children);
+    expectations.for_each(|goal| lengthen(goal, ExpectKeys::WITHIN));
     scenario
 }

@@ -5,12 +5,12 @@ use crate::document::{Item, Table};
 use crate::facts::DependsOnHistory;
 use crate::grammar::Kind::*;
 use crate::grammar::{REGISTRY_KEY, Spec, data, key, required_key, spec};
+use crate::lower::{METRIC_KEYWORD, MetricKeys};
 use crate::metrics::catalogue;
-use crate::parameters::EnumKind;
 use crate::{
-    CONDITION_NODES_HELP, Condition, ConditionEvaluation, Edits, Figure, HostTarget, Keyword,
-    Offenders, PlanBuilder, Selection, View, amounts, data_of, first_mismatch, keyword,
-    table_keyword, value_name,
+    CONDITION_NODES_HELP, Condition, ConditionEvaluation, Edits, HostTarget, Keyword, Offenders,
+    PlanBuilder, Selection, View, amounts, data_of, first_mismatch, keyword, table_keyword,
+    value_name,
 };
 use winstorm_registry::{KeyPath, Value as Data};
 use winstorm_sim::HostEventKind::{Down, Program, Registry, Up};
@@ -19,7 +19,11 @@ use winstorm_sim::{Host, HostEventKind, ProgramSpec, ProgramState};
 /// The conditions on hosts and on the whole run.
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
-        key("metric", Table(&METRIC), "Checks a metric against limits at the end of the run."),
+        key(
+            METRIC_KEYWORD,
+            Table(MetricKeys::SPEC),
+            "Checks a metric against limits at the end of the run.",
+        ),
         "A value that is counted or timed throughout the run, such as the longest time that a \
          change took to reach every server.",
         |builder, table| {
@@ -105,19 +109,6 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
     ),
 ];
 
-static METRIC: Spec = spec(
-    "a metric condition",
-    &[
-        required_key("name", Text, "The name of the metric, such as `replication.lag`."),
-        key(
-            "figure",
-            Figure::KIND,
-            "The statistic that is compared with the limits. Default: `max`.",
-        ),
-        key("at_least", Limit, "The lowest value that passes. Default: no lower limit."),
-        key("at_most", Limit, "The highest value that passes. Default: no upper limit."),
-    ],
-);
 static EVENT: Spec = spec(
     "a logged event",
     &[

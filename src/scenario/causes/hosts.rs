@@ -2,6 +2,7 @@
 
 use super::{network, services};
 use crate::amounts::{clock, drawn};
+use crate::language::HostKeys;
 use crate::metrics::{CauseKind, Origin};
 use crate::{
     Boot, CrashedService, HostOutage, HostUnavailable, Inquiry, MissingAddress, Occurrence, Port,
@@ -63,7 +64,7 @@ fn unreachable(question: &Unreachable, inquiry: &mut Inquiry<'_>) {
             "{name} is overloaded: its queue was full, and it dropped requests until {}.",
             clock(at)
         );
-        let setting = inquiry.setting_in_file(inquiry.key_of(host, "cpu"));
+        let setting = inquiry.setting_in_file(inquiry.key_of(host, HostKeys::CPU));
         inquiry.stopped(host, CauseKind::Setting, "host.overloaded", summary).blame(setting);
     } else if host != from {
         let sender = inquiry.name(from);
@@ -168,7 +169,7 @@ fn is_slowed(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inq
 /// Explains why a host had not yet come up for the first time.
 fn explain_late_start(host: HostId, inquiry: &mut Inquiry<'_>) {
     let (plan, name) = (inquiry.view.plan, inquiry.name(host));
-    let boot = inquiry.key_of(host, "boot");
+    let boot = inquiry.key_of(host, HostKeys::BOOT);
     let earlier = [format!("{boot}=00:00")];
     let is_off = inquiry.view.world.host(host).state() == HostState::Off;
     let held_off = |it: &&crate::Occurrence| {
@@ -195,7 +196,8 @@ fn explain_late_start(host: HostId, inquiry: &mut Inquiry<'_>) {
         _ => {
             let takes = drawn(plan.group_of(host).boot_takes);
             let summary = format!("{name} had not finished booting, which takes {takes}.");
-            let settings = ["boot", "boot_takes"].map(|key| inquiry.key_of(host, key));
+            let settings =
+                [HostKeys::BOOT, HostKeys::BOOT_TAKES].map(|key| inquiry.key_of(host, key));
             let settings = settings.map(|path| inquiry.setting_in_file(path));
             let cause = inquiry.stopped(host, CauseKind::Timer, "host.booting", summary);
             cause.settings.extend(settings.into_iter().filter(|it| it.origin != [Origin::Default]));

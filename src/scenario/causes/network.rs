@@ -5,6 +5,7 @@
 
 use crate::amounts::{odds, time};
 use crate::document::{quoted, quoted_key};
+use crate::language::{MediumKeys, ScenarioKeys};
 use crate::metrics::CauseKind;
 use crate::{Inquiry, Occurrence, Plan, Port, Unreachable};
 use petgraph::unionfind::UnionFind;
@@ -281,18 +282,30 @@ pub(super) fn degraded(
         return true;
     }
     let subnets = ends.map(|end| &plan.subnets[end.subnet.index()]);
-    let subnets = subnets.into_iter().map(|it| ("subnet", &it.name, it.medium, None));
+    let subnets = subnets.into_iter().map(|it| (ScenarioKeys::SUBNET, &it.name, it.medium, None));
     let links = (0..).map(LinkId).zip(&plan.links);
-    let links = links.map(|(id, it)| ("link", &it.name, it.medium, Some(id)));
+    let links = links.map(|(id, it)| (ScenarioKeys::LINK, &it.name, it.medium, Some(id)));
     for (table, name, medium, link) in links.chain(subnets) {
         let counters = link.map_or([net.totals(); 2], |link| net.link_counters(link));
         let dropped = |cause| counters.iter().any(|it| it.dropped(cause) > 0);
         let (code, key, reason) = if is_heavy(medium.loss) && dropped(DropCause::Loss) {
-            ("network.loss", "loss", format!("loses {} of its packets", odds(medium.loss)))
+            (
+                "network.loss",
+                MediumKeys::LOSS,
+                format!("loses {} of its packets", odds(medium.loss)),
+            )
         } else if medium.delay.1 >= DELAY_MIN {
-            ("network.delay", "delay", format!("delays each by up to {}", time(medium.delay.1)))
+            (
+                "network.delay",
+                MediumKeys::DELAY,
+                format!("delays each by up to {}", time(medium.delay.1)),
+            )
         } else if medium.bandwidth_bits_per_s.is_some() && dropped(DropCause::QueueFull) {
-            ("network.congested", "bandwidth", "is so slow that its queue overflows".into())
+            (
+                "network.congested",
+                MediumKeys::BANDWIDTH,
+                "is so slow that its queue overflows".into(),
+            )
         } else {
             continue;
         };

@@ -5,6 +5,7 @@ use crate::actions::{
 };
 use crate::amounts::{between, clock, odds, time};
 use crate::document::quoted_key;
+use crate::language::ServiceKeys;
 use crate::metrics::CauseKind;
 use crate::{CrashedService, HostTarget, Inquiry, data_of};
 use winstorm_base::SimTime;
@@ -86,7 +87,7 @@ fn explain(host: HostId, service: &str, at_start: Option<bool>, inquiry: &mut In
     let missing = ValueTest::needed_by(spec).find(|need| !need.holds(system.registry()));
     let (code, key, reason, value) = if state == ProgramState::Starting && at_start.is_none() {
         let reason = format!("is still starting, which takes {}", between(spec.starts_in));
-        ("service.starting", "starts_in", reason, None)
+        ("service.starting", ServiceKeys::STARTS_IN, reason, None)
     } else if let Some(fault) = fault {
         let summary = format!("{subject} was stopped by {}.", inquiry.describe_fault(fault));
         inquiry.stopped(host, CauseKind::Event, "service.crashed", summary);
@@ -94,20 +95,20 @@ fn explain(host: HostId, service: &str, at_start: Option<bool>, inquiry: &mut In
     } else if let Some((at, mean)) = stopped.zip(spec.crashes_every) {
         let reason =
             format!("crashed at {}; it crashes every {} on average", clock(at), time(mean));
-        ("service.crashes", "crashes_every", reason, None)
+        ("service.crashes", ServiceKeys::CRASHES_EVERY, reason, None)
     } else if !spec.automatic && stopped.is_none() && at_start.is_none() {
         let reason = "was never started: it does not start automatically".into();
-        ("service.not-automatic", "automatic", reason, Some("true"))
+        ("service.not-automatic", ServiceKeys::AUTOMATIC, reason, Some("true"))
     } else if let Some(need) = &missing {
         let data = match &need.wanted {
             WantedData::Equals(data) => format!("is {}", data_of(data)),
             WantedData::Absent | WantedData::Present => "exists".into(),
         };
         let reason = format!("cannot start unless {} {data}", need.subject());
-        ("service.needs-value", "needs", reason, None)
+        ("service.needs-value", ServiceKeys::NEEDS, reason, None)
     } else if stopped.is_none() && !spec.start_fails.is_never() {
         let reason = format!("failed to start, as {} of its starts do", odds(spec.start_fails));
-        ("service.start-failed", "start_fails", reason, None)
+        ("service.start-failed", ServiceKeys::START_FAILS, reason, None)
     } else {
         return;
     };
@@ -117,7 +118,7 @@ fn explain(host: HostId, service: &str, at_start: Option<bool>, inquiry: &mut In
     let cause = inquiry.stopped(host, CauseKind::Setting, code, format!("{subject} {reason}."));
     cause.blame(setting).candidates.extend(candidate);
     // If another node has the value, the way by which it should have come is a cause of its own.
-    if let Some(test) = missing.filter(|_| key == "needs" && at_start.is_some()) {
+    if let Some(test) = missing.filter(|_| key == ServiceKeys::NEEDS && at_start.is_some()) {
         inquiry.ask(&MissingValue { host, test });
     }
 }

@@ -1,12 +1,16 @@
 //! Describes hosts for `check --expand`, one row per file entry.
 
 use super::amounts::{clock, drawn, signed, size, time};
+use crate::document::Table;
+use crate::language::HostKeys;
+use crate::lower::DEFAULT_CPU;
 use crate::plan::Plan;
 use crate::registry_file::RegistryFile;
 use crate::setup::Cells;
 use crate::types::{GroupRef, ParameterOverride};
 use crate::world_plan::{Boot, GroupPlan, HostPlan};
 use winstorm_base::SortedMap;
+use winstorm_language::Keys;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::{AdapterSpec, HostId};
 
@@ -101,7 +105,7 @@ fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
         lines.push(format!("clock drift {}", pair(group.clock.drift_ppb, super::amounts::ppm)));
     }
     let GroupPlan { cpu, disk, .. } = group;
-    if *cpu != GroupPlan::CPU {
+    if *cpu != *DEFAULT_CPU {
         let [registration, release, query, replication] =
             [cpu.registration, cpu.release, cpu.query, cpu.replication].map(time);
         lines.push(format!(
@@ -117,7 +121,7 @@ fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
             "disk: write {write}, read {read}, page {page}, sync {sync}, {capacity}"
         ));
     }
-    if group.boot_takes != GroupPlan::BOOT_TAKES {
+    if group.boot_takes != HostKeys::read(&Table::default()).boot_takes {
         lines.push(format!("boots in {}", drawn(group.boot_takes)));
     }
 }

@@ -2,8 +2,8 @@
 //! docker compose, Vagrant and Windows itself. A diagnostic for such a term suggests the equivalent
 //! key.
 
-use super::{Key, Kind, SCENARIO, Spec};
-use crate::grammar::{Synonyms, Vocabulary};
+use super::scenario::ScenarioKeys;
+use crate::grammar::{Key, Kind, Spec, Synonyms, Vocabulary};
 
 /// The aliases that are not specific to a protocol.
 const ALIASES: Synonyms = &[
@@ -207,8 +207,10 @@ pub fn tables_of(kind: &'static Kind) -> impl Iterator<Item = &'static Spec> {
 
 /// Returns every table of the language once, starting with the top level.
 pub fn all_tables(vocabulary: &Vocabulary) -> Vec<&'static Spec> {
-    let mut all = vec![&SCENARIO];
-    SCENARIO.all_keys(vocabulary).for_each(|key| add_tables(vocabulary, &key.kind, &mut all));
+    let mut all = vec![ScenarioKeys::SPEC];
+    ScenarioKeys::SPEC
+        .all_keys(vocabulary)
+        .for_each(|key| add_tables(vocabulary, &key.kind, &mut all));
     all
 }
 

@@ -1,32 +1,34 @@
 //! The keys of `[kb]`: the documented failure that a scenario reproduces, and the settings that
 //! distinguish its two sides.
 
-use super::Kind::*;
-use super::{Spec, key, required_key, spec};
+use crate::document::Item;
+use winstorm_language::{Keys, Spanned};
 
-pub(super) static KB: Spec = spec(
-    "a reproduced failure",
-    &[
-        required_key(
-            "article",
-            Text,
-            "The Knowledge Base article that reports the failure, such as `Q216585`.",
-        ),
-        key("also", List(&Text), "Further articles about the same failure. Default: none."),
-        required_key("affected", Text, "The product versions that have the failure."),
-        required_key("cured", Text, "The version or workaround that fixes the failure."),
-        required_key("symptom", Text, "The symptom that users or administrators see."),
-        required_key(
-            "cure",
-            List(&Text),
-            "Overrides of the form `path=value` that remove the failure from the affected part of \
-             the scenario.",
-        ),
-        required_key(
-            "harm",
-            List(&Text),
-            "Overrides of the form `path=value` that introduce the failure into the unaffected \
-             part of the scenario.",
-        ),
-    ],
-);
+/// The keys of the `[kb]` table.
+#[derive(Keys)]
+#[keys(table = "a reproduced failure")]
+pub struct KbKeys<'a> {
+    /// The Knowledge Base article that reports the failure, such as `Q216585`.
+    #[key(required)]
+    pub article: Spanned<'a, Option<&'a str>>,
+    /// Further articles about the same failure. Default: none.
+    #[key(kind = List(&Text))]
+    pub also: &'a [Item],
+    /// The product versions that have the failure.
+    #[key(required)]
+    pub affected: Option<&'a str>,
+    /// The version or workaround that fixes the failure.
+    #[key(required)]
+    pub cured: Option<&'a str>,
+    /// The symptom that users or administrators see.
+    #[key(required)]
+    pub symptom: Option<&'a str>,
+    /// Overrides of the form `path=value` that remove the failure from the affected part of the
+    /// scenario.
+    #[key(required)]
+    pub cure: Spanned<'a, Vec<String>>,
+    /// Overrides of the form `path=value` that introduce the failure into the unaffected part of
+    /// the scenario.
+    #[key(required)]
+    pub harm: Spanned<'a, Vec<String>>,
+}

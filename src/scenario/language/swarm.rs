@@ -1,53 +1,57 @@
 //! The keys of `[swarm]`.
 
-use super::Kind::*;
-use super::{Spec, key, required_key, spec};
+use crate::document::Item;
+use crate::parameters::keyword_enum;
+use winstorm_base::{Odds, SimDuration, SimTime};
+use winstorm_language::{Keys, Spanned};
 
-pub(super) static SWARM: Spec = spec(
-    "a swarm",
-    &[
-        required_key(
-            "heal_at",
-            Time,
-            "The time at which all faults heal and after which none starts. Expectations refer to \
-             it as `heal`.",
-        ),
-        key(
-            "odds",
-            Odds,
-            "The probability that a seed enables a given family of faults. Default: `50%`.",
-        ),
-        key("always", List(&Text), "The fault families that every seed enables. Default: none."),
-        key(
-            "budget",
-            List(&Table(&BUDGET)),
-            "Limits on the faults that the system is expected to survive. Default: no limits.",
-        ),
-        key(
-            "beyond",
-            Keyword(&["withhold", "safety-only"]),
-            "What happens if a fault would exceed a budget: `withhold` skips the fault, and \
-             `safety-only` injects it but lets only invariants and `never` expectations fail the \
-             run. Default: `withhold`.",
-        ),
-    ],
-);
+/// The keys of the `[swarm]` table.
+#[derive(Keys)]
+#[keys(table = "a swarm")]
+pub struct SwarmKeys<'a> {
+    /// The time at which all faults heal and after which none starts. Expectations refer to it as
+    /// `heal`.
+    #[key(required)]
+    pub heal_at: Spanned<'a, Option<SimTime>>,
+    /// The probability that a seed enables a given family of faults.
+    #[key(default = "50%")]
+    pub odds: Odds,
+    /// The fault families that every seed enables. Default: none.
+    #[key(kind = List(&Text))]
+    pub always: &'a [Item],
+    /// Limits on the faults that the system is expected to survive. Default: no limits.
+    #[key(kind = List(&Table(BudgetKeys::SPEC)))]
+    pub budget: &'a [Item],
+    /// What happens if a fault would exceed a budget: `withhold` skips the fault, and `safety-only`
+    /// injects it but lets only invariants and `never` expectations fail the run.
+    #[key(default = "withhold")]
+    pub beyond: Spanned<'a, BeyondBudget>,
+}
 
-static BUDGET: Spec = spec(
-    "a fault budget",
-    &[
-        key(
-            "hosts",
-            Hosts,
-            "The hosts whose faults count toward the budget. Default: every fault counts, \
-             whatever its target.",
-        ),
-        key(
-            "at_once",
-            Number(1, 1_000_000),
-            "The maximum number of these hosts that faults may affect at once. Without `hosts`, the \
-             maximum number of faults that may be active at once. Default: no limit.",
-        ),
-        key("lasts", Interval, "The maximum time for which a fault may last. Default: no limit."),
-    ],
-);
+/// The keys of a `[[swarm.budget]]` entry.
+#[derive(Keys)]
+#[keys(table = "a fault budget")]
+pub struct BudgetKeys<'a> {
+    /// The hosts whose faults count toward the budget. Default: every fault counts, whatever its
+    /// target.
+    #[key(kind = Hosts)]
+    pub hosts: Option<&'a Item>,
+    /// The maximum number of these hosts that faults may affect at once. Without `hosts`, the
+    /// maximum number of faults that may be active at once. Default: no limit.
+    #[key(range = 1..=1_000_000)]
+    pub at_once: Option<u64>,
+    /// The maximum time for which a fault may last. Default: no limit.
+    #[key(kind = Interval)]
+    pub lasts: Option<SimDuration>,
+}
+
+/// What happens to a fault that would exceed a budget.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum BeyondBudget {
+    /// The fault is skipped.
+    Withhold,
+    /// The fault is injected, and only invariants and `never` expectations can fail the run.
+    SafetyOnly,
+}
+
+keyword_enum! { BeyondBudget { "withhold" => Withhold, "safety-only" => SafetyOnly } }

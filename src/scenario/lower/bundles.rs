@@ -3,34 +3,41 @@
 //! separate entry.
 
 use super::PlanBuilder;
+use super::plan_builder::tables_in;
 use crate::diagnose::Diagnostic;
 use crate::document::{Entry, Item, Table, Toml};
-use crate::language::{EACH_OF, FAULT};
+use crate::language::{BackgroundKey, EACH_OF, FaultKeys};
 use crate::plan::Plan;
 use crate::types::{BundlePlan, BundleRef};
+use winstorm_language::{Keys, Spanned};
 
 /// Returns `true` if `entry` is a timing key, such as `at` or `lasts`. When such a key is written
 /// next to `each_of`, it applies to every listed fault or step that does not set the key itself.
 fn is_shared(entry: &Entry) -> bool {
-    FAULT.keys.iter().any(|key| key.name == entry.key && key.name != "label")
+    FaultKeys::KEYS.iter().any(|key| key.name == entry.key && key.name != FaultKeys::LABEL)
 }
 
 impl PlanBuilder<'_> {
-    /// Returns the entries of the scenario's `fault` or `step` list, as selected by `key`.
+    /// Returns the entries of `list`, which holds the scenario's faults or its steps.
     ///
     /// An entry with an `each_of` key is a bundle of several faults or steps, and is replaced by
     /// its members. Each member is returned with a reference to its bundle, and every other entry
     /// with `None`.
-    pub(super) fn expand_bundles(&mut self, key: &str) -> Vec<(Item, Option<BundleRef>)> {
+    pub(super) fn expand_bundles(
+        &mut self,
+        list: Spanned<'_, &[Item]>,
+    ) -> Vec<(Item, Option<BundleRef>)> {
+        let key = list.name;
         let mut all = Vec::new();
-        for (node, table) in self.listed(key) {
+        for node in tables_in(list) {
+            let table = node.keys();
             let Some(each) = table.get(EACH_OF) else {
                 all.push((node.clone(), None));
                 continue;
             };
             let bundle = BundleRef(self.plan.bundles.len() as u32);
-            let text = |key| table.text(key).map(str::to_string);
-            let (label, background) = (text("label").unwrap_or_default(), text("background"));
+            let label = table.text(FaultKeys::LABEL).unwrap_or_default().to_string();
+            let background = BackgroundKey::read(table).background;
             self.plan.bundles.push(BundlePlan { label, background });
             let parts = || each.items().iter().filter_map(Item::table);
             if each.items().is_empty() {
@@ -55,9 +62,10 @@ impl PlanBuilder<'_> {
     /// Derives the missing labels of bundles, once the labels of their members are known. Reports
     /// an explicit label that is already in use.
     pub(super) fn name_bundles(&mut self) {
-        let entries = self.listed("fault").into_iter().chain(self.listed("step"));
-        let bundles = entries.filter(|(_, table)| table.get(EACH_OF).is_some());
-        for (index, given) in bundles.map(|(_, table)| table.get("label")).enumerate() {
+        let entries = tables_in(self.scenario.fault).chain(tables_in(self.scenario.step));
+        let bundles = entries.map(Item::keys).filter(|table| table.get(EACH_OF).is_some());
+        for (index, table) in bundles.enumerate() {
+            let given = table.get(FaultKeys::LABEL);
             let label = match given {
                 Some(_) => self.plan.bundles[index].label.clone(),
                 None => default_label(&self.plan, BundleRef(index as u32)),
@@ -65,7 +73,7 @@ impl PlanBuilder<'_> {
             let taken = self.plan.bundles[..index].iter().any(|other| other.label == label)
                 || self.fault_labels.contains_key(&label)
                 || self.step_labels.contains_key(&label);
-            if let (true, Some(node)) = (taken, given) {
+            if taken && let Some(node) = given {
                 let message = format!("the label `{label}` is already in use");
                 self.out.refuse(node.span, message, "choose another label");
             }
@@ -100,9 +108,9 @@ fn inherits(part: &Table, whole: &Table, shared: &Entry) -> bool {
     let has = |key| part.get(key).is_some();
     match shared.key.as_str() {
         key if has(key) => false,
-        "at" => !has("between"),
-        "between" => !has("at"),
-        "until" => has("every") || whole.get("every").is_some(),
+        FaultKeys::AT => !has(FaultKeys::BETWEEN),
+        FaultKeys::BETWEEN => !has(FaultKeys::AT),
+        FaultKeys::UNTIL => has(FaultKeys::EVERY) || whole.get(FaultKeys::EVERY).is_some(),
         _ => true,
     }
 }

@@ -1,29 +1,32 @@
 //! Lowers expectations: what must hold, and when.
 
 use super::PlanBuilder;
+use super::metrics::METRIC_KEYWORD;
+use super::plan_builder::tables_in;
 use crate::check::has_key_or_misspelling;
 use crate::diagnose::{Basis, Diagnostic};
-use crate::document::{Item, Table};
+use crate::document::{Entry, Item, Table};
 use crate::expectation::{ExpectKind, ExpectPlan, Moment, Period};
-use crate::language::EXPECT;
+use crate::language::{ExpectKeys, ExpectKindKeys, ReachScope};
 use crate::limits::{Bounds, CountRange};
 use crate::parameters::Setting;
 use crate::types::Span;
-use crate::values;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_language::Spanned;
+use winstorm_language::{Keys, Spanned};
 
 impl PlanBuilder<'_> {
     pub(super) fn expects(&mut self) {
-        for (node, table) in self.listed("expect") {
+        for node in tables_in(self.scenario.expect) {
+            let table = node.keys();
+            let keys = ExpectKeys::read(table);
             let condition = self.read_first_keyword(table, |p| p.keywords.conditions);
-            let kind = self.expect_kind(node, table);
+            let kind = self.expect_kind(node, &keys);
             if let (Some(condition), Some((name, kind))) = (condition, kind) {
-                let lookups_min = table.count("lookups_min");
+                let lookups_min = keys.lookups_min.value;
                 if !condition.is_about_lookups() {
                     let hint = "this key applies only to conditions about lookups";
-                    self.misplaced(table, &["lookups_min"], hint);
+                    self.misplaced(&[keys.lookups_min.entry], hint);
                 }
                 let keyword = self.condition_keyword(table);
                 let expect = ExpectPlan { name, kind, condition, keyword, lookups_min };
@@ -38,40 +41,50 @@ impl PlanBuilder<'_> {
         known.find(|it| table.get(it).is_some()).unwrap_or_default()
     }
 
-    fn expect_kind(&mut self, node: &Item, table: &Table) -> Option<(String, ExpectKind)> {
-        if ["never", "always", "goal"].iter().any(|key| table.get(key).is_some()) {
-            self.misplaced(table, &["in"], "this key applies only to a `reach` expectation");
+    fn expect_kind(&mut self, node: &Item, keys: &ExpectKeys<'_>) -> Option<(String, ExpectKind)> {
+        let table = node.keys();
+        let ExpectKindKeys { never, always, goal, reach } = keys.kind;
+        if never.is_present() || always.is_present() || goal.is_present() {
+            self.misplaced(&[keys.scope.entry], "this key applies only to a `reach` expectation");
         }
-        if let Some(name) = table.text("goal") {
-            self.misplaced(table, &["from", "until"], "a goal uses `after`, `within` and `stays`");
-            return Some((name.to_string(), self.goal(node, table)?));
+        if let Some(name) = goal.value {
+            self.misplaced(
+                &[keys.from.entry, keys.until.entry],
+                "a goal uses `after`, `within` and `stays`",
+            );
+            return Some((name.to_string(), self.goal(node, keys)?));
         }
-        if !has_key_or_misspelling(self.plugins.vocabulary(), table, "goal", &EXPECT) {
+        if !has_key_or_misspelling(self.plugins.vocabulary(), table, goal.name, ExpectKeys::SPEC) {
             let hint = "this key applies only to a goal; use `from` and `until`";
-            self.misplaced(table, &["after", "within", "stays"], hint);
+            self.misplaced(&[keys.after.entry, keys.within.entry, keys.stays.entry], hint);
         }
-        if table.get("metric").is_some() {
-            self.misplaced(table, &["from", "until"], "a metric covers the whole run");
+        if table.get(METRIC_KEYWORD).is_some() {
+            self.misplaced(&[keys.from.entry, keys.until.entry], "a metric covers the whole run");
         }
-        let period = self.period(table);
-        let reach = match table.text("in") {
-            Some("some-run") => ExpectKind::ReachInSomeRun(period),
-            _ => ExpectKind::Reach(period),
+        let period = self.period(keys);
+        if let Some(name) = never.value {
+            return Some((name.to_string(), ExpectKind::Never(period)));
+        }
+        if let Some(name) = always.value {
+            return Some((name.to_string(), ExpectKind::Always(period)));
+        }
+        let kind = match keys.scope.value {
+            ReachScope::EveryRun => ExpectKind::Reach(period),
+            ReachScope::SomeRun => ExpectKind::ReachInSomeRun(period),
         };
-        let kinds = [ExpectKind::Never(period), ExpectKind::Always(period), reach];
-        let mut all = ["never", "always", "reach"].into_iter().zip(kinds);
-        all.find_map(|(key, kind)| Some((table.text(key)?.to_string(), kind)))
+        Some((reach?.to_string(), kind))
     }
 
     /// Reads `from` and `until`, and reports a period that is certain to be empty.
-    fn period(&mut self, table: &Table) -> Period {
-        let moment = |builder: &mut Self, key| table.get(key).and_then(|n| builder.moment(n));
-        let from = moment(self, "from").unwrap_or(Moment::At(SimTime::ZERO));
+    fn period(&mut self, keys: &ExpectKeys<'_>) -> Period {
+        let from = keys.from.item().and_then(|node| self.moment(node));
+        let from = from.unwrap_or(Moment::At(SimTime::ZERO));
         let end = SimTime::ZERO + self.plan.duration;
-        let until = moment(self, "until").unwrap_or(Moment::At(end));
+        let until = keys.until.item().and_then(|node| self.moment(node));
+        let until = until.unwrap_or(Moment::At(end));
         // A time after the end has already been reported.
         let is_reported = matches!(from, Moment::At(at) if at > end);
-        if let (Some(begins), Some(node)) = (self.time_bounds(from), table.get("from"))
+        if let (Some(begins), Some(node)) = (self.time_bounds(from), keys.from.item())
             && begins.earliest >= end
             && !is_reported
         {
@@ -79,7 +92,7 @@ impl PlanBuilder<'_> {
             self.out.refuse(node.span, message, format!("the run ends at {end}"));
         }
         if let (Some(begins), Some(ends)) = (self.time_bounds(from), self.time_bounds(until))
-            && let Some(node) = table.get("until")
+            && let Some(node) = keys.until.item()
             && ends.latest <= begins.earliest
             && !ends.repeats
         {
@@ -88,32 +101,32 @@ impl PlanBuilder<'_> {
         Period { from, until }
     }
 
-    /// Reports an error for each of `keys` that `table` contains.
-    fn misplaced(&mut self, table: &Table, keys: &[&str], hint: &str) {
-        for entry in table.entries.iter().filter(|entry| keys.contains(&&*entry.key)) {
-            self.out.refuse_literal(
-                entry.key_span,
-                format!("`{}` is not allowed here", entry.key),
-                hint,
-            );
+    /// Reports an error for each of `entries` that is present.
+    fn misplaced(&mut self, entries: &[Option<&Entry>], hint: &str) {
+        for entry in entries.iter().flatten() {
+            let message = format!("`{}` is not allowed here", entry.key);
+            self.out.refuse_literal(entry.key_span, message, hint);
         }
     }
 
-    fn goal(&mut self, node: &Item, table: &Table) -> Option<ExpectKind> {
+    fn goal(&mut self, node: &Item, keys: &ExpectKeys<'_>) -> Option<ExpectKind> {
         // Read `after` first, so that one error does not hide another.
-        let after = table.get("after").map_or(Some(Moment::At(SimTime::ZERO)), |n| self.moment(n));
-        let Some(within_node) = table.get("within") else {
+        let after = match keys.after.item() {
+            Some(after) => self.moment(after),
+            None => Some(Moment::At(SimTime::ZERO)),
+        };
+        let Some(within_node) = keys.within.item() else {
             let error =
                 Diagnostic::new(node.start(), "a goal needs a deadline").based_on(Basis::Literal);
             self.out.add(error.note("write within = \"30min\", and after = \"heal\" or a time"));
             return None;
         };
-        let within = within_node.parse(values::duration)?;
+        let within = keys.within.value?;
         let after = after?;
-        let stays = table.parse("stays", values::duration);
+        let stays = keys.stays.value;
         self.check_deadline(after, within + stays.unwrap_or(SimDuration::ZERO), within_node);
-        if table.get("metric").is_some() {
-            self.misplaced(table, &["goal"], "a metric covers the whole run; use `always`");
+        if node.keys().get(METRIC_KEYWORD).is_some() {
+            self.misplaced(&[keys.kind.goal.entry], "a metric covers the whole run; use `always`");
         }
         Some(ExpectKind::Goal { after, within, stays })
     }

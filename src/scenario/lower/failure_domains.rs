@@ -3,15 +3,20 @@
 
 use super::PlanBuilder;
 use crate::diagnose::Diagnostic;
-use crate::document::{Span, Table};
+use crate::document::Span;
 use crate::failure_domain::FailureDomainKind;
+use crate::language::HostKeys;
 use winstorm_sim::HostId;
 
 impl PlanBuilder<'_> {
-    /// Adds `host` to the failure domains that its entry `table` names.
-    pub(super) fn join_failure_domains(&mut self, host: HostId, table: &Table) {
+    /// Adds `host` to the failure domains that the `keys` of its entry name.
+    pub(super) fn join_failure_domains(&mut self, host: HostId, keys: &HostKeys<'_>) {
         for kind in FailureDomainKind::ALL {
-            if let Some(name) = table.text(kind.key()) {
+            let name = match kind {
+                FailureDomainKind::Switch => keys.switch,
+                FailureDomainKind::Power => keys.power,
+            };
+            if let Some(name) = name {
                 self.plan.failure_domains.add(kind, name.trim(), host);
             }
         }

@@ -5,52 +5,33 @@ use crate::check::has_key_or_misspelling;
 use crate::diagnose::{Basis, Diagnostic};
 use crate::document::{Item, Table, Toml};
 use crate::fault::{FaultPlan, FaultSchedule};
-use crate::grammar::Vocabulary;
-use crate::language::{FAULT, Kind, tables_of};
+use crate::grammar::{Kind, Vocabulary};
+use crate::language::{FaultEntryKeys, FaultKeys, TriggerKeys, WhenKey, tables_of};
 use crate::metrics::values::slug;
 use crate::types::FaultRef;
 use crate::values;
 use crate::{Fault, Trigger};
 use winstorm_base::SimTime;
+use winstorm_language::{Keys, Spanned};
 
 impl PlanBuilder<'_> {
     pub(super) fn faults(&mut self) {
-        for (node, bundle) in self.expand_bundles("fault") {
+        for (node, bundle) in self.expand_bundles(self.scenario.fault) {
             let table = node.table().expect("bundles expand to tables");
+            let FaultEntryKeys { fault: keys, exemption, .. } = FaultEntryKeys::read(table);
             self.current_span = node.span;
             let what = self.read_first_keyword(table, |p| p.keywords.faults);
-            let trigger = self.fault_trigger(&node, table, what.as_ref());
+            let trigger = self.fault_trigger(&node, &keys, what.as_ref());
             // A fault that is invalid may have been meant to wait for a message.
-            let waits = table.get("when").is_some()
+            let waits = keys.trigger.when.is_present()
                 || trigger.is_some()
                 || what.is_none() && has_nth(table);
-            let schedule = self.schedule(&node, table, waits);
-            let lasts = table.parse("lasts", values::range);
-            if let (Some(lasts), Some(node)) = (lasts, table.get("lasts")) {
-                if lasts.high.is_zero() {
-                    self.out.refuse_literal(
-                        node.span,
-                        "`lasts` is zero",
-                        "write a longer duration",
-                    );
-                }
-                self.check_duration_fits_run(lasts.low, node);
-                let begins = match schedule {
-                    Some(FaultSchedule::At(at) | FaultSchedule::Between(at, _)) => at,
-                    _ => SimTime::ZERO,
-                };
-                let end = SimTime::ZERO + self.plan.duration;
-                if begins < end && begins + lasts.low > end && lasts.low <= self.plan.duration {
-                    let heals = begins + lasts.low;
-                    let warning =
-                        Diagnostic::new(node.span, "this fault lasts beyond the end of the run");
-                    self.out
-                        .warn(warning.hint(format!("it would heal at {heals} at the earliest")));
-                }
-            }
-            let family = self.family(table);
+            let schedule = self.schedule(&node, &keys, waits);
+            let lasts = keys.lasts.value;
+            self.check_length(&keys, schedule.as_ref());
+            let family = self.family(table, &keys);
             let made = default_label(self.plugins.vocabulary(), table);
-            let label = table.text("label").map(str::to_string).unwrap_or(made);
+            let label = keys.label.value.map(str::to_string).unwrap_or(made);
             let (Some(mut what), Some(schedule)) = (what, schedule) else {
                 // Register the label anyway, so that an `after` that refers to it causes no second
                 // error.
@@ -61,11 +42,10 @@ impl PlanBuilder<'_> {
                 what.description += ", as is each later one";
             }
             self.check_image_time(what.image_at, &schedule, table);
-            let label = self.unique_label(label, table);
+            let label = self.unique_label(label, keys.label.item());
             self.plain_labels.insert(slug(&label), label.clone());
             self.fault_labels.insert(label.clone(), Some(FaultRef(self.plan.faults.len() as u32)));
-            let background = table.text("background").map(str::to_string);
-            let has_own_label = table.get("label").is_some();
+            let has_own_label = keys.label.is_present();
             let fault = FaultPlan {
                 label,
                 has_own_label,
@@ -74,10 +54,31 @@ impl PlanBuilder<'_> {
                 schedule,
                 trigger,
                 lasts,
-                background,
+                background: exemption.background,
                 bundle,
             };
             self.plan.faults.push(fault);
+        }
+    }
+
+    /// Checks that the `lasts` of a fault is not zero and fits into the run.
+    fn check_length(&mut self, keys: &FaultKeys<'_>, schedule: Option<&FaultSchedule>) {
+        let Some(lasts) = keys.lasts.value else { return };
+        let span = keys.lasts.span();
+        if lasts.high.is_zero() {
+            self.out.refuse_literal(span, "`lasts` is zero", "write a longer duration");
+        }
+        self.check_duration_fits_run(lasts.low, span);
+        let begins = match schedule {
+            Some(FaultSchedule::At(at) | FaultSchedule::Between(at, _)) => *at,
+            _ => SimTime::ZERO,
+        };
+        let end = SimTime::ZERO + self.plan.duration;
+        // A start or a length that exceeds the run on its own has been reported as an error.
+        if begins < end && begins + lasts.low > end && lasts.low <= self.plan.duration {
+            let heals = begins + lasts.low;
+            let warning = Diagnostic::new(span, "this fault lasts beyond the end of the run");
+            self.out.warn(warning.hint(format!("it would heal at {heals} at the earliest")));
         }
     }
 
@@ -93,7 +94,7 @@ impl PlanBuilder<'_> {
         if image.is_some_and(|image| image >= first) {
             let message = "the image must be taken before the fault begins";
             let hint = format!("the fault can begin at {first}");
-            self.out.refuse(table.inner("restore").span("image"), message, hint);
+            self.out.refuse(table.inner("restore").span("image"), message, hint); // TODO(55)
         }
     }
 
@@ -105,24 +106,19 @@ impl PlanBuilder<'_> {
     /// Makes a fault's label unique by appending a number if necessary.
     ///
     /// Labels are compared as they appear in metric names, which ignore case and punctuation. If a
-    /// duplicate label was written in the scenario rather than generated, an error is also
+    /// duplicate label was written at `node` rather than generated, an error is also
     /// reported.
-    fn unique_label(&mut self, label: String, table: &Table) -> String {
-        let node = table.get("label");
+    fn unique_label(&mut self, label: String, node: Option<&Item>) -> String {
         if let Some(node) = node.filter(|_| slug(&label).is_empty()) {
             let message = "a label must contain a letter or a digit";
             self.out.refuse_literal(node.span, message, "metrics are named after the label");
         }
         let Some(existing) = self.find_similar_label(&label) else { return label };
         if let Some(node) = node {
-            let hint = match existing == label {
-                true => "choose another label".to_string(),
-                false => {
-                    format!(
-                        "both would be `{}` in metric names; choose another label",
-                        slug(&label)
-                    )
-                }
+            let hint = if existing == label {
+                "choose another label".to_string()
+            } else {
+                format!("both would be `{}` in metric names; choose another label", slug(&label))
             };
             self.out.refuse_literal(
                 node.span,
@@ -130,7 +126,7 @@ impl PlanBuilder<'_> {
                 hint,
             );
         }
-        self.numbered_label("fault", label, |this, it| this.find_similar_label(it).is_none())
+        self.numbered_label("fault", label, |this, label| this.find_similar_label(label).is_none())
     }
 
     /// Returns the existing fault or step label that equals `label`, ignoring case and punctuation.
@@ -143,16 +139,19 @@ impl PlanBuilder<'_> {
     fn fault_trigger(
         &mut self,
         node: &Item,
-        table: &Table,
+        keys: &FaultKeys<'_>,
         what: Option<&Fault>,
     ) -> Option<Trigger> {
-        let (written, own) = (self.trigger(table), what.and_then(|it| it.trigger.clone()));
-        if let Some(span) = table.key_span("when").filter(|_| own.is_some()) {
+        let written = self.trigger(&keys.trigger);
+        let own = what.and_then(|fault| fault.trigger.clone());
+        if let Some(span) = keys.trigger.when.key_span()
+            && own.is_some()
+        {
             let hint = "remove `nth` to affect every matching message while the fault lasts";
             self.out.refuse_literal(span, "a fault cannot have both `when` and `nth`", hint);
         }
         let trigger = written.or(own)?;
-        if let Some(span) = table.key_span("every") {
+        if let Some(span) = keys.every.key_span() {
             let message = "a fault that waits for an event cannot repeat";
             self.out.refuse_literal(span, message, "write one fault for each value of `nth`");
         }
@@ -161,18 +160,26 @@ impl PlanBuilder<'_> {
     }
 
     /// Reads the times at which a fault begins or, if it `waits` for an event, begins to wait.
-    fn schedule(&mut self, node: &Item, table: &Table, waits: bool) -> Option<FaultSchedule> {
-        let at = self.legacy_start(table, "at");
-        let at_range = table.get("at").filter(|it| it.text().is_some_and(|it| it.contains("..")));
-        let start_range = table.get("between").or(at_range);
-        let between = start_range.and_then(|n| {
-            let range = n.parse(values::time_range)?;
-            self.check_within_run(range.1, n.span);
-            Some(range)
-        });
-        let every = table.parse("every", values::range);
-        let until = self.time(table, "until");
-        if let (Some(first), Some(second)) = (table.get("at"), table.get("between")) {
+    fn schedule(
+        &mut self,
+        node: &Item,
+        keys: &FaultKeys<'_>,
+        waits: bool,
+    ) -> Option<FaultSchedule> {
+        // `at` is either one time, or a range that means the same as `between`.
+        let at_text = keys.at.item().and_then(Item::text);
+        let time = at_text.and_then(|text| values::time(text).ok());
+        let at = self.start(Spanned { value: time, name: keys.at.name, entry: keys.at.entry });
+        let at_is_range = at_text.is_some_and(|text| text.contains(".."));
+        let between =
+            if at_is_range && !keys.between.is_present() { &keys.at } else { &keys.between };
+        if let Some(range) = &between.value {
+            self.check_within_run(*range.end(), between.span());
+        }
+        if let Some(until) = keys.until.value {
+            self.check_within_run(until, keys.until.span());
+        }
+        if let (Some(first), Some(second)) = (keys.at.item(), keys.between.item()) {
             let span = first.span.max(second.span);
             self.out.refuse_literal(
                 span,
@@ -180,30 +187,30 @@ impl PlanBuilder<'_> {
                 "remove one of them",
             );
         }
-        if let (Some(until_node), None) = (table.get("until"), table.get("every")) {
+        if keys.until.is_present() && !keys.every.is_present() {
             self.out.refuse_literal(
-                until_node.span,
+                keys.until.span(),
                 "`until` requires `every`",
                 "use `lasts` instead",
             );
         }
-        if let (Some(node), Some(every)) = (table.get("every"), every) {
-            if let Some(range) = start_range {
+        if let Some(every) = keys.every.value {
+            if let Some(range) = between.item() {
                 let message = "a repeating fault cannot start within a range of times";
                 let hint = "give `at` one time, and write `until` for the end of the repetition";
                 self.out.refuse_literal(range.span, message, hint);
             }
             if every.low.is_zero() {
                 self.out.refuse_literal(
-                    node.span,
+                    keys.every.span(),
                     "`every` must be greater than zero",
                     "write a longer interval",
                 );
             }
             let first = at.unwrap_or(SimTime::ZERO + every.low);
-            let until = until.unwrap_or(SimTime::ZERO + self.plan.duration);
+            let until = keys.until.value.unwrap_or(SimTime::ZERO + self.plan.duration);
             if until <= first {
-                let span = table.get("until").unwrap_or(node).span;
+                let span = keys.until.span_or(keys.every.span());
                 let message = "the repetition ends before it starts";
                 self.out.refuse_literal(
                     span,
@@ -213,15 +220,19 @@ impl PlanBuilder<'_> {
             }
             return Some(FaultSchedule::Every { first, every, until });
         }
-        if let Some((low, high)) = between {
-            return Some(FaultSchedule::Between(low, high));
+        if let Some(range) = &between.value {
+            return Some(FaultSchedule::Between(*range.start(), *range.end()));
         }
-        let is_given = |key| has_key_or_misspelling(self.plugins.vocabulary(), table, key, &FAULT);
-        if waits && table.get("at").is_none() {
+        let vocabulary = self.plugins.vocabulary();
+        let is_given =
+            |key| has_key_or_misspelling(vocabulary, node.keys(), key, FaultEntryKeys::SPEC);
+        if waits && !keys.at.is_present() {
             return Some(FaultSchedule::At(SimTime::ZERO));
         }
-        if !["at", "between", "every", "when"].into_iter().any(is_given) {
-            let note = "write at = \"09:00\", between = \"09:00..17:00\", every = \"2h\" or a trigger in `when`";
+        let start_keys = [FaultKeys::AT, FaultKeys::BETWEEN, FaultKeys::EVERY, WhenKey::WHEN];
+        if !start_keys.into_iter().any(is_given) {
+            let note = "write at = \"09:00\", between = \"09:00..17:00\", every = \"2h\" or a \
+                        trigger in `when`";
             let error = Diagnostic::new(node.start(), "this fault has no start time");
             self.out.add(error.note(note).based_on(Basis::Literal));
         }
@@ -229,13 +240,15 @@ impl PlanBuilder<'_> {
     }
 }
 
+/// Returns whether a table in `fault` counts events, as triggers and message faults can.
 fn has_nth(fault: &Table) -> bool {
-    fault.entries.iter().any(|entry| entry.node.keys().get("nth").is_some())
+    fault.entries.iter().any(|entry| entry.node.keys().get(TriggerKeys::NTH).is_some())
 }
 
 /// Derives a label from a fault's keyword and target, such as `power_cut wins-a`.
 pub(crate) fn default_label(vocabulary: &Vocabulary, table: &Table) -> String {
-    let Some(entry) = table.entries.iter().find(|e| !FAULT.is_common_key(&e.key)) else {
+    let Some(entry) = table.entries.iter().find(|e| !FaultEntryKeys::SPEC.is_common_key(&e.key))
+    else {
         return "fault".to_string();
     };
     let texts = |node: &Item| -> String {
@@ -249,8 +262,10 @@ pub(crate) fn default_label(vocabulary: &Vocabulary, table: &Table) -> String {
         None => texts(&entry.node),
         Some(inner) => {
             // Use only the keys whose values are names.
-            let tables =
-                FAULT.find(vocabulary, &entry.key).into_iter().flat_map(|key| tables_of(&key.kind));
+            let tables = FaultEntryKeys::SPEC
+                .find(vocabulary, &entry.key)
+                .into_iter()
+                .flat_map(|key| tables_of(&key.kind));
             let keys = tables.flat_map(|table| table.keys);
             let keys = keys.filter(|key| {
                 matches!(key.kind, Kind::Hosts | Kind::Ref(_) | Kind::Refs(_) | Kind::Text)

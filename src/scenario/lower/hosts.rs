@@ -1,28 +1,33 @@
 //! Lowers hosts: expands templates, assigns addresses, and collects the settings that the hosts of
 //! an entry share into groups.
 
+use super::hardware::{DEFAULT_CPU, clock_plan, cpu_config, disk_params};
 use super::interfaces::extra_adapters;
 use super::name_map::NameMap;
 use super::{AddressOwner, PlanBuilder};
 use crate::diagnose::{Basis, Diagnostic};
 use crate::document::{Entry, Item, Table, Toml};
 use crate::expand::{ExpandedName, expand, label};
-use crate::language::{CPU_PARAMETERS, DISK_PARAMETERS};
+use crate::language::{HostKeys, PROFILES};
 use crate::plugins::Plugins;
 use crate::types::{GroupRef, Span};
 use crate::values;
-use crate::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
+use crate::world_plan::{Boot, GroupPlan, HostPlan, HostProfile};
 use std::iter::successors;
 use std::net::Ipv4Addr;
+use std::ops::RangeInclusive;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SortedMap, TimerPhase, sort_by_key};
+use winstorm_language::Keys;
 use winstorm_sim::HostId;
-use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NameError, NetbiosName, Suffix};
 
 /// The number of errors after which the remaining hosts of a template are skipped.
 const TEMPLATE_ERRORS_MAX: usize = 1000;
+
+/// The host key with which the plugin for external programs installs one.
+const PROGRAM_KEYWORD: &str = "program";
 
 /// The overrides of one host entry. Each name maps to the index of the first entry that overrides
 /// it, and of the second if there is one.
@@ -31,7 +36,7 @@ type Overrides = NameMap<(usize, Option<usize>)>;
 impl PlanBuilder<'_> {
     pub(super) fn hosts(&mut self) {
         let members = self.overrides();
-        for (index, entry) in self.named("host").iter().enumerate() {
+        for (index, entry) in self.scenario.host.entries.iter().enumerate() {
             if self.host_entries[index].parent.is_some() {
                 continue;
             }
@@ -40,21 +45,23 @@ impl PlanBuilder<'_> {
                 self.out.refuse_literal(entry.key_span, "a host name cannot contain `*`", hint);
                 continue;
             }
-            let count = entry.node.keys().count("count");
-            let wanted = count.and_then(|it| usize::try_from(it).ok()).unwrap_or(usize::MAX).max(1);
+            let mut keys = HostKeys::read(entry.node.keys());
+            let wanted = keys.count.value.unwrap_or(usize::MAX);
             let Some(mut names) = self.template(&entry.key, wanted, entry.key_span) else {
                 continue;
             };
-            let Some(table) = entry.node.table() else { continue };
-            if count > Some(names.len() as u64) {
+            if entry.node.table().is_none() {
+                continue;
+            }
+            if keys.count.value > Some(names.len()) {
                 let hosts = pluralize(names.len() as u64, "host");
                 let message = format!("`{}` defines only {hosts}", entry.key);
                 let hint = "lower `count`, or extend the template";
-                self.out.refuse_literal(table.span("count"), message, hint);
+                self.out.refuse_literal(keys.count.span(), message, hint);
             }
             // A missing or unknown subnet has been reported. Fall back to any subnet, so that the
             // host's name still resolves.
-            let subnet = self.primary_subnet(table);
+            let subnet = self.primary_subnet(&keys);
             let subnet = subnet.or((!self.plan.subnets.is_empty()).then_some(SubnetId(0)));
             let Some(subnet) = subnet else { continue };
             self.drop_overlapping_names(entry, &mut names);
@@ -63,19 +70,25 @@ impl PlanBuilder<'_> {
             let errors_before = self.out.len();
             let count = names.len();
             self.plan.hosts.reserve(count);
+            let mut current_entry = index;
             for made in names {
                 if self.out.len() >= errors_before + TEMPLATE_ERRORS_MAX {
                     break;
                 }
                 let own = self.innermost_entry(&members, index, &made.name);
                 let merged = self.host_entry(own).expect("the index is that of an entry");
+                // A template can have a million hosts, so their keys are not read for each one.
+                if own != current_entry {
+                    keys = HostKeys::read(merged.node.keys());
+                    current_entry = own;
+                }
                 let is_shared = self.group_entries.last() == Some(&own)
                     && self.plan.groups.last().is_some_and(|group| !group.is_individual);
                 if !is_shared {
-                    self.plan.groups.push(group(self.plugins, entry, merged.node.keys()));
+                    self.plan.groups.push(group(self.plugins, entry, merged.node.keys(), &keys));
                     self.group_entries.push(own);
                 }
-                self.add_host(merged, made, count, subnet);
+                self.add_host(merged, &keys, made, count, subnet);
             }
             let is_split = self.plan.groups.len() > first_group + 1;
             for hosts in self.plan.world.hosts[first_host..].chunk_by(|a, b| a.group == b.group) {
@@ -94,7 +107,7 @@ impl PlanBuilder<'_> {
     /// Returns the overrides of each entry that has any, by the index of that entry.
     fn overrides(&self) -> SortedMap<usize, Overrides> {
         let mut all = SortedMap::<_, Overrides>::new();
-        for (index, entry) in self.named("host").iter().enumerate() {
+        for (index, entry) in self.scenario.host.entries.iter().enumerate() {
             let Some(parent) = self.host_entries[index].parent else { continue };
             let overrides = all.entry(parent).or_default();
             for made in expand(&entry.key).unwrap_or_default() {
@@ -127,7 +140,7 @@ impl PlanBuilder<'_> {
         index: usize,
         name: &str,
     ) -> usize {
-        let entries = self.named("host");
+        let entries = &self.scenario.host.entries;
         let Some(&(first, second)) = members.get(&index).and_then(|it| it.get(name)) else {
             return index;
         };
@@ -141,8 +154,8 @@ impl PlanBuilder<'_> {
     }
 
     /// Resolves the first subnet in a host's `on`.
-    fn primary_subnet(&mut self, table: &Table) -> Option<SubnetId> {
-        let node = table.get("on")?;
+    fn primary_subnet(&mut self, keys: &HostKeys<'_>) -> Option<SubnetId> {
+        let node = keys.on.item()?;
         if node.items().is_empty() {
             self.out.refuse_literal(node.span, "`on` is empty", "name at least one subnet");
         }
@@ -155,30 +168,38 @@ impl PlanBuilder<'_> {
         self.out.refuse(span, error.to_string(), format!("set `computer` to {other} name"));
     }
 
-    fn add_host(&mut self, entry: &Entry, made: ExpandedName, count: usize, subnet: SubnetId) {
+    fn add_host(
+        &mut self,
+        entry: &Entry,
+        keys: &HostKeys<'_>,
+        made: ExpandedName,
+        count: usize,
+        subnet: SubnetId,
+    ) {
         let (table, group) = (entry.node.keys(), GroupRef(self.plan.groups.len() as u32 - 1));
         if !self.check_name_is_free(&made.name, entry.key_span) {
             return;
         }
-        let written = table.text("computer").map(|text| text.replace("{n}", &made.number));
+        let written = keys.computer.value.map(|text| text.replace("{n}", &made.number));
         let (written, page) = (written.as_ref().unwrap_or(&made.name), self.plan.code_page);
         let name = NetbiosName::new_in(written, Suffix::SERVER, page);
         let computer = name.as_ref().map_or_else(|_| written.clone(), |name| name.text_in(page));
-        let span = || table.span_or("computer", entry.key_span);
+        let span = keys.computer.span_or(entry.key_span);
         let host = HostId(self.plan.hosts.len() as u32);
         let first_user = *self.hosts_by_computer.or_insert(&computer, host);
         if let Err(error) = name {
-            self.refuse_computer_name(span(), &error);
+            self.refuse_computer_name(span, &error);
         } else if first_user != host {
             let other = self.plan.name_of(first_user);
             let message = format!("the computer name {computer} is already used by host `{other}`");
             let hint = if count > 1 { "include {n} in the name" } else { "choose another name" };
-            self.out.refuse(span(), message, hint);
+            self.out.refuse(span, message, hint);
         }
-        let boot = match table.get("boot") {
+        let boot = match keys.boot.item() {
             Some(node) if node.text() == Some("off") => Boot::Off,
             Some(node) => {
-                let (low, high) = node.parse(values::time_range).unwrap_or_default();
+                let (low, high) =
+                    keys.boot.value.clone().map(RangeInclusive::into_inner).unwrap_or_default();
                 self.check_within_run(high, node.span);
                 Boot::Between { low, high }
             }
@@ -187,7 +208,7 @@ impl PlanBuilder<'_> {
         self.hosts_by_name.or_insert(&made.name, host);
         let plan = HostPlan::new(made.name, group, subnet, Ipv4Addr::UNSPECIFIED);
         self.plan.hosts.push(HostPlan { computer, boot, ..plan });
-        self.join_failure_domains(host, table);
+        self.join_failure_domains(host, keys);
         self.plugins.setups().for_each(|setup| setup.read_host(self, host, table, &made.number));
     }
 
@@ -223,12 +244,13 @@ impl PlanBuilder<'_> {
     }
 
     fn assign_written_addresses(&mut self, table: &Table, hosts: &[HostId]) {
-        let Some(node) = table.get("address") else { return };
-        let addresses = self.addresses_for_hosts(node, hosts.len(), table.get("count").is_some());
+        let keys = HostKeys::read(table);
+        let Some(node) = keys.address else { return };
+        let addresses = self.addresses_for_hosts(node, hosts.len(), keys.count.is_present());
         for (host, address) in hosts.iter().map(|host| host.index()).zip(addresses) {
             let (subnet, owner) = self.owner_of(host);
             // If `on` names the host's subnet, no other key of the host can have caused an error.
-            let on = table.items("on").first().and_then(Item::text);
+            let on = keys.on.value.first().and_then(Item::text);
             let is_certain = on.is_some_and(|name| self.subnet_named(name) == Some(subnet));
             let basis = if is_certain { Basis::Nearby } else { Basis::Around };
             if !self.take_address_based_on(subnet, address, owner, node.span, basis) {
@@ -240,8 +262,8 @@ impl PlanBuilder<'_> {
 
     /// Checks the entry `index`, which overrides members of a template.
     fn check_member(&mut self, index: usize, has_no_hosts: bool) {
-        let Entry { key, key_span, node } = &self.named("host")[index];
-        if let Some(span) = node.keys().key_span("count") {
+        let Entry { key, key_span, node } = &self.scenario.host.entries[index];
+        if let Some(span) = node.keys().key_span(HostKeys::COUNT) {
             let message = "`count` cannot be overridden for members of a template";
             self.out.refuse_literal(span, message, "set it in the template's own table");
         }
@@ -259,23 +281,29 @@ impl PlanBuilder<'_> {
         let mut changes = Vec::new();
         for (index, parent, hosts) in members {
             self.check_member(*index, hosts.is_empty());
-            let [merged, inherited] =
-                [index, parent].map(|it| self.host_entry(*it).expect("both are entries"));
-            let (own, inherited) =
-                (self.host_entries[*index].own, extra_adapters(inherited.node.keys()));
-            let adapters = extra_adapters(merged.node.keys()).into_iter().map(|(name, ..)| name);
-            let kept = Vec::from_iter(adapters.filter(|name| {
-                own.inner("also_on").get(name).is_none() && inherited.iter().any(|it| it.0 == *name)
-            }));
+            let own = self.host_entries[*index].own;
+            let merged = self.host_entry(*index).expect("the member is an entry");
+            let parent = self.host_entry(*parent).expect("the parent is an entry");
+            let inherited = extra_adapters(&HostKeys::read(parent.node.keys()));
+            let mut kept = Vec::new();
+            for adapter in extra_adapters(&HostKeys::read(merged.node.keys())) {
+                let has_new_address = own.inner(HostKeys::ALSO_ON).get(adapter.subnet).is_some();
+                if !has_new_address && inherited.iter().any(|old| old.subnet == adapter.subnet) {
+                    kept.push(adapter.subnet);
+                }
+            }
             self.release_addresses(own, merged, hosts, &kept);
-            changes.extend((!hosts.is_empty()).then_some((own, merged, hosts, kept)));
+            if !hosts.is_empty() {
+                changes.push((own, merged, hosts, kept));
+            }
         }
         for (own, merged, hosts, kept) in &changes {
             self.assign_written_addresses(own, hosts);
             self.interfaces(merged.node.keys(), hosts, true, kept);
         }
         for (own, merged, hosts, kept) in &changes {
-            let is_automatic = own.get("address").is_none() && !self.is_leased(merged.node.keys());
+            let is_automatic =
+                own.get(HostKeys::ADDRESS).is_none() && !self.is_leased(merged.node.keys());
             for host in hosts.iter().map(|host| host.index()).filter(|_| is_automatic) {
                 let (subnet, owner) = self.owner_of(host);
                 if self.plan.hosts[host].address.is_unspecified()
@@ -291,12 +319,13 @@ impl PlanBuilder<'_> {
     /// Moves `hosts` to the subnet of the override `own`, and releases the addresses that the
     /// override replaces. `kept` names the subnets of the additional adapters that do not change.
     fn release_addresses(&mut self, own: &Table, merged: &Entry, hosts: &[HostId], kept: &[&str]) {
-        let subnet = self.primary_subnet(own);
+        let own = HostKeys::read(own);
+        let subnet = self.primary_subnet(&own);
         let kept = Vec::from_iter(kept.iter().filter_map(|name| self.subnet_named(name)));
-        let is_replaced = own.get("address").is_some() || self.is_leased(merged.node.keys());
+        let is_replaced = own.address.is_some() || self.is_leased(merged.node.keys());
         for host in hosts {
             let plan = &mut self.plan.hosts[host.index()];
-            let removed = plan.interfaces.extract_if(.., |it| !kept.contains(&it.subnet));
+            let removed = plan.interfaces.extract_if(.., |adapter| !kept.contains(&adapter.subnet));
             let mut released = Vec::from_iter(removed.map(|adapter| adapter.address));
             let moves_to = subnet.filter(|subnet| *subnet != plan.subnet);
             if moves_to.is_some() || is_replaced {
@@ -305,7 +334,7 @@ impl PlanBuilder<'_> {
             plan.subnet = moves_to.unwrap_or(plan.subnet);
             if plan.interfaces.iter().any(|adapter| adapter.subnet == plan.subnet) {
                 let message = format!("host `{}` is already attached to this subnet", plan.name);
-                let span = own.span_or("on", merged.key_span);
+                let span = own.on.span_or(merged.key_span);
                 self.out.refuse(span, message, "override `also_on` as well");
             }
             for address in released {
@@ -316,7 +345,7 @@ impl PlanBuilder<'_> {
     }
 
     fn is_leased(&self, host: &Table) -> bool {
-        self.obtains_address(host) && host.get("address").is_none()
+        self.obtains_address(host) && host.get(HostKeys::ADDRESS).is_none()
     }
 
     fn obtains_address(&self, host: &Table) -> bool {
@@ -382,14 +411,14 @@ impl PlanBuilder<'_> {
         }
         for (table, hosts) in templates {
             let obtains_address = self.obtains_address(table);
-            hosts
-                .iter()
-                .for_each(|it| self.plan.hosts[it.index()].obtains_address = obtains_address);
+            for host in hosts {
+                self.plan.hosts[host.index()].obtains_address = obtains_address;
+            }
         }
         // Skip hosts with an explicit address (any failure has been reported) and hosts that obtain
         // one at run time.
         let is_automatic =
-            |host: &Table| host.get("address").is_none() && !self.obtains_address(host);
+            |host: &Table| host.get(HostKeys::ADDRESS).is_none() && !self.obtains_address(host);
         let entries = Vec::from_iter(templates.iter().filter(|(host, _)| is_automatic(host)));
         let mut full: Vec<bool> = vec![false; self.plan.subnets.len()];
         for &host in entries.into_iter().flat_map(|(_, hosts)| hosts) {
@@ -413,27 +442,26 @@ impl PlanBuilder<'_> {
 }
 
 /// Reads the settings that all hosts of one `host` entry in the scenario share. The registry
-/// contents and programs are left empty, to be filled in later.
-pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPlan {
-    let clock = table.inner("clock");
+/// contents and programs are left empty, to be filled in later. `keys` are those of `table`.
+pub(super) fn group(
+    plugins: &Plugins,
+    entry: &Entry,
+    table: &Table,
+    keys: &HostKeys<'_>,
+) -> GroupPlan {
+    // An external program runs on Linux, so the limits of Windows do not apply to its keys.
+    let runs_program = table.get(PROGRAM_KEYWORD).is_some();
+    let version = if runs_program { "samba" } else { keys.profile.unwrap_or(PROFILES[0]) };
     GroupPlan {
         template: entry.key.clone(),
         name: entry.key.clone(),
         label: label(&entry.key),
-        // An external program runs on Linux, so the limits of Windows do not apply to its keys.
-        profile: profile(
-            table.get("program").map(|_| "samba").or(table.text("profile")).unwrap_or("nt40"),
-        ),
-        clock: ClockPlan {
-            offset_ns: clock.parse("offset", values::signed_range).unwrap_or_default(),
-            drift_ppb: clock.parse("drift", values::drift_range).unwrap_or_default(),
-        },
-        cpu: CPU_PARAMETERS.read(Some(table.inner("cpu")), GroupPlan::CPU),
-        disk: DISK_PARAMETERS.read(Some(table.inner("disk")), DiskParams::default()),
-        boot_takes: table.parse("boot_takes", values::range).unwrap_or(GroupPlan::BOOT_TAKES),
-        timer_phase: table
-            .parse("timer_phase", values::duration)
-            .map(|elapsed| TimerPhase { elapsed }),
+        profile: profile(version),
+        clock: keys.clock.as_ref().map(clock_plan).unwrap_or_default(),
+        cpu: keys.cpu.value.as_ref().map_or(*DEFAULT_CPU, cpu_config),
+        disk: keys.disk.value.as_ref().map(disk_params).unwrap_or_default(),
+        boot_takes: keys.boot_takes,
+        timer_phase: keys.timer_phase.value.map(|elapsed| TimerPhase { elapsed }),
         is_individual: plugins.describe_entry(table).is_individual,
         are_clients: false,
         use_servers: false,
@@ -447,7 +475,7 @@ impl HostProfile {
     /// Returns each value of a host's `profile` key, starting with the default, together with the
     /// result of `settings` for it. Profiles for which `settings` returns `None` are skipped.
     pub fn map_all<P>(settings: fn(&str, HostProfile) -> Option<P>) -> Vec<(&'static str, P)> {
-        let names = crate::language::PROFILES.iter();
+        let names = PROFILES.iter();
         names.filter_map(|&name| Some((name, settings(name, profile(name))?))).collect()
     }
 }

@@ -3,55 +3,56 @@
 
 use super::PlanBuilder;
 use crate::diagnose::Diagnostic;
-use crate::document::{Item, Table};
+use crate::document::{Entry, Table};
 use crate::expand::overlaps;
+use crate::language::{HostKeys, MediumKeys, ScenarioKeys};
 use crate::paths::split_path;
 use crate::world_plan::{Boot, HostPlan};
+use winstorm_language::Keys;
 use winstorm_sim::HostId;
 
 impl<'a> PlanBuilder<'a> {
     pub(super) fn warn_ineffective_keys(&mut self) {
-        for kind in ["subnet", "link"] {
+        for kind in [ScenarioKeys::SUBNET, ScenarioKeys::LINK] {
             for entry in self.named(kind) {
                 let Some(table) = entry.node.table() else { continue };
-                for (key, needs, why) in [
-                    ("queue", "bandwidth", "packets are queued only if `bandwidth` is set"),
-                    ("reorder_by", "reorder", "packets are held back only if `reorder` is set"),
-                ] {
-                    if table.get(needs).is_none()
-                        && !self.is_varied(&format!("{kind}.{}", entry.key))
-                    {
-                        self.legacy_warn_no_effect(table, key, why);
-                    }
+                if self.is_varied(&format!("{kind}.{}", entry.key)) {
+                    continue;
+                }
+                let keys = MediumKeys::read(table);
+                if !keys.bandwidth.is_present() {
+                    let why = "packets are queued only if `bandwidth` is set";
+                    self.warn_no_effect(keys.queue.entry, why);
+                }
+                if !keys.reorder.is_present() {
+                    let why = "packets are held back only if `reorder` is set";
+                    self.warn_no_effect(keys.reorder_by.entry, why);
                 }
             }
         }
         for (host, table) in self.unchanging_hosts() {
+            let keys = HostKeys::read(table);
             let HostPlan { name, has_server, .. } = self.plan.hosts[host.index()].clone();
             if !has_server && !self.plan.has_registry(host) {
-                self.legacy_warn_no_effect(
-                    table,
-                    "disk",
-                    &format!("`{name}` never writes to its disk"),
-                );
+                self.warn_no_effect(keys.disk.entry, &format!("`{name}` never writes to its disk"));
             }
             if !has_server {
                 let why = format!("`{name}` runs no server, and only servers use processor time");
-                self.legacy_warn_no_effect(table, "cpu", &why);
+                self.warn_no_effect(keys.cpu.entry, &why);
             }
             let own = &self.plan.hosts[host.index()];
             if !own.has_timers() {
                 let why = format!("`{name}` is neither a server nor a cluster node");
-                self.legacy_warn_no_effect(table, "timer_phase", &why);
+                self.warn_no_effect(keys.timer_phase.entry, &why);
             } else if own.boot == Boot::Off {
                 let why = "the timers of a host that a step boots follow that boot";
-                self.legacy_warn_no_effect(table, "timer_phase", why);
+                self.warn_no_effect(keys.timer_phase.entry, why);
             }
         }
     }
 
     /// Warns that the key of `entry` has no effect, if the scenario has that key.
-    pub fn warn_no_effect(&mut self, entry: Option<&crate::document::Entry>, why: &str) {
+    pub fn warn_no_effect(&mut self, entry: Option<&Entry>, why: &str) {
         if let Some(entry) = entry {
             let message = format!("`{}` has no effect: {why}", entry.key);
             self.out.warn(Diagnostic::new(entry.key_span, message));
@@ -74,7 +75,7 @@ impl<'a> PlanBuilder<'a> {
             let names_member = |text: &str| {
                 let path = split_path(0, text.split_once('=').map_or(text, |(path, _)| path));
                 let [(top, _), (name, _), ..] = &path[..] else { return false };
-                top == "host" && overlaps(name, template)
+                top == ScenarioKeys::HOST && overlaps(name, template)
             };
             !self.any_varied_path(&names_member)
         });
@@ -92,9 +93,12 @@ impl<'a> PlanBuilder<'a> {
 
     /// Returns `true` if `wanted` accepts a path, or a `path=value` string, of any variant.
     fn any_varied_path(&self, wanted: &dyn Fn(&str) -> bool) -> bool {
-        let kb = ["cure", "harm"].into_iter().flat_map(|key| self.root.inner("kb").items(key));
-        ["vary", "small"].iter().any(|key| has_key(self.root.inner(key), wanted))
-            || kb.filter_map(Item::text).any(wanted)
+        let ScenarioKeys { vary, small, kb, .. } = self.scenario;
+        if has_key(vary, wanted) || small.is_some_and(|small| has_key(small.keys(), wanted)) {
+            return true;
+        }
+        let Some(kb) = kb else { return false };
+        kb.cure.value.iter().chain(&kb.harm.value).any(|assignment| wanted(assignment))
     }
 }
 

@@ -5,10 +5,12 @@ use super::hosts::group;
 use crate::document::{Entry, Table};
 use crate::installed::{InstalledPlan, InstalledService};
 use crate::keyword::KeywordSelector;
+use crate::language::HostKeys;
 use crate::service_description::ServiceDescription;
 use crate::setup::ReadPass;
 use crate::types::{DurationRange, GroupRef};
 use crate::world_plan::{GroupPlan, HostPlan};
+use winstorm_language::Keys;
 use winstorm_sim::{AdapterSpec, HostId};
 
 impl PlanBuilder<'_> {
@@ -24,7 +26,8 @@ impl PlanBuilder<'_> {
         let attached = self.plan.routers[router as usize].attached.clone();
         let (&(subnet, address), more) = attached.split_first()?;
         let boot_takes = DurationRange::default();
-        self.plan.groups.push(GroupPlan { boot_takes, ..group(self.plugins, entry, table) });
+        let defaults = group(self.plugins, entry, table, &HostKeys::read(&Table::default()));
+        self.plan.groups.push(GroupPlan { boot_takes, ..defaults });
         // No host entry defines this group.
         self.group_entries.push(usize::MAX);
         let interface = |&(subnet, address): &_| AdapterSpec { subnet, address, bound: true };
@@ -43,7 +46,7 @@ impl PlanBuilder<'_> {
     /// Reads the services that the scenario installs on hosts and routers. Call this only after
     /// everything that a service can refer to has been read.
     pub(super) fn installed(&mut self) {
-        let routers = self.named("router");
+        let routers = &self.scenario.router.entries;
         let of_routers = Vec::from_iter(routers.iter().map(|entry| self.host_of_router(entry)));
         for (table, hosts) in self.hosts_by_entry() {
             self.installed_on(table, |p| p.keywords.hosts, hosts);

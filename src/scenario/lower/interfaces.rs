@@ -3,13 +3,24 @@
 use super::{AddressOwner, PlanBuilder};
 use crate::diagnose::Basis;
 use crate::document::{Item, Span, Table, text_node};
+use crate::language::HostKeys;
 use crate::values;
 use std::net::Ipv4Addr;
+use winstorm_language::Keys;
 use winstorm_sim::{AdapterSpec, HostId};
 
 /// The maximum number of additional network adapters per host. No computer of the simulated era had
 /// slots for this many.
 const INTERFACES_MAX: usize = 16;
+
+/// An additional adapter, as a host entry describes it.
+pub(super) struct ExtraAdapter<'a> {
+    /// The name of the subnet.
+    pub subnet: &'a str,
+    /// The location of that name.
+    span: Span,
+    address: Option<&'a Item>,
+}
 
 impl PlanBuilder<'_> {
     /// Adds the extra network adapters that hosts list under `also_on`, or after the first
@@ -26,10 +37,11 @@ impl PlanBuilder<'_> {
         given: bool,
         kept: &[&str],
     ) {
-        let wanted = extra_adapters(table);
+        let keys = HostKeys::read(table);
+        let wanted = extra_adapters(&keys);
         if wanted.len() > INTERFACES_MAX {
             let message = format!("a host cannot have {} adapters", wanted.len() + 1);
-            let span = table.span_or("also_on", table.span("on"));
+            let span = keys.also_on.map_or(keys.on.span(), |also_on| also_on.span);
             self.out.refuse_literal(
                 span,
                 message,
@@ -37,14 +49,15 @@ impl PlanBuilder<'_> {
             );
             return;
         }
-        for (name, span, address) in wanted {
-            if address.is_some() == given && !kept.contains(&name) {
-                self.interface(hosts, name, span, address);
+        for adapter in wanted {
+            if adapter.address.is_some() == given && !kept.contains(&adapter.subnet) {
+                self.interface(hosts, adapter);
             }
         }
     }
 
-    fn interface(&mut self, hosts: &[HostId], name: &str, span: Span, address: Option<&Item>) {
+    fn interface(&mut self, hosts: &[HostId], adapter: ExtraAdapter<'_>) {
+        let ExtraAdapter { subnet: name, span, address } = adapter;
         let Some(subnet) = self.subnet(&text_node(name, span)) else { return };
         let start = address.and_then(|node| node.parse(values::address));
         for (n, host) in hosts.iter().map(|host| host.index()).enumerate() {
@@ -71,14 +84,22 @@ impl PlanBuilder<'_> {
     }
 }
 
-/// Returns the additional adapters of a host entry: the name of the subnet, the location of that
-/// name, and the address if one is given.
-pub(super) fn extra_adapters(table: &Table) -> Vec<(&str, Span, Option<&Item>)> {
-    let addressed = table.inner("also_on");
-    let further = table.items("on").iter().skip(1);
-    let further = further.filter(|it| it.text().is_none_or(|name| addressed.get(name).is_none()));
-    let named =
-        further.chain(table.items("also_on")).filter_map(|it| Some((it.text()?, it.span, None)));
-    let addressed = addressed.entries.iter().map(|it| (&*it.key, it.key_span, Some(&it.node)));
-    named.chain(addressed).collect()
+/// Returns the additional adapters of a host entry. Those with an address come last.
+pub(super) fn extra_adapters<'a>(keys: &HostKeys<'a>) -> Vec<ExtraAdapter<'a>> {
+    let named = keys.also_on.map(Item::items).unwrap_or_default();
+    let addressed = keys.also_on.map(Item::keys).unwrap_or_default();
+    let mut adapters = Vec::new();
+    for item in keys.on.value.iter().skip(1).chain(named) {
+        // `also_on` may give the address for a subnet that `on` names. That is one adapter.
+        if let Some(subnet) = item.text()
+            && addressed.get(subnet).is_none()
+        {
+            adapters.push(ExtraAdapter { subnet, span: item.span, address: None });
+        }
+    }
+    for entry in &addressed.entries {
+        let address = Some(&entry.node);
+        adapters.push(ExtraAdapter { subnet: &entry.key, span: entry.key_span, address });
+    }
+    adapters
 }

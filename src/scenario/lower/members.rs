@@ -7,6 +7,7 @@
 use super::plan_builder::HostEntry;
 use crate::document::{Entry, Table, Toml};
 use crate::host_templates::HostTemplates;
+use crate::language::HostKeys;
 use crate::plugins::Plugins;
 
 /// Resolves the inheritance between the entries of `hosts`.
@@ -31,8 +32,8 @@ fn inherited(plugins: &Plugins, hosts: &Table, parents: &[Option<usize>], index:
     // A member's way of getting an address replaces the template's.
     let obtains_address = |host: &Table| plugins.describe_entry(host).obtains_address;
     if obtains_address(own) {
-        table.remove("address");
-    } else if own.get("address").is_some() {
+        table.remove(HostKeys::ADDRESS);
+    } else if own.get(HostKeys::ADDRESS).is_some() {
         table.entries.retain(|entry| !obtains_address(&Table { entries: vec![entry.clone()] }));
     }
     table.merge(own.clone());

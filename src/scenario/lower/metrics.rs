@@ -11,30 +11,50 @@ use crate::metrics::definition::MetricDefinition;
 use crate::metrics::values::slug;
 use crate::types::Span;
 use crate::values;
+use winstorm_language::{Keys, Spanned};
 
 /// The maximum number of placeholder values listed in a diagnostic.
 const LISTED: usize = 12;
 
+/// The keyword of the condition that checks a metric.
+pub(crate) const METRIC_KEYWORD: &str = "metric";
+
+#[derive(Keys)]
+#[keys(table = "a metric condition")]
+pub(crate) struct MetricKeys<'a> {
+    /// The name of the metric, such as `replication.lag`.
+    #[key(required, kind = Text)]
+    name: Option<&'a Item>,
+    /// The statistic that is compared with the limits.
+    #[key(default = "max")]
+    figure: Spanned<'a, Figure>,
+    /// The lowest value that passes. Default: no lower limit.
+    at_least: Spanned<'a, Option<LimitValue>>,
+    /// The highest value that passes. Default: no upper limit.
+    at_most: Spanned<'a, Option<LimitValue>>,
+}
+
 impl PlanBuilder<'_> {
     /// Reads a metric and its limits.
     pub(crate) fn metric(&mut self, table: &Table) -> Option<MetricCondition> {
-        let node = table.get("name")?;
+        let keys = MetricKeys::read(table);
+        let node = keys.name?;
         let name = node.text()?;
-        let figure = table.value("figure").unwrap_or_default();
-        let given = self.legacy_bounds(table, "a metric", table.start());
+        let figure = keys.figure.value;
+        let given = self.bounds(keys.at_least, keys.at_most, "a metric", table.start());
         let definition = self.metric_named(name, node)?;
-        if let (false, Some(node)) = (definition.each, table.get("figure")) {
+        if !definition.each && keys.figure.is_present() {
             let message = format!("`{name}` is a single number, not a distribution");
-            self.out.refuse_literal(node.span, message, "remove `figure`");
+            self.out.refuse_literal(keys.figure.span(), message, "remove `figure`");
         }
         let (what, unit) = match figure {
             Figure::Count => (format!("the count of `{name}`"), "1"),
             _ => (format!("`{name}`"), definition.unit),
         };
-        let at_least = self.limit(given.at_least, table.span("at_least"), &what, unit);
-        let at_most = self.limit(given.at_most, table.span("at_most"), &what, unit);
-        let (definition, limit) =
-            (self.plugins.catalogue().find(name), Limit { at_least, at_most });
+        let at_least = self.limit(given.at_least, keys.at_least.span(), &what, unit);
+        let at_most = self.limit(given.at_most, keys.at_most.span(), &what, unit);
+        let definition = self.plugins.catalogue().find(name);
+        let limit = Limit { at_least, at_most };
         Some(MetricCondition { definition, name: name.to_string(), figure, limit })
     }
 

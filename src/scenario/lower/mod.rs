@@ -11,6 +11,7 @@ mod effects;
 mod expects;
 mod failure_domains;
 mod faults;
+mod hardware;
 mod hosts;
 mod ineffective_keys;
 mod installed;
@@ -32,6 +33,9 @@ mod workloads;
 
 pub use bundles::bundle_members;
 pub(crate) use faults::default_label;
+pub(crate) use hardware::DEFAULT_CPU;
+pub use hardware::disk_params;
+pub(crate) use metrics::{METRIC_KEYWORD, MetricKeys};
 pub use names::netbios_uppercase;
 pub use plan_builder::PlanBuilder;
 pub(crate) use plan_builder::{AddressOwner, ReadFile};
@@ -41,11 +45,12 @@ use super::diagnose::Diagnostics;
 use super::document::{Span, Table};
 use super::plan::Plan;
 use super::setup::ReadPass;
-use super::values;
+use crate::language::ScenarioKeys;
 use crate::plugins::Plugins;
 use name_map::NameMap;
 use std::cell::OnceCell;
 use winstorm_base::{Digest, SimDuration, SortedMap, SortedSet};
+use winstorm_language::Keys;
 
 /// Converts a scenario document into a plan. All errors are added to `out`, including errors that
 /// are only consequences of other errors.
@@ -56,22 +61,23 @@ pub(crate) fn lower(
     out: &mut Diagnostics,
     read_file: &ReadFile<'_>,
 ) -> Plan {
+    let scenario = ScenarioKeys::read(root);
     let mut plan = Plan {
         plugins: plugins.clone(),
-        title: root.text("title").unwrap_or_default().to_string(),
+        title: scenario.title.unwrap_or_default().to_string(),
         opening_comment,
         // An invalid duration has already been reported. Use the maximum, so that no time is also
         // reported as too late.
-        duration: root.parse("duration", values::interval).unwrap_or(SimDuration::MAX),
-        seed: root.count("seed").unwrap_or(1),
-        shuffles_events: root.is_on("shuffle_events"),
-        epoch_unix_s: root.parse("epoch", values::calendar).unwrap_or(crate::EPOCH_UNIX_S),
-        has_small: root.get("small").is_some(),
+        duration: scenario.duration.unwrap_or(SimDuration::MAX),
+        seed: scenario.seed,
+        shuffles_events: scenario.shuffle_events,
+        epoch_unix_s: scenario.epoch,
+        has_small: scenario.small.is_some(),
         ..Plan::default()
     };
     // Structural validation reports an unknown code page.
     plan.code_page = crate::check::code_page(root).unwrap_or_default();
-    if let Some(span) = root.key_span(crate::include::INCLUDE) {
+    if let Some(span) = scenario.include.key_span() {
         // The loader has removed the key from every file, so an override has set it.
         out.refuse_literal(
             span,
@@ -79,10 +85,11 @@ pub(crate) fn lower(
             "write it in the scenario file",
         );
     }
-    let host_entries = members::host_entries(plugins, root.inner("host"));
+    let host_entries = members::host_entries(plugins, scenario.host);
     let mut builder = PlanBuilder {
         plugins,
         root,
+        scenario: &scenario,
         out,
         files: read_file,
         source_digest: Digest::default(),

@@ -2,17 +2,17 @@
 
 use super::{AddressOwner, PlanBuilder};
 use crate::diagnose::{Basis, Diagnostic};
-use crate::document::{Item, Span, Table};
+use crate::document::{Item, Span};
+use crate::language::{LinkKeys, MediumKeys, RouterKeys, ScenarioKeys, SubnetKeys};
 use crate::types::DurationRange;
 use crate::values;
 use crate::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
 use petgraph::unionfind::UnionFind;
 use std::net::Ipv4Addr;
-use winstorm_base::{Odds, Prefix, SimDuration, SortedMap};
+use winstorm_base::{Prefix, SimDuration, SortedMap};
+use winstorm_language::Keys;
 use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId};
 
-/// The default queue size of a bandwidth-limited medium, in bytes.
-const QUEUE_BYTES: u64 = 64 << 10;
 /// The lowest host number that is assigned automatically in a subnet of size /24 or larger. Lower
 /// numbers are left for routers.
 const FIRST_HOST: u32 = 10;
@@ -21,16 +21,17 @@ impl PlanBuilder<'_> {
     pub(super) fn subnets(&mut self) {
         // The last address of each network by its first, as long as no two networks overlap.
         let mut disjoint = Some(SortedMap::new());
-        for entry in self.named("subnet") {
+        for entry in &self.scenario.subnet.entries {
             if !self.claim(&entry.key, "subnet", entry.key_span) {
                 continue;
             }
-            let node = entry.node.or_key("network");
+            let keys = SubnetKeys::read(entry.node.keys());
+            let node = entry.node.or_key(SubnetKeys::NETWORK);
             let cidr = node.and_then(|node| node.parse(values::cidr));
             // An invalid network has been reported. Use a placeholder, so that the name still
             // resolves.
             let prefix = cidr.or(Prefix::new(Ipv4Addr::UNSPECIFIED, 30)).expect("/30 is allowed");
-            let medium = medium(entry.node.keys(), SimDuration::from_micros(100));
+            let medium = medium(&keys.medium, SimDuration::from_micros(100));
             let subnet = SubnetPlan { name: entry.key.clone(), prefix, medium };
             disjoint = disjoint.and_then(|mut all| {
                 let below = all.range(..=prefix.broadcast()).next_back();
@@ -50,7 +51,9 @@ impl PlanBuilder<'_> {
             self.index_network_part("subnet", &entry.key, self.plan.subnets.len());
             self.plan.subnets.push(subnet);
         }
-        if let Some(span) = self.root.key_span("host").filter(|_| self.plan.subnets.is_empty()) {
+        if let Some(span) = self.root.key_span(ScenarioKeys::HOST)
+            && self.plan.subnets.is_empty()
+        {
             let diagnostic = Diagnostic::new(span, "the scenario has no subnet");
             self.out.add(
                 diagnostic.note("write subnet.office = \"10.1.0.0/24\" above the first [table]"),
@@ -59,20 +62,21 @@ impl PlanBuilder<'_> {
     }
 
     pub(super) fn routers(&mut self) {
-        for entry in self.named("router") {
+        for entry in &self.scenario.router.entries {
             let Some(table) = entry.node.table() else { continue };
             self.claim(&entry.key, "router", entry.key_span);
+            let keys = RouterKeys::read(table);
             let mut router = RouterPlan {
                 name: entry.key.clone(),
                 attached: Vec::new(),
                 config: RouterConfig {
-                    forward_broadcasts: table.is_on("forward_broadcasts"),
-                    directed_broadcasts: table.is_on("directed_broadcasts"),
+                    forward_broadcasts: keys.forward_broadcasts,
+                    directed_broadcasts: keys.directed_broadcasts,
                 },
                 implied: false,
             };
             let mut places = SortedMap::new();
-            for node in table.items("on") {
+            for node in keys.on {
                 let Some(subnet) = self.subnet(node) else { continue };
                 if places.contains_key(&subnet) {
                     self.report_error(node.span, "the router is already attached to this subnet");
@@ -81,7 +85,7 @@ impl PlanBuilder<'_> {
                 places.insert(subnet, router.attached.len());
                 router.attached.push((subnet, Ipv4Addr::UNSPECIFIED));
             }
-            for entry in &table.inner("addresses").entries {
+            for entry in &keys.addresses.entries {
                 let place = self.subnet_named(&entry.key).and_then(|subnet| places.get(&subnet));
                 let place = place.map(|&place| &mut router.attached[place]);
                 let Some((subnet, place)) = place else {
@@ -106,10 +110,11 @@ impl PlanBuilder<'_> {
         for (index, router) in self.plan.routers.iter().enumerate() {
             router.attached.iter().for_each(|(subnet, _)| routers_on[subnet.index()].push(index));
         }
-        for entry in self.named("link") {
+        for entry in &self.scenario.link.entries {
             let Some(table) = entry.node.table() else { continue };
             self.claim(&entry.key, "link", entry.key_span);
-            let Some(joins) = table.get("joins") else { continue };
+            let keys = LinkKeys::read(table);
+            let Some(joins) = keys.joins else { continue };
             let ends: Vec<RouterId> = joins
                 .items()
                 .iter()
@@ -122,7 +127,7 @@ impl PlanBuilder<'_> {
             if a == b {
                 self.report_error(joins.span, "both ends of the link are the same router");
             }
-            let medium = medium(table, SimDuration::from_millis(5));
+            let medium = medium(&keys.medium, SimDuration::from_millis(5));
             self.index_network_part("link", &entry.key, self.plan.links.len());
             self.plan.links.push(LinkPlan { name: entry.key.clone(), ends: [a, b], medium });
         }
@@ -358,17 +363,15 @@ impl PlanBuilder<'_> {
 }
 
 /// Reads the properties of a subnet or link. `delay` is the default delay.
-fn medium(table: &Table, delay: SimDuration) -> MediumConfig {
-    let odds = |key| table.parse(key, values::odds).unwrap_or(Odds::NEVER);
-    let reorder_by = table.parse("reorder_by", values::duration);
+fn medium(keys: &MediumKeys<'_>, delay: SimDuration) -> MediumConfig {
     MediumConfig {
-        delay: table.parse("delay", values::range).map_or((delay, delay), DurationRange::bounds),
-        jitter: table.parse("jitter", values::duration).unwrap_or(SimDuration::ZERO),
-        loss: odds("loss"),
-        duplicate: odds("duplicate"),
-        reorder: odds("reorder"),
-        reorder_extra: reorder_by.unwrap_or(SimDuration::from_millis(10)),
-        bandwidth_bits_per_s: table.parse("bandwidth", values::bandwidth),
-        queue_bytes_max: table.parse("queue", values::size).unwrap_or(QUEUE_BYTES),
+        delay: keys.delay.unwrap_or(DurationRange::fixed(delay)).bounds(),
+        jitter: keys.jitter,
+        loss: keys.loss,
+        duplicate: keys.duplicate,
+        reorder: keys.reorder.value,
+        reorder_extra: keys.reorder_by.value,
+        bandwidth_bits_per_s: keys.bandwidth.value,
+        queue_bytes_max: keys.queue.value,
     }
 }

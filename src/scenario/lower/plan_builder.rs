@@ -4,6 +4,7 @@ use super::name_map::NameMap;
 use crate::diagnose::{Diagnostic, Diagnostics};
 use crate::document::{Entry, Item, Span, Table, Toml};
 use crate::explain::Describer;
+use crate::language::ScenarioKeys;
 use crate::plan::Plan;
 use crate::plugins::Plugins;
 use crate::source::InputFile;
@@ -49,6 +50,8 @@ pub struct PlanBuilder<'a> {
     /// The plugins whose keys the scenario may use.
     pub plugins: &'a Plugins,
     pub(super) root: &'a Table,
+    /// The core keys of `root`.
+    pub(super) scenario: &'a ScenarioKeys<'a>,
     /// The errors and warnings found so far.
     pub out: &'a mut Diagnostics,
     pub(super) files: &'a ReadFile<'a>,
@@ -120,14 +123,6 @@ impl<'a> PlanBuilder<'a> {
         &self.root.inner(key).entries
     }
 
-    /// Returns the items of the top-level list `key` that are tables. Returns nothing if the value
-    /// is not a list, which is reported elsewhere.
-    pub(super) fn listed(&self, key: &str) -> Vec<(&'a Item, &'a Table)> {
-        let list = self.root.get(key).filter(|node| matches!(node.value, Toml::List(_)));
-        let items = list.map_or(&[] as &[Item], Item::items);
-        items.iter().filter_map(|n| n.table().map(|t| (n, t))).collect()
-    }
-
     /// Reports an error without a hint at `span`.
     pub fn report_error(&mut self, span: Span, message: impl Into<String>) {
         self.out.add(Diagnostic::new(span, message));
@@ -196,7 +191,7 @@ impl<'a> PlanBuilder<'a> {
 
     /// Returns the entry at `index` of the `host` table, with the keys that it inherits.
     pub(super) fn host_entry(&self, index: usize) -> Option<&'a Entry> {
-        self.host_entries.get(index)?.merged.as_ref().or(self.named("host").get(index))
+        self.host_entries.get(index)?.merged.as_ref().or(self.scenario.host.entries.get(index))
     }
 
     /// Returns the location of the file entry that defines `host`.
@@ -269,7 +264,7 @@ impl<'a> PlanBuilder<'a> {
     }
 
     /// Reads the time at `key`, and reports an error if it is after the end of the run.
-    pub(super) fn time(&mut self, table: &Table, key: &str) -> Option<SimTime> {
+    fn legacy_time(&mut self, table: &Table, key: &str) -> Option<SimTime> {
         let node = table.get(key)?;
         let time = node.parse(values::time)?;
         self.check_within_run(time, node.span);
@@ -314,7 +309,7 @@ impl<'a> PlanBuilder<'a> {
 
     /// Reads the start time at `key`, and reports an error unless it is before the end of the run.
     pub fn legacy_start(&mut self, table: &Table, key: &str) -> Option<SimTime> {
-        let time = self.time(table, key)?;
+        let time = self.legacy_time(table, key)?;
         if let (true, Some(node)) = (time == SimTime::ZERO + self.plan.duration, table.get(key)) {
             let message = "this start time is at the very end of the run";
             self.out.refuse_literal(node.span, message, format!("the run ends at {time}"));
@@ -325,7 +320,7 @@ impl<'a> PlanBuilder<'a> {
     /// Reads `from` and `until`, which default to the start and end of the run.
     pub fn legacy_window(&mut self, table: &Table) -> (SimTime, SimTime) {
         let from = self.legacy_start(table, "from").unwrap_or(SimTime::ZERO);
-        let until = self.time(table, "until").unwrap_or(SimTime::ZERO + self.plan.duration);
+        let until = self.legacy_time(table, "until").unwrap_or(SimTime::ZERO + self.plan.duration);
         if let Some(node) = table.get("until")
             && until <= from
         {
@@ -341,25 +336,30 @@ impl<'a> PlanBuilder<'a> {
     /// Reads the `[kb]` table, which describes the documented failure that the scenario reproduces.
     /// The table's `cure` and `harm` overrides are validated later, by `check_kb`.
     pub(super) fn kb(&mut self) {
-        let Some(table) = self.root.get("kb").and_then(Item::table) else { return };
-        let text = |key| table.text(key).unwrap_or_default().to_string();
-        let list = |key| -> Vec<String> {
-            table.items(key).iter().filter_map(Item::text).map(str::to_string).collect()
-        };
-        let also = table.items("also").iter();
-        for node in table.get("article").into_iter().chain(also) {
+        let Some(keys) = &self.scenario.kb else { return };
+        for node in keys.article.item().into_iter().chain(keys.also) {
             let Some(article) = node.text().filter(|text| !is_article(text)) else { continue };
             let message = format!("`{article}` is not an article number");
             self.out.refuse_literal(node.span, message, "write Q followed by five or six digits");
         }
         self.plan.kb = Some(KbPlan {
-            article: text("article"),
-            also: list("also"),
-            affected: text("affected"),
-            cured: text("cured"),
-            symptom: text("symptom"),
-            cure: list("cure"),
-            harm: list("harm"),
+            article: keys.article.value.unwrap_or_default().into(),
+            also: keys.also.iter().filter_map(Item::text).map(String::from).collect(),
+            affected: keys.affected.unwrap_or_default().into(),
+            cured: keys.cured.unwrap_or_default().into(),
+            symptom: keys.symptom.unwrap_or_default().into(),
+            cure: keys.cure.value.clone(),
+            harm: keys.harm.value.clone(),
         });
     }
+}
+
+/// Iterates over the items of `list` that are tables. Yields nothing if the value is not an array,
+/// which the checker reports.
+pub(super) fn tables_in<'a>(list: Spanned<'a, &'a [Item]>) -> impl Iterator<Item = &'a Item> {
+    let items = match list.item() {
+        Some(Item { value: Toml::List(items), .. }) => items.as_slice(),
+        _ => &[],
+    };
+    items.iter().filter(|item| item.table().is_some())
 }

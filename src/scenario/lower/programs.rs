@@ -7,11 +7,11 @@
 use super::PlanBuilder;
 use crate::diagnose::{Basis, Diagnostic};
 use crate::document::{Item, Span, Table, Toml};
+use crate::language::{HostKeys, RequiredValueKeys, ServiceKeys, ServiceWriteKeys, ValueNameKey};
 use crate::registry_file::RegistryFile;
-use crate::types::DurationRange;
-use crate::values;
 use std::sync::Arc;
-use winstorm_base::{Odds, SimDuration, SortedMap};
+use winstorm_base::SortedMap;
+use winstorm_language::Keys;
 use winstorm_registry::{
     KeyPath, PathError, REG_QWORD, RegFile, RegParseError, SkippedSections, Value as Data,
     reg_file_text,
@@ -19,8 +19,6 @@ use winstorm_registry::{
 use winstorm_sim::shared::Flush;
 use winstorm_sim::{HostId, ProgramFile, ProgramSpec, ProgramWrite};
 
-/// The default time that a scenario-defined service takes to start or to stop.
-const STARTS_IN: DurationRange = DurationRange::fixed(SimDuration::from_secs(1));
 /// The names of the registry value types, indexed by number (Windows SDK, Registry Value Types).
 const KINDS: [&str; 12] = [
     "REG_NONE",
@@ -181,10 +179,11 @@ impl PlanBuilder<'_> {
     pub(super) fn programs_of_hosts(&mut self) {
         for (host, table) in self.first_hosts() {
             let group = self.plan.hosts[host.index()].group.index();
-            let files = table.items("registry").iter().filter_map(|node| self.reg_text(node));
+            let keys = HostKeys::read(table);
+            let files = keys.registry.iter().filter_map(|node| self.reg_text(node));
             self.plan.groups[group].registry = files.collect();
-            let programs = self.programs(table);
-            let names = programs.iter().map(|it| (group, it.name.to_ascii_lowercase()));
+            let programs = self.programs(keys.service);
+            let names = programs.iter().map(|program| (group, program.name.to_ascii_lowercase()));
             self.program_names.extend(names);
             self.plan.groups[group].programs = programs;
         }
@@ -233,11 +232,11 @@ impl PlanBuilder<'_> {
         is_built_in
     }
 
-    /// Reads the services and programs of a host entry.
-    fn programs(&mut self, table: &Table) -> Vec<ProgramSpec> {
+    /// Reads the `service` table of a host entry.
+    fn programs(&mut self, services: &Table) -> Vec<ProgramSpec> {
         let mut programs: Vec<ProgramSpec> = Vec::new();
         let mut names = SortedMap::new();
-        for entry in &table.inner("service").entries {
+        for entry in &services.entries {
             let Some(table) = entry.node.table() else { continue };
             let other = *names.entry(entry.key.to_ascii_lowercase()).or_insert(programs.len());
             if let Some(other) = programs.get(other) {
@@ -248,74 +247,93 @@ impl PlanBuilder<'_> {
                 self.report_error(entry.key_span, message);
                 continue;
             }
-            programs.push(self.program(&entry.key, table));
+            programs.push(self.program(&entry.key, &ServiceKeys::read(table)));
         }
         programs
     }
 
-    fn program(&mut self, name: &str, table: &Table) -> ProgramSpec {
-        let range = |key| table.parse(key, values::range).unwrap_or(STARTS_IN).bounds();
-        let each = |key| table.items(key).iter();
-        let keeps_open = Vec::from_iter(each("keeps_open").filter_map(|n| self.registry_key(n)));
-        let leaks_handles = table.is_on("leaks_handles");
-        if leaks_handles && keeps_open.is_empty() {
+    fn program(&mut self, name: &str, keys: &ServiceKeys<'_>) -> ProgramSpec {
+        let keeps_open =
+            Vec::from_iter(keys.keeps_open.iter().filter_map(|node| self.registry_key(node)));
+        if keys.leaks_handles.value && keeps_open.is_empty() {
             let message = "`leaks_handles` requires an open key";
-            self.out.refuse(table.span("leaks_handles"), message, "add `keeps_open`");
+            self.out.refuse(keys.leaks_handles.span(), message, "add `keeps_open`");
+        }
+        let mut needs = Vec::new();
+        for node in keys.needs {
+            let need = RequiredValueKeys::read(node.keys());
+            needs.extend(self.registry_value(need.key, &need.name, need.data));
+        }
+        let mut writes = Vec::new();
+        let mut files = Vec::new();
+        for node in keys.writes {
+            let Some(table) = node.table() else { continue };
+            let write = ServiceWriteKeys::read(table);
+            writes.extend(self.program_write(&write, node.span));
+            files.extend(self.program_file(&write));
         }
         ProgramSpec {
             name: name.to_string(),
-            automatic: table.is_on("automatic"),
-            starts_in: range("starts_in"),
-            stops_in: range("stops_in"),
-            start_fails: table.parse("start_fails", values::odds).unwrap_or(Odds::NEVER),
-            crashes_every: table.parse("crashes_every", values::interval),
-            needs: each("needs").filter_map(|node| self.value_in(node.keys())).collect(),
-            writes: each("writes").filter_map(|node| self.program_write(node)).collect(),
-            files: each("writes").filter_map(|node| self.program_file(node.keys())).collect(),
+            automatic: keys.automatic,
+            starts_in: keys.starts_in.bounds(),
+            stops_in: keys.stops_in.bounds(),
+            start_fails: keys.start_fails,
+            crashes_every: keys.crashes_every,
+            needs,
+            writes,
+            files,
             keeps_open,
-            leaks_handles,
+            leaks_handles: keys.leaks_handles.value,
             hive: None,
         }
     }
 
     /// Reads a registry key, a value name, and the data if given.
-    fn value_in(&mut self, table: &Table) -> Option<(KeyPath, String, Option<Data>)> {
-        let key = table.get("key").and_then(|node| self.registry_key(node));
-        let data = table.optional("data", |node| self.registry_data(node));
-        Some((key?, table.text("value").unwrap_or_default().to_string(), data?))
+    fn registry_value(
+        &mut self,
+        key: Option<&Item>,
+        name: &ValueNameKey<'_>,
+        data: Option<&Item>,
+    ) -> Option<(KeyPath, String, Option<Data>)> {
+        // The data is read even if the key is invalid, so that both errors are reported.
+        let key = key.and_then(|node| self.registry_key(node));
+        let data = match data {
+            Some(node) => Some(self.registry_data(node)?),
+            None => None,
+        };
+        let name = name.value.and_then(Item::text).unwrap_or_default();
+        Some((key?, name.to_string(), data))
     }
 
-    fn program_write(&mut self, node: &Item) -> Option<ProgramWrite> {
-        let table = node.table()?;
-        if table.get("key").is_some() == table.get("file").is_some() {
-            self.report_error(node.span, "expected exactly one of `key` and `file`");
+    /// Checks the item of `writes` at `span`, and returns it if it writes to the registry.
+    fn program_write(&mut self, keys: &ServiceWriteKeys<'_>, span: Span) -> Option<ProgramWrite> {
+        if keys.key.is_some() == keys.file.is_present() {
+            self.report_error(span, "expected exactly one of `key` and `file`");
         }
-        if let Some(file) = table.get("value").or(table.get("data")).and(table.get("file")) {
-            self.report_error(
-                file.span,
-                "`value` and `data` apply to a registry key, not to a file",
-            );
+        if keys.file.is_present() && (keys.name.value.is_some() || keys.data.is_some()) {
+            let message = "`value` and `data` apply to a registry key, not to a file";
+            self.report_error(keys.file.span(), message);
         }
-        let (written, every) = (self.value_in(table), table.parse("every", values::range)?);
+        let written = self.registry_value(keys.key, &keys.name, keys.data);
+        let every = keys.every.value?;
         if every.low.is_zero() {
-            self.out.refuse_literal(
-                table.span("every"),
-                "`every` must be greater than zero",
-                "write a longer interval",
-            );
+            let message = "`every` must be greater than zero";
+            self.out.refuse_literal(keys.every.span(), message, "write a longer interval");
         }
-        written.map(|(key, value, data)| ProgramWrite { key, value, data, every: every.bounds() })
+        let (key, value, data) = written?;
+        Some(ProgramWrite { key, value, data, every: every.bounds() })
     }
 
-    fn program_file(&mut self, table: &Table) -> Option<ProgramFile> {
-        let path = table.text("file")?.to_string();
+    /// Returns an item of `writes` if it writes to a file.
+    fn program_file(&mut self, keys: &ServiceWriteKeys<'_>) -> Option<ProgramFile> {
+        let path = keys.file.value?.to_string();
         if !matches!(path.as_bytes(), [letter, b':', b'\\', _, ..] if letter.is_ascii_alphabetic())
         {
             let message = "expected a full path, such as 'F:\\orders\\orders.mdb'";
-            self.report_error(table.span("file"), message);
+            self.report_error(keys.file.span(), message);
         }
-        let flush = if table.is_on("delayed") { Flush::Behind } else { Flush::Through };
-        Some(ProgramFile { path, every: table.parse("every", values::range)?.bounds(), flush })
+        let flush = if keys.delayed { Flush::Behind } else { Flush::Through };
+        Some(ProgramFile { path, every: keys.every.value?.bounds(), flush })
     }
 }
 

@@ -5,6 +5,7 @@
 
 use super::PlanBuilder;
 use crate::diagnose::{Diagnostic, nearest};
+use crate::language::HostKeys;
 use crate::registry_file::{RegistryFile, RegistryOrigin, RegistryValues, service_key};
 use crate::setup::IdleService;
 use winstorm_registry::services::{
@@ -39,8 +40,8 @@ impl PlanBuilder<'_> {
                 return self.reg_text_diagnostic(node, file, line.unwrap_or(1), message);
             }
         };
-        let nodes =
-            self.entry_of(host).map_or(&[][..], |entry| entry.node.keys().items("registry"));
+        let table = self.entry_of(host).map(|entry| entry.node.keys()).unwrap_or_default();
+        let nodes = table.items(HostKeys::REGISTRY);
         // A later file overrides an earlier one.
         for (node, file) in nodes.iter().zip(&self.plan.group_of(host).registry).rev() {
             if let Some(line) = file.contents.line_of(key, value) {

@@ -1,34 +1,36 @@
 //! Lowers `when`, and the selection of messages and disk writes.
 
 use super::PlanBuilder;
+use crate::ConditionEvaluation;
 use crate::diagnose::Diagnostic;
 use crate::document::{Item, Table};
 use crate::expectation::{ExpectKind, ExpectPlan, Moment, Period};
+use crate::language::{AwaitedEventKeys, DiskWriteKeys, MessageKeys, WhenKey};
 use crate::metrics::values::slug;
 use crate::trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, ordinal};
-use crate::{ConditionEvaluation, values};
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, unique_in_order};
 use winstorm_sim::net::MessageEnds;
 
 impl PlanBuilder<'_> {
     /// Reads the `when` key of a fault or step. Returns `None` if the key is absent or invalid.
-    pub(super) fn trigger(&mut self, entry: &Table) -> Option<Trigger> {
-        let table = entry.get("when")?.table()?;
-        let nth = table.count("nth").unwrap_or(1);
-        let delay = table.parse("delay", values::range).filter(|it| !it.high.is_zero());
-        if let Some((delay, node)) = delay.zip(table.get("delay")) {
-            self.check_duration_fits_run(delay.low, node);
+    pub(super) fn trigger(&mut self, key: &WhenKey<'_>) -> Option<Trigger> {
+        let keys = key.when.value.as_ref()?;
+        let nth = keys.nth;
+        let delay = keys.delay.value.filter(|delay| !delay.high.is_zero());
+        if let Some(delay) = delay {
+            self.check_duration_fits_run(delay.low, keys.delay.span());
         }
+        let AwaitedEventKeys { message, disk_write } = &keys.event;
         let position = ordinal(nth);
-        let (event, description) = if let Some(node) = table.get("message") {
-            let (selector, text) = self.messages(node.table()?, "message")?;
+        let (event, description) = if message.is_present() {
+            let (selector, text) = self.messages(message.value.as_ref()?, "message")?;
             (AwaitedEvent::Message(selector), format!("the {position} {text}"))
-        } else if let Some(node) = table.get("disk_write") {
-            let (event, text) = self.disk_writes(node.table()?)?;
+        } else if disk_write.is_present() {
+            let (event, text) = self.disk_writes(disk_write.value.as_ref()?)?;
             (event, format!("the {position} {text}"))
         } else {
-            let expect = self.awaited_condition(table)?;
+            let expect = self.awaited_condition(key.when.item()?.keys())?;
             let text = format!("the {position} time that {}", expect.condition.description);
             self.plan.awaited.push(Arc::new(expect));
             (AwaitedEvent::Condition(self.plan.awaited.len() - 1), text)
@@ -49,28 +51,37 @@ impl PlanBuilder<'_> {
     /// begins with `noun`, such as `messages (DHCPACK) from dhcp-1`.
     pub(crate) fn messages(
         &mut self,
-        table: &Table,
+        keys: &MessageKeys<'_>,
         noun: &str,
     ) -> Option<(MessageSelector, String)> {
-        let known = self.plugins.iter().flat_map(|it| it.reporting.packets.kinds).copied();
-        let kind = self.kind(table, "message", known);
+        let known = self.plugins.iter().flat_map(|plugin| plugin.reporting.packets.kinds).copied();
+        let kind = self.kind(keys.kind, "message", known);
         let mut text = noun.to_string();
-        text.extend(kind.flatten().map(|kind| format!(" of kind \"{kind}\"")));
-        let [from, to] = ["from", "to"].map(|key| {
-            let hosts = self.host_set(table.get(key)?);
-            text += &format!(" {key} {}", self.describer().hosts(&hosts));
+        if let Some(Some(kind)) = kind {
+            text += &format!(" of kind \"{kind}\"");
+        }
+        let mut select = |node: Option<&Item>, preposition: &str| {
+            let hosts = self.host_set(node?);
+            text += &format!(" {preposition} {}", self.describer().hosts(&hosts));
             Some(hosts.iter().map(|host| ActorId(host.0)).collect())
-        });
+        };
+        let from = select(keys.from, "from");
+        let to = select(keys.to, "to");
         Some((MessageSelector { ends: MessageEnds { from, to }, kind: kind? }, text))
     }
 
-    fn disk_writes(&mut self, table: &Table) -> Option<(AwaitedEvent, String)> {
-        let known = self.plugins.iter().flat_map(|it| it.reporting.write_kinds).map(|it| it.name);
-        let kind = self.kind(table, "disk write", known.chain([OTHER_WRITES]));
-        let on = table.get("on").map(|node| self.host_set(node));
+    fn disk_writes(&mut self, keys: &DiskWriteKeys<'_>) -> Option<(AwaitedEvent, String)> {
+        let known = self.plugins.iter().flat_map(|plugin| plugin.reporting.write_kinds);
+        let known = known.map(|kind| kind.name);
+        let kind = self.kind(keys.kind, "disk write", known.chain([OTHER_WRITES]));
+        let on = keys.on.map(|node| self.host_set(node));
         let mut text = "disk write".to_string();
-        text.extend(kind.flatten().map(|kind| format!(" of kind \"{kind}\"")));
-        text.extend(on.as_ref().map(|on| format!(" by {}", self.describer().hosts(on))));
+        if let Some(Some(kind)) = kind {
+            text += &format!(" of kind \"{kind}\"");
+        }
+        if let Some(on) = &on {
+            text += &format!(" by {}", self.describer().hosts(on));
+        }
         Some((AwaitedEvent::DiskWrite { on, kind: kind? }, text))
     }
 
@@ -78,11 +89,11 @@ impl PlanBuilder<'_> {
     /// not among the `known` kinds.
     fn kind(
         &mut self,
-        table: &Table,
+        node: Option<&Item>,
         of: &str,
         known: impl Iterator<Item = &'static str>,
     ) -> Option<Option<&'static str>> {
-        let Some(node) = table.get("kind") else { return Some(None) };
+        let Some(node) = node else { return Some(None) };
         let (text, known) = (node.text()?, unique_in_order(known));
         let found = known.iter().copied().find(|kind| slug(kind) == slug(text));
         if found.is_none() {

@@ -1,0 +1,75 @@
+//! The keys of subnets, routers and links.
+
+use crate::document::{Item, Table};
+use winstorm_base::{DurationRange, Odds, SimDuration};
+use winstorm_language::{Keys, Spanned};
+
+/// The keys of a `[subnet.NAME]` entry. A plain string in its place stands for `network`.
+#[derive(Keys)]
+#[keys(table = "a subnet")]
+pub struct SubnetKeys<'a> {
+    /// The network address with its prefix length or mask, such as `10.1.0.0/24`.
+    #[key(required, kind = Cidr)]
+    pub network: Option<&'a Item>,
+    #[key(flatten)]
+    pub medium: MediumKeys<'a>,
+}
+
+/// The keys of a `[router.NAME]` entry.
+#[derive(Keys)]
+#[keys(table = "a router", services = RouterService)]
+pub struct RouterKeys<'a> {
+    /// The subnets to which the router is attached.
+    #[key(required, kind = Refs("subnet"))]
+    pub on: &'a [Item],
+    /// The router's IP address on each subnet. Default: the lowest free address.
+    #[key(kind = Named("subnet", &Address))]
+    pub addresses: &'a Table,
+    /// Whether the router forwards broadcasts to its other subnets.
+    #[key(default = false)]
+    pub forward_broadcasts: bool,
+    /// Whether the router forwards broadcasts that are addressed to another subnet.
+    #[key(default = false)]
+    pub directed_broadcasts: bool,
+}
+
+/// The keys of a `[link.NAME]` entry.
+#[derive(Keys)]
+#[keys(table = "a link")]
+pub struct LinkKeys<'a> {
+    /// The two routers or subnets that the link connects. A router is created for a subnet that
+    /// does not have one.
+    #[key(required, kind = List(&Ref("subnet or router")))]
+    pub joins: Option<&'a Item>,
+    #[key(flatten)]
+    pub medium: MediumKeys<'a>,
+}
+
+/// The keys that subnets and links share. `bandwidth` is in bits per second, and `queue` in bytes.
+#[derive(Keys)]
+pub struct MediumKeys<'a> {
+    /// The one-way delay of each datagram, or a range to draw it from. Default: `100us` in a subnet
+    /// and `5ms` on a link.
+    pub delay: Option<DurationRange>,
+    /// The maximum random delay that is added to `delay`.
+    #[key(default = "0s")]
+    pub jitter: SimDuration,
+    /// The probability that a datagram is lost.
+    #[key(default = "0%")]
+    pub loss: Odds,
+    /// The probability that a datagram arrives twice.
+    #[key(default = "0%")]
+    pub duplicate: Odds,
+    /// The probability that a datagram is held back so that later ones overtake it.
+    #[key(default = "0%")]
+    pub reorder: Spanned<'a, Odds>,
+    /// How long a reordered datagram is held back.
+    #[key(default = "10ms")]
+    pub reorder_by: Spanned<'a, SimDuration>,
+    /// The data rate, such as `64kbit/s` or `100Mbps`. Default: no limit.
+    #[key(kind = Bandwidth)]
+    pub bandwidth: Spanned<'a, Option<u64>>,
+    /// The size of the queue in which packets wait if `bandwidth` is limited.
+    #[key(kind = Size, default = "64KB")]
+    pub queue: Spanned<'a, u64>,
+}

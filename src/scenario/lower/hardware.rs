@@ -1,0 +1,45 @@
+//! Lowers the clock, the processor and the disk of a host.
+
+use crate::document::Table;
+use crate::language::{ClockKeys, CpuKeys, DiskKeys};
+use crate::world_plan::ClockPlan;
+use std::sync::LazyLock;
+use winstorm_language::Keys;
+use winstorm_sim::cpu::CpuConfig;
+use winstorm_sim::disk::DiskParams;
+
+/// The processor of a host that has no `cpu` table.
+pub(crate) static DEFAULT_CPU: LazyLock<CpuConfig> =
+    LazyLock::new(|| cpu_config(&CpuKeys::read(&Table::default())));
+
+/// Converts the keys of a disk to the parameters of the simulated disk.
+pub fn disk_params(keys: &DiskKeys) -> DiskParams {
+    let DiskKeys { write, read, per_page, sync, capacity } = *keys;
+    DiskParams { write, read, per_page, sync, capacity }
+}
+
+pub(super) fn cpu_config(keys: &CpuKeys) -> CpuConfig {
+    let CpuKeys { registration, release, query, replication, name_changes_max, queries_max } =
+        *keys;
+    CpuConfig { registration, release, query, replication, name_changes_max, queries_max }
+}
+
+pub(super) fn clock_plan(keys: &ClockKeys) -> ClockPlan {
+    ClockPlan {
+        offset_ns: keys.offset.clone().into_inner(),
+        drift_ppb: keys.drift.clone().into_inner(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_defaults_of_keys_are_those_of_the_simulator() {
+        let empty = Table::default();
+        assert_eq!(disk_params(&DiskKeys::read(&empty)), DiskParams::default());
+        assert_eq!(clock_plan(&ClockKeys::read(&empty)), ClockPlan::default());
+        assert_eq!(crate::language::ScenarioKeys::read(&empty).epoch, crate::EPOCH_UNIX_S);
+    }
+}
