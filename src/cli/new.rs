@@ -136,7 +136,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &NewArguments) -> Result<Exit, 
         Vec::from_iter(files.iter().map(|(path, _)| path.display().to_string())).join(", ");
     // Replace an old schema instead of writing into it, because it may be a link.
     let _ = fs::remove_file(&schema_file);
-    files.push((schema_file.clone(), schema(plugins).into_bytes()));
+    files.push((schema_file.clone(), schema(plugins.vocabulary()).into_bytes()));
     create_all(&files)?;
     let advice = next_steps(&file, template.and_then(|template| template.vary));
     print(&format!("Created {created}, and {} for editors.\n\n{advice}", schema_file.display()))?;

@@ -4,5 +4,5 @@ use super::exit::{Exit, print_json_text};
 use winstorm_scenario::{Plugins, schema};
 
 pub(super) fn main(plugins: &Plugins) -> Result<Exit, Exit> {
-    print_json_text(&schema(plugins)).map(|()| Exit::Success)
+    print_json_text(&schema(plugins.vocabulary())).map(|()| Exit::Success)
 }

@@ -24,6 +24,7 @@
 // The derive macros refer to this crate by its name.
 extern crate self as winstorm_language;
 
+pub mod check;
 pub mod defaults;
 pub mod diagnose;
 pub mod document;
@@ -33,9 +34,14 @@ pub mod host_templates;
 pub mod keys;
 pub mod limits;
 pub mod parameters;
+pub mod paths;
 pub mod profile;
+pub mod schema;
 pub mod sources;
+pub mod tables;
 pub mod values;
+pub mod vary;
+pub mod vary_ranges;
 
 pub use keys::{Keys, Spanned, Value};
 pub use profile::{Overrides, Profile};

@@ -417,6 +417,22 @@ pub fn version(word: &str) -> (&str, Option<u8>) {
     word.split_once("-sp").map_or((word, None), |(release, sp)| (release, sp.parse().ok()))
 }
 
+/// Converts scenario text into part of a metric name: lowercase, with a dash for each run of
+/// characters other than letters and digits.
+pub fn slug(text: &str) -> String {
+    let (mut slug, mut is_new_word) = (String::with_capacity(text.len()), false);
+    for c in text.to_lowercase().chars() {
+        if c.is_alphanumeric() {
+            if is_new_word && !slug.is_empty() {
+                slug.push('-');
+            }
+            slug.push(c);
+        }
+        is_new_word = !c.is_alphanumeric();
+    }
+    slug
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

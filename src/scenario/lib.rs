@@ -31,7 +31,6 @@ pub mod adapters;
 mod assumption;
 mod cascading_errors;
 mod causes;
-pub mod check;
 mod condition;
 mod drawn;
 mod entry;
@@ -51,7 +50,6 @@ mod inquiry;
 mod installed;
 mod invariant;
 mod keyword;
-pub mod language;
 mod later_windows;
 mod legacy_disk;
 mod load;
@@ -65,14 +63,12 @@ mod occurrence;
 mod origins;
 mod overrides;
 mod pace;
-mod paths;
 mod plan;
 mod plugin_conflicts;
 mod plugins;
 mod reference;
 mod registry_file;
 mod required_plugins;
-mod schema;
 mod service_description;
 pub mod serving;
 mod setup;
@@ -85,13 +81,19 @@ mod target;
 mod trigger;
 mod types;
 mod variants;
-mod vary;
-mod vary_ranges;
 mod workload;
 mod world_plan;
 
-pub use winstorm_language::{defaults, diagnose, document, expand, grammar, parameters, values};
-use winstorm_language::{host_templates, limits, sources};
+pub use winstorm_language::{
+    check, defaults, diagnose, document, expand, grammar, parameters, values,
+};
+use winstorm_language::{host_templates, limits, paths, sources, vary, vary_ranges};
+
+/// The core tables of the scenario language.
+pub mod language {
+    pub use crate::legacy_disk::DISK_PARAMETERS;
+    pub use winstorm_language::tables::*;
+}
 
 pub use condition::{
     AffectedHosts, AffectedNames, Condition, ConditionEvaluation, Confirmation, EventFilter,
@@ -134,6 +136,7 @@ pub use memory_use::MemoryUse;
 pub use metrics::lookups::FailedLookup;
 pub use occurrence::{Occurrence, Undo};
 pub use pace::{PaceKeys, WorkPace};
+pub use paths::{is_replaced, keys_of, path_of};
 pub use plan::Plan;
 pub use plugin_conflicts::PluginError;
 pub use plugins::Plugins;
@@ -141,7 +144,6 @@ pub use reference::{KeyHelp, key_index, reference};
 pub use registry_file::{
     KEEPS_OLD_VALUE, RegistryFile, RegistryOrigin, RegistryValues, known_key, service_key,
 };
-pub use schema::{SCHEMA_TITLE, schema};
 pub use service_description::{NameServer, ServiceDescription, ServiceRole};
 pub use setup::{
     Cells, DiskImpairment, EntityKind, EntryDescription, ExplainSections, IdleService,
@@ -149,8 +151,8 @@ pub use setup::{
 };
 pub use source::ScenarioSource;
 pub use source::{FileSource, InputFile};
-pub use source_paths::{is_replaced, keys_of, path_of};
 pub use step::{EffectCheck, Step, StepPlan};
+pub use winstorm_language::schema::{SCHEMA_TITLE, schema};
 pub use world_plan::{
     Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,
     RunsProgram, SubnetPlan, WorldPlan,

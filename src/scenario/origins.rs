@@ -5,7 +5,7 @@ use crate::document::write_value;
 use crate::grammar::{Key, Kind, Vocabulary};
 use crate::language::{HostKeys, ScenarioKeys};
 use crate::metrics::{BlamedSetting, CauseKind, Origin};
-use crate::source_paths::{keys_of, path_of};
+use crate::paths::{keys_of, path_of};
 use crate::{Inquiry, Plan, View};
 use winstorm_base::SortedSet;
 use winstorm_registry::Registry;

@@ -2,9 +2,8 @@
 
 use super::document::{Item, Span, Toml};
 use super::host_templates::HostTemplates;
-use super::paths::split_path;
+use super::paths::{keys_of, path_of};
 use super::source::ScenarioSource;
-use crate::expand::matches;
 use crate::language::ScenarioKeys;
 use crate::metrics::Origin;
 use std::iter::successors;
@@ -94,41 +93,6 @@ impl ScenarioSource {
                 _ => false,
             }
     }
-}
-
-/// Returns `true` if one of the overrides `new` assigns a value to the key of the override `old`, or
-/// to a table that contains the key. The two cannot be given on one command line.
-pub fn is_replaced(old: &str, new: &[String]) -> bool {
-    let old = old.split_once('=').map_or(old, |(path, _)| path);
-    let mut assignments = new.iter().filter_map(|it| it.split_once('='));
-    assignments.any(|(path, value)| !value.is_empty() && is_within(old, path))
-}
-
-/// Returns whether `path` equals `above` or lies below it. `above` may have a host pattern.
-pub(crate) fn is_within(path: &str, above: &str) -> bool {
-    let (path, above) = (keys_of(path), keys_of(above));
-    match (&path[..], &above[..]) {
-        ([top, host, rest @ ..], [other, pattern, start @ ..])
-            if top == ScenarioKeys::HOST && other == top && pattern.contains('*') =>
-        {
-            matches(pattern, host) && rest.starts_with(start)
-        }
-        _ => path.starts_with(&above),
-    }
-}
-
-/// Joins `keys` into a path as `--set` accepts it.
-pub fn path_of(keys: &[String]) -> String {
-    let quoted = |key: &String| match keys_of(key).len() {
-        1 => key.clone(),
-        _ => format!("\"{key}\""),
-    };
-    Vec::from_iter(keys.iter().map(quoted)).join(".")
-}
-
-/// Splits a path as `--set` accepts it into its keys.
-pub fn keys_of(path: &str) -> Vec<String> {
-    split_path(0, path).into_iter().map(|(key, _)| key).collect()
 }
 
 /// Follows `path` through the tables and lists in `item`.

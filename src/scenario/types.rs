@@ -6,6 +6,7 @@ pub use winstorm_base::DurationRange;
 use winstorm_base::{SortedSet, index_type};
 pub(crate) use winstorm_language::document::Span;
 pub use winstorm_language::parameters::ParameterOverride;
+pub use winstorm_language::vary::{VaryPlan, VaryValue};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -40,28 +41,6 @@ pub struct BundlePlan {
     /// The scenario's explanation of why no expectation depends on the faults or steps in this
     /// bundle. `None` unless the entry is marked as background.
     pub background: Option<String>,
-}
-
-/// A parameter that a sweep can vary.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct VaryPlan {
-    /// The path of the varied value, such as `link.wan.delay`, or the name of the set of
-    /// alternatives.
-    pub name: String,
-    /// The values or alternatives to try.
-    pub values: Vec<VaryValue>,
-}
-
-/// A value that a sweep tries, or a named alternative.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct VaryValue {
-    /// The value as written in an override, or the name of the alternative. A long value is named
-    /// by its position in the list.
-    pub name: String,
-    /// The override `path=value` that selects this value.
-    pub pick: String,
-    /// A description of each path that this value sets or removes.
-    pub changes: Vec<String>,
 }
 
 /// The documented failure that a scenario reproduces.

@@ -72,7 +72,8 @@ fn switches(schema: &Value) -> BTreeSet<String> {
 
 #[test]
 fn the_catalogue_has_every_switch_and_no_other() {
-    let schema = serde_json::from_str(&schema(&winstorm::plugins())).expect("the schema is JSON");
+    let schema = serde_json::from_str(&schema(winstorm::plugins().vocabulary()))
+        .expect("the schema is JSON");
     assert_eq!(switches(&schema), catalogue().into_keys().collect());
 }
 

@@ -138,7 +138,7 @@ fn no_two_tables_share_a_name() {
 
 #[test]
 fn generated_schema_is_current() {
-    generated::check("scenarios/schema.json", schema(&plugins()));
+    generated::check("scenarios/schema.json", schema(plugins().vocabulary()));
 }
 
 #[test]

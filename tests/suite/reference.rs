@@ -49,7 +49,7 @@ fn needs_default(plugins: &Plugins, table: &Spec, key: &Key) -> bool {
 fn every_key_of_the_schema_has_a_sentence_and_a_default() {
     let plugins = winstorm::plugins();
     let (page, tables) = (reference(&plugins), all_tables(plugins.vocabulary()));
-    let schema: Value = serde_json::from_str(&schema(&plugins)).unwrap();
+    let schema: Value = serde_json::from_str(&schema(plugins.vocabulary())).unwrap();
     let (mut problems, mut count) = (Vec::new(), 0);
     for table in schema["$defs"].as_object().unwrap().values().chain([&schema]) {
         let spec = tables.iter().find(|spec| table["description"] == spec.what).unwrap();

@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use winstorm_base::{SimDuration, SimTime};
 
+pub use winstorm_language::values::slug;
+
 /// The recorded value of a metric, created from its
 /// [`MetricDefinition`](super::definition::MetricDefinition).
 ///
@@ -80,22 +82,6 @@ pub struct Histogram {
     /// The measured values, in ascending order. If there are too many values for a chart, this
     /// field holds evenly spaced quantiles instead.
     pub values: Vec<f64>,
-}
-
-/// Converts scenario text into part of a metric name: lowercase, with a dash for each run of
-/// characters other than letters and digits.
-pub fn slug(text: &str) -> String {
-    let (mut slug, mut is_new_word) = (String::with_capacity(text.len()), false);
-    for c in text.to_lowercase().chars() {
-        if c.is_alphanumeric() {
-            if is_new_word && !slug.is_empty() {
-                slug.push('-');
-            }
-            slug.push(c);
-        }
-        is_new_word = !c.is_alphanumeric();
-    }
-    slug
 }
 
 /// Records a value over time for a chart, in a bounded number of points.

@@ -1,8 +1,8 @@
 //! The keys of expectations: what must hold, and when.
 
 use crate::parameters::keyword_enum;
+use crate::{Keys, Spanned};
 use winstorm_base::SimDuration;
-use winstorm_language::{Keys, Spanned};
 
 /// The keys of an `[[expect]]` entry.
 #[derive(Keys)]

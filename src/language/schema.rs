@@ -6,8 +6,7 @@
 
 use super::check::describe;
 use super::grammar::{Choice, Kind, Spec, Vocabulary};
-use super::language::{EACH_OF, ScenarioKeys};
-use crate::plugins::Plugins;
+use super::tables::{EACH_OF, ScenarioKeys};
 use serde_json::{Map, Value, json};
 
 /// The `title` of the schema, by which `winstorm new` recognizes a schema file that it may replace.
@@ -17,9 +16,8 @@ pub const SCHEMA_TITLE: &str = "A winstorm scenario";
 const UNIT: &str = r"\d\s*[^\d\s.]|^\s*0\s*$";
 
 /// Returns the schema (draft 2020-12) of scenario files, as JSON text that ends with a newline.
-pub fn schema(plugins: &Plugins) -> String {
-    let mut tables =
-        SchemaTables { vocabulary: plugins.vocabulary(), done: Map::new(), in_array: false };
+pub fn schema(vocabulary: &Vocabulary) -> String {
+    let mut tables = SchemaTables { vocabulary, done: Map::new(), in_array: false };
     let mut root = tables.table(ScenarioKeys::SPEC);
     root["$schema"] = json!("https://json-schema.org/draft/2020-12/schema");
     root["title"] = json!(SCHEMA_TITLE);

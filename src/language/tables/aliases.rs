@@ -215,7 +215,7 @@ pub fn all_tables(vocabulary: &Vocabulary) -> Vec<&'static Spec> {
 }
 
 /// Recursively adds the tables within `kind` that are not yet in `all`.
-pub(crate) fn add_tables(vocabulary: &Vocabulary, kind: &Kind, all: &mut Vec<&'static Spec>) {
+pub fn add_tables(vocabulary: &Vocabulary, kind: &Kind, all: &mut Vec<&'static Spec>) {
     match kind {
         Kind::Table(spec) if !all.iter().any(|known| known.what == spec.what) => {
             all.push(spec);

@@ -6,18 +6,53 @@ use super::grammar::Kind;
 use crate::expand::{expand_first, matches};
 use crate::grammar::Vocabulary;
 use crate::host_templates::{HostTemplates, enclosing_template};
-use crate::language::{FaultKeys, HostKeys, ProbeKeys, ScenarioKeys};
+use crate::tables::{FaultKeys, HostKeys, ProbeKeys, ScenarioKeys};
 use std::iter::successors;
 
 /// A segment of a path, with its source location.
-type PathSegment = (String, Span);
+pub type PathSegment = (String, Span);
+
+/// Returns `true` if one of the overrides `new` assigns a value to the key of the override `old`,
+/// or to a table that contains the key. The two cannot be given on one command line.
+pub fn is_replaced(old: &str, new: &[String]) -> bool {
+    let old = old.split_once('=').map_or(old, |(path, _)| path);
+    let mut assignments = new.iter().filter_map(|it| it.split_once('='));
+    assignments.any(|(path, value)| !value.is_empty() && is_within(old, path))
+}
+
+/// Returns whether `path` equals `above` or lies below it. `above` may have a host pattern.
+pub(crate) fn is_within(path: &str, above: &str) -> bool {
+    let (path, above) = (keys_of(path), keys_of(above));
+    match (&path[..], &above[..]) {
+        ([top, host, rest @ ..], [other, pattern, start @ ..])
+            if top == ScenarioKeys::HOST && other == top && pattern.contains('*') =>
+        {
+            matches(pattern, host) && rest.starts_with(start)
+        }
+        _ => path.starts_with(&above),
+    }
+}
+
+/// Joins `keys` into a path as `--set` accepts it.
+pub fn path_of(keys: &[String]) -> String {
+    let quoted = |key: &String| match keys_of(key).len() {
+        1 => key.clone(),
+        _ => format!("\"{key}\""),
+    };
+    Vec::from_iter(keys.iter().map(quoted)).join(".")
+}
+
+/// Splits a path as `--set` accepts it into its keys.
+pub fn keys_of(path: &str) -> Vec<String> {
+    split_path(0, path).into_iter().map(|(key, _)| key).collect()
+}
 
 /// Splits `path=value` at the first `=`.
 ///
 /// # Errors
 ///
 /// Returns a diagnostic at `span` if `text` has no `=`.
-pub(crate) fn split_assignment(text: &str, span: Span) -> Result<(&str, &str), Diagnostic> {
+pub fn split_assignment(text: &str, span: Span) -> Result<(&str, &str), Diagnostic> {
     let diagnostic = Diagnostic::new(span, "an override needs a path and a value");
     text.split_once('=').ok_or(diagnostic.hint("write path=value, such as link.wan.loss=1/100"))
 }
@@ -27,7 +62,7 @@ pub(crate) fn split_assignment(text: &str, span: Span) -> Result<(&str, &str), D
 /// # Errors
 ///
 /// Fails if the path cannot be resolved. The document may then be partly modified.
-pub(crate) fn put(
+pub fn put(
     vocabulary: &Vocabulary,
     root: &mut Table,
     path: &str,
@@ -43,7 +78,7 @@ pub(crate) fn put(
 /// # Errors
 ///
 /// Fails if there is no value at `path`, or if `path` names members of a host template.
-pub(crate) fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagnostic> {
+pub fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagnostic> {
     let path = path_at(path, span);
     let Some(paths) = expand_host_pattern(root, &path)? else { return take_one(root, &path, span) };
     // It is enough that one of the hosts has the key.
@@ -108,7 +143,7 @@ fn expand_host_pattern(
 }
 
 /// Removes the placeholders that [`take`] left in lists.
-pub(crate) fn remove_gaps(root: &mut Table) {
+pub fn remove_gaps(root: &mut Table) {
     fn inside(node: &mut Item) {
         match &mut node.value {
             Toml::List(items) => {
@@ -180,7 +215,7 @@ fn path_at(path: &str, span: Span) -> Vec<PathSegment> {
 }
 
 /// Splits a path such as `host."client-{1..9}".on` at the dots outside quotes.
-pub(crate) fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
+pub fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
     let mut segments = Vec::new();
     let (mut text, mut start, mut quoted) = (String::new(), 0, false);
     for (i, c) in path.char_indices() {
@@ -224,7 +259,7 @@ fn add_labelled(root: &mut Table, path: &[PathSegment], mut node: Item) -> Resul
 /// # Errors
 ///
 /// Fails if the path cannot be resolved. The document may then be partly modified.
-pub(crate) fn set(
+pub fn set(
     vocabulary: &Vocabulary,
     root: &mut Table,
     path: &[PathSegment],
@@ -280,7 +315,7 @@ fn set_in(
 }
 
 /// Returns the index of the list entry that `key` selects, by number (from 1) or by label.
-pub(crate) fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, Diagnostic> {
+pub fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, Diagnostic> {
     let count = items.len();
     let index = key.parse::<usize>().ok().filter(|&i| (1..=count).contains(&i));
     let labelled = |n: &Item| {

@@ -20,8 +20,8 @@ pub use actions::{
     BackgroundKey, EACH_OF, FaultBundleKey, FaultEntryKeys, FaultKeys, ManualKey, ProbeKeys,
     StepBundleKey, StepEntryKeys, StepKeys, StepLabelKey, WorkloadKeys,
 };
-pub use aliases::{AliasTarget, all_tables, resolve_alias, synonyms, tables_of};
-pub(crate) use aliases::{add_tables, keys_for_alias};
+pub(crate) use aliases::keys_for_alias;
+pub use aliases::{AliasTarget, add_tables, all_tables, resolve_alias, synonyms, tables_of};
 pub use expects::{ExpectKeys, ExpectKindKeys, ReachScope};
 pub use hosts::{ClockKeys, CpuKeys, DiskKeys, HostKeys, PROFILES};
 pub use impact::{GuessKeys, ImpactKeys, UnreadKeys};
@@ -31,5 +31,3 @@ pub use scenario::ScenarioKeys;
 pub use services::{RequiredValueKeys, ServiceKeys, ServiceWriteKeys, ValueNameKey};
 pub use swarm::{BeyondBudget, BudgetKeys, SwarmKeys};
 pub use triggers::{AwaitedEventKeys, DiskWriteKeys, MessageKeys, POSITION, TriggerKeys, WhenKey};
-
-pub use crate::legacy_disk::DISK_PARAMETERS;

@@ -1,8 +1,8 @@
 //! The keys of subnets, routers and links.
 
 use crate::document::{Item, Table};
+use crate::{Keys, Spanned};
 use winstorm_base::{DurationRange, Odds, SimDuration};
-use winstorm_language::{Keys, Spanned};
 
 /// The keys of a `[subnet.NAME]` entry. A plain string in its place stands for `network`.
 #[derive(Keys)]

@@ -1,8 +1,8 @@
 //! The keys of the services that a scenario itself defines.
 
 use crate::document::Item;
+use crate::{Keys, Spanned};
 use winstorm_base::{DurationRange, Odds, SimDuration};
-use winstorm_language::{Keys, Spanned};
 
 /// The keys of a `[host.NAME.service.NAME]` entry.
 #[derive(Keys)]

@@ -8,27 +8,47 @@
 
 use super::diagnose::{Diagnostic, Diagnostics, nearest};
 use super::document::{Entry, Item, Span, Table, Toml, bare_value, span_of, write_value};
-use super::paths::{put, remove_gaps, take};
-use super::types::{VaryPlan, VaryValue};
+use super::paths::{is_within, put, remove_gaps, take};
+use crate::Keys;
 use crate::grammar::Vocabulary;
-use crate::language::{ImpactKeys, ManualKey, ScenarioKeys};
-use crate::metrics::values::slug;
-use crate::source_paths::is_within;
+use crate::tables::{ImpactKeys, ManualKey, ScenarioKeys};
+use crate::values::slug;
 use winstorm_base::SortedMap;
-use winstorm_language::Keys;
 
 /// The maximum length, in characters, of a varied value whose text is used as its name in reports.
 /// A longer value is named by its position in the list, as in `value 3`.
 const NAME_MAX: usize = 32;
 /// The name of the key under which an alternative in a `vary` table lists the paths to delete from
 /// the scenario.
-pub(crate) const REMOVE: &str = "remove";
+pub const REMOVE: &str = "remove";
 /// The override that selects the scaled-down version of a scenario, which its `[small]` table
 /// defines.
 pub const SMALL_PICK: &str = "small=true";
 
+/// A parameter that a sweep can vary.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct VaryPlan {
+    /// The path of the varied value, such as `link.wan.delay`, or the name of the set of
+    /// alternatives.
+    pub name: String,
+    /// The values or alternatives to try.
+    pub values: Vec<VaryValue>,
+}
+
+/// A value that a sweep tries, or a named alternative.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct VaryValue {
+    /// The value as written in an override, or the name of the alternative. A long value is named
+    /// by its position in the list.
+    pub name: String,
+    /// The override `path=value` that selects this value.
+    pub pick: String,
+    /// A description of each path that this value sets or removes.
+    pub changes: Vec<String>,
+}
+
 /// A setting that a sweep varies, with the values or named alternatives to try.
-pub(crate) struct Axis {
+pub struct Axis {
     /// The varied path, or the name of the set of alternatives.
     pub name: String,
     /// The values or alternatives to try.
@@ -37,7 +57,7 @@ pub(crate) struct Axis {
 
 /// A single value or alternative of an axis.
 #[derive(Clone)]
-pub(crate) struct Variant {
+pub struct Variant {
     /// The value as written, or the name of the alternative.
     pub name: String,
     /// The override that selects this variant.
@@ -52,7 +72,7 @@ pub(crate) struct Variant {
 
 impl Axis {
     /// Converts the axis to its representation in the plan.
-    pub(crate) fn plan(&self) -> VaryPlan {
+    pub fn plan(&self) -> VaryPlan {
         let value = |v: &Variant| {
             let removed = v.removed.iter().map(|(path, _)| format!("without {path}"));
             let set = v.set.iter().map(|it| match &it.node.value {
@@ -71,7 +91,7 @@ impl Axis {
 }
 
 /// Reads the `vary` table and reports structural errors to `out`.
-pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec<Axis> {
+pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec<Axis> {
     let Some(node) = root.get(ScenarioKeys::VARY) else { return Vec::new() };
     let Some(table) = node.table() else {
         let message =
@@ -146,11 +166,7 @@ pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics)
 
 /// Reads the alternatives of each `[[impact.guess]]` entry as one axis, and reports structural
 /// errors to `out`.
-pub(crate) fn guess_axes(
-    vocabulary: &Vocabulary,
-    root: &Table,
-    out: &mut Diagnostics,
-) -> Vec<Axis> {
+pub fn guess_axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec<Axis> {
     let mut axes = Vec::new();
     for guess in ImpactKeys::read(root.inner(ScenarioKeys::IMPACT)).guess {
         let alternatives = guess.alternatives.map(Item::keys).unwrap_or_default();
@@ -170,7 +186,7 @@ pub(crate) fn guess_axes(
 
 /// Returns a copy of the document to which the alternatives of guesses can be applied. The copy has
 /// neither variations nor guesses.
-pub(crate) fn without_guesses(root: &Table) -> Table {
+pub fn without_guesses(root: &Table) -> Table {
     let mut base = base(root);
     if let Some(impact) = base.inner_mut(ScenarioKeys::IMPACT) {
         impact.remove(ImpactKeys::GUESS);
@@ -237,12 +253,12 @@ fn alternative(
 
 impl Variant {
     /// Returns `true` if the variant leaves the scenario as it is.
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.removed.is_empty() && self.set.is_empty()
     }
 
     /// Returns the changes of this variant as `path=value` overrides.
-    pub(crate) fn overrides(&self) -> Vec<String> {
+    pub fn overrides(&self) -> Vec<String> {
         let removed = self.removed.iter().map(|(path, _)| format!("{path}="));
         let set = self.set.iter().map(|it| format!("{}={}", it.key, write_value(&it.node)));
         removed.chain(set).collect()
@@ -253,7 +269,7 @@ impl Variant {
     /// A diagnostic that already points at one of the variant's paths or values is returned
     /// unchanged. Otherwise, if the variant is a named alternative, a note with its name is added.
     /// If the variant is a plain value, the diagnostic is changed to point at that value.
-    pub(crate) fn locate(&self, diagnostic: Diagnostic) -> Diagnostic {
+    pub fn locate(&self, diagnostic: Diagnostic) -> Diagnostic {
         let own = |Entry { key_span, node, .. }: &Entry| {
             // An unknown key at the end of a path is reported once, not once per value.
             let within = node.span.start..node.span.end;
@@ -277,7 +293,7 @@ impl Variant {
 /// # Errors
 ///
 /// Returns a diagnostic that points at the path if a path is invalid.
-pub(crate) fn apply(
+pub fn apply(
     vocabulary: &Vocabulary,
     root: &Table,
     variant: &Variant,
@@ -305,11 +321,7 @@ pub(crate) fn apply(
 }
 
 /// Reads the scenario's `small` table, if any, and reports structural errors to `out`.
-pub(crate) fn small(
-    vocabulary: &Vocabulary,
-    root: &Table,
-    out: &mut Diagnostics,
-) -> Option<Variant> {
+pub fn small(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Option<Variant> {
     let entry = root.entries.iter().find(|entry| entry.key == ScenarioKeys::SMALL)?;
     let variant = alternative(vocabulary, ScenarioKeys::SMALL, entry, out)?;
     Some(Variant { pick: SMALL_PICK.to_string(), ..variant })
@@ -328,7 +340,7 @@ fn choose_small(vocabulary: &Vocabulary, root: &mut Table, span: Span) -> Result
 
 /// Applies an override of the form `--set vary.NAME=ALTERNATIVE`, which fixes the setting `NAME` at
 /// one alternative so that it no longer varies. Returns `None` if the override is not of this form.
-pub(crate) fn choose(
+pub fn choose(
     vocabulary: &Vocabulary,
     root: &mut Table,
     path: &str,
@@ -375,7 +387,7 @@ fn no_alternative(axis: &Axis, value: &str, span: Span) -> Diagnostic {
 /// # Errors
 ///
 /// Returns a diagnostic if a named alternative does not exist.
-pub(crate) fn apply_vary(
+pub fn apply_vary(
     vocabulary: &Vocabulary,
     root: &mut Table,
     name: &str,
@@ -408,7 +420,7 @@ pub(crate) fn apply_vary(
 }
 
 /// Stops varying `path`, because `--set` has fixed its value.
-pub(crate) fn pin(root: &mut Table, path: &str) {
+pub fn pin(root: &mut Table, path: &str) {
     keep_axes(root, |axis| axis.key != path || axis.node.table().is_some());
 }
 
@@ -422,7 +434,7 @@ fn keep_axes(root: &mut Table, keep: impl Fn(&Entry) -> bool) {
 /// Without this check, the later option would silently replace the earlier one.
 ///
 /// `paths` holds the path of each option, first those of `overrides` and then those of `varied`.
-pub(crate) fn check_options(
+pub fn check_options(
     overrides: &[String],
     varied: &[String],
     paths: &[String],
@@ -471,7 +483,7 @@ pub(crate) fn check_options(
 
 /// Returns a copy of the document without its `vary` table. Each combination of a sweep is applied
 /// to this copy.
-pub(crate) fn base(root: &Table) -> Table {
+pub fn base(root: &Table) -> Table {
     let mut base = root.clone();
     base.entries.retain(|entry| entry.key != ScenarioKeys::VARY);
     base
@@ -486,7 +498,7 @@ pub(crate) fn base(root: &Table) -> Table {
 /// # Panics
 ///
 /// Panics if an index in `choice` is out of range.
-pub(crate) fn combined(
+pub fn combined(
     vocabulary: &Vocabulary,
     base: &Table,
     axes: &[Axis],
@@ -498,7 +510,7 @@ pub(crate) fn combined(
 
 /// Returns all combinations of variant indices, with the last axis varying fastest. Returns one
 /// empty combination if nothing varies.
-pub(crate) fn combinations(axes: &[Axis]) -> Vec<Vec<usize>> {
+pub fn combinations(axes: &[Axis]) -> Vec<Vec<usize>> {
     axes.iter().fold(vec![Vec::new()], |all, axis| {
         let variants = || 0..axis.variants.len();
         all.iter().flat_map(|choice| variants().map(|i| [&choice[..], &[i]].concat())).collect()

@@ -2,8 +2,8 @@
 
 use crate::document::Item;
 use crate::parameters::keyword_enum;
+use crate::{Keys, Spanned};
 use winstorm_base::{Odds, SimDuration, SimTime};
-use winstorm_language::{Keys, Spanned};
 
 /// The keys of the `[swarm]` table.
 #[derive(Keys)]

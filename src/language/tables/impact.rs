@@ -1,8 +1,8 @@
 //! The keys of `[impact]`: when a change begins, and what is not known about the network.
 
 use crate::document::Item;
+use crate::{Keys, Spanned};
 use winstorm_base::SimTime;
-use winstorm_language::{Keys, Spanned};
 
 /// The keys of the `[impact]` table.
 #[derive(Keys)]

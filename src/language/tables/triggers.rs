@@ -2,8 +2,8 @@
 
 use crate::document::Item;
 use crate::grammar::Kind;
+use crate::{Keys, Spanned};
 use winstorm_base::DurationRange;
-use winstorm_language::{Keys, Spanned};
 
 /// The kind of the `nth` keys.
 pub const POSITION: Kind = Kind::Number(1, u32::MAX as u64);

@@ -7,7 +7,7 @@ use super::diagnose::{Basis, Diagnostic, Diagnostics, has_word, listed, nearest,
 use super::document::{Entry, Item, Span, Table, Toml, text_node, write_value};
 use super::grammar::{Key, Kind, Spec, Vocabulary};
 use super::host_templates::HostTemplates;
-use super::language::{
+use super::tables::{
     AliasTarget, EACH_OF, HostKeys, ScenarioKeys, keys_for_alias, resolve_alias, tables_of,
 };
 use super::values::{self, ParseError};
@@ -24,12 +24,7 @@ const TABLES_LISTED: usize = 3;
 const REMOVED_KEYS: [&str; 2] = ["malformed_packet", "malformed_stops"];
 
 /// Checks the structure of a whole scenario, reading its names in its own code page.
-pub(crate) fn check_scenario(
-    vocabulary: &Vocabulary,
-    root: &Table,
-    start: Span,
-    out: &mut Diagnostics,
-) {
+pub fn check_scenario(vocabulary: &Vocabulary, root: &Table, start: Span, out: &mut Diagnostics) {
     let page = code_page(root).unwrap_or_default();
     let hosts = root.inner(ScenarioKeys::HOST);
     Checker {
@@ -50,7 +45,7 @@ pub(crate) fn check_scenario(
 }
 
 /// Returns the code page in which the scenario's names are written.
-pub(crate) fn code_page(root: &Table) -> Result<CodePage, UnknownCodePage> {
+pub fn code_page(root: &Table) -> Result<CodePage, UnknownCodePage> {
     // The number is taken as written: moving it into the key's range would select another page.
     if let Some(item) = root.get(ScenarioKeys::CODE_PAGE)
         && let Toml::Integer(Some(number)) = item.value
@@ -63,7 +58,7 @@ pub(crate) fn code_page(root: &Table) -> Result<CodePage, UnknownCodePage> {
 }
 
 /// Returns `true` if the table has `key`, or an unknown key that was probably meant to be `key`.
-pub(crate) fn has_key_or_misspelling(
+pub fn has_key_or_misspelling(
     vocabulary: &Vocabulary,
     table: &Table,
     key: &str,
@@ -76,11 +71,7 @@ pub(crate) fn has_key_or_misspelling(
 }
 
 /// Returns the key of `spec` that the unknown key `word` was most likely meant to be, if any.
-pub(crate) fn meant_key(
-    vocabulary: &Vocabulary,
-    word: &str,
-    spec: &'static Spec,
-) -> Option<&'static str> {
+pub fn meant_key(vocabulary: &Vocabulary, word: &str, spec: &'static Spec) -> Option<&'static str> {
     match resolve_alias(vocabulary, word, spec) {
         Some(AliasTarget::Here(key)) => Some(key.name),
         _ => nearest_key(word, &Vec::from_iter(spec.all_keys(vocabulary).map(|key| key.name))),
@@ -471,7 +462,7 @@ fn describe_any(kinds: &[Kind]) -> String {
 }
 
 /// Describes the values that `kind` accepts, for use in messages.
-pub(crate) fn describe(kind: &Kind) -> String {
+pub fn describe(kind: &Kind) -> String {
     match kind {
         Kind::Text | Kind::Verbatim => "a string".into(),
         Kind::Switch => "a boolean".into(),

@@ -12,10 +12,10 @@ use winstorm_base::SimDuration;
 use winstorm_base::parse::decimal;
 
 /// The maximum number of varied values in one scenario. Each is checked as a whole scenario.
-pub(crate) const VALUES_MAX: usize = 1000;
+pub const VALUES_MAX: usize = 1000;
 /// The number of values from ranges after which no further range is expanded, and the file is
 /// rejected. It exceeds [`VALUES_MAX`], because options and including files can remove varied paths.
-pub(crate) const EXPANDED_MAX: usize = 10 * VALUES_MAX;
+pub const EXPANDED_MAX: usize = 10 * VALUES_MAX;
 const BILLION: u64 = 1_000_000_000;
 
 /// A type of value that can form a range: how to convert it to an integer, and back.
@@ -50,12 +50,7 @@ const SCALES: [Scale; 6] = [
 /// Replaces each range in `node`, the values of a varied path, by the values that it stands for.
 /// `kinds` are the kinds of value that the path accepts. `expanded` counts the values that the
 /// ranges of the file have produced.
-pub(crate) fn expand_ranges(
-    node: &mut Item,
-    kinds: &[Kind],
-    expanded: &mut usize,
-    out: &mut Diagnostics,
-) {
+pub fn expand_ranges(node: &mut Item, kinds: &[Kind], expanded: &mut usize, out: &mut Diagnostics) {
     let is_array = matches!(node.value, Toml::List(_));
     let (mut all, mut has_range) = (Vec::new(), false);
     for item in node.items() {

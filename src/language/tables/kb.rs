@@ -2,7 +2,7 @@
 //! distinguish its two sides.
 
 use crate::document::Item;
-use winstorm_language::{Keys, Spanned};
+use crate::{Keys, Spanned};
 
 /// The keys of the `[kb]` table.
 #[derive(Keys)]
