@@ -9,6 +9,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use winstorm_report::{command_line, path_argument};
+use winstorm_scenario::language::ScenarioKeys;
 use winstorm_scenario::{
     Diagnostics, FileSource, Loader, Plugins, SCHEMA_TITLE, document, nearest, schema,
 };
@@ -135,7 +136,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &NewArguments) -> Result<Exit, 
         Vec::from_iter(files.iter().map(|(path, _)| path.display().to_string())).join(", ");
     // Replace an old schema instead of writing into it, because it may be a link.
     let _ = fs::remove_file(&schema_file);
-    files.push((schema_file.clone(), schema(plugins).into_bytes()));
+    files.push((schema_file.clone(), schema(plugins.vocabulary()).into_bytes()));
     create_all(&files)?;
     let advice = next_steps(&file, template.and_then(|template| template.vary));
     print(&format!("Created {created}, and {} for editors.\n\n{advice}", schema_file.display()))?;
@@ -173,7 +174,8 @@ fn list_templates() -> String {
 fn list_examples() -> String {
     let mut out = String::from("Examples:\n");
     for Example { name, text } in examples() {
-        if let Some(title) = document::parse(text, &mut Diagnostics::default()).text("title") {
+        let root = document::parse(text, &mut Diagnostics::default());
+        if let Some(title) = root.text(ScenarioKeys::TITLE) {
             out += &format!("  {name:30}  {title}\n");
         }
     }

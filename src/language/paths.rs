@@ -3,21 +3,56 @@
 use super::diagnose::Diagnostic;
 use super::document::{Item, Span, Table, Toml, span_of};
 use super::grammar::Kind;
-use super::language::SCENARIO;
 use crate::expand::{expand_first, matches};
 use crate::grammar::Vocabulary;
 use crate::host_templates::{HostTemplates, enclosing_template};
+use crate::tables::{FaultKeys, HostKeys, ProbeKeys, ScenarioKeys};
 use std::iter::successors;
 
 /// A segment of a path, with its source location.
-type PathSegment = (String, Span);
+pub type PathSegment = (String, Span);
+
+/// Returns `true` if one of the overrides `new` assigns a value to the key of the override `old`,
+/// or to a table that contains the key. The two cannot be given on one command line.
+pub fn is_replaced(old: &str, new: &[String]) -> bool {
+    let old = old.split_once('=').map_or(old, |(path, _)| path);
+    let mut assignments = new.iter().filter_map(|it| it.split_once('='));
+    assignments.any(|(path, value)| !value.is_empty() && is_within(old, path))
+}
+
+/// Returns whether `path` equals `above` or lies below it. `above` may have a host pattern.
+pub(crate) fn is_within(path: &str, above: &str) -> bool {
+    let (path, above) = (keys_of(path), keys_of(above));
+    match (&path[..], &above[..]) {
+        ([top, host, rest @ ..], [other, pattern, start @ ..])
+            if top == ScenarioKeys::HOST && other == top && pattern.contains('*') =>
+        {
+            matches(pattern, host) && rest.starts_with(start)
+        }
+        _ => path.starts_with(&above),
+    }
+}
+
+/// Joins `keys` into a path as `--set` accepts it.
+pub fn path_of(keys: &[String]) -> String {
+    let quoted = |key: &String| match keys_of(key).len() {
+        1 => key.clone(),
+        _ => format!("\"{key}\""),
+    };
+    Vec::from_iter(keys.iter().map(quoted)).join(".")
+}
+
+/// Splits a path as `--set` accepts it into its keys.
+pub fn keys_of(path: &str) -> Vec<String> {
+    split_path(0, path).into_iter().map(|(key, _)| key).collect()
+}
 
 /// Splits `path=value` at the first `=`.
 ///
 /// # Errors
 ///
 /// Returns a diagnostic at `span` if `text` has no `=`.
-pub(crate) fn split_assignment(text: &str, span: Span) -> Result<(&str, &str), Diagnostic> {
+pub fn split_assignment(text: &str, span: Span) -> Result<(&str, &str), Diagnostic> {
     let diagnostic = Diagnostic::new(span, "an override needs a path and a value");
     text.split_once('=').ok_or(diagnostic.hint("write path=value, such as link.wan.loss=1/100"))
 }
@@ -27,7 +62,7 @@ pub(crate) fn split_assignment(text: &str, span: Span) -> Result<(&str, &str), D
 /// # Errors
 ///
 /// Fails if the path cannot be resolved. The document may then be partly modified.
-pub(crate) fn put(
+pub fn put(
     vocabulary: &Vocabulary,
     root: &mut Table,
     path: &str,
@@ -43,7 +78,7 @@ pub(crate) fn put(
 /// # Errors
 ///
 /// Fails if there is no value at `path`, or if `path` names members of a host template.
-pub(crate) fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagnostic> {
+pub fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagnostic> {
     let path = path_at(path, span);
     let Some(paths) = expand_host_pattern(root, &path)? else { return take_one(root, &path, span) };
     // It is enough that one of the hosts has the key.
@@ -52,8 +87,8 @@ pub(crate) fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagn
 }
 
 fn take_one(root: &mut Table, path: &[PathSegment], span: Span) -> Result<(), Diagnostic> {
-    if let ([(top, _), (name, _)], Some(hosts)) = (path, root.inner_mut("host"))
-        && top == "host"
+    if let ([(top, _), (name, _)], Some(hosts)) = (path, root.inner_mut(ScenarioKeys::HOST))
+        && top == ScenarioKeys::HOST
     {
         if let Some(index) = enclosing_template(hosts, name) {
             let template = &hosts.entries[index].key;
@@ -83,13 +118,13 @@ fn expand_host_pattern(
     path: &[PathSegment],
 ) -> Result<Option<Vec<Vec<PathSegment>>>, Diagnostic> {
     let [top, (pattern, span), rest @ ..] = path else { return Ok(None) };
-    if top.0 != "host" || !pattern.contains('*') {
+    if top.0 != ScenarioKeys::HOST || !pattern.contains('*') {
         return Ok(None);
     }
-    let (hosts, mut keys) = (root.inner("host"), Vec::new());
+    let (hosts, mut keys) = (root.inner(ScenarioKeys::HOST), Vec::new());
     // An entry whose own name has a `*` is an error, which the loader reports later.
     for entry in hosts.entries.iter().filter(|entry| !entry.key.contains('*')) {
-        let count = entry.node.keys().count("count").map_or(usize::MAX, |count| count as usize);
+        let count = HostKeys::unchecked_count(entry.node.keys()).unwrap_or(usize::MAX);
         let mut members = expand_first(&entry.key, count).unwrap_or_default();
         let all = members.len();
         members.retain(|member| matches(pattern, &member.name));
@@ -108,7 +143,7 @@ fn expand_host_pattern(
 }
 
 /// Removes the placeholders that [`take`] left in lists.
-pub(crate) fn remove_gaps(root: &mut Table) {
+pub fn remove_gaps(root: &mut Table) {
     fn inside(node: &mut Item) {
         match &mut node.value {
             Toml::List(items) => {
@@ -180,7 +215,7 @@ fn path_at(path: &str, span: Span) -> Vec<PathSegment> {
 }
 
 /// Splits a path such as `host."client-{1..9}".on` at the dots outside quotes.
-pub(crate) fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
+pub fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
     let mut segments = Vec::new();
     let (mut text, mut start, mut quoted) = (String::new(), 0, false);
     for (i, c) in path.char_indices() {
@@ -199,7 +234,7 @@ pub(crate) fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
 
 /// The scenario lists whose entries are identified by labels. Assigning a table to a path such as
 /// `fault.LABEL` adds a new entry if no entry has that label.
-const LABELLED: [&str; 2] = ["fault", "step"];
+const LABELLED: [&str; 2] = [ScenarioKeys::FAULT, ScenarioKeys::STEP];
 
 /// Appends `node` to the `fault` or `step` list if `path` has the form `list.label` and no entry
 /// has that label yet. Otherwise, gives `node` back in `Err`.
@@ -214,7 +249,7 @@ fn add_labelled(root: &mut Table, path: &[PathSegment], mut node: Item) -> Resul
     if entry_of(items, label, *span).is_ok() {
         return Err(node);
     }
-    entry.or_insert("label", *span, Toml::Text(label.clone()));
+    entry.or_insert(FaultKeys::LABEL, *span, Toml::Text(label.clone()));
     items.push(node);
     Ok(())
 }
@@ -224,7 +259,7 @@ fn add_labelled(root: &mut Table, path: &[PathSegment], mut node: Item) -> Resul
 /// # Errors
 ///
 /// Fails if the path cannot be resolved. The document may then be partly modified.
-pub(crate) fn set(
+pub fn set(
     vocabulary: &Vocabulary,
     root: &mut Table,
     path: &[PathSegment],
@@ -235,7 +270,7 @@ pub(crate) fn set(
     }
     let Err(node) = add_labelled(root, path, node) else { return Ok(()) };
     if let [(hosts, _), (name, span), _, ..] = path
-        && hosts == "host"
+        && hosts == ScenarioKeys::HOST
         && root.inner(hosts).get(name).is_none()
         && enclosing_template(root.inner(hosts), name).is_some()
     {
@@ -244,7 +279,7 @@ pub(crate) fn set(
         set_in(root, &path[..2], entry, 2)?;
     }
     // A named entry must already exist before keys inside it can be set.
-    let top = path.first().and_then(|(key, _)| SCENARIO.find(vocabulary, key));
+    let top = path.first().and_then(|(key, _)| ScenarioKeys::SPEC.find(vocabulary, key));
     let named = top.is_some_and(|key| matches!(key.kind, Kind::Named(..)));
     set_in(root, path, node, if named { 2 } else { 1 })
 }
@@ -280,11 +315,11 @@ fn set_in(
 }
 
 /// Returns the index of the list entry that `key` selects, by number (from 1) or by label.
-pub(crate) fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, Diagnostic> {
+pub fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, Diagnostic> {
     let count = items.len();
     let index = key.parse::<usize>().ok().filter(|&i| (1..=count).contains(&i));
     let labelled = |n: &Item| {
-        let label = n.table().and_then(|t| t.get("label").or_else(|| t.get("name")));
+        let label = n.keys().get(FaultKeys::LABEL).or(n.keys().get(ProbeKeys::NAME));
         label.and_then(Item::text) == Some(key)
     };
     let found = index.map(|i| i - 1).or_else(|| items.iter().position(labelled));
