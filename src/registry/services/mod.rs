@@ -10,10 +10,12 @@ pub mod browser;
 pub mod dhcp;
 mod generic;
 pub mod netbt;
+mod profile;
 mod unread;
 pub mod wins;
 
 pub use generic::{SERVICES, ServiceEntry, StartType, service_key};
+pub use profile::{Bounded, Conversion, Encoding, Milliseconds, Plain, ProfileValue, Seconds};
 pub use unread::{ServiceKey, UnreadEntry};
 
 use crate::{KeyPath, Registry, RegistryError, Value};
@@ -97,9 +99,10 @@ impl fmt::Display for TimeOfDay {
 }
 
 /// A type that can be converted to and from a registry value.
-trait Parameter: Sized {
+pub trait Parameter: Sized {
     /// Converts `value`, or returns a description of the expected data.
     fn from_value(value: &Value) -> Result<Self, &'static str>;
+    /// Returns the registry value that holds this data.
     fn to_value(&self) -> Value;
 }
 
@@ -270,6 +273,26 @@ macro_rules! parameters {
             ) -> Self {
                 let Some(key) = reader.registry.key(path) else { return Self::default() };
                 Self { $( $field: reader.convert(path, $name, key.value($name)), )* }
+            }
+
+            /// Returns the value `name`, if it is one of [`Self::NAMES`] and is present.
+            #[inline]
+            pub fn get(&self, name: &str) -> Option<$crate::Value> {
+                use $crate::services::Parameter;
+                match name {
+                    $( $name => Some(self.$field.as_ref()?.to_value()), )*
+                    _ => None,
+                }
+            }
+
+            /// Sets the value `name`, if it is one of [`Self::NAMES`]. Unusable data clears it.
+            #[inline]
+            pub fn set(&mut self, name: &str, value: &$crate::Value) {
+                use $crate::services::Parameter;
+                match name {
+                    $( $name => self.$field = Parameter::from_value(value).ok(), )*
+                    _ => {}
+                }
             }
 
             /// Fills the missing values from `other`.

@@ -9,7 +9,7 @@ use super::{
     ADDRESS_KEY, Parameter, ParsedSettings, SettingsReader, TimeOfDay, constant_path, parameters,
     subkeys,
 };
-use crate::{KeyPath, Registry, RegistryError};
+use crate::{KeyPath, Registry, RegistryError, Value};
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
 
@@ -18,6 +18,10 @@ pub const SERVICE: &str = "Wins";
 pub const PARAMETERS: &str = r"System\CurrentControlSet\Services\Wins\Parameters";
 /// The key that holds the replication partners.
 pub const PARTNERS: &str = r"System\CurrentControlSet\Services\Wins\Partners";
+/// The key that holds the values of [`PullRules`].
+pub const PULL_RULES: &str = r"System\CurrentControlSet\Services\Wins\Partners\Pull";
+/// The key that holds the values of [`ConsistencyCheck`].
+pub const CHECK_RULES: &str = r"System\CurrentControlSet\Services\Wins\Parameters\ConsistencyCheck";
 /// The keys that are checkpointed for a clustered WINS server.
 pub const CHECKPOINT_KEYS: [&str; 2] = [PARAMETERS, PARTNERS];
 /// The name of the subkey of [`PARAMETERS`] that configures the database consistency check. The
@@ -251,6 +255,37 @@ impl WinsSettings {
             push_to: read_partners(&mut reader, &push_key, PushPartner::read_with),
         };
         reader.finish(settings)
+    }
+
+    /// The paths of the keys that configure the server as a whole, with the names of their values.
+    pub const SERVER_VALUES: [(&str, &[&str]); 4] = [
+        (PARAMETERS, WinsParameters::NAMES),
+        (PARTNERS, PartnerRules::NAMES),
+        (PULL_RULES, PullRules::NAMES),
+        (CHECK_RULES, ConsistencyCheck::NAMES),
+    ];
+
+    /// Returns one of the [`Self::SERVER_VALUES`], if it is present.
+    pub fn get(&self, path: &str, name: &str) -> Option<Value> {
+        match path {
+            PARAMETERS => self.parameters.get(name),
+            PARTNERS => self.partners.get(name),
+            PULL_RULES => self.pull.get(name),
+            CHECK_RULES => self.consistency_check.as_ref()?.get(name),
+            _ => None,
+        }
+    }
+
+    /// Sets one of the [`Self::SERVER_VALUES`]. The values of a disabled consistency check are
+    /// ignored, because creating their key would enable the check.
+    pub fn set(&mut self, path: &str, name: &str, value: &Value) {
+        match (path, &mut self.consistency_check) {
+            (PARAMETERS, _) => self.parameters.set(name, value),
+            (PARTNERS, _) => self.partners.set(name, value),
+            (PULL_RULES, _) => self.pull.set(name, value),
+            (CHECK_RULES, Some(check)) => check.set(name, value),
+            _ => {}
+        }
     }
 
     /// Writes the configuration to the registry, deleting any partners that it does not list.
