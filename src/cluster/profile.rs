@@ -7,6 +7,7 @@
 
 use crate::wire::errors;
 use winstorm_base::{SimDuration, profile};
+use winstorm_language::Profile;
 use winstorm_registry::STORAGE_LOST_MAX;
 
 /// A release of the cluster service.
@@ -45,6 +46,8 @@ pub(crate) enum SurvivalRule {
 
 profile! {
     /// The behaviour of one version of the cluster service.
+    #[derive(Profile)]
+    #[profile(feature = "model")]
     struct ClusterProfile;
 
     /// Returns the default profile of a release and service pack.
@@ -54,113 +57,271 @@ profile! {
     }
 
     /// The release that the defaults were taken from.
+    #[key(skip = "set by the cluster's `profile`, or that of its hosts")]
     version: ClusterVersion = version;
+
     /// The service pack that the defaults were taken from.
+    #[key(skip = "set by the cluster's `profile`, or that of its hosts")]
     service_pack: u8 = service_pack;
-    /// The maximum number of nodes that this Windows version supports. Larger clusters can still be
-    /// simulated as experiments.
+
+    /// The bugs to inject, to test that the invariants detect them (see docs/injected-bugs.md).
+    injected_bugs: ClusterInjectedBugs = ClusterInjectedBugs::default();
+
+    /// The maximum number of nodes that the version supports.
+    ///
+    /// Larger clusters can still be simulated as experiments.
+    #[key(range = 1..=64)]
     nodes_max: u8 = match version { Nt40 => 2, W2k => 4, W2k3 => 8 };
 
-    /// The interval between heartbeats on an interface (KB 892422).
+    /// The interval between heartbeats on each network interface (KB 892422).
+    #[key(kind = Interval)]
     heartbeat: SimDuration = SimDuration::from_millis(1200);
-    /// The number of missed heartbeats after which an interface is suspect (event 1123).
+
+    /// The number of missed heartbeats after which an interface is reported as lost (event 1123).
+    #[key(range = 1..=1000)]
     interface_lost_after: u32 = 2;
+
     /// The number of heartbeats that a node must miss on every interface before it is considered
     /// dead.
     ///
     /// NT 4.0 declares a node dead after 2.4 s without a heartbeat, so detection takes 2.4 to 3.6
     /// s. The NT 4.0 figure is from recollection and is not published.
+    #[key(range = 1..=1000)]
     node_lost_after: u32 = if version == Nt40 { 2 } else { 6 };
+
     /// The interval of the timer that drives a regroup, the protocol by which nodes agree on a new
-    /// membership. The 300 ms default comes from the FTCS-28 paper (1998); no value is published
-    /// for these versions.
+    /// membership.
+    ///
+    /// The 300 ms default comes from the FTCS-28 paper (1998); no value is published for these
+    /// versions.
+    #[key(kind = Interval)]
     regroup_tick: SimDuration = SimDuration::from_millis(300);
-    /// The maximum duration of the opening stages of a regroup. The value published for Server 2008
-    /// is 5 s.
+
+    /// The maximum duration of the opening stages of a regroup.
+    ///
+    /// The value published for Server 2008 is 5 s.
+    #[key(kind = Interval)]
     regroup_stage_timeout: SimDuration = SimDuration::from_secs(5);
 
-    /// How long a node may be silent during a regroup before the regroup restarts. The real value
-    /// is not published.
+    /// The interval at which a disk's owner renews its reservation (KB 309186).
+    #[key(kind = Interval)]
+    reservation_renewal: SimDuration = SimDuration::from_secs(3);
+
+    /// How long a challenger waits between its bus reset and its attempt to reserve the disk.
+    ///
+    /// Source: KB 309186.
+    #[key(kind = Interval)]
+    challenge_wait: SimDuration = SimDuration::from_secs(7);
+
+    /// The minimum duration of a quorum arbitration; `0s` gives the unsafe behavior of NT 4.0
+    /// (Q289863).
+    ///
+    /// Even the owner of the quorum waits this long, so that all nodes know the outcome before any
+    /// node takes over data disks.
+    arbitration_min: SimDuration = SimDuration::from_secs(if from(W2k, 1) { 7 } else { 0 });
+
+    /// The maximum duration of a quorum arbitration.
+    #[key(kind = Interval)]
+    arbitration_max: SimDuration = SimDuration::from_secs(20);
+
+    /// The size at which the quorum log is reset (Q225081).
+    ///
+    /// The unit is bytes.
+    #[key(kind = Size)]
+    quorum_log_max: u32 = 64 * 1024;
+
+    /// The interval between checkpoints of the cluster hive; `0s` disables them.
+    hive_checkpoint_interval: SimDuration =
+        SimDuration::from_hours(if from(Nt40, 5) { 4 } else { 0 });
+
+    /// Whether the quorum log stores and verifies a checksum of the hive checkpoint.
+    checkpoint_checksum: bool = from(Nt40, 5);
+
+    /// Whether the service rebuilds a missing or damaged quorum log or refuses to start.
+    ///
+    /// Versions after Windows 2000 create a new log automatically. Before Server 2003 SP1, they do
+    /// so only if the hive checkpoint still exists (KB 258078).
+    bad_log: BadLogPolicy =
+        if version == W2k { BadLogPolicy::Refuse } else { BadLogPolicy::Rebuild };
+
+    /// The interval between quick LooksAlive polls of a resource.
+    ///
+    /// A resource can have its own value.
+    #[key(kind = Interval)]
+    looks_alive: SimDuration = SimDuration::from_secs(5);
+
+    /// The interval between thorough IsAlive polls of a resource.
+    ///
+    /// A resource can have its own value.
+    #[key(kind = Interval)]
+    is_alive: SimDuration = SimDuration::from_secs(60);
+
+    /// How long a resource may go without reporting its status while it is online pending or
+    /// offline pending.
+    ///
+    /// A resource can have its own value.
+    #[key(kind = Interval)]
+    pending_timeout: SimDuration = SimDuration::from_secs(180);
+
+    /// The number of restarts of a resource that are allowed within `restart_period`.
+    ///
+    /// The next failure affects the group.
+    #[key(range = 0..=1_000_000)]
+    restart_threshold: u32 = 3;
+
+    /// The period over which the restarts of a resource are counted.
+    restart_period: SimDuration = SimDuration::from_secs(900);
+
+    /// The delay before a failed resource is restarted.
+    restart_delay: SimDuration = SimDuration::from_millis(500);
+
+    /// The delay before a resource that was left in the failed state is tried again; `0s` means
+    /// never.
+    retry_period: SimDuration = SimDuration::from_hours(1);
+
+    /// The total time that resources are given to go offline at shutdown (Q252974).
+    shutdown_budget: SimDuration = SimDuration::from_secs(if from(W2k, 2) { 15 } else { 9 });
+
+    /// The maximum number of resources that a node can monitor (Q185212).
+    #[key(range = 1..=65_535)]
+    resources_max: u32 = if from(Nt40, 4) { 1674 } else { 930 };
+
+    /// The delay between a change to a checkpointed key and the start of its save.
+    ///
+    /// The real value is not published.
+    checkpoint_save_delay: SimDuration = SimDuration::from_millis(500);
+
+    /// Whether a registry checkpoint file is replaced atomically instead of being overwritten in
+    /// place.
+    ///
+    /// A power cut can leave an overwritten file partly written. The behaviour of NT 4.0 is not
+    /// published. Q216064 describes such damage to the files of the cluster hive.
+    checkpoint_atomic: bool = from(W2k, 0);
+
+    /// Whether a resource's checkpointed keys are also saved when the resource fails.
+    ///
+    /// A terminated resource counts as failed. Microsoft does not document this; the default
+    /// assumes not.
+    checkpoint_save_on_failure: bool = false;
+
+    /// Whether WINS and DHCP are available as resource types (Q174956).
+    clusters_wins_and_dhcp: bool = from(W2k, 0);
+
+    /// Whether a link failure causes the adapter's IP Address resources to fail (Q257925).
+    detects_link_failure: bool = from(W2k, 0);
+
+    /// How long a node may be silent during a regroup before the regroup restarts.
+    ///
+    /// The real value is not published.
+    #[key(kind = Interval)]
     regroup_silence: SimDuration = SimDuration::from_secs(3);
-    /// The rule that decides which partition survives.
+
+    /// Which partition survives a split: the one that wins the quorum, or the one with a majority
+    /// of the previous members.
     survival: SurvivalRule = SurvivalRule::QuorumOwner;
 
-    /// The interval at which a joining node probes all nodes for a cluster. Not published.
-    join_probe: SimDuration = SimDuration::from_secs(1);
-    /// How long a joining node waits for an answer before it concludes that there is no cluster.
-    /// Not published.
-    join_wait: SimDuration = SimDuration::from_secs(6);
-    /// How long a joining node waits for each step of the join to complete, or for a busy cluster
-    /// to admit it. The real value is not published.
-    join_timeout: SimDuration = SimDuration::from_secs(30);
-    /// The number of join attempts before the service gives up. Not published.
-    join_tries: u32 = 5;
-    /// Whether the member that admits a joining node (the sponsor) checks the joiner's service
-    /// account token against the token that the sponsor obtained at its own startup. The tokens
-    /// differ if the password has changed in between (Q317232).
-    sponsor_keeps_token: bool = !from(W2k3, 0);
-    /// Whether a member that once failed to admit a joining node keeps refusing that node until the
-    /// member's cluster service is restarted (Q238009).
-    stale_sponsor: bool = !from(Nt40, 6);
-
-    /// The initial retransmission timeout of reliable messages between nodes. It doubles on each
-    /// attempt. Not published.
-    rpc_retransmit: SimDuration = SimDuration::from_millis(250);
-    /// The maximum retransmission timeout of reliable messages.
-    rpc_retransmit_max: SimDuration = SimDuration::from_secs(2);
-    /// How long an acknowledgement waits for a message to piggyback on.
-    rpc_ack_delay: SimDuration = SimDuration::from_millis(20);
-
-    /// The number of startup attempts before the service gives up with event 1009. In each attempt,
-    /// the node first tries to join a cluster and then to form one.
+    /// The number of attempts to join or form a cluster before the service stops with event 1009.
+    ///
+    /// In each attempt, the node first tries to join a cluster and then to form one.
     ///
     /// A starting node that loses the arbitration for the quorum tries to join the winner. The real
     /// behaviour in this case is not published.
+    #[key(range = 1..=1000)]
     start_tries: u32 = 3;
 
-    /// The interval at which a disk's owner renews its reservation (KB 309186).
-    reservation_renewal: SimDuration = SimDuration::from_secs(3);
-    /// How long a challenger waits between its bus reset and its reservation (KB 309186).
-    challenge_wait: SimDuration = SimDuration::from_secs(7);
-    /// The minimum time that a node spends arbitrating for the quorum, even if it already owns the
-    /// quorum.
+    /// The interval at which a joining node probes the other nodes for a cluster.
     ///
-    /// The wait ensures that all nodes know the outcome before any node takes over data disks. Zero
-    /// gives the unsafe behaviour of NT 4.0 (Q289863).
-    arbitration_min: SimDuration = SimDuration::from_secs(if from(W2k, 1) { 7 } else { 0 });
-    /// The maximum duration of an arbitration.
-    arbitration_max: SimDuration = SimDuration::from_secs(20);
-    /// Whether a node that is challenging for the quorum disk restarts its wait when another
-    /// challenger resets the bus. That reset may have cleared the reservation of an owner that is
-    /// still alive. The situation requires more than two nodes, and the real behaviour is not
-    /// published.
+    /// The real value is not published.
+    #[key(kind = Interval)]
+    join_probe: SimDuration = SimDuration::from_secs(1);
+
+    /// How long a joining node waits for a response before it concludes that no cluster exists.
+    ///
+    /// The real value is not published.
+    #[key(kind = Interval)]
+    join_wait: SimDuration = SimDuration::from_secs(6);
+
+    /// How long a joining node waits for each step of the join.
+    ///
+    /// The node waits equally long for a busy cluster to admit it. The real value is not published.
+    #[key(kind = Interval)]
+    join_timeout: SimDuration = SimDuration::from_secs(30);
+
+    /// The number of join attempts before the service gives up.
+    ///
+    /// The real value is not published.
+    #[key(range = 1..=1000)]
+    join_tries: u32 = 5;
+
+    /// Whether a join fails if the service account's password has changed since the sponsor started
+    /// (Q317232).
+    ///
+    /// The sponsor, which is the member that admits a joining node, checks the joiner's token
+    /// against the token that the sponsor obtained at its own startup.
+    sponsor_keeps_token: bool = !from(W2k3, 0);
+
+    /// Whether a member that once failed to admit a node keeps refusing that node until the
+    /// member's service restarts (Q238009).
+    stale_sponsor: bool = !from(Nt40, 6);
+
+    /// The initial retransmission timeout of messages between nodes.
+    ///
+    /// The timeout doubles on each attempt. The real value is not published.
+    #[key(kind = Interval)]
+    rpc_retransmit: SimDuration = SimDuration::from_millis(250);
+
+    /// The maximum retransmission timeout of messages between nodes.
+    #[key(kind = Interval)]
+    rpc_retransmit_max: SimDuration = SimDuration::from_secs(2);
+
+    /// How long an acknowledgment waits for a message to piggyback on.
+    rpc_ack_delay: SimDuration = SimDuration::from_millis(20);
+
+    /// Whether a challenger restarts its wait when another challenger resets the bus.
+    ///
+    /// That reset may have cleared the reservation of an owner that is still alive. The situation
+    /// requires more than two nodes, and the real behaviour is not published.
     challenger_minds_resets: bool = from(W2k, 0);
-    /// How long a node waits between breaking the previous owner's reservation on a data disk and
-    /// reserving the disk itself. If the wait exceeds the renewal interval, an owner that is still
-    /// alive keeps the disk. NT 4.0 does not wait; the value for later versions is not published.
+
+    /// How long a node waits between breaking the previous owner's reservation of a data disk and
+    /// reserving the disk itself.
+    ///
+    /// If the wait exceeds the renewal interval, an owner that is still alive keeps the disk. NT
+    /// 4.0 does not wait; the value for later versions is not published.
     data_disk_wait: SimDuration = SimDuration::from_secs(if from(W2k, 0) { 4 } else { 0 });
-    /// Whether a node takes a data disk back by force when it finds that another node has reserved
-    /// it. The node then breaks the other reservation and keeps using the disk (Q289863).
+
+    /// Whether a node breaks another node's reservation of a data disk that it has lost, and keeps
+    /// using the disk (Q289863).
     loser_breaks_reservation: bool = version == Nt40;
-    /// Whether a node that is forming a cluster takes the quorum disk without giving the current
-    /// owner time to defend it. If the network between the nodes has failed, the node then takes
-    /// the quorum from a running cluster (Q248663, fixed after service pack 6).
+
+    /// Whether a node that forms a cluster takes the quorum disk without giving the current owner
+    /// time to defend it (Q248663).
+    ///
+    /// If the network between the nodes has failed, the node then takes the quorum from a running
+    /// cluster. This was fixed after service pack 6.
     booting_node_takes_quorum: bool = version == Nt40;
+
     /// Whether an owner gives up a disk if it has not renewed the reservation for `challenge_wait`
-    /// or longer. It does so even if the disk is free, because another node may have used the disk
-    /// in the meantime.
+    /// or longer.
+    ///
+    /// It does so even if the disk is free, because another node may have used the disk in the
+    /// meantime.
     ///
     /// The Windows 2000 event help states that an owner paused for that long loses the disk. How
     /// the owner detects this is not published.
     late_renewal_is_loss: bool = from(W2k, 0);
-    /// Whether a node that takes over several disks resets the bus once for each disk, instead of
-    /// once in total (Q234544, before SP5).
+
+    /// Whether a node that takes over several disks resets the bus once for each disk (Q234544).
+    ///
+    /// Otherwise the node resets the bus once in total.
     reset_for_each_disk: bool = !from(Nt40, 5);
-    /// Whether the quorum owner assumes that a node that announced its shutdown will not contest
-    /// the quorum disk. The owner then does not wait for that node's challenge (KB 309186).
+
+    /// Whether the quorum owner skips waiting for a challenge from a node that announced its
+    /// shutdown (KB 309186).
     trusts_announced_shutdown: bool = from(W2k3, 0);
-    /// Whether a quorum owner with no working client network lets another node take the quorum disk
-    /// (KB 286342).
+
+    /// Whether a quorum owner without a working client network lets another node take the quorum
+    /// disk (KB 286342).
     ///
     /// The details are not published. In this model, the owner releases its reservation for the
     /// maximum arbitration time, and reserves the disk again if no node has taken it.
@@ -170,133 +331,117 @@ profile! {
     /// duration of the winner's regroup.
     isolated_owner_yields: bool = from(W2k3, 0);
 
-    /// The size in bytes at which the quorum log is reset (Q225081).
-    quorum_log_max: u32 = 64 * 1024;
-    /// The interval between checkpoints of the cluster hive. Zero disables them (NT 4.0 before
-    /// SP5).
-    hive_checkpoint_interval: SimDuration =
-        SimDuration::from_hours(if from(Nt40, 5) { 4 } else { 0 });
-    /// Whether the log stores and verifies a checksum of its checkpoint.
-    checkpoint_checksum: bool = from(Nt40, 5);
-    /// What the service does at startup if the quorum log is missing or damaged.
+    /// Whether the service rebuilds a missing or damaged hive checkpoint or refuses to start.
     ///
-    /// Versions after Windows 2000 create a new log automatically. Before Server 2003 SP1, they do
-    /// so only if the hive checkpoint still exists (KB 258078).
-    bad_log: BadLogPolicy =
-        if version == W2k { BadLogPolicy::Refuse } else { BadLogPolicy::Rebuild };
-    /// The response to a missing or damaged hive checkpoint, in versions that verify it.
+    /// This applies to the versions that verify the checkpoint.
     bad_checkpoint: BadLogPolicy =
         if from(W2k, 0) && !from(W2k3, 1) { BadLogPolicy::Refuse }
         else { BadLogPolicy::Rebuild };
-    /// Whether a quorum resource that holds no cluster files is treated as new (Q217147, Q243195).
-    /// If `true`, the node uses its own copy of the database. If `false`, the quorum log is treated
-    /// as missing.
+
+    /// Whether a quorum disk without cluster files is treated as new, so that the node uses its own
+    /// copy of the database (Q217147).
+    ///
+    /// If `false`, the quorum log is treated as missing. See also Q243195.
     empty_quorum_is_new: bool = true;
-    /// Whether a forming node always uses the database from the quorum's checkpoint and log, even
-    /// if the node's own copy is newer (Q216064). If `false`, the newer of the two is used, which
-    /// no real version did.
+
+    /// Whether a node that forms the cluster uses the database from the quorum even if its own
+    /// CLUSDB is newer (Q216064).
+    ///
+    /// If `false`, the newer of the two is used, which no real version did.
     log_always_wins: bool = true;
-    /// Whether the log and checkpoint are replaced atomically. Otherwise they are overwritten in
-    /// place, and a power cut can tear them.
+
+    /// Whether the quorum log and the hive checkpoint are replaced atomically.
+    ///
+    /// Otherwise they are overwritten in place, and a power cut can tear them.
     quorum_files_atomic: bool = from(W2k, 0);
-    /// Whether the cluster hive is checkpointed every time a node goes down. Doing so prevents the
-    /// duplicate sequence numbers described in patent US6449734.
+
+    /// Whether the cluster hive is checkpointed every time a node goes down.
+    ///
+    /// Doing so prevents the duplicate sequence numbers described in patent US6449734.
     ///
     /// If `false`, the loss of a node causes a checkpoint only if it also turns quorum logging on.
     checkpoint_at_every_node_down: bool = false;
-    /// Whether a checkpoint is taken when the service stops on the quorum owner (Q238173; not
-    /// published for versions after NT 4.0).
+
+    /// Whether the cluster hive is checkpointed when the service stops on the quorum owner
+    /// (Q238173).
+    ///
+    /// The behavior of versions after NT 4.0 is not published.
     checkpoint_at_shutdown: bool = true;
-    /// Whether the shutdown checkpoint ignores registry errors and leaves a damaged file (Q238173,
-    /// before SP6).
+
+    /// Whether the checkpoint at shutdown ignores registry errors and can leave a damaged file
+    /// (Q238173).
     shutdown_checkpoint_unchecked: bool = !from(Nt40, 6);
+
     /// Whether a database change is lost when it does not fit in the quorum log and the log is
-    /// replaced with a new one (Q225081, Q257897).
+    /// reset (Q225081, Q257897).
     ///
     /// The articles do not say what is lost, so this behaviour is an interpretation. It is on by
     /// default only for NT 4.0, although the articles also name Windows 2000.
     full_log_drops_change: bool = version == Nt40;
-    /// Whether every periodic checkpoint falsely reports a missing checkpoint with event 1015
-    /// (Q233349, SP5).
+
+    /// Whether every periodic hive checkpoint falsely logs event 1015, which reports a missing
+    /// checkpoint (Q233349).
     false_checkpoint_report: bool = version == Nt40 && service_pack == 5;
 
-    /// The delay before a background thread writes a database change to CLUSDB, the node's own copy
-    /// of the database. Q262832 shows that the thread exists, but its interval is not published.
+    /// The delay before a database change is written to CLUSDB, the node's own copy of the
+    /// database.
+    ///
+    /// Q262832 shows that a background thread does this, but its interval is not published.
     database_flush: SimDuration = SimDuration::from_secs(5);
-    /// Whether the node's cluster database file (CLUSDB) is replaced atomically. If not, a power
-    /// cut can leave the file partly written (Q216064).
+
+    /// Whether CLUSDB is replaced atomically, so that a power cut cannot leave it partly written
+    /// (Q216064).
     database_atomic: bool = from(W2k, 0);
 
-    /// The default interval of a resource's quick LooksAlive poll.
-    looks_alive: SimDuration = SimDuration::from_secs(5);
-    /// The default interval of a resource's thorough IsAlive poll.
-    is_alive: SimDuration = SimDuration::from_secs(60);
-    /// The default limit on the time without a status report while a resource goes online or
-    /// offline.
-    pending_timeout: SimDuration = SimDuration::from_secs(180);
-    /// The number of restarts allowed within `restart_period`. The next failure affects the group.
-    restart_threshold: u32 = 3;
-    /// The period over which restarts are counted.
-    restart_period: SimDuration = SimDuration::from_secs(900);
-    /// The delay before a failed resource is restarted.
-    restart_delay: SimDuration = SimDuration::from_millis(500);
-    /// The delay before a resource that was left failed is tried again. Zero means never.
-    retry_period: SimDuration = SimDuration::from_hours(1);
-    /// The total time that resources get to go offline at a graceful shutdown (Q252974).
-    shutdown_budget: SimDuration = SimDuration::from_secs(if from(W2k, 2) { 15 } else { 9 });
-    /// The time after which a generic service that has not stopped during system shutdown is
-    /// killed. Zero means never (Q252974, fixed builds).
-    service_kill: SimDuration = SimDuration::from_secs(if from(W2k, 2) { 3 } else { 0 });
-    /// The maximum number of resources that a node can monitor.
-    resources_max: u32 = if from(Nt40, 4) { 1674 } else { 930 };
-    /// Whether resources beyond `resources_max` are refused with error 5076. If `false`, such
-    /// resources go online and fail repeatedly (Q277550).
-    resources_max_enforced: bool = from(W2k, 0);
-    /// Selects how a resource's restart threshold N is interpreted. If `true`, the Nth failure
-    /// causes a failover (Q260527). If `false`, N restarts are allowed and the next failure causes
-    /// the failover, as the SDK states.
-    threshold_counts_failures: bool = false;
-    /// Whether the whole group goes offline once it has failed over too often. If `false`, only the
-    /// failed resource stays down. This applies only to Server 2003 and is based on an excerpt of
-    /// its documentation.
-    failover_threshold_takes_group_offline: bool = from(W2k3, 0);
-    /// Whether the search for a new owner of a failed resource's group continues with the first
-    /// node after it reaches the end of the node list. This is documented only for groups without
-    /// preferred owners (KB 299631).
-    preferred_list_wraps: bool = true;
-    /// Whether a group without preferred owners moves to a random node when its owner fails. Server
-    /// 2003 does this unless DisableGroupPreferredOwnerRandomization is set (KB 299631).
+    /// The time after which a generic service that has not stopped during shutdown is killed; `0s`
+    /// means never.
     ///
-    /// The model picks the node by a hash of the cluster, the group and the group's moves.
+    /// Source: the fix in Q252974.
+    service_kill: SimDuration = SimDuration::from_secs(if from(W2k, 2) { 3 } else { 0 });
+
+    /// Whether resources beyond `resources_max` are refused with error 5076 (Q277550).
+    ///
+    /// If `false`, such resources go online and fail repeatedly.
+    resources_max_enforced: bool = from(W2k, 0);
+
+    /// Whether a restart threshold of N causes a failover at the Nth failure instead of after N
+    /// restarts (Q260527).
+    ///
+    /// The SDK states that N restarts are allowed.
+    threshold_counts_failures: bool = false;
+
+    /// Whether the whole group goes offline once it exceeds its failover threshold.
+    ///
+    /// If `false`, only the failed resource stays down. This applies only to Server 2003 and is
+    /// based on an excerpt of its documentation.
+    failover_threshold_takes_group_offline: bool = from(W2k3, 0);
+
+    /// Whether the search for a group's next owner wraps around from the last node to the first (KB
+    /// 299631).
+    ///
+    /// This applies after a resource has failed, and is documented only for groups without
+    /// preferred owners.
+    preferred_list_wraps: bool = true;
+
+    /// Whether a group without preferred owners moves to a random node when its owner fails (KB
+    /// 299631).
+    ///
+    /// Server 2003 does this unless DisableGroupPreferredOwnerRandomization is set. The model picks
+    /// the node by a hash of the cluster, the group and the group's moves.
     random_owner_on_node_failure: bool = from(W2k3, 0);
-    /// The Windows error code returned for requests on a group that is moving.
+
+    /// The Windows error code that is returned for requests on a group that is moving.
+    #[key(range = 1..=65_535)]
     moving_error: u32 =
         if from(W2k3, 0) { errors::GROUP_MOVING.0 } else { errors::GROUP_NOT_AVAILABLE.0 };
-    /// Whether a resource monitor's death leaves no event log entry (Q242386, before SP6).
+
+    /// Whether a resource monitor crash leaves no entry in the event log (Q242386).
     monitor_death_silent: bool = !from(Nt40, 6);
 
-    /// The delay from a change of a checkpointed key to the start of its save. Not published.
-    checkpoint_save_delay: SimDuration = SimDuration::from_millis(500);
-    /// Whether a registry checkpoint file is replaced atomically. If `false`, the file is
-    /// overwritten in place, and a power cut can leave it partly written.
+    /// Whether a registry checkpoint file with a wrong checksum is rejected.
     ///
-    /// The behaviour of NT 4.0 is not published. Q216064 describes such damage to the files of the
-    /// cluster hive.
-    checkpoint_atomic: bool = from(W2k, 0);
-    /// Whether a checkpoint file with a wrong checksum is rejected. NT 4.0 loads whatever it can
-    /// read.
+    /// NT 4.0 loads whatever it can read.
     checkpoint_checked: bool = from(W2k, 0);
-    /// Whether a resource's registry keys are saved when it fails or is terminated, as they are
-    /// when it goes offline. Microsoft does not document this; the default assumes not.
-    checkpoint_save_on_failure: bool = false;
-
-    /// Whether WINS and DHCP are resource types (Q174956).
-    clusters_wins_and_dhcp: bool = from(W2k, 0);
-    /// Whether a failed link fails an adapter's IP Address resources (Q257925).
-    detects_link_failure: bool = from(W2k, 0);
-
-    /// The bugs to inject, to show that the invariants catch them.
-    injected_bugs: ClusterInjectedBugs = ClusterInjectedBugs::default();
 }
 
 /// Switches that enable artificial bugs, which no real Windows version had. A scenario enables them

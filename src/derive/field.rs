@@ -1,15 +1,18 @@
-//! One field of a struct of keys: its attributes, and the code that declares and reads it.
+//! One field of a struct of keys, and the code that declares and reads it.
 //!
 //! The generated code expects the support module of `winstorm-language` under the name `__derive`.
 
-use proc_macro2::TokenStream;
+use crate::attributes::Attributes;
+use proc_macro2::{Span, TokenStream};
 use quote::{format_ident, quote, quote_spanned};
 use syn::ext::IdentExt;
-use syn::meta::ParseNestedMeta;
 use syn::{
-    Attribute, Error, Expr, ExprLit, ExprRange, GenericArgument, Ident, Lit, LitStr, Meta,
-    PathArguments, RangeLimits, Result, Type,
+    Data, DataStruct, DeriveInput, Error, Expr, ExprLit, Fields, FieldsNamed, GenericArgument,
+    Ident, Lit, LitStr, Meta, PathArguments, Result, Type, Visibility,
 };
+
+const ATTRIBUTES: &[&str] =
+    &["required", "default", "range", "kind", "name", "flatten", "one_of", "keywords"];
 
 /// What a field stands for.
 pub(crate) enum Role {
@@ -38,28 +41,9 @@ pub(crate) struct Key {
     default: Option<String>,
 }
 
-/// The contents of `#[key(...)]`.
-#[derive(Default)]
-struct Attributes {
-    /// The names of the attributes that are present.
-    present: Vec<Ident>,
-    name: Option<LitStr>,
-    kind: Option<TokenStream>,
-    default: Option<Lit>,
-    one_of: Option<LitStr>,
-    keywords: Option<Ident>,
-}
-
 impl Role {
     pub(crate) fn parse(field: &syn::Field, name: &Ident) -> Result<Role> {
-        let mut attributes = Attributes::default();
-        for attribute in &field.attrs {
-            if attribute.path().is_ident("key") {
-                attribute.parse_nested_meta(|meta| attributes.add(&meta))?;
-            } else if attribute.path().is_ident("keys") {
-                return Err(Error::new_spanned(attribute, "write `#[key(...)]` on a field"));
-            }
-        }
+        let attributes = Attributes::of_field(field, ATTRIBUTES)?;
         if attributes.has("flatten") {
             return Ok(Role::Flatten);
         }
@@ -73,67 +57,10 @@ impl Role {
     }
 }
 
-impl Attributes {
-    fn has(&self, name: &str) -> bool {
-        self.present.iter().any(|present| present == name)
-    }
-
-    fn add(&mut self, meta: &ParseNestedMeta) -> Result<()> {
-        let name = meta.path.require_ident()?;
-        match name.to_string().as_str() {
-            "required" | "flatten" => {}
-            "name" => self.name = Some(meta.value()?.parse()?),
-            "default" => self.default = Some(meta.value()?.parse()?),
-            "one_of" => self.one_of = Some(meta.value()?.parse()?),
-            "keywords" => self.keywords = Some(meta.value()?.parse()?),
-            "kind" => {
-                let kind: Expr = meta.value()?.parse()?;
-                self.kind = Some(quote!({ use __derive::Kind::*; #kind }));
-            }
-            "range" => match meta.value()?.parse()? {
-                Expr::Range(ExprRange {
-                    start: Some(low),
-                    limits: RangeLimits::Closed(_),
-                    end: Some(high),
-                    ..
-                }) => {
-                    self.kind = Some(quote!(__derive::Kind::Number(#low, #high)));
-                }
-                other => return Err(Error::new_spanned(other, "expected a range such as `1..=5`")),
-            },
-            _ => {
-                return Err(meta.error(
-                    "unknown attribute; expected `required`, `default`, `range`, `kind`, `name`, \
-                     `flatten`, `one_of` or `keywords`",
-                ));
-            }
-        }
-        for earlier in &self.present {
-            if are_in_conflict(&earlier.to_string(), &name.to_string()) {
-                return Err(meta.error(format!("`{name}` cannot be combined with `{earlier}`")));
-            }
-        }
-        self.present.push(name.clone());
-        Ok(())
-    }
-}
-
-fn are_in_conflict(first: &str, second: &str) -> bool {
-    match (first.min(second), first.max(second)) {
-        ("keywords", "one_of") => false,
-        ("default", "required") | ("kind", "range") => true,
-        ("flatten" | "one_of", _) | (_, "flatten" | "one_of") => true,
-        _ => first == second,
-    }
-}
-
 impl Key {
     fn new(field: &syn::Field, name: &Ident, attributes: Attributes) -> Result<Key> {
         let error = |message| Err(Error::new(name.span(), message));
-        let mut help = first_paragraph(&field.attrs);
-        if help.is_empty() {
-            return error("a key needs a doc comment, which becomes its help text");
-        }
+        let mut help = help_of(field)?;
         let inner = type_argument(&field.ty, "Spanned");
         let value_type = inner.unwrap_or(&field.ty).clone();
         let mut default = None;
@@ -173,8 +100,8 @@ impl Key {
         &self.name
     }
 
-    /// Returns a constant expression for the `Key`. It fails to compile, with an error at the field,
-    /// if the type, the kind and the default do not agree.
+    /// Returns a constant expression for the `Key`. It fails to compile, with an error at the
+    /// field, if the type, the kind and the default do not agree.
     pub(crate) fn declaration(&self) -> TokenStream {
         let Key { name, help, is_required, .. } = self;
         let span = self.field.span();
@@ -183,10 +110,7 @@ impl Key {
         let kind = self.kind.as_ref().unwrap_or(&natural);
         let mut checks = TokenStream::new();
         if self.kind.is_some() {
-            let message = format!("the type of `{name}` cannot hold its kind or range");
-            checks.extend(quote_spanned! {span=>
-                assert!(__derive::can_hold(&#natural, &KIND), #message);
-            });
+            checks.extend(check_kind(name, &natural, span));
         }
         if let Some(default) = &self.default {
             let message = format!("the default of `{name}` is not a valid value");
@@ -197,11 +121,11 @@ impl Key {
         quote!({
             const KIND: __derive::Kind = #kind;
             #checks
-            __derive::Key { name: #name, kind: KIND, required: #is_required, doc: #help, default: None }
+            __derive::Key { required: #is_required, ..__derive::key(#name, KIND, #help) }
         })
     }
 
-    /// Returns an expression that reads the field from `table`. The constant `declared` is its `Key`.
+    /// Returns an expression that reads the field from `table`. `declared` names its `Key`.
     pub(crate) fn reader(&self, declared: &Ident) -> TokenStream {
         let name = &self.name;
         let value = match &self.default {
@@ -214,10 +138,31 @@ impl Key {
     }
 }
 
-/// Returns the first paragraph of a doc comment as one line.
-fn first_paragraph(attributes: &[Attribute]) -> String {
+/// Returns the fields of the struct that a derive is applied to.
+pub(crate) fn named_fields(input: &DeriveInput) -> Result<&FieldsNamed> {
+    match &input.data {
+        Data::Struct(DataStruct { fields: Fields::Named(fields), .. }) => Ok(fields),
+        _ => Err(Error::new(input.ident.span(), "expected a struct with named fields")),
+    }
+}
+
+/// Returns an associated `constant` that holds the `name` of a key.
+pub(crate) fn name_constant(visibility: &Visibility, constant: &Ident, name: &str) -> TokenStream {
+    let doc = format!("The name of the key `{name}`.");
+    quote!(#[doc = #doc] #visibility const #constant: &'static str = #name;)
+}
+
+/// Returns a statement that fails at `span` unless a type of the kind `natural` can hold the
+/// constant `KIND`.
+pub(crate) fn check_kind(name: &str, natural: &TokenStream, span: Span) -> TokenStream {
+    let message = format!("the type of `{name}` cannot hold its kind or range");
+    quote_spanned!(span=> assert!(__derive::can_hold(&#natural, &KIND), #message);)
+}
+
+/// Returns the first paragraph of a field's doc comment as one line.
+pub(crate) fn help_of(field: &syn::Field) -> Result<String> {
     let mut lines = Vec::new();
-    for attribute in attributes {
+    for attribute in &field.attrs {
         if let Meta::NameValue(pair) = &attribute.meta
             && pair.path.is_ident("doc")
             && let Expr::Lit(ExprLit { lit: Lit::Str(line), .. }) = &pair.value
@@ -228,7 +173,11 @@ fn first_paragraph(attributes: &[Attribute]) -> String {
             }
         }
     }
-    lines.join(" ")
+    if lines.is_empty() {
+        let message = "a key needs a doc comment, which becomes its help text";
+        return Err(Error::new_spanned(&field.ident, message));
+    }
+    Ok(lines.join(" "))
 }
 
 /// Returns `T` if `outer` is written as `wrapper<T>`, with or without a lifetime.

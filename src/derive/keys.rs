@@ -1,9 +1,9 @@
 //! The expansion of `#[derive(Keys)]`.
 
-use crate::field::{Role, with_static_lifetimes};
+use crate::field::{Role, name_constant, named_fields, with_static_lifetimes};
 use proc_macro2::TokenStream;
 use quote::{format_ident, quote};
-use syn::{Data, DataStruct, DeriveInput, Error, Fields, Ident, LitStr, Result};
+use syn::{DeriveInput, Error, Ident, LitStr, Result};
 
 /// The contents of `#[keys(...)]`.
 #[derive(Default)]
@@ -123,12 +123,8 @@ impl Attributes {
 
 impl Pieces {
     fn of(input: &DeriveInput) -> Result<Pieces> {
-        let Data::Struct(DataStruct { fields: Fields::Named(fields), .. }) = &input.data else {
-            return Err(Error::new(input.ident.span(), "expected a struct with named fields"));
-        };
-        let visibility = &input.vis;
         let mut pieces = Pieces::default();
-        for field in &fields.named {
+        for field in &named_fields(input)?.named {
             let ident = field.ident.as_ref().expect("the fields are named");
             let static_type = with_static_lifetimes(&field.ty);
             let inner_keys = quote!(<#static_type as __derive::Keys>::KEYS);
@@ -140,10 +136,7 @@ impl Pieces {
                     pieces
                         .declarations
                         .push(quote!(const #declared: __derive::Key = #declaration;));
-                    pieces.names.push(quote! {
-                        #[doc = concat!("The name of the key `", #name, "`.")]
-                        #visibility const #constant: &'static str = #name;
-                    });
+                    pieces.names.push(name_constant(&input.vis, &constant, name));
                     pieces.lists.push(quote!(&[#declared]));
                     key.reader(&declared)
                 }
@@ -154,7 +147,11 @@ impl Pieces {
                 Role::OneOf { decides, keywords } => {
                     let keywords = keyword_kind(keywords);
                     pieces.choices.push(quote! {
-                        __derive::Choice { decides: #decides, keywords: #keywords, fixed: #inner_keys }
+                        __derive::Choice {
+                            decides: #decides,
+                            keywords: #keywords,
+                            fixed: #inner_keys,
+                        }
                     });
                     quote!(__derive::Keys::read(table))
                 }

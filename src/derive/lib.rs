@@ -1,7 +1,9 @@
 //! The derive macros for the keys of scenario files. `winstorm-language` documents and tests them.
 
+mod attributes;
 mod field;
 mod keys;
+mod profile;
 
 use proc_macro::TokenStream;
 use quote::quote;
@@ -22,4 +24,12 @@ pub fn derive_plugin_keys(input: TokenStream) -> TokenStream {
     let input = parse_macro_input!(input as DeriveInput);
     let support = quote!(::winstorm::language::__derive);
     keys::expand(&input, &support).unwrap_or_else(Error::into_compile_error).into()
+}
+
+/// Declares each field of a profile as a key that overrides the field. See the trait `Profile`.
+#[proc_macro_derive(Profile, attributes(profile, key, part))]
+pub fn derive_profile(input: TokenStream) -> TokenStream {
+    let input = parse_macro_input!(input as DeriveInput);
+    let support = quote!(::winstorm_language::keys::__derive);
+    profile::expand(&input, &support).unwrap_or_else(Error::into_compile_error).into()
 }

@@ -6,6 +6,7 @@
 use super::grammar::Kind;
 use super::parameters::EnumKind;
 use super::values::SIZES;
+use std::fmt;
 use winstorm_base::{DurationRange, SimDuration, keyword_of};
 
 /// A parameter value that can be written in scenario syntax.
@@ -15,45 +16,65 @@ pub trait ToScenarioValue {
     fn to_scenario_value(&self, kind: &Kind) -> Option<String>;
 }
 
-/// The words with which the description of a default says that the profiles differ.
-pub const DEPENDS_ON_PROFILE: &str = "depends on the profile";
-
-/// Returns the default of one parameter as the end of the sentence "Default: ...".
-///
-/// `profiles` lists the named profiles, starting with the default one. `place` selects the
-/// parameter. A service pack, such as `nt40-sp3`, is named only if it differs from its release.
-pub fn describe_default<P: Clone + PartialEq, T: ToScenarioValue>(
-    kind: &Kind,
-    profiles: Vec<(&str, P)>,
-    place: fn(&mut P) -> &mut T,
-) -> String {
-    let value_of = |profile: &P| {
-        let mut copy = profile.clone();
-        let value = place(&mut copy).to_scenario_value(kind);
-        // `place` changes the profile if it has to create an optional group of settings first.
-        value.filter(|_| copy == *profile).map_or("not set".into(), |value| format!("`{value}`"))
-    };
-    let values = profiles.iter().map(|(name, profile)| (*name, value_of(profile))).collect();
-    group_by_value(values)
+/// The default of one parameter in each profile. It is displayed as the end of the sentence
+/// "Default: ...".
+#[derive(Default)]
+pub struct ProfileDefault {
+    /// The distinct values, starting with that of the default profile.
+    groups: Vec<Group>,
 }
 
-fn group_by_value(values: Vec<(&str, String)>) -> String {
-    let mut groups: Vec<(&String, Vec<&str>)> = Vec::new();
-    for (name, value) in &values {
-        let release = name.split_once("-sp").map(|(release, _)| release);
-        if values.iter().any(|other| Some(other.0) == release && other.1 == *value) {
-            continue;
-        }
-        match groups.iter_mut().find(|group| group.0 == value) {
-            Some((_, names)) => names.push(name),
-            None => groups.push((value, vec![name])),
+/// The profiles in which a parameter has the same value.
+struct Group {
+    /// The value as TOML, or `None` if the parameter is not set.
+    value: Option<String>,
+    profiles: Vec<&'static str>,
+}
+
+impl ProfileDefault {
+    /// Returns `true` if the profiles do not all have the same value.
+    pub fn depends_on_profile(&self) -> bool {
+        self.groups.len() > 1
+    }
+
+    /// Adds the `value` that the parameter has in `profile`. The default profile comes first.
+    pub(crate) fn add(&mut self, profile: &'static str, value: Option<String>) {
+        match self.groups.iter_mut().find(|group| group.value == value) {
+            Some(group) => group.profiles.push(profile),
+            None => self.groups.push(Group { value, profiles: vec![profile] }),
         }
     }
-    let Some(((default, _), others)) = groups.split_first() else { return "not set".into() };
-    let others = others.iter().map(|(value, names)| format!("{value} for {}", names.join(", ")));
-    match Vec::from_iter(others).join("; ") {
-        others if others.is_empty() => default.to_string(),
-        others => format!("{default}, but it {DEPENDS_ON_PROFILE}: {others}"),
+}
+
+impl fmt::Display for ProfileDefault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Some((default, others)) = self.groups.split_first() else { return Ok(()) };
+        f.write_str(&default.describe_value())?;
+        let mut separator = ", but it depends on the profile: ";
+        for group in others {
+            write!(f, "{separator}{} for {}", group.describe_value(), group.describe_profiles())?;
+            separator = "; ";
+        }
+        Ok(())
+    }
+}
+
+impl Group {
+    fn describe_value(&self) -> String {
+        match &self.value {
+            Some(value) => format!("`{value}`"),
+            None => "not set".into(),
+        }
+    }
+
+    fn describe_profiles(&self) -> String {
+        let mut names = self.profiles.clone();
+        // A service pack, such as `nt40-sp3`, is named only if it differs from its release.
+        names.retain(|name| match name.split_once("-sp") {
+            Some((release, _)) => !self.profiles.contains(&release),
+            None => true,
+        });
+        names.join(", ")
     }
 }
 
@@ -130,17 +151,17 @@ mod tests {
 
     #[test]
     fn only_profiles_that_differ_from_the_default_are_named() {
-        let describe = |profiles| describe_default(&Kind::Number(0, 9), profiles, |n: &mut u8| n);
+        let describe = |profiles: Vec<(&'static str, u8)>| {
+            let mut default = ProfileDefault::default();
+            for (name, value) in profiles {
+                default.add(name, value.to_scenario_value(&Kind::Number(0, 9)));
+            }
+            default.to_string()
+        };
         assert_eq!(describe(vec![("nt40", 3), ("w2k", 3)]), "`3`");
         assert_eq!(
             describe(vec![("a", 3), ("a-sp1", 3), ("a-sp0", 4), ("b", 4), ("b-sp1", 4), ("c", 99)]),
             "`3`, but it depends on the profile: `4` for a-sp0, b; not set for c"
         );
-    }
-
-    #[test]
-    fn a_part_of_an_absent_group_of_settings_is_not_set() {
-        let place: fn(&mut Option<bool>) -> &mut bool = |group| group.get_or_insert_default();
-        assert_eq!(describe_default(&Kind::Switch, vec![("a", None)], place), "not set");
     }
 }

@@ -2,6 +2,8 @@
 //!
 //! The core language and the protocol plugins define their own keywords using these types.
 
+use crate::defaults::ProfileDefault;
+
 /// The type of value that a key accepts.
 #[derive(Copy, Clone)]
 pub enum Kind {
@@ -98,17 +100,22 @@ pub struct Key {
     pub required: bool,
     /// Help text that gives the key's meaning and default.
     pub doc: &'static str,
-    /// For a profile parameter, a function that describes the default, which `doc` then omits.
-    pub default: Option<fn(&Kind) -> String>,
+    /// For a profile parameter, a function that returns the default, which `doc` then omits.
+    pub default: Option<fn(&Key) -> ProfileDefault>,
 }
 
 impl Key {
     /// Returns the complete help text, including the default of a profile parameter.
     pub fn help(&self) -> String {
         match self.default {
-            Some(default) => format!("{} Default: {}.", self.doc, default(&self.kind)),
+            Some(default) => format!("{} Default: {}.", self.doc, default(self)),
             None => self.doc.to_string(),
         }
+    }
+
+    /// Returns `true` if the key is a profile parameter whose default differs between profiles.
+    pub fn depends_on_profile(&self) -> bool {
+        self.default.is_some_and(|default| default(self).depends_on_profile())
     }
 }
 

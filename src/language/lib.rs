@@ -31,6 +31,7 @@ pub mod expand;
 pub mod grammar;
 pub mod host_templates;
 pub mod keys;
+mod legacy_parameters;
 pub mod limits;
 pub mod parameters;
 pub mod profile;
@@ -38,5 +39,5 @@ pub mod sources;
 pub mod values;
 
 pub use keys::{Keys, Spanned, Value};
-pub use profile::{Overrides, Profile};
-pub use winstorm_derive::{Keys, PluginKeys};
+pub use profile::{Overrides, Profile, ProfileDefaults};
+pub use winstorm_derive::{Keys, PluginKeys, Profile};

@@ -1,6 +1,5 @@
 //! Traces a blamed setting to the scenario, to the host's profile or to a registry file.
 
-use crate::defaults::DEPENDS_ON_PROFILE;
 use crate::document::write_value;
 use crate::grammar::{Key, Kind, Vocabulary};
 use crate::language::SCENARIO;
@@ -75,7 +74,7 @@ fn profile(keys: &[String], plan: &Plan) -> Option<Vec<Origin>> {
     let vocabulary = plan.plugins.vocabulary();
     let key = key_in(SCENARIO.find(vocabulary, &keys[0])?.kind, &keys[1..], vocabulary)?;
     let place = plan.source.origin_of(&path)?;
-    key.help().contains(DEPENDS_ON_PROFILE).then(|| vec![Origin::Profile { profile }, place])
+    key.depends_on_profile().then(|| vec![Origin::Profile { profile }, place])
 }
 
 /// Returns the specification of the key at `keys` within a value of the type `kind`.

@@ -189,14 +189,14 @@ fn two_primaries(builder: &mut PlanBuilder<'_>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::keywords::PARAMETERS;
+    use winstorm_language::Profile;
 
     #[test]
     fn all_listed_keys_exist() {
         let lists =
             [NMBD_KEYS, WINDOWS_BROWSER_KEYS, WINDOWS_SERVER_KEYS, BROWSER_KEYS, SERVER_KEYS];
         for name in lists.concat() {
-            assert!(PARAMETERS.keys.iter().any(|key| key.name == name), "{name}");
+            assert!(crate::BrowserProfile::KEYS.iter().any(|key| key.name == name), "{name}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Reads, explains and installs the `browser` key of a host.
 
-use super::keywords::{KEYS, PARAMETERS};
+use super::keywords::KEYS;
 use super::memory::browser_memory;
 use super::plan::{BrowserPlan, BrowserPlanExt, ExternalBrowser};
 use super::registry::{check_values, configured};
@@ -12,6 +12,7 @@ use crate::{
 };
 use std::sync::Arc;
 use winstorm_base::EnumNames;
+use winstorm_language::{Keys, Overrides};
 use winstorm_netbios::nbt::model::client_config::needs_netbt;
 use winstorm_netbios::nbt::model::plan::{AdditionalNames, NbtPlanExt};
 use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment};
@@ -20,7 +21,6 @@ use winstorm_registry::Registry;
 use winstorm_registry::services::browser::READS;
 use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::grammar::ContributedKeys;
-use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{
     Assumption, EntityKind, ExplainSections, HostProfile, HostTarget, IdleService, KeywordMatch,
     MemoryUse, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, ServiceDescription,
@@ -194,7 +194,7 @@ fn read(plan: &WorldPlan, host: HostId, table: &Table) -> BrowserPlan {
         Role::PrimaryController => DomainRole::PrimaryController,
     };
     let mut profile = profile_of(plan.group_of(host).profile, role);
-    let changed = set_parameters(&PARAMETERS, &mut profile, table);
+    let changed = Overrides::read(table).apply(&mut profile);
     if in_domain == Role::Minimal {
         // A host without a server service has nothing to announce and cannot serve lists (Q134304).
         (profile.hidden, profile.maintain_server_list) = (true, MaintainServerList::No);
@@ -218,14 +218,15 @@ fn plan_names(plan: &mut WorldPlan, host: HostId) {
     }
 }
 
-/// Returns the profiles whose values the reference shows as defaults.
-pub(super) fn default_profiles() -> Vec<(&'static str, BrowserProfile)> {
-    let mut profiles =
-        HostProfile::map_all(|_, host| Some(profile_of(host, DomainRole::Workstation)));
-    let nt40 = |role| profile_of(HostProfile::Nt40 { sp: 6 }, role);
-    profiles.push(("nt40 in a server role", nt40(DomainRole::Server)));
-    profiles.push(("nt40 as a domain controller", nt40(DomainRole::BackupController)));
-    profiles
+impl winstorm_language::ProfileDefaults for BrowserProfile {
+    fn defaults() -> Vec<(&'static str, BrowserProfile)> {
+        let mut profiles =
+            HostProfile::map_all(|_, host| Some(profile_of(host, DomainRole::Workstation)));
+        let nt40 = |role| profile_of(HostProfile::Nt40 { sp: 6 }, role);
+        profiles.push(("nt40 in a server role", nt40(DomainRole::Server)));
+        profiles.push(("nt40 as a domain controller", nt40(DomainRole::BackupController)));
+        profiles
+    }
 }
 
 fn profile_of(host: HostProfile, role: DomainRole) -> BrowserProfile {

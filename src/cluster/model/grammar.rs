@@ -1,7 +1,6 @@
 //! The scenario keys for clusters: nodes, networks, disks, groups, resources and version-specific
 //! behaviour.
 
-use super::keywords::PARAMETERS;
 use crate::{NetworkRole, RestartAction};
 use winstorm_netbios::wins::model::keywords::SERVER;
 use winstorm_scenario::grammar::Kind::*;
@@ -51,7 +50,7 @@ const AWARE_DOC: &str =
     "Whether the service stores its registry keys in the cluster registry. Default: `false`.";
 
 static CLUSTER: Spec = Spec {
-    more: PARAMETERS.keys,
+    more: <crate::ClusterProfile as winstorm_language::Profile>::KEYS,
     ..spec(
         "a cluster",
         &[

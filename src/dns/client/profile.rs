@@ -6,6 +6,7 @@ use RetrySchedule::{Rounds, Tries};
 use Servers::{All, Nth};
 use std::ops::Range;
 use winstorm_base::SimDuration;
+use winstorm_language::Profile;
 use winstorm_wire::Suffix;
 
 /// A source in which a name can be looked up.
@@ -77,52 +78,82 @@ impl RetrySchedule {
 }
 
 /// The behaviour of one system's resolver.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Profile)]
+#[profile(feature = "model")]
 pub struct ResolverProfile {
-    /// The lookup order for socket programs.
-    pub order: SourceOrder,
-    /// The lookup order for file and printer sharing.
-    pub smb_order: SourceOrder,
-    /// The NetBIOS suffix used in lookups for socket programs.
-    pub sockets_suffix: Suffix,
-    /// How long the resolver waits for DNS before it also starts the next lookup method. If `None`,
-    /// the resolver waits until DNS has finished.
-    pub head_start: Option<SimDuration>,
-    /// The schedule for querying DNS servers.
-    pub retries: RetrySchedule,
-    /// How many times the resolver may retry with a shorter suffix, by removing the first label of
-    /// the host's domain (devolution). The suffix always keeps at least two labels. This applies
-    /// only if the host has no suffix search list.
-    pub devolution: u8,
-    /// Whether the resolver queries DNS for a single-label name without any suffix, after it has
-    /// tried the suffixes. This last query is sent even if the earlier queries timed out.
-    pub asks_bare_name: bool,
-    /// The maximum time for which a positive answer is cached (MaxCacheTtl).
-    pub cache_life: SimDuration,
-    /// The maximum time for which a negative answer is cached (MaxNegativeCacheTtl).
-    pub negative_cache_life: SimDuration,
-    /// How long file sharing keeps an answer from any server or neighbor, whatever its TTL (Samba's
-    /// `name cache timeout`).
-    pub smb_cache_life: SimDuration,
-    /// How long queries begin at an alternate server after it has answered in place of the first
-    /// one (ServerPriorityTimeLimit).
-    pub server_priority_life: SimDuration,
-    /// Whether the resolver sends and answers LLMNR queries.
+    /// Whether the host registers its addresses by dynamic update, as Windows 2000 and later do.
+    pub register: bool,
+
+    /// Whether the host sends and answers LLMNR queries, as Windows Vista and later do.
     pub llmnr: bool,
-    /// Whether the resolver sends and answers mDNS queries.
+
+    /// Whether the host sends and answers mDNS queries, as Windows 10 and later do.
     pub mdns: bool,
-    /// The number of times that an LLMNR or mDNS query is sent.
-    pub multicast_tries: u8,
-    /// The timeout after each LLMNR or mDNS query.
-    pub multicast_timeout: SimDuration,
+
     /// Whether NetBIOS is queried only after all other sources have failed ("learning mode").
     pub netbios_last: bool,
+
     /// Whether NetBIOS is queried for names that contain a dot.
     pub netbios_for_dotted: bool,
+
     /// Whether domain controllers are looked up in DNS first.
     pub locates_by_dns: bool,
-    /// Whether the resolver registers the host's addresses by dynamic update.
-    pub register: bool,
+
+    /// How long the resolver waits for DNS before it also queries the next source.
+    ///
+    /// If `None`, the resolver waits until DNS has finished.
+    pub head_start: Option<SimDuration>,
+
+    /// How many times the resolver may retry after removing the first label of its DNS suffix
+    /// (Q214467).
+    ///
+    /// The suffix always keeps at least two labels. This applies only if the host has no suffix
+    /// search list.
+    pub devolution: u8,
+
+    /// Whether DNS is also queried for a single-label name without any suffix.
+    ///
+    /// This query comes last, and is sent even if the earlier queries timed out.
+    pub asks_bare_name: bool,
+
+    /// The maximum time for which a positive response is cached (MaxCacheTtl).
+    pub cache_life: SimDuration,
+
+    /// The maximum time for which a negative response is cached (MaxNegativeCacheTtl).
+    pub negative_cache_life: SimDuration,
+
+    /// How long file sharing keeps an answer from DNS, WINS or a broadcast, whatever its TTL
+    /// (Samba's `name cache timeout`). On a Samba host, `nbt.cache_life` also sets this.
+    pub smb_cache_life: SimDuration,
+
+    /// How long queries begin at an alternate DNS server after it has answered in place of the
+    /// first one (ServerPriorityTimeLimit). KB 320760 gives the value for XP; the values for other
+    /// Windows versions are assumed.
+    pub server_priority_life: SimDuration,
+
+    /// The number of times that an LLMNR or mDNS query is sent.
+    #[key(range = 1..=10)]
+    pub multicast_tries: u8,
+
+    /// How long the resolver waits after each LLMNR or mDNS query.
+    #[key(kind = Interval)]
+    pub multicast_timeout: SimDuration,
+
+    /// The lookup order for socket programs.
+    #[key(skip = "nested arrays, which have their own keys")]
+    pub order: SourceOrder,
+
+    /// The lookup order for file and printer sharing.
+    #[key(skip = "nested arrays, which have their own keys")]
+    pub smb_order: SourceOrder,
+
+    /// The NetBIOS suffix used in lookups for socket programs.
+    #[key(skip = "set by the host's `profile` or its `library`")]
+    pub sockets_suffix: Suffix,
+
+    /// The schedule for querying DNS servers.
+    #[key(skip = "set by the host's `profile` or its `library`")]
+    pub retries: RetrySchedule,
 }
 
 fn sequential(sources: &[NameSource]) -> SourceOrder {

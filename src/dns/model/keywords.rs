@@ -3,7 +3,7 @@
 use crate::{DnsSoftware, NameSource, ResolverProfile};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, Key, Kind, Spec, key, required_key, spec};
-use winstorm_scenario::parameters::{EnumKind, Parameters, keyword_enum, parameters};
+use winstorm_scenario::parameters::{EnumKind, keyword_enum};
 
 keyword_enum! { NameSource {
     "hosts" => HostsFile, "dns" => Dns, "llmnr" => Llmnr, "mdns" => Mdns, "netbios" => Netbios, "wins" => Wins,
@@ -35,7 +35,7 @@ pub(super) static KEYS: &[ContributedKeys] = &[ContributedKeys {
 const ORDER: Kind = List(&Either(&[NameSource::KIND, List(&NameSource::KIND)]));
 
 static CLIENT: Spec = Spec {
-    more: PARAMETERS.keys,
+    more: <ResolverProfile as winstorm_language::Profile>::KEYS,
     ..spec(
         "a resolver",
         &[
@@ -82,52 +82,12 @@ static CLIENT: Spec = Spec {
     )
 };
 
-pub(super) const PARAMETERS: Parameters<ResolverProfile> = parameters! {
-    profiles: winstorm_scenario::HostProfile::map_all(|_, host| {
-        Some(super::resolver_config::profile_of(host, None))
-    });
-    ResolverProfile {
-        register: Switch,
-            "Whether the host registers its addresses by dynamic update, as Windows 2000 and \
-             later do.";
-        llmnr: Switch,
-            "Whether the host sends and answers LLMNR queries, as Windows Vista and later do.";
-        mdns: Switch,
-            "Whether the host sends and answers mDNS queries, as Windows 10 and later do.";
-        netbios_last: Switch,
-            "Whether NetBIOS is queried only after all other sources have failed (\"learning \
-             mode\").";
-        netbios_for_dotted: Switch, "Whether NetBIOS is queried for names that contain a dot.";
-        locates_by_dns: Switch, "Whether domain controllers are looked up in DNS first.";
-        head_start: Duration,
-            "How long the resolver waits for DNS before it also queries the next source.";
-        devolution: Number(0, 255),
-            "How many times the resolver may retry after removing the first label of its DNS \
-             suffix (Q214467).";
-        asks_bare_name: Switch,
-            "Whether DNS is also queried for a single-label name without any suffix.";
-        cache_life: Duration,
-            "The maximum time for which a positive response is cached (MaxCacheTtl).";
-        negative_cache_life: Duration,
-            "The maximum time for which a negative response is cached (MaxNegativeCacheTtl).";
-        smb_cache_life: Duration,
-            "How long file sharing keeps an answer from DNS, WINS or a broadcast, whatever its TTL \
-             (Samba's `name cache timeout`). On a Samba host, `nbt.cache_life` also sets this.";
-        server_priority_life: Duration,
-            "How long queries begin at an alternate DNS server after it has answered in place of \
-             the first one (ServerPriorityTimeLimit). KB 320760 gives the value for XP; the values \
-             for other Windows versions are assumed.";
-        multicast_tries: Number(1, 10), "The number of times that an LLMNR or mDNS query is sent.";
-        multicast_timeout: Interval, "How long the resolver waits after each LLMNR or mDNS query.";
+impl winstorm_language::ProfileDefaults for ResolverProfile {
+    fn defaults() -> Vec<(&'static str, ResolverProfile)> {
+        winstorm_scenario::HostProfile::map_all(|_, host| {
+            Some(super::resolver_config::profile_of(host, None))
+        })
     }
-    without {
-        order smb_order: "nested arrays, which have their own keys";
-        sockets_suffix retries: "set by the host's `profile` or its `library`";
-    }
-};
-
-impl winstorm_language::Profile for ResolverProfile {
-    const PARAMETERS: Parameters<Self> = PARAMETERS;
 }
 
 const RECORDS: Kind = Named("record", &Either(&[Text, List(&Address)]));

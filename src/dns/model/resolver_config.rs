@@ -1,9 +1,9 @@
 //! Reads a host's resolver configuration from the scenario file.
 
-use super::keywords::PARAMETERS;
 use crate::{DnsName, NameSource, ResolverConfig, ResolverProfile, SourceOrder};
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
+use winstorm_language::{Keys, Overrides};
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Item, Span, Table};
@@ -57,7 +57,8 @@ pub(super) fn read_resolver(
         // Samba has one setting for the answers of all sources.
         defaults.smb_cache_life = nbt.profile.cache_life;
     }
-    let mut profile = PARAMETERS.read(Some(table), defaults);
+    let mut profile = defaults;
+    Overrides::read(table).apply(&mut profile);
     profile.order =
         table.get("order").map_or(profile.order, |node| read_order(builder, node, false));
     profile.smb_order =

@@ -7,7 +7,7 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SortedMap, SortedSet, unique_in_order};
-use winstorm_netbios::wins::model::keywords::PARAMETERS;
+use winstorm_language::Profile;
 use winstorm_netbios::wins::{WinsProfile, WinsVersion};
 use winstorm_scenario::check::check_scalar;
 use winstorm_scenario::document::{override_value, quoted};
@@ -233,18 +233,19 @@ impl ImportedNetwork {
     }
 }
 
-fn try_setting(profile: &mut WinsProfile, key: &str, value: SettingValue) -> bool {
-    let (node, mut changed) = (override_value(0, 0, &value.to_string()), profile.clone());
-    let is_allowed = PARAMETERS.keys.iter().any(|it| {
-        it.name == key
-            && check_scalar(&Default::default(), Default::default(), &node, &it.kind).is_ok()
-    });
-    let is_good =
-        is_allowed && PARAMETERS.set(&mut changed, key, &node) && changed.validate().is_ok();
-    if is_good {
+/// Sets the key `name` in `profile`. Returns `false`, and changes nothing, if a scenario with that
+/// value would be refused.
+fn try_setting(profile: &mut WinsProfile, name: &str, value: SettingValue) -> bool {
+    let Some(key) = WinsProfile::key(name) else { return false };
+    let item = override_value(0, 0, &value.to_string());
+    if check_scalar(&Default::default(), Default::default(), &item, &key.kind).is_ok()
+        && let Some(changed) = profile.with_value(name, &item)
+        && changed.validate().is_ok()
+    {
         *profile = changed;
+        return true;
     }
-    is_good
+    false
 }
 
 /// Formats the value in scenario syntax.

@@ -18,5 +18,6 @@ pub mod __derive {
     pub use super::table::{read_or_default, read_or_empty};
     pub use super::{Keys, Spanned, Value};
     pub use crate::document::{Item, Table};
-    pub use crate::grammar::{Choice, Key, KeywordKind, Kind, Spec};
+    pub use crate::grammar::{Choice, Key, KeywordKind, Kind, Spec, key};
+    pub use crate::profile::{Parameter, Profile, kind_at, with_defaults};
 }

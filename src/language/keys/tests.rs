@@ -2,7 +2,7 @@
 
 use crate::document::{Item, Table, parse};
 use crate::grammar::Kind;
-use crate::{Keys, Spanned};
+use crate::{Keys, Spanned, Value};
 use winstorm_base::SimDuration;
 
 #[derive(Keys)]
@@ -75,4 +75,17 @@ fn reading_goes_on_after_invalid_values() {
     assert!(server.on.is_none() && server.timers.poll.is_present());
     assert_eq!(server.timers.poll.value, SimDuration::from_secs(64));
     assert_eq!(server.pools, [Pool { number: 9, size: None }]);
+}
+
+#[test]
+fn a_kind_must_fit_the_type_of_its_field() {
+    fn fits<T: Value<'static>>(kind: Kind) -> bool {
+        super::declaration::can_hold(&T::KIND, &kind)
+    }
+    assert!(fits::<u8>(Kind::Number(1, 255)) && !fits::<u8>(Kind::Number(1, 256)));
+    assert!(fits::<u32>(Kind::Size) && !fits::<u16>(Kind::Size));
+    assert!(fits::<bool>(Kind::Switch) && !fits::<bool>(Kind::Number(0, 1)));
+    assert!(fits::<SimDuration>(Kind::Interval) && !fits::<SimDuration>(Kind::Size));
+    assert!(fits::<Option<SimDuration>>(Kind::Duration));
+    assert!(!fits::<Option<SimDuration>>(Kind::Switch));
 }

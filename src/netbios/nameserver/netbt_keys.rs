@@ -2,97 +2,54 @@
 //!
 //! Only values that have changed since the host was set up are applied; the rest stay as installed.
 //! Values from a scenario's registry files are part of the installation. The scenario loader also
-//! reads them with [`set_netbt`], so their limits are defined only here.
+//! reads them with [`set_netbt`], so the same limits apply to them.
 
 use super::NbtInstall;
 use crate::nbt::{NbtConfig, NbtProfile};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::SimDuration;
 use winstorm_registry::services::netbt::{NetBtParameters as Names, NetBtSettings, PARAMETERS};
-use winstorm_registry::{KeyPath, RegKey, Registry};
+use winstorm_registry::services::{Conversion, ProfileValue};
+use winstorm_registry::{KeyPath, RegKey, Registry, Value};
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::NodeType;
 
-/// Maps each NetBT registry value to the profile field that it sets and the function that parses
-/// it.
-macro_rules! values {
-    ($( $value:ident $field:ident $read:ident; )*) => {
-        /// Applies a NetBT registry value to `profile`. A node type is only validated.
-        ///
-        /// # Errors
-        ///
-        /// If `number` is invalid, returns a description of the allowed values and leaves `profile`
-        /// unchanged.
-        pub(crate) fn set_netbt(
-            profile: &mut NbtProfile,
-            name: &str,
-            number: u32,
-        ) -> Result<(), &'static str> {
-            match name {
-                $( Names::$value => profile.$field = $read(number)?, )*
-                Names::NODE_TYPE | Names::DHCP_NODE_TYPE if NodeType::from_number(number).is_none() => {
-                    return Err("the value must be 1 (B), 2 (P), 4 (M) or 8 (H)");
-                }
-                _ => {}
-            }
-            Ok(())
-        }
-
-        /// Undoes the effect of the NetBT registry value `name` on `profile`. The field that the
-        /// value controls is copied from `plain`, the profile that applies with an empty registry.
-        fn unset_netbt(profile: &mut NbtProfile, name: &str, plain: &NbtProfile) {
-            match name {
-                $( Names::$value => profile.$field = plain.$field, )*
-                _ => {}
-            }
-        }
-
-        /// Returns the scenario key that is equivalent to a NetBT registry value.
-        pub(crate) fn key_of(name: &str) -> Option<&'static str> {
-            match name {
-                $( Names::$value => Some(stringify!($field)), )*
-                Names::NODE_TYPE => Some("node_type"),
-                Names::SCOPE_ID => Some("scope"),
-                _ => None,
-            }
-        }
-    };
-}
-values! {
-    BROADCAST_TRIES broadcast_tries tries;
-    BROADCAST_TIMEOUT broadcast_timeout wait;
-    CACHE_TIMEOUT cache_life time;
-    INITIAL_REFRESH initial_refresh wait;
-    SERVER_TRIES server_tries tries;
-    SERVER_TIMEOUT server_timeout wait;
-    WINS_DOWN wins_down time;
-    REFRESH_OPCODE refresh_opcode_9 is_opcode_9;
-    NO_RELEASE_ON_DEMAND ignores_foreign_demands is_on;
-    ENABLE_LMHOSTS uses_lmhosts is_on;
-    LMHOSTS_TIMEOUT lmhosts_timeout wait;
-    ENABLE_PROXY proxy is_on;
-    PROXY_CHECKS proxy_checks_claims is_on;
+/// Applies a NetBT registry value to `profile`. A node type is only validated.
+///
+/// # Errors
+///
+/// If `number` is invalid, returns a description of the allowed values and leaves `profile`
+/// unchanged.
+pub(crate) fn set_netbt(profile: &mut NbtProfile, name: &str, number: u32) -> Result<(), String> {
+    let is_node_type = matches!(name, Names::NODE_TYPE | Names::DHCP_NODE_TYPE);
+    if is_node_type && NodeType::from_number(number).is_none() {
+        return Err("the value must be 1 (B), 2 (P), 4 (M) or 8 (H)".into());
+    }
+    match conversion_of(name) {
+        Some(conversion) => (conversion.load)(profile, &Value::Dword(number)),
+        None => Ok(()),
+    }
 }
 
-fn tries(number: u32) -> Result<u8, &'static str> {
-    u8::try_from(number).ok().filter(|&tries| tries > 0).ok_or("the value must be from 1 to 255")
+/// Returns the scenario key that is equivalent to a NetBT registry value.
+pub(crate) fn key_of(name: &str) -> Option<&'static str> {
+    match name {
+        Names::NODE_TYPE => Some("node_type"), // TODO(55)
+        Names::SCOPE_ID => Some("scope"),      // TODO(55)
+        _ => Some(ProfileValue::find(NbtProfile::REGISTRY_VALUES, PARAMETERS, name)?.key),
+    }
 }
 
-fn time(number: u32) -> Result<SimDuration, &'static str> {
-    Ok(SimDuration::from_millis(number.into()))
+/// Undoes the effect of the NetBT registry value `name` on `profile`. The field that the value
+/// controls is copied from `plain`, the profile that applies with an empty registry.
+fn unset_netbt(profile: &mut NbtProfile, name: &str, plain: &NbtProfile) {
+    if let Some(conversion) = conversion_of(name) {
+        (conversion.copy)(profile, plain);
+    }
 }
 
-fn wait(number: u32) -> Result<SimDuration, &'static str> {
-    if number == 0 { Err("the value must be greater than 0") } else { time(number) }
-}
-
-fn is_opcode_9(number: u32) -> Result<bool, &'static str> {
-    if matches!(number, 8 | 9) { Ok(number == 9) } else { Err("the value must be 8 or 9") }
-}
-
-fn is_on(number: u32) -> Result<bool, &'static str> {
-    Ok(number != 0)
+fn conversion_of(name: &str) -> Option<&'static Conversion<NbtProfile>> {
+    ProfileValue::find(NbtProfile::REGISTRY_VALUES, PARAMETERS, name)?.conversion.as_ref()
 }
 
 /// A snapshot of NetBT's registry values, such as the one taken when a host is set up.
@@ -172,6 +129,7 @@ impl NetBtKeys {
 mod tests {
     use super::*;
     use crate::nbt::{Identity, Role};
+    use winstorm_base::SimDuration;
 
     const SERVERS: [Ipv4Addr; 2] = [Ipv4Addr::new(10, 0, 0, 1), Ipv4Addr::new(10, 0, 0, 2)];
 

@@ -7,7 +7,7 @@
 
 use crate::wins::{
     MulticastSettings, Partner, PullPartner as Pull, PushPartner as Push, ReplicationScope,
-    WinsConfig,
+    WinsConfig, WinsProfile,
 };
 use std::borrow::Cow;
 use std::fmt;
@@ -15,15 +15,25 @@ use std::net::Ipv4Addr;
 use std::sync::{Arc, OnceLock};
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_registry::services::wins::{
-    ConsistencyCheck, PartnerRules, PullPartner, PullRules, PushPartner, WinsParameters,
-    WinsSettings,
+    ConsistencyCheck, PartnerRules, PullPartner, PushPartner, WinsParameters, WinsSettings,
 };
-use winstorm_registry::services::{ParameterDiagnostic, TimeOfDay};
+use winstorm_registry::services::{ParameterDiagnostic, ProfileValue, TimeOfDay};
 use winstorm_registry::{Registry, RegistryError};
 
 /// The default interval between consistency checks, in seconds. Applies when the registry enables
 /// consistency checks without giving an interval (Q154410).
 const CHECK_INTERVAL: u32 = 86_400;
+
+/// The keys of the profile whose registry values setup writes.
+const WRITTEN_BY_SETUP: [&str; 7] = [
+    WinsProfile::RENEWAL_INTERVAL,
+    WinsProfile::EXTINCTION_INTERVAL,
+    WinsProfile::EXTINCTION_TIMEOUT,
+    WinsProfile::VERIFICATION_INTERVAL,
+    WinsProfile::MIGRATE_ON,
+    WinsProfile::DETAILED_EVENTS,
+    WinsProfile::ONLY_CONFIGURED_PARTNERS,
+];
 
 /// The outcome of setting up the registry of a WINS server, which all runs of a plan share.
 ///
@@ -87,18 +97,23 @@ fn time(seconds: u32) -> SimDuration {
     SimDuration::from_secs(seconds.into())
 }
 
+/// Copies `value` from `profile` to `settings`, if its field declares an encoding.
+fn store(value: &ProfileValue<WinsProfile>, profile: &WinsProfile, settings: &mut WinsSettings) {
+    if let Some(conversion) = &value.conversion
+        && let Some(data) = (conversion.store)(profile)
+    {
+        settings.set(value.path, value.name, &data);
+    }
+}
+
 /// Returns the values that setup writes to the registry of a host with this configuration.
 pub(super) fn settings_of(config: &WinsConfig) -> WinsSettings {
-    let profile = &config.profile;
     let mut settings = WinsSettings::default();
-    let parameters = &mut settings.parameters;
-    parameters.refresh_interval = seconds(profile.renewal_interval);
-    parameters.tombstone_interval = seconds(profile.extinction_interval);
-    parameters.tombstone_timeout = seconds(profile.extinction_timeout);
-    parameters.verify_interval = seconds(profile.verification_interval);
-    parameters.migrate_on = Some(profile.migrate_on);
-    parameters.log_detailed_events = Some(profile.detailed_events);
-    parameters.only_configured_partners = Some(profile.only_configured_partners);
+    for value in WinsProfile::REGISTRY_VALUES {
+        if WRITTEN_BY_SETUP.contains(&value.key) {
+            store(value, &config.profile, &mut settings);
+        }
+    }
     for partner in &config.partners {
         if let Some(pull) = &partner.pull {
             let values = PullPartner {
@@ -126,41 +141,31 @@ pub(super) fn settings_of(config: &WinsConfig) -> WinsSettings {
 /// Returns every registry value that the server uses for this configuration, including those that
 /// setup does not write.
 fn all_settings_of(config: &WinsConfig) -> WinsSettings {
-    let (profile, written) = (&config.profile, settings_of(config));
-    let addresses = |list: &[Ipv4Addr]| list.iter().map(ToString::to_string).collect();
-    let parameters = WinsParameters {
-        backup_on_termination: Some(profile.backup.is_some_and(|backup| backup.at_stop)),
-        logging_on: Some(profile.logging),
-        init_time_pause: Some(profile.pause_until_replicated),
-        multicast_interval: profile.multicast.and_then(|multicast| seconds(multicast.interval)),
-        multicast_ttl: profile.multicast.map(|multicast| multicast.ttl.into()),
-        use_self_found_partners: Some(profile.use_found_partners),
-        burst_handling: Some(profile.burst_handling),
-        burst_queue_size: Some(profile.burst_queue_size),
-        prepend_1b_to_1c: Some(profile.prepend_1b),
-        randomize_1c_list: Some(profile.randomize_1c),
-        challenge_tries: Some(profile.challenge_tries.into()),
-        challenge_interval: u32::try_from(profile.challenge_interval.nanos() / 1_000_000).ok(),
-        version_start: u32::try_from(profile.version_start).ok(),
-        ..written.parameters
-    };
-    WinsSettings {
-        parameters,
-        consistency_check: profile.consistency_check.map(|every| ConsistencyCheck {
-            time_interval: seconds(every),
-            start_time: seconds(profile.consistency_check_at).and_then(TimeOfDay::from_seconds),
-            records_max: Some(profile.verify_records_max),
-            use_partners: Some(profile.verify_with_partners),
-        }),
-        partners: PartnerRules {
-            persona_non_grata: Some(addresses(&profile.persona_non_grata)),
-            persona_grata: profile.persona_grata.as_deref().map(addresses),
-            persona_mode: Some(u32::from(profile.persona_grata.is_some())),
-            replication_type: Some(u32::from(profile.only_domain_names)),
-        },
-        pull: PullRules { retries: Some(profile.pull_retries), ..PullRules::default() },
-        ..written
+    let profile = &config.profile;
+    let mut settings = settings_of(config);
+    settings.parameters.backup_on_termination =
+        Some(profile.backup.is_some_and(|backup| backup.at_stop));
+    if let Some(multicast) = profile.multicast {
+        settings.parameters.multicast_interval = seconds(multicast.interval);
+        settings.parameters.multicast_ttl = Some(multicast.ttl.into());
     }
+    settings.consistency_check = profile.consistency_check.map(|every| ConsistencyCheck {
+        time_interval: seconds(every),
+        start_time: seconds(profile.consistency_check_at).and_then(TimeOfDay::from_seconds),
+        ..ConsistencyCheck::default()
+    });
+    let addresses = |list: &[Ipv4Addr]| list.iter().map(ToString::to_string).collect();
+    settings.partners = PartnerRules {
+        persona_non_grata: Some(addresses(&profile.persona_non_grata)),
+        persona_grata: profile.persona_grata.as_deref().map(addresses),
+        persona_mode: Some(u32::from(profile.persona_grata.is_some())),
+        replication_type: Some(u32::from(profile.only_domain_names)),
+    };
+    // These come last, because the consistency check must exist before it can take values.
+    for value in WinsProfile::REGISTRY_VALUES {
+        store(value, profile, &mut settings);
+    }
+    settings
 }
 
 /// Writes the WINS settings in `config` to the registry, as Windows setup would. A value already in
@@ -209,7 +214,17 @@ fn write_setup_values(registry: &mut Registry, config: &WinsConfig) -> Result<()
 /// skipped.
 pub(crate) fn apply_registry(config: &mut WinsConfig, now: &WinsSettings) {
     let installed = all_settings_of(config);
-    apply_parameters(config, &installed.parameters, &now.parameters);
+    for value in WinsProfile::REGISTRY_VALUES {
+        // Reading an unchanged value back would round a duration to the registry's unit.
+        if let Some(conversion) = &value.conversion
+            && let Some(data) = now.get(value.path, value.name)
+            && installed.get(value.path, value.name).as_ref() != Some(&data)
+        {
+            // Invalid values are ignored.
+            let _ = (conversion.load)(&mut config.profile, &data);
+        }
+    }
+    apply_backup_and_multicast(config, &installed.parameters, &now.parameters);
     apply_rules(config, &installed, now);
     if installed.pull_from != now.pull_from || installed.push_to != now.push_to {
         config.partners = partners(now, &config.partners);
@@ -222,42 +237,8 @@ fn changed<T: PartialEq + Clone>(was: &Option<T>, is: &Option<T>) -> Option<T> {
     is.clone().filter(|_| is != was)
 }
 
-fn apply_parameters(config: &mut WinsConfig, was: &WinsParameters, is: &WinsParameters) {
+fn apply_backup_and_multicast(config: &mut WinsConfig, was: &WinsParameters, is: &WinsParameters) {
     let profile = &mut config.profile;
-    for (was, is, into) in [
-        (was.refresh_interval, is.refresh_interval, &mut profile.renewal_interval),
-        (was.tombstone_interval, is.tombstone_interval, &mut profile.extinction_interval),
-        (was.tombstone_timeout, is.tombstone_timeout, &mut profile.extinction_timeout),
-        (was.verify_interval, is.verify_interval, &mut profile.verification_interval),
-    ] {
-        *into = changed(&was, &is).map_or(*into, time);
-    }
-    let only_configured = &mut profile.only_configured_partners;
-    for (was, is, into) in [
-        (was.migrate_on, is.migrate_on, &mut profile.migrate_on),
-        (was.log_detailed_events, is.log_detailed_events, &mut profile.detailed_events),
-        (was.only_configured_partners, is.only_configured_partners, only_configured),
-        (was.logging_on, is.logging_on, &mut profile.logging),
-        (was.init_time_pause, is.init_time_pause, &mut profile.pause_until_replicated),
-        (was.use_self_found_partners, is.use_self_found_partners, &mut profile.use_found_partners),
-        (was.burst_handling, is.burst_handling, &mut profile.burst_handling),
-        (was.prepend_1b_to_1c, is.prepend_1b_to_1c, &mut profile.prepend_1b),
-        (was.randomize_1c_list, is.randomize_1c_list, &mut profile.randomize_1c),
-    ] {
-        *into = changed(&was, &is).unwrap_or(*into);
-    }
-    if let Some(size) = changed(&was.burst_queue_size, &is.burst_queue_size) {
-        profile.burst_queue_size = size;
-    }
-    if let Some(tries) = changed(&was.challenge_tries, &is.challenge_tries) {
-        profile.challenge_tries = u8::try_from(tries).unwrap_or(u8::MAX);
-    }
-    if let Some(wait) = changed(&was.challenge_interval, &is.challenge_interval) {
-        profile.challenge_interval = SimDuration::from_millis(wait.into());
-    }
-    if let Some(start) = changed(&was.version_start, &is.version_start) {
-        profile.version_start = start.into();
-    }
     // A backup path is both necessary and sufficient to enable backups (Q167806).
     if is.backup_path.as_ref().is_some_and(|path| !path.is_empty()) {
         profile.backup.get_or_insert_default();
@@ -292,9 +273,6 @@ fn apply_rules(config: &mut WinsConfig, was: &WinsSettings, is: &WinsSettings) {
     if let Some(kind) = changed(&old.replication_type, &new.replication_type) {
         profile.only_domain_names = kind == 1;
     }
-    if let Some(retries) = changed(&was.pull.retries, &is.pull.retries) {
-        profile.pull_retries = retries;
-    }
     if let Some(check) = &is.consistency_check {
         if was.consistency_check.as_ref() != Some(check) {
             profile.consistency_check = Some(time(check.time_interval.unwrap_or(CHECK_INTERVAL)));
@@ -302,8 +280,6 @@ fn apply_rules(config: &mut WinsConfig, was: &WinsSettings, is: &WinsSettings) {
         if let Some(at) = check.start_time {
             profile.consistency_check_at = time(at.seconds());
         }
-        profile.verify_records_max = check.records_max.unwrap_or(profile.verify_records_max);
-        profile.verify_with_partners = check.use_partners.unwrap_or(profile.verify_with_partners);
     }
 }
 

@@ -7,6 +7,9 @@
 use super::injected_bugs::NbtInjectedBug;
 use super::retry::NameDaemon;
 use winstorm_base::SimDuration;
+use winstorm_language::Profile;
+use winstorm_registry::services::netbt::{NetBtParameters, PARAMETERS};
+use winstorm_registry::services::{Milliseconds, Plain};
 
 /// The policy by which a client returns to its configured primary server after switching to another
 /// one.
@@ -41,186 +44,314 @@ pub enum ReturnRule {
 }
 
 /// The behaviour of one version of NetBT.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Profile)]
+#[profile(feature = "model")]
 pub struct NbtProfile {
     /// The version's name in scenario files.
+    #[key(skip = "set by the host's `profile`")]
     pub label: &'static str,
-    /// The bugs that the scenario has injected.
-    pub injected_bugs: Vec<NbtInjectedBug>,
-    /// Time to wait for a response from a name server (NameSrvQueryTimeout).
+
+    /// How long the client waits for a response from a WINS server (NameSrvQueryTimeout).
+    #[key(kind = Interval)]
+    #[key(registry = (PARAMETERS, NetBtParameters::SERVER_TIMEOUT, decode_timeout))]
     pub server_timeout: SimDuration,
-    /// Number of requests sent to a server before it is considered unresponsive
+
+    /// The number of requests sent to a WINS server before it counts as unresponsive
     /// (NameSrvQueryCount).
+    #[key(range = 1..=255)]
+    #[key(registry = (PARAMETERS, NetBtParameters::SERVER_TRIES, decode_tries))]
     pub server_tries: u8,
-    /// Separate retry settings for the name daemon and for user programs, as in Samba. Where these
-    /// settings apply, they override `server_timeout` and `server_tries`.
-    pub daemon: Option<NameDaemon>,
-    /// Whether an H-node claims its names by broadcast as well as at its name server. Such a node
-    /// holds its names even if no server responds (measured on nmbd 4.17).
-    pub claims_on_subnet_too: bool,
-    /// Time to wait after a broadcast (BcastQueryTimeout).
+
+    /// How long the client waits after each broadcast (BcastQueryTimeout).
+    #[key(kind = Interval)]
+    #[key(registry = (PARAMETERS, NetBtParameters::BROADCAST_TIMEOUT, decode_timeout))]
     pub broadcast_timeout: SimDuration,
-    /// Number of times a request is broadcast (BcastNameQueryCount).
+
+    /// The number of times that a request is broadcast (BcastNameQueryCount).
+    #[key(range = 1..=255)]
+    #[key(registry = (PARAMETERS, NetBtParameters::BROADCAST_TRIES, decode_tries))]
     pub broadcast_tries: u8,
-    /// Whether the client skips the wait after every second broadcast. The broadcasts are then sent
-    /// at 0, 2, 2 and 4 s (measured on nmbd 4.17).
-    pub broadcasts_in_pairs: bool,
-    /// Whether a broadcast request is received on two sockets and therefore answered twice
-    /// (measured on nmbd 4.17).
+
+    /// Whether the host answers each broadcast request twice, as Samba's nmbd does.
+    ///
+    /// nmbd receives the request on two sockets (measured on 4.17).
     pub answers_twice: bool,
-    /// Whether local master browser names are registered and resolved by broadcast only (measured
-    /// on nmbd 4.17).
-    pub master_names_by_broadcast: bool,
-    /// Whether shutting down also releases names by broadcast. nmbd notifies only its server.
-    pub broadcasts_at_shutdown: bool,
-    /// The time to live requested in broadcast name claims, in seconds. The value comes from packet
-    /// captures.
-    pub broadcast_ttl: u32,
-    /// The time to live that the client puts in its query responses and requests when registering
-    /// with a server, in seconds. The value comes from packet captures. WINS ignores the requested
-    /// value and grants its own renewal interval (Q176505).
-    pub name_ttl: u32,
-    /// The number of zero bytes appended to a node status response. In packet captures of Windows
-    /// XP, the padding is as long as three name entries.
-    pub status_padding: u8,
-    /// Whether a host that found the domain controllers by a broadcast query then sends its
-    /// datagrams to them by broadcast only. NT does this before 4.0 SP6 (Q233517).
+
+    /// Whether datagrams to a 1C name that was resolved by broadcast are sent by broadcast only
+    /// (Q233517).
+    ///
+    /// NT does this before 4.0 SP6.
     pub trusts_broadcast_answers: bool,
-    /// Whether a datagram to a group goes only to the first member that answered (Q136458,
-    /// TCP/IP-32 3.11b).
+
+    /// Whether a datagram to a group goes only to the first member that answered (Q136458).
+    ///
+    /// TCP/IP-32 3.11b does this.
     pub sends_to_one_member: bool,
-    /// Lifetime of a cached answer (CacheTimeout; NT 4.0 adds 60 s, Q236901).
+
+    /// How long a resolved name stays in the name cache (CacheTimeout).
+    ///
+    /// NT 4.0 adds 60 s (Q236901).
+    #[key(registry = (PARAMETERS, NetBtParameters::CACHE_TIMEOUT, Milliseconds))]
     pub cache_life: SimDuration,
-    /// The maximum number of cached names. When the cache is full, the entry that would expire
-    /// first is evicted.
+
+    /// The maximum number of names in the name cache.
+    ///
+    /// When the cache is full, the entry that would expire first is evicted.
     ///
     /// The default has no published source. It was chosen to exceed the number of hosts that a
     /// client contacts within ten minutes.
+    #[key(range = 0..=65_535)]
     pub cache_capacity: u16,
-    /// The interval for refreshing names that applies until a server grants a time to live.
-    /// Corresponds to the `InitialRefreshT.O.` setting.
+
+    /// The refresh interval that applies until a WINS server has granted a TTL.
     ///
     /// If no server has accepted a name, its registration is retried after an eighth of this
     /// interval (Q154409).
+    #[key(kind = Interval)]
+    #[key(registry = (PARAMETERS, NetBtParameters::INITIAL_REFRESH, decode_timeout))]
     pub initial_refresh: SimDuration,
-    /// The interval of the refresh sweep, in which the client refreshes several names together. A
-    /// sweep includes the names that will be due within this interval. A failed refresh is also
-    /// retried after this interval (Q164308).
+
+    /// The interval at which the client refreshes the names that are due and retries failed
+    /// refreshes.
+    ///
+    /// A sweep includes the names that will be due within this interval. Source of the retries:
+    /// Q164308.
+    #[key(kind = Interval)]
     pub sweep: SimDuration,
-    /// A fixed refresh interval that ignores the granted time to live, or `None` to refresh at half
-    /// the time to live. Windows for Workgroups refreshes every 16 minutes (Q153713).
+
+    /// A fixed refresh interval that ignores the granted TTL (Q153713). If unset, names are
+    /// refreshed at half the TTL.
+    ///
+    /// Windows for Workgroups refreshes every 16 minutes.
+    #[key(kind = Interval)]
     pub refresh_every: Option<SimDuration>,
-    /// Upper bound on the refresh interval, or `None` for no bound (measured on nmbd 4.17).
-    pub refresh_max: Option<SimDuration>,
-    /// Whether the client refreshes all its names in every periodic refresh pass after one name has
-    /// failed to register (Q164308).
+
+    /// Whether one failed registration makes the client refresh all its names in every sweep
+    /// (Q164308).
     ///
     /// The article does not say which service pack fixed this bug. SP3 is assumed, because it fixed
     /// the bug in Q164309.
     pub failure_refreshes_all: bool,
-    /// Whether a routine refresh is sent to the next configured server instead of the server in
-    /// use, so that the client switches servers at each refresh. NT has this bug before 4.0 SP3
-    /// (Q164309).
+
+    /// Whether the client switches to its other WINS server at each refresh (Q164309).
+    ///
+    /// NT has this bug before 4.0 SP3.
     pub swaps_at_refresh: bool,
-    /// Whether a restarted Server service fails to register the computer's `<20>` name (Q139932,
-    /// 3.51).
+
+    /// Whether a restarted Server service fails to register the computer's 20 name again (Q139932).
+    ///
+    /// NT 3.51 has this bug.
     pub forgets_server_name: bool,
-    /// The smallest time to live accepted from a server (MS-NBTE 3.1.4.1).
+
+    /// The smallest TTL that the client accepts from a WINS server.
+    ///
+    /// Source: MS-NBTE 3.1.4.1.
     pub ttl_min: SimDuration,
-    /// Time during which no server is contacted after all have failed to respond (WinsDownTimeout).
+
+    /// How long the client contacts no WINS server after all have failed to respond
+    /// (WinsDownTimeout).
+    #[key(registry = (PARAMETERS, NetBtParameters::WINS_DOWN, Milliseconds))]
     pub wins_down: SimDuration,
-    /// The longest time for which the client waits after a WACK (wait for acknowledgement)
-    /// response, however long the response asks for.
+
+    /// The longest time that the client waits after a WACK (wait for acknowledgment) response.
     ///
     /// The default has no published source. It was chosen to be far above what servers request,
     /// while still preventing a bad packet from stalling a name forever.
     pub wack_max: SimDuration,
-    /// The time between the starts of two consecutive services at boot. No source gives this value,
-    /// so 1 s was chosen.
+
+    /// The time between the starts of two consecutive services at boot.
+    ///
+    /// No source gives this value, so 1 s was chosen.
     pub service_spacing: SimDuration,
-    /// Whether the client broadcasts one overwrite demand after three broadcast claims go
-    /// unanswered. The client then holds the name after one more broadcast timeout. RFC 1001 15.2.1
-    /// specifies the demand, and every Windows version seen in packet captures sends it.
+
+    /// Whether a broadcast registration ends with a name overwrite demand.
+    ///
+    /// The demand follows three unanswered claims. The client then holds the name after one more
+    /// broadcast timeout. RFC 1001 15.2.1 specifies the demand, and every Windows version seen in
+    /// packet captures sends it.
     pub overwrite_demand: bool,
-    /// Whether a name held only by broadcast is claimed by broadcast again each time the servers
-    /// fail to respond.
+
+    /// Whether a name held only by broadcast is broadcast again each time the WINS servers fail to
+    /// respond.
     pub repeats_broadcast_claim: bool,
-    /// Whether a query is sent to the next server after a negative response (Q137780, Q222840).
+
+    /// Whether a query goes to the next WINS server after a negative response (Q137780).
+    ///
+    /// See also Q222840.
     pub asks_next_on_negative: bool,
-    /// Time to wait after a negative response before the query continues (Q219357, Q222840).
+
+    /// How long the client waits after a negative response before it continues the query (Q219357).
+    ///
+    /// See also Q222840.
     pub negative_wait: SimDuration,
-    /// Maximum number of configured servers that are used (Q870623).
+
+    /// The maximum number of listed WINS servers that the client uses (Q870623).
+    #[key(range = 1..=12)]
     pub servers_max: u8,
-    /// The rule that decides when the client switches back to its primary name server after using
-    /// another server.
-    pub return_rule: ReturnRule,
-    /// Whether the client refreshes all its names at the configured primary as soon as a probe
-    /// shows that the primary is back. If `false`, each name is refreshed there when it is next
-    /// due. No source documents this behaviour, so the default is an assumption.
+
+    /// Whether the client refreshes all its names as soon as its primary WINS server is back.
+    ///
+    /// The client learns of the return from a probe. If `false`, each name is refreshed there when
+    /// it is next due. No source documents this behaviour, so the default is an assumption.
     pub refreshes_all_on_return: bool,
-    /// Whether names not refreshed within their time to live are claimed afresh (Windows 2000).
+
+    /// Whether names that were not refreshed within their TTL are registered again.
+    ///
+    /// Windows 2000 does this.
     pub reclaims_after_ttl: bool,
-    /// Whether shutting down also releases the suffixes `<00>`, `<03>` and `<1C>` (Q140419).
+
+    /// Whether shutting down also releases the 00, 03 and 1C names (Q140419).
     pub releases_all_at_shutdown: bool,
-    /// Minimum time between two uses of `nbtstat -RR`, or `None` if the version lacks that option
-    /// (Q188598).
-    pub release_refresh: Option<SimDuration>,
-    /// Whether refreshes use opcode 9 instead of 8 (RefreshOpCode).
+
+    /// Whether refresh requests use opcode 9 instead of 8 (RefreshOpCode).
+    #[key(registry = (PARAMETERS, NetBtParameters::REFRESH_OPCODE, is_opcode_9))]
     pub refresh_opcode_9: bool,
-    /// Whether an address change sends releases for the old address before the names are claimed
-    /// again (MS-NBTE 3.1.7).
+
+    /// Whether the client releases its names at the old address when its address changes.
+    ///
+    /// The releases precede the new claims (MS-NBTE 3.1.7).
     pub releases_on_address_change: bool,
-    /// Whether release and conflict demands are ignored unless they come from a configured server
-    /// (NoNameReleaseOnDemand, Q269239).
+
+    /// Whether release and conflict demands are ignored unless they come from a configured WINS
+    /// server (Q269239).
+    #[key(registry = (PARAMETERS, NetBtParameters::NO_RELEASE_ON_DEMAND, Plain))]
     pub ignores_foreign_demands: bool,
-    /// Whether a client that has only one name server stops using that server permanently after the
-    /// server fails to answer a name claim. Q155501 says that this happens "sometimes".
+
+    /// Whether a client with only one WINS server stops using it for good after an unanswered
+    /// registration (Q155501).
+    ///
+    /// The article says that this happens "sometimes".
     pub single_server_stays_b: bool,
-    /// Whether the client pings the addresses of a multihomed name and uses the first that answers
-    /// (Q161425, from 4.0 SP2). If `false`, the client picks one of the nearest addresses at
-    /// random.
-    pub pings_addresses: bool,
-    /// Whether the client has a bug in deciding if an address is on its own subnet: it uses the
-    /// network address in place of the subnet mask (Q139985, Q141514). Windows 95 has this bug, as
-    /// does NT before 3.51 SP4.
+
+    /// Whether the client wrongly treats some addresses of other subnets as local (Q139985).
+    ///
+    /// The client uses the network address in place of the subnet mask (see also Q141514). Windows
+    /// 95 has this bug, as does NT before 3.51 SP4.
     pub ands_subnets: bool,
-    /// Whether LMHOSTS is read (EnableLMHOSTS).
+
+    /// Whether the client reads its LMHOSTS file (EnableLMHOSTS).
+    #[key(registry = (PARAMETERS, NetBtParameters::ENABLE_LMHOSTS, Plain))]
     pub uses_lmhosts: bool,
-    /// The LmhostsTimeout value. Reading LMHOSTS is abandoned after twice this time.
+
+    /// The client stops reading LMHOSTS after twice this time (LmhostsTimeout).
+    #[key(kind = Interval)]
+    #[key(registry = (PARAMETERS, NetBtParameters::LMHOSTS_TIMEOUT, decode_timeout))]
     pub lmhosts_timeout: SimDuration,
-    /// Maximum number of `#PRE` lines that are loaded (Q126263).
+
+    /// The maximum number of #PRE lines that are loaded (Q126263).
+    #[key(range = 0..=100_000)]
     pub preloads_max: u32,
-    /// Maximum number of `#DOM` lines that count for one domain (Q130273).
+
+    /// The maximum number of #DOM lines that are used for one domain (Q130273).
+    #[key(range = 1..=25)]
     pub domain_lines_max: u8,
-    /// Whether all files of a `#BEGIN_ALTERNATE` block are read (Q247682).
+
+    /// Whether all files of a #BEGIN_ALTERNATE block are read (Q247682).
     pub reads_all_alternates: bool,
-    /// Whether `#MH` lines are combined into one answer (Q249866).
+
+    /// Whether the #MH lines of a name are combined into one answer (Q249866).
     pub joins_multihomed_lines: bool,
+
     /// Whether preloading happens before the network is up, so that no remote file can be included
     /// (Q120896).
     pub preloads_before_network: bool,
-    /// Whether the client acts as a WINS proxy for B-nodes (EnableProxy).
+
+    /// Whether the host acts as a WINS proxy for B-nodes (EnableProxy).
+    #[key(registry = (PARAMETERS, NetBtParameters::ENABLE_PROXY, Plain))]
     pub proxy: bool,
-    /// Whether a proxy refuses claims to names that are registered in WINS (EnableProxyRegCheck).
+
+    /// Whether a proxy rejects broadcast registrations of names that are registered in WINS
+    /// (EnableProxyRegCheck).
+    #[key(registry = (PARAMETERS, NetBtParameters::PROXY_CHECKS, Plain))]
     pub proxy_checks_claims: bool,
-    /// Whether the configuration dialog converts a manually entered scope to upper case (Q163112).
+
+    /// Whether the configuration dialog converts a manually entered scope to uppercase (Q163112).
     pub capitalizes_scope: bool,
-    /// Whether a client with manually configured servers ignores the node type that DHCP supplies
-    /// in option 46 (Q142042).
-    pub static_servers_make_h: bool,
-    /// Whether the client applies the NetBIOS options of a DHCP lease. Samba's nmbd reads only its
-    /// configuration file.
+
+    /// Whether the client applies the NetBIOS options of its DHCP lease: WINS servers, node type,
+    /// scope and the option that disables NetBIOS. Samba does so only if a script of the DHCP
+    /// client rewrites its configuration.
     pub follows_dhcp: bool,
-    /// Whether an M-node switches to its other server each time a request for one of its names goes
+
+    /// Whether a client with manually configured WINS servers ignores the node type in DHCP option
+    /// 46 (Q142042).
+    pub static_servers_make_h: bool,
+
+    /// Whether an M-node switches WINS servers each time a request for one of its names goes
     /// unanswered (Q151472).
     pub swaps_for_each_name: bool,
+
     /// Whether names with several addresses are never refreshed (Q150144).
     pub skips_multihomed_refresh: bool,
-    /// Whether a multihomed host releases its names only for its first address when it shuts down
-    /// (Q184832).
+
+    /// Whether a multihomed host releases only its first address when it shuts down (Q184832).
     pub releases_first_adapter: bool,
+
     /// Whether `nbtstat -RR` registers only the first address (Q304559).
     pub reregisters_first_adapter: bool,
+
+    /// Bugs to inject that no real version had, to test that `invariants_hold` detects them.
+    pub injected_bugs: Vec<NbtInjectedBug>,
+
+    /// Separate retry settings for the name daemon and for user programs, as in Samba. Where these
+    /// settings apply, they override `server_timeout` and `server_tries`.
+    #[key(skip = "a detail of the packets that distinguishes operating systems")]
+    pub daemon: Option<NameDaemon>,
+
+    /// Whether an H-node claims its names by broadcast as well as at its name server. Such a node
+    /// holds its names even if no server responds (measured on nmbd 4.17).
+    #[key(skip = "a detail of the packets that distinguishes operating systems")]
+    pub claims_on_subnet_too: bool,
+
+    /// Whether the client skips the wait after every second broadcast. The broadcasts are then sent
+    /// at 0, 2, 2 and 4 s (measured on nmbd 4.17).
+    #[key(skip = "a detail of the packets that distinguishes operating systems")]
+    pub broadcasts_in_pairs: bool,
+
+    /// Whether local master browser names are registered and resolved by broadcast only (measured
+    /// on nmbd 4.17).
+    #[key(skip = "a detail of the packets that distinguishes operating systems")]
+    pub master_names_by_broadcast: bool,
+
+    /// Whether shutting down also releases names by broadcast. nmbd notifies only its server.
+    #[key(skip = "a detail of the packets that distinguishes operating systems")]
+    pub broadcasts_at_shutdown: bool,
+
+    /// The time to live requested in broadcast name claims, in seconds. The value comes from packet
+    /// captures.
+    #[key(skip = "a detail of the packets that distinguishes operating systems")]
+    pub broadcast_ttl: u32,
+
+    /// The time to live that the client puts in its query responses and requests when registering
+    /// with a server, in seconds. The value comes from packet captures. WINS ignores the requested
+    /// value and grants its own renewal interval (Q176505).
+    #[key(skip = "a detail of the packets that distinguishes operating systems")]
+    pub name_ttl: u32,
+
+    /// The number of zero bytes appended to a node status response. In packet captures of Windows
+    /// XP, the padding is as long as three name entries.
+    #[key(skip = "a detail of the packets that distinguishes operating systems")]
+    pub status_padding: u8,
+
+    /// Upper bound on the refresh interval, or `None` for no bound (measured on nmbd 4.17).
+    #[key(skip = "a detail of the packets that distinguishes operating systems")]
+    pub refresh_max: Option<SimDuration>,
+
+    /// The rule that decides when the client switches back to its primary name server after using
+    /// another server.
+    #[key(skip = "fixed by the Windows version; no scenario has needed another value")]
+    pub return_rule: ReturnRule,
+
+    /// Minimum time between two uses of `nbtstat -RR`, or `None` if the version lacks that option
+    /// (Q188598).
+    #[key(skip = "fixed by the Windows version; no scenario has needed another value")]
+    pub release_refresh: Option<SimDuration>,
+
+    /// Whether the client pings the addresses of a multihomed name and uses the first that answers
+    /// (Q161425, from 4.0 SP2). If `false`, the client picks one of the nearest addresses at
+    /// random.
+    #[key(skip = "fixed by the Windows version; no scenario has needed another value")]
+    pub pings_addresses: bool,
 }
 
 impl NbtProfile {
@@ -464,5 +595,30 @@ impl NbtProfile {
     /// time to live since startup. Otherwise, the delay is an eighth of `initial_refresh`.
     pub(crate) fn retry_wait(&self, granted: bool) -> SimDuration {
         if granted { self.sweep } else { self.initial_refresh / 8 }
+    }
+}
+
+/// Reads a number of attempts from the registry.
+fn decode_tries(number: u32) -> Result<u8, String> {
+    match u8::try_from(number) {
+        Ok(tries @ 1..) => Ok(tries),
+        _ => Err("the value must be from 1 to 255".into()),
+    }
+}
+
+/// Reads a duration that cannot be zero from the registry.
+fn decode_timeout(milliseconds: u32) -> Result<SimDuration, String> {
+    if milliseconds == 0 {
+        return Err("the value must be greater than 0".into());
+    }
+    Ok(SimDuration::from_millis(milliseconds.into()))
+}
+
+/// Reads the registry value RefreshOpCode.
+fn is_opcode_9(opcode: u32) -> Result<bool, String> {
+    match opcode {
+        8 => Ok(false),
+        9 => Ok(true),
+        _ => Err("the value must be 8 or 9".into()),
     }
 }

@@ -9,6 +9,12 @@ use super::injected_bugs::WinsInjectedBug;
 use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_base::{SimDuration, profile};
+use winstorm_language::Profile;
+use winstorm_registry::services::wins::{
+    CHECK_RULES, ConsistencyCheck, PARAMETERS, PARTNERS, PULL_RULES, PartnerRules, PullRules,
+    WinsParameters,
+};
+use winstorm_registry::services::{Milliseconds, Plain, Seconds};
 
 /// A release of the WINS server.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -95,6 +101,8 @@ impl GroupMask {
 
 profile! {
     /// Every timer, limit and switch of a WINS server.
+    #[derive(Profile)]
+    #[profile(feature = "model")]
     struct WinsProfile;
 
     /// Creates the default profile of a release and service pack.
@@ -105,296 +113,335 @@ profile! {
     }
 
     /// The release that this profile describes.
+    #[key(skip = "set by the host's `profile` and by `software`")]
     version: WinsVersion = version;
+
     /// The service pack of the release.
+    #[key(skip = "set by the host's `profile` and by `software`")]
     service_pack: u8 = service_pack;
 
-    /// `RefreshInterval`: a record that is not refreshed for this long is released. This is also
-    /// the TTL of positive registration responses. The default for version 3.5 is 96 hours
-    /// (Q132740), although the printed documentation says 5 hours.
+    /// How long a registration stays active without a refresh (RefreshInterval).
+    ///
+    /// This is also the TTL of positive registration responses. The default for version 3.5 is 96
+    /// hours (Q132740), although the printed documentation says 5 hours.
+    #[key(kind = Interval)]
+    #[key(registry = (PARAMETERS, WinsParameters::REFRESH_INTERVAL, Seconds))]
     renewal_interval: SimDuration = hours(if from(Nt40, 0) { 144 } else { 96 });
-    /// `TombStoneInterval`: how long a record stays released before it becomes a tombstone. From
-    /// W2K on, the default is the renewal interval or 4 days, whichever is shorter (MS-WINSRA
+
+    /// How long a record stays released before it becomes a tombstone (TombStoneInterval).
+    ///
+    /// From W2K on, the default is the renewal interval or 4 days, whichever is shorter (MS-WINSRA
     /// `<9>`).
+    #[key(kind = Interval)]
+    #[key(registry = (PARAMETERS, WinsParameters::TOMBSTONE_INTERVAL, Seconds))]
     extinction_interval: SimDuration = hours(if version == Nt40 || samba_ad { 144 } else { 96 });
-    /// `TombStoneTimeOut`: time from tombstone to deletion.
+
+    /// How long a tombstone is kept before it is deleted (TombStoneTimeOut).
+    #[key(kind = Interval)]
+    #[key(registry = (PARAMETERS, WinsParameters::TOMBSTONE_TIMEOUT, Seconds))]
     extinction_timeout: SimDuration =
         hours(if samba_ad { 24 } else if from(Nt40, 0) { 144 } else { 96 });
-    /// `min wins ttl`: the shortest lifetime of a registration. If this is set, a registration
-    /// lives for the TTL that the client requests, within limits. Otherwise it lives for the
-    /// longest lifetime.
+
+    /// The shortest lifetime of a registration (`min wins ttl`). If set, the server grants the
+    /// lifetime that the client requests, within the limits.
+    ///
+    /// If unset, every registration has the longest lifetime.
+    #[key(kind = Interval)]
     ttl_min: Option<SimDuration> = samba.then_some(hours(6));
-    /// `max wins ttl`: the longest lifetime of a registration; `None` is the renewal interval.
+
+    /// The longest lifetime of a registration (`max wins ttl`). If unset, it is the renewal
+    /// interval.
+    #[key(kind = Interval)]
     ttl_max: Option<SimDuration> = None;
-    /// Whether a positive registration response repeats the TTL of the request, even if the
-    /// registration has another lifetime.
+
+    /// Whether a registration response repeats the requested TTL, even if the server keeps the name
+    /// for another time.
     echoes_ttl: bool = samba_ad;
-    /// Whether an owned record counts as released from the moment it expires, instead of from the
+
+    /// Whether the server stops answering for a name at the moment it expires, instead of at the
     /// next scavenging pass.
     expires_on_time: bool = samba;
-    /// `VerifyInterval`: an active replica that has not been updated for this long is verified with
-    /// its owner.
+
+    /// The age at which an active replica is verified with its owner (VerifyInterval).
+    #[key(kind = Interval)]
+    #[key(registry = (PARAMETERS, WinsParameters::VERIFY_INTERVAL, Seconds))]
     verification_interval: SimDuration = hours(576);
-    /// Time between scavenging passes; `None` is half the renewal interval (Q138272).
+
+    /// The time between scavenging passes. If unset, it is half the renewal interval (Q138272).
+    #[key(kind = Interval)]
     scavenge_every: Option<SimDuration> = None;
-    /// Number of records that one scavenging step handles before yielding to other work.
-    scavenge_chunk: u32 = 500;
-    /// The pause between two steps of a scavenging pass.
-    scavenge_pause: SimDuration = SimDuration::from_millis(50);
-    /// How long the server must have been running before it deletes tombstones owned by other
-    /// servers. The default is 3 days in Windows 2000 and later (RAIW 3.1.4.3).
+
+    /// How long the server must have been running before it deletes tombstones of other owners.
+    ///
+    /// The default is 3 days in Windows 2000 and later (RAIW 3.1.4.3).
     replica_tombstones_wait: SimDuration = SimDuration::from_days(if from(W2k, 0) { 3 } else { 0 });
-    /// Whether the server also delays deleting its own tombstones until its uptime reaches
-    /// `replica_tombstones_wait`. Samba does this, but Windows is not documented to.
+
+    /// Whether `replica_tombstones_wait` also applies to the server's own tombstones.
+    ///
+    /// Samba does this, but Windows is not documented to.
     own_tombstones_wait: bool = samba_ad;
-    /// Whether a tombstone pulled from a partner is kept for the verification interval instead of
-    /// the extinction timeout (Q162766). The article does not say which service pack fixed this
-    /// bug, so SP3 is assumed. Samba was seen to keep such a tombstone for at least 8 days.
+
+    /// Whether a pulled tombstone is kept for the verification interval instead of the extinction
+    /// timeout (Q162766).
+    ///
+    /// The article does not say which service pack fixed this bug, so SP3 is assumed. Samba was
+    /// seen to keep such a tombstone for at least 8 days.
     tombstone_replicas_stay_long: bool = !from(Nt40, 3) || samba_ad;
-    /// Whether a scavenging pass starts at the version where the previous pass ended, so that the
-    /// server's older records are never scavenged. This imitates a 3.51 bug in which passes
-    /// randomly started at the wrong version (Q149318). Off by default in every version.
+
+    /// Whether a scavenging pass starts at the version where the previous pass ended, so that older
+    /// records are never scavenged (Q149318).
+    ///
+    /// This imitates a 3.51 bug in which passes randomly started at the wrong version.
     scavenger_starts_wrong: bool = false;
-    /// Whether scavenging wrongly deletes the static replicas that exceed the count in
-    /// [`statics_dropped_above`](Self::statics_dropped_above) (Q164631, 4.0 until SP3).
+
+    /// Whether scavenging wrongly deletes the static replicas beyond `statics_dropped_above`
+    /// (Q164631).
     scavenge_drops_statics: bool = version == Nt40 && service_pack < 3;
-    /// Number of static replicas that scavenging keeps when the `scavenge_drops_statics` bug is
-    /// enabled. Q164631 gives about 5,000.
+
+    /// The number of static replicas that survive `scavenge_drops_statics`.
+    ///
+    /// Q164631 gives about 5,000.
+    #[key(range = 0..=1_000_000)]
     statics_dropped_above: u32 = 5000;
 
-    /// `ChlMaxNoOfRetries`: number of queries sent to each stored address in a challenge.
+    /// The number of queries sent to each address in a name challenge (ChlMaxNoOfRetries).
+    #[key(range = 1..=255)]
+    #[key(registry = (PARAMETERS, WinsParameters::CHALLENGE_TRIES, Plain))]
     challenge_tries: u8 = if nmbd { 4 } else { 3 };
-    /// `InitChlRetryInterval`: wait after the first query of a challenge.
+
+    /// The wait after the first query of a name challenge (InitChlRetryInterval).
+    #[key(kind = Interval)]
+    #[key(registry = (PARAMETERS, WinsParameters::CHALLENGE_INTERVAL, Milliseconds))]
     challenge_interval: SimDuration =
         SimDuration::from_millis(if nmbd { 5000 } else if samba_ad { 1000 } else { 500 });
-    /// Whether the wait for a response doubles each time a challenge query is repeated. The hotfix
-    /// in Q173519 introduced this behaviour, and NT 4.0 SP4 includes it.
+
+    /// Whether the wait doubles each time a challenge query is repeated (Q173519).
+    ///
+    /// A hotfix introduced this behavior, and NT 4.0 SP4 includes it.
     challenge_doubles: bool = from(Nt40, 4) && !samba;
-    /// Whether a record becomes multihomed when its challenged holder responds with a list that
-    /// includes the address being registered. The record then has both the stored and the new
-    /// address, as observed on W2K3. If `false`, the record is unchanged.
+
+    /// Whether a record becomes multihomed when the challenged name owner responds with a list that
+    /// includes the new address.
+    ///
+    /// The record then has both the stored and the new address, as observed on W2K3. If `false`,
+    /// the record is unchanged.
     challenge_joins: bool = true;
-    /// Whether a multihomed registration is refused if the challenged holder does not defend the
-    /// name. A host that returns with a new address then cannot register until its record expires.
+
+    /// Whether a multihomed registration is refused if the challenged name owner does not defend
+    /// the name.
+    ///
+    /// A host that returns with a new address then cannot register until its record expires.
     multihomed_needs_holder: bool = nmbd;
-    /// Maximum number of challenges in progress. A request that needs another one is dropped, and
-    /// the client retries. Values above 65,280 act as 65,280, because transaction IDs have 16 bits.
+
+    /// The maximum number of name challenges in progress. Requests that need another one are
+    /// dropped.
+    ///
+    /// The client then retries. Values above 65,280 act as 65,280, because transaction IDs have 16
+    /// bits.
+    #[key(range = 1..=65_535)]
     challenges_max: usize = 1024;
-    /// The base TTL, in seconds, of a WACK, the response that tells a registering client to wait
-    /// during a challenge.
+
+    /// The base TTL, in seconds, of a WACK (wait for acknowledgment) response.
+    ///
+    /// A WACK tells a registering client to wait during a challenge.
+    #[key(range = 0..=3600)]
     wack_ttl: u32 = if nmbd { 60 } else { 5 };
-    /// Seconds added to the TTL of a WACK for each stored address. The values that Windows uses are
-    /// not established.
+
+    /// The seconds added to the TTL of a WACK for each stored address.
+    ///
+    /// The values that Windows uses are not established.
+    #[key(range = 0..=3600)]
     wack_ttl_per_address: u32 = if nmbd { 0 } else { 4 };
 
-    /// The TTL in positive query responses, in seconds. The value that Windows uses is not
-    /// established.
+    /// The TTL, in seconds, of positive query responses.
+    ///
+    /// The value that Windows uses is not established.
+    #[key(range = 0..=1_000_000)]
     query_ttl: u32 = 0;
-    /// `Prepend1BTo1CQueries`: the answer to a `<1C>` query starts with the holder of the `<1B>`
-    /// name.
+
+    /// Whether the response to a 1C query starts with the owner of the 1B name
+    /// (Prepend1BTo1CQueries).
+    #[key(registry = (PARAMETERS, WinsParameters::PREPEND_1B_TO_1C, Plain))]
     prepend_1b: bool = true;
-    /// `Randomize1cList`: rotates a `<1C>` list by a random amount for each query (Q231305).
+
+    /// Whether a 1C list is rotated by a random amount for each query (Randomize1cList, Q231305).
+    #[key(registry = (PARAMETERS, WinsParameters::RANDOMIZE_1C_LIST, Plain))]
     randomize_1c: bool = false;
-    /// Maximum number of addresses in a group or multihomed record.
+
+    /// The maximum number of addresses in a group or multihomed record.
+    #[key(range = 1..=super::MEMBERS_MAX as u64)]
     members_max: usize = super::MEMBERS_MAX;
-    /// Whether a special group is answered in its stored order, in which a new member comes first
-    /// and a refreshed member last. A merged list is ordered by owner, so partners agree on it.
+
+    /// Whether a 1C list starts with its newest member and has the same order on all partners.
+    ///
+    /// A special group is then answered in its stored order, in which a refreshed member comes
+    /// last. A merged list is ordered by owner.
     newest_member_first: bool = samba_ad;
-    /// Whether a registration by one member of a special group renews all members, so that a dead
-    /// member stays listed.
+
+    /// Whether a refresh by one member of a 1C group renews all members.
+    ///
+    /// A dead member then stays listed.
     members_expire_together: bool = nmbd;
-    /// `dns proxy`: whether the real server looks up unknown computer names in DNS. This server
-    /// never does, so a scenario warns about the difference.
+
+    /// Whether the real server looks up unknown computer names in DNS (`dns proxy`). This is not
+    /// simulated, and causes a warning if the scenario has a DNS server.
     dns_proxy: bool = samba;
 
-    /// `MigrateOn`: static unique and multihomed records can be replaced like dynamic ones. Off by
-    /// default.
+    /// Whether static unique and multihomed records can be replaced like dynamic ones (MigrateOn).
+    #[key(registry = (PARAMETERS, WinsParameters::MIGRATE_ON, Plain))]
     migrate_on: bool = false;
-    /// Whether `migrate_on` also applies to static `<1C>` records (4.0 SP4, Q171794).
+
+    /// Whether `migrate_on` also applies to static 1C records (Q171794).
     migrate_on_1c: bool = from(Nt40, 4);
+
     /// Whether a group registration turns a static unique record into a group with both addresses
-    /// (Q161432, until 4.0 SP3).
+    /// (Q161432).
     group_overruns_static: bool = !from(Nt40, 3);
 
-    /// Whether a group registration overwrites the address of a static unique record, which stays
-    /// static (Q166502).
+    /// Whether a group registration overwrites the address of a static unique record (Q166502).
+    ///
+    /// The record stays static.
     group_overwrites_static: bool = false;
-    /// Whether deleting a single address from a static multihomed record is refused (from 3.51 SP4,
-    /// Q150731).
+
+    /// Whether the server refuses to delete a single address from a static multihomed record
+    /// (Q150731).
     static_members_stay: bool = from(Nt351, 4);
-    /// `SPEC_GRP_MASKS`: masks for the group names that the administrator has declared special
-    /// groups.
+
+    /// Masks of 32 hexadecimal digits for the group names that are treated as special groups
+    /// (SPEC_GRP_MASKS).
     special_group_masks: Vec<GroupMask> = Vec::new();
 
-    /// `BurstHandling`: whether registrations are answered immediately, with a short TTL, once the
-    /// queue length reaches `burst_queue_size`.
+    /// Whether registrations are acknowledged immediately, with a short TTL, when the queue is long
+    /// (BurstHandling, Q184693).
+    #[key(registry = (PARAMETERS, WinsParameters::BURST_HANDLING, Plain))]
     burst_handling: bool = from(Nt40, 4) && !samba;
-    /// `BurstQueSize`: the queue length at which early responses begin, from 50 to 5000.
+
+    /// The queue length at which burst handling begins (BurstQueSize).
+    #[key(range = BURST_QUEUE_MIN..=BURST_QUEUE_MAX)]
+    #[key(registry = (PARAMETERS, WinsParameters::BURST_QUEUE_SIZE, Plain))]
     burst_queue_size: u32 = 500;
-    /// The registration queue length beyond which requests are dropped (Q184693).
+
+    /// The registration queue length beyond which requests are dropped.
+    ///
+    /// Source: Q184693.
+    #[key(range = 1..=1_000_000)]
     registration_queue_max: u32 = 25_000;
-    /// Whether the server responds to a full registration queue with ordinary positive responses,
-    /// without storing the names. Versions before 4.0 SP4 do this (Q154410). Later versions instead
-    /// grant short TTLs that increase in steps.
+
+    /// Whether a server with a full registration queue sends ordinary positive responses without
+    /// storing the names (Q154410).
+    ///
+    /// From 4.0 SP4, the server instead grants short TTLs that increase in steps.
     burst_answers_in_full: bool = !from(Nt40, 4);
-    /// Whether the server later stores a name whose registration it acknowledged early under burst
-    /// handling. Off by default.
+
+    /// Whether a registration that was acknowledged in burst mode stays queued and is stored later.
     ///
     /// The sources disagree: Q184693 suggests that the name is stored, while Q154410 indicates that
     /// it is not.
     burst_enters_later: bool = false;
-    /// The step, in seconds, by which the TTL of burst mode responses increases. The first
-    /// `burst_rung` responses get a TTL of one step, the next get two steps, and so on.
-    burst_ttl_step: u32 = 300;
-    /// The number of requests that the server answers in burst mode before it raises the TTL in its
-    /// responses by one step.
-    burst_rung: u32 = 100;
-    /// The number of different TTLs that burst mode cycles through in its early responses. After
-    /// the highest TTL, the cycle restarts at the lowest.
-    burst_rungs: u32 = 10;
 
-    /// The policy for when positive responses are sent.
+    /// Whether positive responses are sent before (`lazy`) or after (`strict`) the change is on
+    /// disk.
     commit: CommitMode = CommitMode::Lazy;
-    /// `VersCounterStartVal`: the minimum starting value of the version counter (Q135405).
+
+    /// The minimum starting value of the version counter (VersCounterStartVal, Q135405).
+    #[key(range = 0..=VERSION_START_MAX)]
+    #[key(registry = (PARAMETERS, WinsParameters::VERSION_START, Plain))]
     version_start: u64 = 0;
 
-    /// `RplOnlyWCnfPnrs`: whether the server refuses to replicate with servers that are not
-    /// configured as its partners.
+    /// Whether the server replicates only with its configured partners (RplOnlyWCnfPnrs).
+    #[key(registry = (PARAMETERS, WinsParameters::ONLY_CONFIGURED_PARTNERS, Plain))]
     only_configured_partners: bool = true;
-    /// Whether this server sends static records to servers that are not its configured partners.
+
+    /// Whether static records are sent to servers that are not configured partners.
+    ///
     /// Versions up to Windows 2000 do so (MS-WINSRA `<7>`).
     statics_to_non_partners: bool = !from(W2k3, 0);
-    /// Whether static records are sent to other servers at all. Samba does not send a static record
-    /// that was added without a `versionID`.
+
+    /// Whether static records are sent to other servers. Samba does not send those that have no
+    /// `versionID`.
     sends_statics: bool = true;
-    /// Whether a pull fails at the first replica that is static or conflicts with a static record.
-    /// Every later pull fails at the same replica.
+
+    /// Whether every pull fails at the first replica that is static or conflicts with a static
+    /// record.
     static_stops_pull: bool = samba_ad;
-    /// Whether replication connections (associations) can stay open between exchanges (W2K and
-    /// later, MS-WINSRA 3.1.5.1).
+
+    /// Whether replication connections stay open between exchanges.
+    ///
+    /// Source: MS-WINSRA 3.1.5.1.
     persistent_associations: bool = from(W2k, 0);
-    /// Whether an active replica replaces an active record that this server owns, without first
-    /// challenging the name's holder. NT 3.5x behaves this way (Q136571).
+
+    /// Whether an active replica replaces an active record that this server owns, without a
+    /// challenge (Q136571).
     replica_beats_own: bool = !from(Nt40, 0);
-    /// Whether an active multihomed replica is never replaced by another owner's replica (Q135277,
-    /// until 3.51 SP2).
-    multihomed_replicas_stick: bool = !from(Nt351, 2);
-    /// Whether a multihomed server listens only on its first adapter (Q121003, until 3.51 SP4).
-    serves_first_adapter: bool = !from(Nt351, 4);
-    /// Whether responses are always sent from the first adapter's address (Q152705, 3.51 SP4).
-    answers_from_first_adapter: bool = from(Nt351, 4) && !from(Nt351, 5);
-    /// Whether a multihomed server opens replication connections from the adapter that has the
-    /// route to the partner (Q139380, until 3.51 SP4). The partner may know the server by a
-    /// different address. The article does not describe the fix, so later versions are assumed to
-    /// use the first adapter's address.
-    pulls_by_route: bool = !from(Nt351, 4);
-    /// Whether replication merges a static and a dynamic `<1C>` record of the same name. NT 3.5x
-    /// and NT 4.0 SP4 (Q219295) do this.
-    static_1c_merges: bool = !from(Nt40, 0) || (version == Nt40 && service_pack == 4);
-    /// Whether the server sends a release demand to a name's holder that fails to answer a
-    /// challenge. This applies to challenges caused by a conflicting replica. MS-WINSRA specifies
-    /// the demand, but Windows Server 2003 was observed not to send it.
-    demand_after_silence: bool = !from(W2k3, 0);
-    /// Whether the owner of a special group record can change when the server merges a replica into
-    /// the record (4.0 SP4, Q168076).
+
+    /// Whether the owner of a special group can change when the server merges a replica into it
+    /// (Q168076).
     merge_takes_ownership: bool = from(Nt40, 4);
-    /// Whether the server notifies its partners, with propagation, when one of its own active
-    /// `<1C>` records clashes with another owner's tombstone (4.0 SP5, Q216585).
+
+    /// Whether the server notifies its partners when one of its active 1C records conflicts with
+    /// another owner's tombstone (Q216585).
+    ///
+    /// The notification is propagated.
     push_on_1c_tombstone: bool = from(Nt40, 5);
-    /// Whether a special group keeps its version ID when a replica adds members to it, even if this
-    /// server owns the group. Without a new version ID, the added members do not replicate further
-    /// (Q140978, until 3.51 SP4).
+
+    /// Whether a special group keeps its version ID when a replica adds members, so that they do
+    /// not replicate further (Q140978).
+    ///
+    /// This applies even if the server owns the group.
     merge_keeps_version: bool = !from(Nt351, 4);
-    /// Whether a server that merges a replica into a group takes ownership of the group and assigns
-    /// a new version ID even if no member was added. The first fix for Q168076 introduced this bug
-    /// (Q190506). Off by default in every version.
+
+    /// Whether merging a replica into a group takes ownership and assigns a new version ID even if
+    /// no member was added (Q190506).
+    ///
+    /// The first fix for Q168076 introduced this bug.
     merge_always_takes_ownership: bool = false;
-    /// Whether a merge assigns a new version ID whenever members of the replica do not fit in the
-    /// list. Partners then exchange the group at every pull.
+
+    /// Whether merging a replica into a full group assigns a new version ID, so that the group
+    /// replicates at every pull.
+    ///
+    /// A group counts as full if members of the replica do not fit in its list.
     full_merge_takes_version: bool = samba_ad;
-    /// Whether the scavenger has the bug of assigning a new local version ID to each replica that
-    /// it verifies. The replica keeps its original owner. The bug affects NT 4.0 before SP4
-    /// (Q187555).
-    scavenge_raises_replicas: bool = from(Nt40, 0) && !from(Nt40, 4);
-    /// Whether the WINS server also passes a release of a `<1D>` name to the NetBT client on the
-    /// same host (Q162696). The article does not say which service pack fixes this; SP4 is assumed.
-    release_1d_reaches_netbt: bool = from(Nt351, 0) && !from(Nt40, 4);
-    /// Whether a stored record and a conflicting replica can be merged into one multihomed record
-    /// when the name's holder answers the challenge. This was observed on Windows Server 2003.
-    /// Earlier versions keep the stored record if the holder answers (MS-WINSRA 3.2.5).
-    replica_challenge_joins: bool = from(W2k3, 0);
-    /// The smallest allowed value of `UpdateCount`, the number of changes after which a partner is
-    /// notified.
-    update_count_min: u32 = if samba { 1 } else { UPDATE_COUNT };
-    /// `wreplsrv:periodic_interval`: the period in which a partner's update count must be reached,
-    /// because the count restarts when the period ends. A server with such a period sends no other
-    /// automatic notifications, and propagates none. If `None`, changes accumulate.
-    update_count_period: Option<SimDuration> = samba_ad.then_some(SimDuration::from_secs(15));
-    /// Whether every registration triggers a notification, regardless of `UpdateCount` (Q126132,
-    /// 3.5).
-    update_count_ignored: bool = !from(Nt351, 0);
-    /// Whether a propagated push notification can circulate forever in a ring of servers. This
-    /// happens in NT 3.5, where such a notification lists every owner and does not name the server
-    /// that initiated it (Q129816).
-    propagation_circulates: bool = !from(Nt351, 0);
-    /// Whether a partner's request for a range without records is rejected (Q129113, 3.5).
-    empty_range_is_error: bool = !from(Nt351, 0);
-    /// The maximum number of replication partners. Partners beyond the limit never replicate. The
-    /// limit is 30 up to NT 4.0 SP3 (Q191428).
-    partners_max: usize = if from(Nt40, 4) { usize::MAX } else { 30 };
-    /// Whether only `<1B>` names and special groups are replicated. This corresponds to setting
-    /// `ReplicationType` to 1 for all partners (Q251221).
-    only_domain_names: bool = false;
-    /// Whether `ReplicationType` is supported (from 4.0, Q251221).
-    knows_replication_type: bool = from(Nt40, 0);
-    /// Whether the configured time of day for the first pull is ignored if that time has already
-    /// passed when the service starts (Q171997, until 4.0 SP3). Pull intervals then count from the
-    /// start of the service. Later versions count them from the configured time.
-    past_start_time_ignored: bool = !from(Nt40, 4);
-    /// Whether the pull interval counts from the end of the previous pull (Q196209, 4.0 SP4).
-    pulls_drift: bool = version == Nt40 && service_pack == 4;
-    /// Whether a pull partner without a start time is logged as an error (Q194339, 4.0 until SP3).
-    blank_start_time_is_error: bool = version == Nt40 && service_pack < 4;
-    /// Whether a pull ends at the first record whose state is invalid for a replica (Q190506, until
-    /// 4.0 SP3).
-    bad_replica_stops_pull: bool = !from(Nt40, 4);
-    /// Whether a special group's record never expires once it has been merged with a replica. This
-    /// bug exists up to NT 4.0 SP3 (Q190506).
+
+    /// Whether a special group never expires once it has been merged with a replica (Q190506).
     merged_groups_never_age: bool = !from(Nt40, 4);
-    /// Whether a response with a name field over 255 bytes is discarded (from W2K, MS-WINSRA
-    /// `<8>`).
-    long_names_refused: bool = from(W2k, 0);
-    /// Whether the server responds to a replication message whose header lacks the bits that
-    /// identify WINS messages. Windows 2000 was observed to answer as if to a query for an empty
-    /// name. Earlier versions log the message and drop it (event 4196 in 3.5).
-    answers_strange_messages: bool = from(W2k, 0);
-    /// `PersonaNonGrata`: owners whose records are never pulled (Q135922).
-    persona_non_grata: Vec<Ipv4Addr> = Vec::new();
-    /// `PersonaGrata` with `PersonaMode` (W2K SP1 and later, Q312964): the only owners whose
-    /// records are pulled.
-    persona_grata: Option<Vec<Ipv4Addr>> = None;
-    /// The longest `PersonaNonGrata` list with which the service still starts (Q191775, 99 until
-    /// 4.0 SP3).
-    persona_max: usize = if from(Nt40, 4) { usize::MAX } else { 99 };
-    /// Whether the service fails to start if the `PersonaNonGrata` list has more than 99 entries
-    /// and contains a duplicate (Q191775). NT 4.0 has this bug even with SP4 or later.
-    persona_twice_fails: bool = !from(W2k, 0);
-    /// Whether the `PersonaNonGrata` and `PersonaGrata` lists are searched as if they were sorted.
-    /// Lookups then miss entries in an unsorted list (Q281445, 4.0).
-    persona_unsorted: bool = version == Nt40;
-    /// Whether the `PersonaNonGrata` and `PersonaGrata` lists are applied only to the owner of a
-    /// record. A group member owned by a banned server is then still accepted (Q312141, 4.0).
-    persona_members_pass: bool = version == Nt40;
-    /// `CommRetryCount`: retries of a failed pull.
-    pull_retries: u32 = 3;
-    /// `pullRetryInterval`: if this is set, a failed pull is repeated at once, and after the n-th
-    /// consecutive failure the server waits n times this long, but at most the pull interval. The
-    /// retries never end.
-    pull_retry_step: Option<SimDuration> = samba_ad.then_some(SimDuration::from_secs(30));
-    /// Whether the server also logs each notification that it accepts and the records that it pulls
-    /// (`LogDetailedEvents`, Q176498).
-    detailed_events: bool = false;
-    /// Maximum number of owners that a server can know; further ones are refused (Q219315).
+
+    /// Whether a pull stops at the first record whose state is invalid for a replica (Q190506).
+    bad_replica_stops_pull: bool = !from(Nt40, 4);
+
+    /// Whether scavenging wrongly assigns a new local version ID to each replica that it verifies
+    /// (Q187555).
+    ///
+    /// The replica keeps its original owner.
+    scavenge_raises_replicas: bool = from(Nt40, 0) && !from(Nt40, 4);
+
+    /// Whether replication merges a static and a dynamic 1C record of the same name (Q219295).
+    static_1c_merges: bool = !from(Nt40, 0) || (version == Nt40 && service_pack == 4);
+
+    /// Whether an active multihomed replica is never replaced by another owner's replica (Q135277).
+    multihomed_replicas_stick: bool = !from(Nt351, 2);
+
+    /// Whether a multihomed server listens only on its first adapter (Q121003).
+    serves_first_adapter: bool = !from(Nt351, 4);
+
+    /// Whether responses always come from the first adapter's address, whichever address was
+    /// queried (Q152705).
+    answers_from_first_adapter: bool = from(Nt351, 4) && !from(Nt351, 5);
+
+    /// Whether a multihomed server opens replication connections from the adapter that has the
+    /// route to the partner (Q139380).
+    ///
+    /// The partner may know the server by a different address. The article does not describe the
+    /// fix, so later versions are assumed to use the first adapter's address.
+    pulls_by_route: bool = !from(Nt351, 4);
+
+    /// The maximum number of replication partners. Further partners never replicate (Q191428).
+    #[key(range = 1..=1_000_000)]
+    partners_max: usize = if from(Nt40, 4) { usize::MAX } else { 30 };
+
+    /// The maximum number of record owners that the server can track (Q139411, Q219315).
+    ///
+    /// Further owners are refused.
+    #[key(range = 1..=1_000_000)]
     owners_max: usize = match version {
         Nt35 if service_pack < 2 => 25,
         Nt35 | Nt351 => 100,
@@ -402,37 +449,238 @@ profile! {
         Nt40 if service_pack <= 4 => 255,
         _ => usize::MAX,
     };
-    /// Time between consistency checks, or `None` to disable them (Q154410).
-    consistency_check: Option<SimDuration> = None;
-    /// `SpTime` of the consistency check: the time of day of the first check.
-    consistency_check_at: SimDuration = hours(2);
-    /// Whether the interval between consistency checks counts from the end of the previous check,
-    /// so that the time of day drifts (Q159599, until 4.0 SP3).
+
+    /// Whether every registration triggers a push notification, regardless of UpdateCount
+    /// (Q126132).
+    update_count_ignored: bool = !from(Nt351, 0);
+
+    /// The period in which the number of changes must reach a partner's `after_changes`
+    /// (`wreplsrv:periodic_interval`). If unset, changes accumulate.
+    ///
+    /// The count restarts when the period ends. A server with such a period sends no other
+    /// automatic notifications, and propagates none.
+    #[key(kind = Interval)]
+    update_count_period: Option<SimDuration> = samba_ad.then_some(SimDuration::from_secs(15));
+
+    /// Whether a propagated push notification can circulate forever in a ring of servers (Q129816).
+    ///
+    /// In NT 3.5, such a notification lists every owner and does not name the server that initiated
+    /// it.
+    propagation_circulates: bool = !from(Nt351, 0);
+
+    /// Whether the start time for pulls is ignored if it has already passed when the service starts
+    /// (Q171997).
+    ///
+    /// Pull intervals then count from the start of the service, not from the configured time.
+    past_start_time_ignored: bool = !from(Nt40, 4);
+
+    /// Whether the pull interval counts from the end of the previous pull, so that pull times drift
+    /// (Q196209).
+    pulls_drift: bool = version == Nt40 && service_pack == 4;
+
+    /// Whether a pull partner without a start time is logged as an error (Q194339).
+    blank_start_time_is_error: bool = version == Nt40 && service_pack < 4;
+
+    /// Whether the PersonaNonGrata and PersonaGrata lists are searched as if sorted, so that
+    /// entries of an unsorted list are missed (Q281445).
+    persona_unsorted: bool = version == Nt40;
+
+    /// Whether a group member is accepted even if its owner is blocked by PersonaNonGrata or
+    /// PersonaGrata (Q312141).
+    ///
+    /// The lists then apply only to the owner of the record.
+    persona_members_pass: bool = version == Nt40;
+
+    /// The longest PersonaNonGrata list with which the service still starts (Q191775).
+    #[key(range = 1..=1_000_000)]
+    persona_max: usize = if from(Nt40, 4) { usize::MAX } else { 99 };
+
+    /// Whether a partner's request for a version range without records is rejected (Q129113).
+    empty_range_is_error: bool = !from(Nt351, 0);
+
+    /// Whether the server also passes the release of a 1D name to the NetBT client on the same host
+    /// (Q162696).
+    ///
+    /// The article does not say which service pack fixes this; SP4 is assumed.
+    release_1d_reaches_netbt: bool = from(Nt351, 0) && !from(Nt40, 4);
+
+    /// How many times a failed pull is retried, once per pull interval (CommRetryCount). If the
+    /// last retry fails too, the server skips its next three scheduled pulls from that partner.
+    #[key(range = 0..=1000)]
+    #[key(registry = (PULL_RULES, PullRules::RETRIES, Plain))]
+    pull_retries: u32 = 3;
+
+    /// If set, `pull_retries` does not apply: a failed pull is repeated at once, and after the n-th
+    /// failure in a row the server waits n times this long (`pullRetryInterval`).
+    ///
+    /// The wait is at most the pull interval. The retries never end.
+    #[key(kind = Interval)]
+    pull_retry_step: Option<SimDuration> = samba_ad.then_some(SimDuration::from_secs(30));
+
+    /// Whether the server also logs accepted notifications and pulled records (LogDetailedEvents,
+    /// Q176498).
+    #[key(registry = (PARAMETERS, WinsParameters::LOG_DETAILED_EVENTS, Plain))]
+    detailed_events: bool = false;
+
+    /// Whether the interval between consistency checks counts from the end of the previous check
+    /// (Q159599).
+    ///
+    /// The time of day of the checks then drifts.
     checks_drift: bool = !from(Nt40, 4);
+
+    /// The time between consistency checks. If unset, no periodic checks run (Q154410).
+    #[key(kind = Interval)]
+    #[key(registry = (CHECK_RULES, ConsistencyCheck::TIME_INTERVAL))]
+    consistency_check: Option<SimDuration> = None;
+
+    /// The maximum number of records verified in one consistency check.
+    ///
+    /// Source: Q154410.
+    #[key(range = 1..=1_000_000)]
+    #[key(registry = (CHECK_RULES, ConsistencyCheck::RECORDS_MAX, Plain))]
+    verify_records_max: u32 = 30_000;
+
+    /// Whether replicas are verified with a pull partner instead of with their owner (UseRplPnrs).
+    #[key(registry = (CHECK_RULES, ConsistencyCheck::USE_PARTNERS, Plain))]
+    verify_with_partners: bool = false;
+
+    /// Whether database logging, which backups require, is enabled (LoggingOn).
+    ///
+    /// Source: Q155040.
+    #[key(registry = (PARAMETERS, WinsParameters::LOGGING_ON, Plain))]
+    logging: bool = true;
+
+    /// Whether the server answers no requests until its first pull from a partner (InitTimePause,
+    /// Q193887).
+    #[key(registry = (PARAMETERS, WinsParameters::INIT_TIME_PAUSE, Plain))]
+    pause_until_replicated: bool = false;
+
+    /// Bugs to inject that no real version had, to test that `invariants_hold` detects them.
+    injected_bugs: Vec<WinsInjectedBug> = Vec::new();
+
+    /// The backup settings, or `None` if `BackupDirPath` is not set.
+    #[part(
+        name = "backup_every",
+        at = backup.get_or_insert_default().every,
+        kind = Interval,
+        registry = (PARAMETERS, WinsParameters::BACKUP_PATH),
+        help = "The time between database backups. If unset, no periodic backups are made \
+                (Q160471).",
+    )]
+    #[part(
+        name = "backup_at_stop",
+        at = backup.get_or_insert_default().at_stop,
+        registry = (PARAMETERS, WinsParameters::BACKUP_ON_TERMINATION),
+        help = "Whether the database is backed up when the service stops (DoBackupOnTerm).",
+    )]
+    backup: Option<BackupSettings> = None;
+
+    /// Number of records that one scavenging step handles before yielding to other work.
+    #[key(skip = "the same in all versions; no scenario has needed another value")]
+    scavenge_chunk: u32 = 500;
+
+    /// The pause between two steps of a scavenging pass.
+    #[key(skip = "the same in all versions; no scenario has needed another value")]
+    scavenge_pause: SimDuration = SimDuration::from_millis(50);
+
+    /// The step, in seconds, by which the TTL of burst mode responses increases. The first
+    /// `burst_rung` responses get a TTL of one step, the next get two steps, and so on.
+    #[key(skip = "the same in all versions; no scenario has needed another value")]
+    burst_ttl_step: u32 = 300;
+
+    /// The number of requests that the server answers in burst mode before it raises the TTL in its
+    /// responses by one step.
+    #[key(skip = "the same in all versions; no scenario has needed another value")]
+    burst_rung: u32 = 100;
+
+    /// The number of different TTLs that burst mode cycles through in its early responses. After
+    /// the highest TTL, the cycle restarts at the lowest.
+    #[key(skip = "the same in all versions; no scenario has needed another value")]
+    burst_rungs: u32 = 10;
+
+    /// Whether the server sends a release demand to a name's holder that fails to answer a
+    /// challenge. This applies to challenges caused by a conflicting replica. MS-WINSRA specifies
+    /// the demand, but Windows Server 2003 was observed not to send it.
+    #[key(skip = "fixed by the Windows version; no scenario has needed another value")]
+    demand_after_silence: bool = !from(W2k3, 0);
+
+    /// Whether a stored record and a conflicting replica can be merged into one multihomed record
+    /// when the name's holder answers the challenge. This was observed on Windows Server 2003.
+    /// Earlier versions keep the stored record if the holder answers (MS-WINSRA 3.2.5).
+    #[key(skip = "fixed by the Windows version; no scenario has needed another value")]
+    replica_challenge_joins: bool = from(W2k3, 0);
+
+    /// The smallest allowed value of `UpdateCount`, the number of changes after which a partner is
+    /// notified.
+    #[key(skip = "fixed by the Windows version; no scenario has needed another value")]
+    update_count_min: u32 = if samba { 1 } else { UPDATE_COUNT };
+
+    /// Whether only `<1B>` names and special groups are replicated. This corresponds to setting
+    /// `ReplicationType` to 1 for all partners (Q251221).
+    #[key(skip = "set in the host's registry")]
+    only_domain_names: bool = false;
+
+    /// Whether `ReplicationType` is supported (from 4.0, Q251221).
+    #[key(skip = "fixed by the Windows version; no scenario has needed another value")]
+    knows_replication_type: bool = from(Nt40, 0);
+
+    /// Whether a response with a name field over 255 bytes is discarded (from W2K, MS-WINSRA
+    /// `<8>`).
+    #[key(skip = "fixed by the Windows version; no scenario has needed another value")]
+    long_names_refused: bool = from(W2k, 0);
+
+    /// Whether the server responds to a replication message whose header lacks the bits that
+    /// identify WINS messages. Windows 2000 was observed to answer as if to a query for an empty
+    /// name. Earlier versions log the message and drop it (event 4196 in 3.5).
+    #[key(skip = "fixed by the Windows version; no scenario has needed another value")]
+    answers_strange_messages: bool = from(W2k, 0);
+
+    /// `PersonaNonGrata`: owners whose records are never pulled (Q135922).
+    #[key(skip = "has its own key, which takes hosts whose addresses are resolved on loading")]
+    #[key(registry = (PARTNERS, PartnerRules::PERSONA_NON_GRATA))]
+    persona_non_grata: Vec<Ipv4Addr> = Vec::new();
+
+    /// `PersonaGrata` with `PersonaMode` (W2K SP1 and later, Q312964): the only owners whose
+    /// records are pulled.
+    #[key(skip = "set in the host's registry")]
+    #[key(registry = (PARTNERS, PartnerRules::PERSONA_GRATA))]
+    persona_grata: Option<Vec<Ipv4Addr>> = None;
+
+    /// Whether the service fails to start if the `PersonaNonGrata` list has more than 99 entries
+    /// and contains a duplicate (Q191775). NT 4.0 has this bug even with SP4 or later.
+    #[key(skip = "fixed by the Windows version; no scenario has needed another value")]
+    persona_twice_fails: bool = !from(W2k, 0);
+
+    /// `SpTime` of the consistency check: the time of day of the first check.
+    #[key(skip = "set in the host's registry")]
+    #[key(registry = (CHECK_RULES, ConsistencyCheck::START_TIME))]
+    consistency_check_at: SimDuration = hours(2);
+
     /// Whether a replica that a consistency check confirms is wrongly given a new version ID from
     /// this server's counter. The replica keeps its original owner (Q187555, 4.0 until SP3).
+    #[key(skip = "fixed by the Windows version; no scenario has needed another value")]
     checks_renumber: bool = version == Nt40 && service_pack < 4;
-    /// Maximum number of records verified in one consistency check (Q154410).
-    verify_records_max: u32 = 30_000;
-    /// `UseRplPnrs`: whether replicas are verified with a pull partner instead of with the server
-    /// that owns them.
-    verify_with_partners: bool = false;
+
     /// The settings for multicast announcements (3.51 and later), or `None` to send no
     /// announcements. Windows always sends them. Here they are off by default, because they matter
     /// only if some server enables `use_found_partners`.
+    #[part(
+        name = "multicast.interval",
+        skip = "set in the host's registry",
+        registry = (PARAMETERS, WinsParameters::MULTICAST_INTERVAL),
+    )]
+    #[part(
+        name = "multicast.ttl",
+        skip = "set in the host's registry",
+        registry = (PARAMETERS, WinsParameters::MULTICAST_TTL),
+    )]
     multicast: Option<MulticastSettings> = None;
+
     /// `UseSelfFndPnrs`: whether servers that announce themselves by multicast automatically become
     /// push and pull partners.
+    #[key(skip = "set in the host's registry")]
+    #[key(registry = (PARAMETERS, WinsParameters::USE_SELF_FOUND_PARTNERS, Plain))]
     use_found_partners: bool = false;
-    /// Whether the server answers no requests until its first pull from a partner (`InitTimePause`,
-    /// Q193887).
-    pause_until_replicated: bool = false;
-    /// The bugs that the scenario has injected.
-    injected_bugs: Vec<WinsInjectedBug> = Vec::new();
-    /// The backup settings, or `None` if `BackupDirPath` is not set.
-    backup: Option<BackupSettings> = None;
-    /// `LoggingOn`: whether database logging is enabled. Backups fail without it (Q155040).
-    logging: bool = true;
 }
 
 /// A timer or limit outside its documented range.
@@ -472,6 +720,12 @@ pub enum ProfileError {
 
 /// The default and minimum value of `UpdateCount` (Q135922, Q147356).
 pub const UPDATE_COUNT: u32 = 20;
+/// The smallest value of `BurstQueSize` (Q184693).
+const BURST_QUEUE_MIN: u64 = 50;
+/// The largest value of `BurstQueSize` (Q184693).
+const BURST_QUEUE_MAX: u64 = 5000;
+/// The largest value of `VersCounterStartVal`.
+const VERSION_START_MAX: u64 = 0x7FFF_FFFF;
 /// The minimum extinction interval, which is twice the minimum renewal interval (Q135922).
 const EXTINCTION_MIN: SimDuration = SimDuration::from_secs(4800);
 
@@ -579,32 +833,32 @@ impl WinsProfile {
             true => within(field, value, SimDuration::from_secs(1), longest),
             false => within(field, value, minimum, maximum),
         };
-        timer("renewal_interval", self.renewal_interval, SimDuration::from_mins(40), longest);
+        timer(Self::RENEWAL_INTERVAL, self.renewal_interval, SimDuration::from_mins(40), longest);
         // At least the renewal interval in NT (Q142305), and always at least twice the minimum
         // renewal interval (Q135922).
         let least = if nt { self.renewal_interval.max(EXTINCTION_MIN) } else { EXTINCTION_MIN };
-        timer("extinction_interval", self.extinction_interval, least, longest_nt);
-        timer("extinction_timeout", self.extinction_timeout, hours(24), longest_nt);
+        timer(Self::EXTINCTION_INTERVAL, self.extinction_interval, least, longest_nt);
+        timer(Self::EXTINCTION_TIMEOUT, self.extinction_timeout, hours(24), longest_nt);
         let verify_min = hours(576).max(self.extinction_interval * 3);
         let verify_max = SimDuration::from_secs(9999 * 3600 + 59 * 60 + 59);
-        timer("verification_interval", self.verification_interval, verify_min, verify_max);
+        timer(Self::VERIFICATION_INTERVAL, self.verification_interval, verify_min, verify_max);
         // A periodic task needs a positive interval.
         let tick = SimDuration::from_millis(1);
         for (field, time) in [
-            ("scavenge_every", self.scavenge_every),
-            ("ttl_min", self.ttl_min),
-            ("ttl_max", self.ttl_max),
-            ("update_count_period", self.update_count_period),
-            ("pull_retry_step", self.pull_retry_step),
+            (Self::SCAVENGE_EVERY, self.scavenge_every),
+            (Self::TTL_MIN, self.ttl_min),
+            (Self::TTL_MAX, self.ttl_max),
+            (Self::UPDATE_COUNT_PERIOD, self.update_count_period),
+            (Self::PULL_RETRY_STEP, self.pull_retry_step),
         ] {
             if let Some(time) = time {
                 within(field, time, SimDuration::from_secs(1), longest);
             }
         }
         within("scavenge_pause", self.scavenge_pause, tick, longest);
-        within("challenge_interval", self.challenge_interval, tick, hours(1));
+        within(Self::CHALLENGE_INTERVAL, self.challenge_interval, tick, hours(1));
         if let Some(every) = self.consistency_check {
-            within("consistency_check", every, SimDuration::from_secs(21_600), longest);
+            within(Self::CONSISTENCY_CHECK, every, SimDuration::from_secs(21_600), longest);
         }
         let day = SimDuration::from_days(1) - SimDuration::from_secs(1);
         within("consistency_check_at", self.consistency_check_at, SimDuration::ZERO, day);
@@ -623,19 +877,24 @@ impl WinsProfile {
             }
         };
         let all = u64::from(u32::MAX);
-        within("burst_queue_size", u64::from(self.burst_queue_size), 50, 5000);
-        within("registration_queue_max", u64::from(self.registration_queue_max), 1, all);
+        within(
+            Self::BURST_QUEUE_SIZE,
+            u64::from(self.burst_queue_size),
+            BURST_QUEUE_MIN,
+            BURST_QUEUE_MAX,
+        );
+        within(Self::REGISTRATION_QUEUE_MAX, u64::from(self.registration_queue_max), 1, all);
         within("burst_ttl_step", u64::from(self.burst_ttl_step), 1, all);
         within("burst_rung", u64::from(self.burst_rung), 1, all);
         within("burst_rungs", u64::from(self.burst_rungs), 1, all);
-        within("challenge_tries", u64::from(self.challenge_tries), 1, 255);
-        within("members_max", self.members_max as u64, 1, super::MEMBERS_MAX as u64);
+        within(Self::CHALLENGE_TRIES, u64::from(self.challenge_tries), 1, 255);
+        within(Self::MEMBERS_MAX, self.members_max as u64, 1, super::MEMBERS_MAX as u64);
         within("scavenge_chunk", u64::from(self.scavenge_chunk), 1, all);
-        within("challenges_max", self.challenges_max as u64, 1, u64::from(u16::MAX));
-        within("version_start", self.version_start, 0, 0x7FFF_FFFF);
-        within("owners_max", self.owners_max as u64, 1, u64::MAX);
+        within(Self::CHALLENGES_MAX, self.challenges_max as u64, 1, u64::from(u16::MAX));
+        within(Self::VERSION_START, self.version_start, 0, VERSION_START_MAX);
+        within(Self::OWNERS_MAX, self.owners_max as u64, 1, u64::MAX);
         if self.consistency_check.is_some() {
-            within("verify_records_max", u64::from(self.verify_records_max), 1000, all);
+            within(Self::VERIFY_RECORDS_MAX, u64::from(self.verify_records_max), 1000, all);
         }
         if let Some(multicast) = self.multicast {
             within("multicast.ttl", u64::from(multicast.ttl), 1, 34);

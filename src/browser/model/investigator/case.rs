@@ -9,9 +9,6 @@ use crate::{BrowseEntry, BrowserProfile, ListKind, MaintainServerList};
 use std::fmt::Display;
 use winstorm_base::{SimDuration, SimTime, keyword_of};
 use winstorm_netbios::nbt::model::netbios_unavailable;
-use winstorm_registry::services::browser::{
-    AnnounceParameters, BrowserParameters, PARAMETERS, SERVER_PARAMETERS,
-};
 use winstorm_scenario::metrics::{CauseKind, Origin};
 use winstorm_scenario::{
     CrashedService, HostUnavailable, Inquiry, MissingAddress, Plan, Port, Suspect, Unreachable,
@@ -22,17 +19,6 @@ use winstorm_wire::NetbiosName;
 
 /// The time within which a request or a fetch succeeds or fails with the default timers.
 pub(super) const ATTEMPT: SimDuration = SimDuration::from_mins(2);
-
-/// The scenario keys that the registry can set too, with the registry key and value of each.
-const REGISTRY_VALUES: [(&str, &str, &str); 7] = [
-    ("maintain_server_list", PARAMETERS, BrowserParameters::MAINTAIN_SERVER_LIST),
-    ("preferred_master", PARAMETERS, BrowserParameters::IS_DOMAIN_MASTER),
-    ("master_periodicity", PARAMETERS, BrowserParameters::MASTER_PERIODICITY),
-    ("backup_periodicity", PARAMETERS, BrowserParameters::BACKUP_PERIODICITY),
-    ("announce", SERVER_PARAMETERS, AnnounceParameters::ANNOUNCE),
-    ("hidden", SERVER_PARAMETERS, AnnounceParameters::HIDDEN),
-    ("comment", SERVER_PARAMETERS, AnnounceParameters::COMMENT),
-];
 
 /// The browser of one adapter.
 #[derive(Copy, Clone)]
@@ -112,15 +98,16 @@ impl<'a, 'i> Case<'a, 'i> {
         value: impl Display,
         remedy: impl Display,
     ) -> Suspect {
-        let registry = self.world.host(host).system().map(|system| system.registry());
-        let stored = REGISTRY_VALUES.iter().find(|(own, path, name)| {
-            *own == key
-                && !self.profile(host).nmbd
-                && registry.is_some_and(|it| it.get(&known_key(path), name).is_some())
-        });
-        let otherwise = stored.map_or(Origin::Default, |(_, path, name)| Origin::Registry {
-            value: format!("{path}\\{name}"),
-        });
+        let mut otherwise = Origin::Default;
+        // nmbd does not read the registry.
+        if let Some(stored) =
+            BrowserProfile::REGISTRY_VALUES.iter().find(|stored| stored.key == key)
+            && !self.profile(host).nmbd
+            && let Some(system) = self.world.host(host).system()
+            && system.registry().get(&known_key(stored.path), stored.name).is_some()
+        {
+            otherwise = Origin::Registry { value: format!("{}\\{}", stored.path, stored.name) };
+        }
         let path = self.inquiry.key_of(host, &format!("browser.{key}"));
         Suspect { otherwise, ..Suspect::new(path, value, remedy) }
     }

@@ -4,9 +4,8 @@
 use super::draft::Draft;
 use crate::ClusterProfile;
 use crate::model::explain::version_name;
-use crate::model::keywords::PARAMETERS;
+use winstorm_language::{Keys, Overrides};
 use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{HostProfile, PlanBuilder, values};
 
 pub(super) fn cluster_profile(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
@@ -52,7 +51,7 @@ fn profile_of_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) -> Option<
 
 fn cluster_parameters(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let profile = &mut draft.plan.config.profile;
-    draft.plan.changed.extend(set_parameters(&PARAMETERS, profile, draft.table));
+    draft.plan.changed.extend(Overrides::read(draft.table).apply(profile));
     let at = |key, other| draft.table.span_or(key, draft.table.span_or(other, draft.span));
     if profile.arbitration_min > profile.arbitration_max {
         let span = at("arbitration_min", "arbitration_max");

@@ -1,6 +1,6 @@
 //! Reads the domains and NetBT clients of a scenario: their names, servers and registry settings.
 
-use super::keywords::{PARAMETERS, in_scope};
+use super::keywords::in_scope;
 use super::lmhosts::client_lmhosts;
 use super::plan::{AdditionalNames, DomainPlan, DomainRef, NbtPlan, NbtPlanExt, PlainNbt};
 use crate::nameserver::netbt_keys::{key_of, set_netbt};
@@ -8,11 +8,12 @@ use crate::nbt::{NameUse, NamedService, NbtProfile, Role};
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::server_config::check_server;
 use std::net::Ipv4Addr;
+use winstorm_language::{Keys, Overrides};
 use winstorm_registry::Value;
 use winstorm_registry::services::netbt::{self, NetBtParameters, NetBtSettings};
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span, Table};
-use winstorm_scenario::parameters::{Setting, set_parameters};
+use winstorm_scenario::parameters::Setting;
 use winstorm_scenario::{
     HostProfile, KEEPS_OLD_VALUE, ParameterOverride, PlanBuilder, RegistryOrigin, RegistryValues,
     known_key, netbios_uppercase, values,
@@ -162,8 +163,8 @@ pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostId, table: &T
         builder.out.refuse(node.span, message, hint);
     }
     nbt.local_master = table.is_on("local_master");
-    set_parameters(&PARAMETERS, &mut nbt.plain.profile, table);
-    nbt.changed.extend(set_parameters(&PARAMETERS, &mut nbt.profile, table));
+    Overrides::read(table).apply(&mut nbt.plain.profile);
+    nbt.changed.extend(Overrides::read(table).apply(&mut nbt.profile));
     nbt.services = table.items("services").iter().filter_map(NamedService::read).collect();
     nbt.suffixes = table
         .get("suffixes")

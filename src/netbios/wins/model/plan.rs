@@ -270,13 +270,14 @@ pub fn default_wins_plan(profile: HostProfile) -> WinsPlan {
     }
 }
 
-/// Returns the profiles whose values the reference shows as defaults.
-pub(super) fn default_profiles() -> Vec<(&'static str, WinsProfile)> {
-    let mut profiles = HostProfile::map_all(|_, host| {
-        host.why_unsupported("WINS").is_none().then(|| wins_profile(host))
-    });
-    profiles.extend(SAMBA_SERVERS.map(|(name, version)| (name, WinsProfile::new(version, 0))));
-    profiles
+impl winstorm_language::ProfileDefaults for WinsProfile {
+    fn defaults() -> Vec<(&'static str, WinsProfile)> {
+        let mut profiles = HostProfile::map_all(|_, host| {
+            host.why_unsupported("WINS").is_none().then(|| wins_profile(host))
+        });
+        profiles.extend(SAMBA_SERVERS.map(|(name, version)| (name, WinsProfile::new(version, 0))));
+        profiles
+    }
 }
 
 /// Returns the results that depend on the servers for which Server 2003 stands in, in whole or in

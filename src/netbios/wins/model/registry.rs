@@ -5,11 +5,12 @@
 
 use super::plan::{PullPlan, PushPlan, WinsPlan, WinsPlanExt};
 use crate::nameserver::wins_keys::apply_registry;
-use crate::wins::{Partner, WinsConfig};
+use crate::wins::{Partner, WinsConfig, WinsProfile};
 use std::net::Ipv4Addr;
 use winstorm_registry::Value;
+use winstorm_registry::services::ProfileValue;
 use winstorm_registry::services::wins;
-use winstorm_registry::services::wins::{ConsistencyCheck, WinsParameters, WinsSettings};
+use winstorm_registry::services::wins::{WinsParameters, WinsSettings};
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::Table;
 use winstorm_scenario::{
@@ -18,40 +19,6 @@ use winstorm_scenario::{
 };
 use winstorm_sim::HostId;
 
-/// The scenario keys that have a registry equivalent. Each entry consists of the scenario key, the
-/// path of the registry key, and the name of the registry value.
-const WINS_KEYS: [(&str, &str, &str); 28] = [
-    ("renewal_interval", wins::PARAMETERS, WinsParameters::REFRESH_INTERVAL),
-    ("extinction_interval", wins::PARAMETERS, WinsParameters::TOMBSTONE_INTERVAL),
-    ("extinction_timeout", wins::PARAMETERS, WinsParameters::TOMBSTONE_TIMEOUT),
-    ("verification_interval", wins::PARAMETERS, WinsParameters::VERIFY_INTERVAL),
-    ("backup_every", wins::PARAMETERS, WinsParameters::BACKUP_PATH),
-    ("backup_at_stop", wins::PARAMETERS, WinsParameters::BACKUP_ON_TERMINATION),
-    ("logging", wins::PARAMETERS, WinsParameters::LOGGING_ON),
-    ("detailed_events", wins::PARAMETERS, WinsParameters::LOG_DETAILED_EVENTS),
-    ("pause_until_replicated", wins::PARAMETERS, WinsParameters::INIT_TIME_PAUSE),
-    ("migrate_on", wins::PARAMETERS, WinsParameters::MIGRATE_ON),
-    ("multicast.interval", wins::PARAMETERS, WinsParameters::MULTICAST_INTERVAL),
-    ("multicast.ttl", wins::PARAMETERS, WinsParameters::MULTICAST_TTL),
-    ("use_found_partners", wins::PARAMETERS, WinsParameters::USE_SELF_FOUND_PARTNERS),
-    ("only_configured_partners", wins::PARAMETERS, WinsParameters::ONLY_CONFIGURED_PARTNERS),
-    ("burst_handling", wins::PARAMETERS, WinsParameters::BURST_HANDLING),
-    ("burst_queue_size", wins::PARAMETERS, WinsParameters::BURST_QUEUE_SIZE),
-    ("prepend_1b", wins::PARAMETERS, WinsParameters::PREPEND_1B_TO_1C),
-    ("randomize_1c", wins::PARAMETERS, WinsParameters::RANDOMIZE_1C_LIST),
-    ("challenge_tries", wins::PARAMETERS, WinsParameters::CHALLENGE_TRIES),
-    ("challenge_interval", wins::PARAMETERS, WinsParameters::CHALLENGE_INTERVAL),
-    ("version_start", wins::PARAMETERS, WinsParameters::VERSION_START),
-    ("persona_non_grata", wins::PARTNERS, wins::PartnerRules::PERSONA_NON_GRATA),
-    ("persona_grata", wins::PARTNERS, wins::PartnerRules::PERSONA_GRATA),
-    ("pull_retries", PULL, wins::PullRules::RETRIES),
-    ("consistency_check", CHECK, ConsistencyCheck::TIME_INTERVAL),
-    ("consistency_check_at", CHECK, ConsistencyCheck::START_TIME),
-    ("verify_records_max", CHECK, ConsistencyCheck::RECORDS_MAX),
-    ("verify_with_partners", CHECK, ConsistencyCheck::USE_PARTNERS),
-];
-const PULL: &str = r"System\CurrentControlSet\Services\Wins\Partners\Pull";
-const CHECK: &str = r"System\CurrentControlSet\Services\Wins\Parameters\ConsistencyCheck";
 const DATAFILES: &str = r"System\CurrentControlSet\Services\Wins\Parameters\Datafiles";
 
 /// The WINS registry parameters that the simulator ignores, each with a hint for the user.
@@ -70,12 +37,31 @@ pub(crate) fn registry_value_of(
     key: &str,
     files: &[winstorm_scenario::RegistryFile],
 ) -> Option<&'static str> {
-    let (_, at, name) = WINS_KEYS.into_iter().find(|entry| entry.0 == key)?;
-    let (mut registry, at) = (winstorm_registry::Registry::new(), known_key(at));
+    let &ProfileValue { path, name, .. } = value_for_field(key)?;
+    let at = known_key(path);
+    let mut registry = winstorm_registry::Registry::new();
     for file in files {
         registry.apply_where(&file.contents, |path| at.is_within(path));
     }
     registry.get(&at, name).map(|_| name)
+}
+
+/// Returns the registry value that sets the profile's `field`.
+fn value_for_field(field: &str) -> Option<&'static ProfileValue<WinsProfile>> {
+    WinsProfile::REGISTRY_VALUES.iter().find(|value| value.key == field)
+}
+
+/// Returns the registry values of the profile, key by key, in the order in which they are reported.
+fn values_in_registry_order() -> Vec<&'static ProfileValue<WinsProfile>> {
+    let mut values = Vec::new();
+    for (path, names) in WinsSettings::SERVER_VALUES {
+        for name in names {
+            if let Some(value) = ProfileValue::find(WinsProfile::REGISTRY_VALUES, path, name) {
+                values.push(value);
+            }
+        }
+    }
+    values
 }
 
 /// Configures the WINS server `own` from the registry files of `host`. For a clustered server,
@@ -109,7 +95,7 @@ pub(super) fn wins_from_registry(
     let address = builder.plan.server_address(own);
     let mut config = WinsConfig { address, profile: plan.profile.clone(), partners: Vec::new() };
     apply_registry(&mut config, &reading.settings);
-    for (key, at, name) in WINS_KEYS {
+    for &ProfileValue { key, path: at, name, .. } in values_in_registry_order() {
         let Some(value) = registry.get(&known_key(at), name) else { continue };
         if let Some(entry) = table.entries.iter().find(|entry| entry.key == key) {
             let message = format!("`{key}` overrides `{name}` in the host's registry");
@@ -184,8 +170,8 @@ pub(super) fn registry_limit(
     text: &str,
 ) -> Option<Diagnostic> {
     let field = text.split(' ').next()?;
-    let (_, key, name) = WINS_KEYS.into_iter().find(|(key, ..)| *key == field)?;
-    let key = known_key(key);
+    let &ProfileValue { path, name, .. } = value_for_field(field)?;
+    let key = known_key(path);
     // A step can also push a value out of range without writing it, by changing another one.
     if let RegistryOrigin::Host(_) = values.origin {
         values.registry.get(&key, name)?;

@@ -1,7 +1,6 @@
 //! Parsing of a scenario's WINS servers: references to servers, partners, parameters and static
 //! mappings.
 
-use super::keywords::PARAMETERS;
 use super::plan::{
     PartnerPlan, PullPlan, PushPlan, StaticFile, WinsPlan, WinsPlanExt, default_wins_plan,
 };
@@ -16,9 +15,9 @@ use std::net::Ipv4Addr;
 use winstorm_base::TimerPhase;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SortedSet, keyword_of};
+use winstorm_language::{Keys, Overrides};
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Item, Span, Table};
-use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{HostProfile, NeedsFixedAddress, PlanBuilder, values};
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
@@ -208,8 +207,8 @@ pub fn read_wins_server(
         let message = "a clustered WINS server needs a database file that its nodes can share";
         builder.out.refuse(table.span("store"), message, "remove `store`");
     }
-    set_parameters(&PARAMETERS, &mut wins.plain_profile, table);
-    wins.changed.extend(set_parameters(&PARAMETERS, &mut wins.profile, table));
+    Overrides::read(table).apply(&mut wins.plain_profile);
+    wins.changed.extend(Overrides::read(table).apply(&mut wins.profile));
     if table.get("persona_non_grata").is_some() {
         wins.profile.persona_non_grata = builder.addresses_of(table.items("persona_non_grata"));
         (wins.plain_profile.persona_non_grata).clone_from(&wins.profile.persona_non_grata);
