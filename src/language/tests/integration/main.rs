@@ -1,0 +1,3 @@
+//! Tests that use the crate from outside.
+
+mod compile_errors;
