@@ -73,20 +73,18 @@ pub mod sim {
 pub mod language {
     pub use winstorm_base::parse::ParseError;
     pub use winstorm_language::PluginKeys as Keys;
+    pub use winstorm_language::document::{Entry, Item, Span, Table, Toml};
+    pub use winstorm_language::grammar::{Choice, ContributedKeys, Key, Kind, Spec, Synonyms, key};
     #[doc(hidden)]
     pub use winstorm_language::keys::__derive;
     pub use winstorm_language::keys::{Keys, Spanned, Value};
     pub use winstorm_language::parameters::{EnumKind, keyword_enum};
-    pub use winstorm_scenario::document::{Entry, Item, Span, Table, Toml};
-    pub use winstorm_scenario::grammar::{
-        Choice, ContributedKeys, Key, Kind, Spec, Synonyms, key, required_key, spec,
-    };
     pub use winstorm_scenario::{Diagnostic, Keyword, KeywordReader, keyword, table_keyword};
 
     /// Parsers for scenario values such as addresses, sizes and times. Each parses the values of
-    /// one [`Kind`], and can be passed to [`Table::parse`].
+    /// one [`Kind`], and can be passed to [`Item::parse`].
     pub mod values {
-        pub use winstorm_scenario::values::{
+        pub use winstorm_language::values::{
             address, bandwidth, cidr, interval, odds, range, signed, size, time,
         };
     }

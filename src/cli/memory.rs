@@ -3,7 +3,8 @@
 use super::exit::{Exit, report_fatal};
 use winstorm_base::figures::grouped;
 use winstorm_explore::threads;
-use winstorm_scenario::{MemoryEstimate, values};
+use winstorm_language::values;
+use winstorm_scenario::MemoryEstimate;
 
 /// The environment variable that replaces the detected amount of memory.
 const VARIABLE: &str = "WINSTORM_MEMORY";

@@ -8,11 +8,10 @@ use serde_json::Value;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
+use winstorm_language::document;
+use winstorm_language::tables::ScenarioKeys;
 use winstorm_report::{command_line, path_argument};
-use winstorm_scenario::language::ScenarioKeys;
-use winstorm_scenario::{
-    Diagnostics, FileSource, Loader, Plugins, SCHEMA_TITLE, document, nearest, schema,
-};
+use winstorm_scenario::{Diagnostics, FileSource, Loader, Plugins, SCHEMA_TITLE, nearest, schema};
 use winstorm_view::SHIPPED_FILES;
 
 /// The name of the schema file, which is written to the scenario's folder.

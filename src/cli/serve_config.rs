@@ -13,7 +13,7 @@ use std::ffi::{OsStr, OsString};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use winstorm_base::read_bytes;
-use winstorm_scenario::document::{self, Entry, Item, Table, Toml};
+use winstorm_language::document::{self, Entry, Item, Table, Toml};
 use winstorm_scenario::{Diagnostic, Diagnostics, Span, nearest};
 use winstorm_serve::LiveOptions;
 use winstorm_serve::control::default_socket_path;

@@ -9,9 +9,9 @@ use super::{diff, onset};
 use clap::Args;
 use std::sync::Arc;
 use winstorm_base::figures::metric_value;
+use winstorm_language::document::quoted;
 use winstorm_report::{why_json, why_metric_text, why_text};
 use winstorm_scenario::Plugins;
-use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::Metric;
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition};
 

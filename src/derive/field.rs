@@ -1,15 +1,18 @@
-//! One field of a struct of keys: its attributes, and the code that declares and reads it.
+//! One field of a struct of keys, and the code that declares and reads it.
 //!
 //! The generated code expects the support module of `winstorm-language` under the name `__derive`.
 
-use proc_macro2::TokenStream;
+use crate::attributes::Attributes;
+use proc_macro2::{Span, TokenStream};
 use quote::{format_ident, quote, quote_spanned};
 use syn::ext::IdentExt;
-use syn::meta::ParseNestedMeta;
 use syn::{
-    Attribute, Error, Expr, ExprLit, ExprRange, GenericArgument, Ident, Lit, LitStr, Meta,
-    PathArguments, RangeLimits, Result, Type,
+    Data, DataStruct, DeriveInput, Error, Expr, ExprLit, Fields, FieldsNamed, GenericArgument,
+    Ident, Lit, LitStr, Meta, PathArguments, Result, Type, Visibility,
 };
+
+const ATTRIBUTES: &[&str] =
+    &["required", "default", "range", "kind", "name", "flatten", "one_of", "keywords"];
 
 /// What a field stands for.
 pub(crate) enum Role {
@@ -34,32 +37,45 @@ pub(crate) struct Key {
     is_required: bool,
     /// The expression for the `Kind`, unless the type determines it.
     kind: Option<TokenStream>,
-    /// The default as TOML.
-    default: Option<String>,
+    default: Option<DefaultValue>,
 }
 
-/// The contents of `#[key(...)]`.
-#[derive(Default)]
-struct Attributes {
-    /// The names of the attributes that are present.
-    present: Vec<Ident>,
-    name: Option<LitStr>,
-    kind: Option<TokenStream>,
-    default: Option<Lit>,
-    one_of: Option<LitStr>,
-    keywords: Option<Ident>,
+/// The literal of a `default` attribute, in the forms that the generated code needs.
+struct DefaultValue {
+    /// The value as a scenario would write it.
+    text: String,
+    /// The value as the help text shows it.
+    shown: String,
+    /// An expression of the type `Toml`.
+    expression: TokenStream,
+}
+
+impl DefaultValue {
+    fn parse(literal: &Lit) -> Result<DefaultValue> {
+        match literal {
+            Lit::Bool(switch) => Ok(DefaultValue {
+                text: switch.value.to_string(),
+                shown: format!("`{}`", switch.value),
+                expression: quote!(__derive::Toml::Switch(#switch)),
+            }),
+            Lit::Int(number) => Ok(DefaultValue {
+                text: number.base10_digits().into(),
+                shown: number.base10_digits().into(),
+                expression: quote!(__derive::Toml::Integer(Some(#number))),
+            }),
+            Lit::Str(text) => Ok(DefaultValue {
+                text: format!("{:?}", text.value()),
+                shown: format!("`{}`", text.value()),
+                expression: quote!(__derive::Toml::Text(#text.into())),
+            }),
+            _ => Err(Error::new(literal.span(), "a default is a boolean, an integer or a string")),
+        }
+    }
 }
 
 impl Role {
     pub(crate) fn parse(field: &syn::Field, name: &Ident) -> Result<Role> {
-        let mut attributes = Attributes::default();
-        for attribute in &field.attrs {
-            if attribute.path().is_ident("key") {
-                attribute.parse_nested_meta(|meta| attributes.add(&meta))?;
-            } else if attribute.path().is_ident("keys") {
-                return Err(Error::new_spanned(attribute, "write `#[key(...)]` on a field"));
-            }
-        }
+        let attributes = Attributes::of_field(field, ATTRIBUTES)?;
         if attributes.has("flatten") {
             return Ok(Role::Flatten);
         }
@@ -73,67 +89,10 @@ impl Role {
     }
 }
 
-impl Attributes {
-    fn has(&self, name: &str) -> bool {
-        self.present.iter().any(|present| present == name)
-    }
-
-    fn add(&mut self, meta: &ParseNestedMeta) -> Result<()> {
-        let name = meta.path.require_ident()?;
-        match name.to_string().as_str() {
-            "required" | "flatten" => {}
-            "name" => self.name = Some(meta.value()?.parse()?),
-            "default" => self.default = Some(meta.value()?.parse()?),
-            "one_of" => self.one_of = Some(meta.value()?.parse()?),
-            "keywords" => self.keywords = Some(meta.value()?.parse()?),
-            "kind" => {
-                let kind: Expr = meta.value()?.parse()?;
-                self.kind = Some(quote!({ use __derive::Kind::*; #kind }));
-            }
-            "range" => match meta.value()?.parse()? {
-                Expr::Range(ExprRange {
-                    start: Some(low),
-                    limits: RangeLimits::Closed(_),
-                    end: Some(high),
-                    ..
-                }) => {
-                    self.kind = Some(quote!(__derive::Kind::Number(#low, #high)));
-                }
-                other => return Err(Error::new_spanned(other, "expected a range such as `1..=5`")),
-            },
-            _ => {
-                return Err(meta.error(
-                    "unknown attribute; expected `required`, `default`, `range`, `kind`, `name`, \
-                     `flatten`, `one_of` or `keywords`",
-                ));
-            }
-        }
-        for earlier in &self.present {
-            if are_in_conflict(&earlier.to_string(), &name.to_string()) {
-                return Err(meta.error(format!("`{name}` cannot be combined with `{earlier}`")));
-            }
-        }
-        self.present.push(name.clone());
-        Ok(())
-    }
-}
-
-fn are_in_conflict(first: &str, second: &str) -> bool {
-    match (first.min(second), first.max(second)) {
-        ("keywords", "one_of") => false,
-        ("default", "required") | ("kind", "range") => true,
-        ("flatten" | "one_of", _) | (_, "flatten" | "one_of") => true,
-        _ => first == second,
-    }
-}
-
 impl Key {
     fn new(field: &syn::Field, name: &Ident, attributes: Attributes) -> Result<Key> {
         let error = |message| Err(Error::new(name.span(), message));
-        let mut help = first_paragraph(&field.attrs);
-        if help.is_empty() {
-            return error("a key needs a doc comment, which becomes its help text");
-        }
+        let mut help = help_of(field)?;
         let inner = type_argument(&field.ty, "Spanned");
         let value_type = inner.unwrap_or(&field.ty).clone();
         let mut default = None;
@@ -141,14 +100,9 @@ impl Key {
             if help.contains("Default:") {
                 return error("remove \"Default:\" from the doc comment; `default` adds it");
             }
-            let (toml, shown) = match literal {
-                Lit::Bool(switch) => (switch.value.to_string(), format!("`{}`", switch.value)),
-                Lit::Int(number) => (number.base10_digits().into(), number.base10_digits().into()),
-                Lit::Str(text) => (format!("{:?}", text.value()), format!("`{}`", text.value())),
-                _ => return error("a default is a boolean, an integer or a string"),
-            };
-            help += &format!(" Default: {shown}.");
-            default = Some(toml);
+            let value = DefaultValue::parse(literal)?;
+            help += &format!(" Default: {}.", value.shown);
+            default = Some(value);
         } else if !can_be_empty(&value_type) {
             return error("a key needs a `default`, or a type such as `Option` that can be empty");
         }
@@ -173,8 +127,8 @@ impl Key {
         &self.name
     }
 
-    /// Returns a constant expression for the `Key`. It fails to compile, with an error at the field,
-    /// if the type, the kind and the default do not agree.
+    /// Returns a constant expression for the `Key`. It fails to compile, with an error at the
+    /// field, if the type, the kind and the default do not agree.
     pub(crate) fn declaration(&self) -> TokenStream {
         let Key { name, help, is_required, .. } = self;
         let span = self.field.span();
@@ -183,12 +137,9 @@ impl Key {
         let kind = self.kind.as_ref().unwrap_or(&natural);
         let mut checks = TokenStream::new();
         if self.kind.is_some() {
-            let message = format!("the type of `{name}` cannot hold its kind or range");
-            checks.extend(quote_spanned! {span=>
-                assert!(__derive::can_hold(&#natural, &KIND), #message);
-            });
+            checks.extend(check_kind(name, &natural, span));
         }
-        if let Some(default) = &self.default {
+        if let Some(DefaultValue { text: default, .. }) = &self.default {
             let message = format!("the default of `{name}` is not a valid value");
             checks.extend(quote_spanned! {span=>
                 assert!(__derive::accepts_default(&KIND, #default), #message);
@@ -197,15 +148,15 @@ impl Key {
         quote!({
             const KIND: __derive::Kind = #kind;
             #checks
-            __derive::Key { name: #name, kind: KIND, required: #is_required, doc: #help, default: None }
+            __derive::Key { required: #is_required, ..__derive::key(#name, KIND, #help) }
         })
     }
 
-    /// Returns an expression that reads the field from `table`. The constant `declared` is its `Key`.
+    /// Returns an expression that reads the field from `table`. `declared` names its `Key`.
     pub(crate) fn reader(&self, declared: &Ident) -> TokenStream {
         let name = &self.name;
         let value = match &self.default {
-            Some(default) => {
+            Some(DefaultValue { expression: default, .. }) => {
                 quote!(__derive::read_or_default(table, #name, &#declared.kind, #default))
             }
             None => quote!(__derive::read_or_empty(table, #name, &#declared.kind)),
@@ -214,10 +165,31 @@ impl Key {
     }
 }
 
-/// Returns the first paragraph of a doc comment as one line.
-fn first_paragraph(attributes: &[Attribute]) -> String {
+/// Returns the fields of the struct that a derive is applied to.
+pub(crate) fn named_fields(input: &DeriveInput) -> Result<&FieldsNamed> {
+    match &input.data {
+        Data::Struct(DataStruct { fields: Fields::Named(fields), .. }) => Ok(fields),
+        _ => Err(Error::new(input.ident.span(), "expected a struct with named fields")),
+    }
+}
+
+/// Returns an associated `constant` that holds the `name` of a key.
+pub(crate) fn name_constant(visibility: &Visibility, constant: &Ident, name: &str) -> TokenStream {
+    let doc = format!("The name of the key `{name}`.");
+    quote!(#[doc = #doc] #visibility const #constant: &'static str = #name;)
+}
+
+/// Returns a statement that fails at `span` unless a type of the kind `natural` can hold the
+/// constant `KIND`.
+pub(crate) fn check_kind(name: &str, natural: &TokenStream, span: Span) -> TokenStream {
+    let message = format!("the type of `{name}` cannot hold its kind or range");
+    quote_spanned!(span=> assert!(__derive::can_hold(&#natural, &KIND), #message);)
+}
+
+/// Returns the first paragraph of a field's doc comment as one line.
+pub(crate) fn help_of(field: &syn::Field) -> Result<String> {
     let mut lines = Vec::new();
-    for attribute in attributes {
+    for attribute in &field.attrs {
         if let Meta::NameValue(pair) = &attribute.meta
             && pair.path.is_ident("doc")
             && let Expr::Lit(ExprLit { lit: Lit::Str(line), .. }) = &pair.value
@@ -228,7 +200,11 @@ fn first_paragraph(attributes: &[Attribute]) -> String {
             }
         }
     }
-    lines.join(" ")
+    if lines.is_empty() {
+        let message = "a key needs a doc comment, which becomes its help text";
+        return Err(Error::new_spanned(&field.ident, message));
+    }
+    Ok(lines.join(" "))
 }
 
 /// Returns `T` if `outer` is written as `wrapper<T>`, with or without a lifetime.

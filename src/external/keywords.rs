@@ -4,11 +4,10 @@ use crate::events::log_of;
 use crate::presets::{PRESET_NAMES, PRESETS, Preset};
 use winstorm_base::SimDuration;
 use winstorm_base::figures::pluralize;
+use winstorm_language::document::{Item, Span, Table, quoted};
+use winstorm_language::grammar::{ContributedKeys, Kind, key};
 use winstorm_language::parameters::keyword_enum;
 use winstorm_language::{Keys, Spanned};
-use winstorm_scenario::document::{Item, Span, Table, quoted};
-use winstorm_scenario::grammar::Kind;
-use winstorm_scenario::grammar::{ContributedKeys, key};
 use winstorm_scenario::{
     Condition, ConditionEvaluation, IntervalCondition, Keyword, PlanBuilder, describe_hosts,
     table_keyword,

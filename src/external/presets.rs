@@ -11,14 +11,18 @@ use crate::linux::{find_domain, find_executable};
 use crate::plan::{ProgramPlan, START_SCRIPT};
 use std::net::Ipv4Addr;
 use winstorm_base::unique_in_order;
-use winstorm_browser::MaintainServerList;
 use winstorm_browser::model::BrowserHostKeys;
-use winstorm_language::{Keys, Value};
+use winstorm_browser::{BrowserProfile, MaintainServerList};
+use winstorm_language::document::Entry;
+use winstorm_language::{Keys, Value, values};
+use winstorm_netbios::nameserver::model::scenario::NetbiosKeys;
 use winstorm_netbios::nbt::Role;
+use winstorm_netbios::nbt::model::keywords::ClientKeys;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::wins::WinsProfile;
+use winstorm_netbios::wins::model::keywords::PartnerDefaultKeys;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
-use winstorm_scenario::document::Entry;
-use winstorm_scenario::{Diagnostic, PlanBuilder, values};
+use winstorm_scenario::{Diagnostic, PlanBuilder};
 use winstorm_sim::HostId;
 
 pub(crate) struct Preset {
@@ -170,14 +174,13 @@ const CONTROLLER_PACKAGES: &str =
 
 /// The durations of the `wins` table, each with its name in smb.conf.
 const WINS_DURATIONS: [(&str, &str); 6] = [
-    // TODO(55)
-    ("ttl_min", "min wins ttl"),
+    (WinsProfile::TTL_MIN, "min wins ttl"),
     // As in the model, `ttl_max` defaults to the renewal interval. The later line takes precedence.
-    ("renewal_interval", "max wins ttl"),
-    ("ttl_max", "max wins ttl"),
-    ("renewal_interval", "wreplsrv:renew_interval"),
-    ("extinction_interval", "wreplsrv:tombstone_interval"),
-    ("extinction_timeout", "wreplsrv:tombstone_timeout"),
+    (WinsProfile::RENEWAL_INTERVAL, "max wins ttl"),
+    (WinsProfile::TTL_MAX, "max wins ttl"),
+    (WinsProfile::RENEWAL_INTERVAL, "wreplsrv:renew_interval"),
+    (WinsProfile::EXTINCTION_INTERVAL, "wreplsrv:tombstone_interval"),
+    (WinsProfile::EXTINCTION_TIMEOUT, "wreplsrv:tombstone_timeout"),
 ];
 
 /// The settings that keep Samba out of the real machine's folders. They override those of the user.
@@ -218,7 +221,8 @@ pub(crate) struct Configuration<'a, 'b> {
 impl Configuration<'_, '_> {
     /// Returns the addresses of the WINS servers that the host's entry names.
     fn wins_servers(&self) -> Vec<String> {
-        let has_servers = self.entry.host.inner("nbt").get("servers").is_some(); // TODO(55)
+        let has_servers =
+            self.entry.host.inner(NetbiosKeys::NBT).get(ClientKeys::SERVERS).is_some();
         match self.builder.plan.nbt_of(self.host) {
             Some(nbt) if has_servers => {
                 nbt.server_addresses.iter().map(Ipv4Addr::to_string).collect()
@@ -228,8 +232,8 @@ impl Configuration<'_, '_> {
     }
 
     fn write_smb_conf(&mut self, mut lines: Vec<String>, fixed: &str) {
-        let wins = self.entry.host.inner("wins"); // TODO(55)
-        let is_dns_proxy = written(wins.entry("dns_proxy")) == Some(true); // TODO(55)
+        let wins = self.entry.host.inner(NetbiosKeys::WINS);
+        let is_dns_proxy = written(wins.entry(WinsProfile::DNS_PROXY)) == Some(true);
         lines.push(format!("wins support = {}", self.program.wins_partners.is_some()));
         lines.push(format!("dns proxy = {is_dns_proxy}"));
         for (key, name) in WINS_DURATIONS {
@@ -323,7 +327,7 @@ fn smbd(config: &mut Configuration<'_, '_>) {
 /// Returns the lines of smb.conf for the host's keys `nbt` and `browser`.
 fn nmbd_settings(config: &mut Configuration<'_, '_>) -> Vec<String> {
     let host = BrowserHostKeys::read(config.entry.host);
-    let uses_netbios = written(config.entry.host.entry("nbt")) != Some(false); // TODO(55)
+    let uses_netbios = written(config.entry.host.entry(NetbiosKeys::NBT)) != Some(false);
     if config.program.wins_partners.is_some() && !config.wins_servers().is_empty() {
         config.refuse(
             "nmbd cannot be a WINS server and the client of one",
@@ -339,9 +343,10 @@ fn nmbd_settings(config: &mut Configuration<'_, '_>) -> Vec<String> {
     }
     let plan = &config.builder.plan;
     let browser = host.settings();
-    let role: Option<Role> = written(config.entry.host.inner("nbt").entry("role")); // TODO(55)
+    let role: Option<Role> =
+        written(config.entry.host.inner(NetbiosKeys::NBT).entry(ClientKeys::ROLE));
     let domain = plan.nbt_of(config.host).and_then(|nbt| nbt.domain);
-    let keeps_list = written(browser.parameters.entry("maintain_server_list")); // TODO(55)
+    let keeps_list = written(browser.parameters.entry(BrowserProfile::MAINTAIN_SERVER_LIST));
     let is_electable = host.is_enabled() && keeps_list != Some(MaintainServerList::No);
     let mut lines = vec![
         format!("workgroup = {}", plan.domain_name(domain)),
@@ -352,11 +357,12 @@ fn nmbd_settings(config: &mut Configuration<'_, '_>) -> Vec<String> {
     if let Some(is_domain_master) = browser.domain_master.value.or(is_primary) {
         lines.push(format!("domain master = {is_domain_master}"));
     }
-    let os_level: Option<u8> = written(browser.parameters.entry("os_level")); // TODO(55)
+    let os_level: Option<u8> = written(browser.parameters.entry(BrowserProfile::OS_LEVEL));
     if let Some(os_level) = os_level {
         lines.push(format!("os level = {os_level}"));
     }
-    let is_preferred: Option<bool> = written(browser.parameters.entry("preferred_master")); // TODO(55)
+    let is_preferred: Option<bool> =
+        written(browser.parameters.entry(BrowserProfile::PREFERRED_MASTER));
     if let Some(is_preferred) = is_preferred {
         lines.push(format!("preferred master = {is_preferred}"));
     }
@@ -439,8 +445,8 @@ fn domain_controller(config: &mut Configuration<'_, '_>) {
             config.refuse("Samba's domain controller needs a provisioned domain", hint);
         }
     }
-    let wins = config.entry.host.inner("wins"); // TODO(55)
-    let changes: u64 = written(wins.entry("push_after_changes")).unwrap_or(0); // TODO(55)
+    let wins = config.entry.host.inner(NetbiosKeys::WINS);
+    let changes: u64 = written(wins.entry(PartnerDefaultKeys::PUSH_AFTER_CHANGES)).unwrap_or(0);
     let entries = partners.iter().map(|&(partner, interval)| {
         let (address, interval) = (config.builder.plan.server_address(partner), interval.secs().max(1));
         format!(

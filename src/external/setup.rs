@@ -7,12 +7,18 @@ use crate::plan::{InitialFile, ProgramPlan, SERVICE, program_of, programs, pull_
 use crate::presets::{Configuration, Preset};
 use std::sync::Arc;
 use winstorm_base::{ActorId, sorted_by_key};
+use winstorm_browser::model::BrowserHostKeys;
+use winstorm_dhcp::model::keys::SERVER_KEY;
+use winstorm_language::document::{Item, Toml};
+use winstorm_language::grammar::ContributedKeys;
+use winstorm_language::tables::HostKeys;
+use winstorm_netbios::nameserver::model::scenario::NetbiosKeys;
 use winstorm_netbios::nbt::NameUse;
+use winstorm_netbios::nbt::model::client_config::HostNameKeys;
 use winstorm_netbios::nbt::model::plan::{NbtPlan, NbtPlanExt};
 use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment};
+use winstorm_netbios::wins::model::keywords::ServerKeys;
 use winstorm_netbios::wins::model::plan::{WinsPlan, WinsPlanExt};
-use winstorm_scenario::document::{Item, Toml};
-use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::{ProgramIdentity, Topology};
 use winstorm_scenario::{
     Assumption, Diagnostic, ExplainSections, InputFile, MemoryUse, Plan, PlanBuilder, ReadPass,
@@ -27,8 +33,18 @@ const HOSTS_MAX: usize = 200;
 const PROGRAM_BYTES: u64 = 30 << 20;
 
 /// The keys of a host that configure what a program replaces.
-const REPLACED_KEYS: [&str; 10] =
-    ["nbt", "wins", "browser", "dns", "names", "group_names", "user", "cpu", "disk", "timer_phase"]; // TODO(55)
+const REPLACED_KEYS: [&str; 10] = [
+    NetbiosKeys::NBT,
+    NetbiosKeys::WINS,
+    BrowserHostKeys::BROWSER,
+    "dns",
+    HostNameKeys::NAMES,
+    HostNameKeys::GROUP_NAMES,
+    HostNameKeys::USER,
+    HostKeys::CPU,
+    HostKeys::DISK,
+    HostKeys::TIMER_PHASE,
+];
 /// The keys with which a scenario declares what a program without a preset does.
 const DECLARING_KEYS: &[&str] =
     &["nbt", "names", "group_names", "wins", "wins.partners", "wins.pull_interval"];
@@ -276,7 +292,7 @@ fn read_program(
         every: keys.every,
         exit_codes: keys.exit_codes.iter().copied().map(i32::from).collect(),
         turn_limit: keys.turn_limit,
-        offsets_clock: entry.host.get("clock").is_none(), // TODO(55)
+        offsets_clock: entry.host.get(HostKeys::CLOCK).is_none(),
         wins_partners: builder.plan.own_wins(host).map(|_| pull_partners(&builder.plan, host)),
         version_option: keys.version_option.or(preset.map(|_| "--version")).map(String::from),
         ..ProgramPlan::default()
@@ -355,7 +371,7 @@ fn check_keys(
     };
 
     // Beside any other program, `dhcp_server` runs the simulated server.
-    let dhcp_server = Some("dhcp_server").filter(|key| known.contains(key)); // TODO(55)
+    let dhcp_server = Some(SERVER_KEY).filter(|key| known.contains(key));
     for key in REPLACED_KEYS.into_iter().chain(dhcp_server) {
         let Some(service) = entry.host.entry(key) else { continue };
         if matches!(service.node.value, Toml::Switch(false)) {
@@ -367,7 +383,7 @@ fn check_keys(
         }
         for setting in &service.node.keys().entries {
             let path = format!("{key}.{}", setting.key);
-            let is_software = setting.key == "software"; // TODO(55)
+            let is_software = setting.key == ServerKeys::SOFTWARE;
             let names_preset = is_software
                 && preset.is_some_and(|preset| setting.node.text() == Some(preset.name));
             if !names_preset && !known.contains(&path.as_str()) {
@@ -384,7 +400,7 @@ fn check_keys(
     if !preset.is_some_and(|preset| preset.has_members) {
         ignored.push(keys.members.entry);
     }
-    let profile = entry.host.entry("profile"); // TODO(55)
+    let profile = entry.host.entry(HostKeys::PROFILE);
     if profile.is_some_and(|profile| profile.node.text() != Some("samba")) {
         ignored.push(profile);
     }

@@ -327,35 +327,9 @@ impl Table {
             }
         }
     }
-    /// Returns the boolean at `key`, which defaults to `false`.
-    pub fn is_on(&self, key: &str) -> bool {
-        self.switch(key) == Some(true)
-    }
     /// Returns the value of `key`, if it is present.
     pub fn get(&self, key: &str) -> Option<&Item> {
         self.entries.iter().find(|e| e.key == key).map(|e| &e.node)
-    }
-    /// Parses the string at `key` with `read`. Returns `None` if it is absent or invalid.
-    pub fn parse<T>(&self, key: &str, read: impl Fn(&str) -> Result<T, ParseError>) -> Option<T> {
-        self.get(key)?.parse(read)
-    }
-    /// Reads an optional key. Returns `Some(None)` if the key is absent, and `None` if its value is
-    /// invalid.
-    pub fn optional<T>(
-        &self,
-        key: &str,
-        read: impl FnOnce(&Item) -> Option<T>,
-    ) -> Option<Option<T>> {
-        self.get(key).map_or(Some(None), |node| read(node).map(Some))
-    }
-    /// Returns the value of `key` if it is a non-negative integer.
-    pub fn count(&self, key: &str) -> Option<u64> {
-        let Toml::Integer(Some(n)) = self.get(key)?.value else { return None };
-        u64::try_from(n).ok()
-    }
-    /// Returns the value of `key` if it is a boolean.
-    pub fn switch(&self, key: &str) -> Option<bool> {
-        if let Toml::Switch(on) = self.get(key)?.value { Some(on) } else { None }
     }
     /// Returns the value of `key` if it is a string.
     pub fn text(&self, key: &str) -> Option<&str> {

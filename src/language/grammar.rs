@@ -2,6 +2,8 @@
 //!
 //! The core language and the protocol plugins define their own keywords using these types.
 
+use crate::defaults::ProfileDefault;
+
 /// The type of value that a key accepts.
 #[derive(Copy, Clone)]
 pub enum Kind {
@@ -98,17 +100,22 @@ pub struct Key {
     pub required: bool,
     /// Help text that gives the key's meaning and default.
     pub doc: &'static str,
-    /// For a profile parameter, a function that describes the default, which `doc` then omits.
-    pub default: Option<fn(&Kind) -> String>,
+    /// For a profile parameter, a function that returns the default, which `doc` then omits.
+    pub default: Option<fn(&Key) -> ProfileDefault>,
 }
 
 impl Key {
     /// Returns the complete help text, including the default of a profile parameter.
     pub fn help(&self) -> String {
         match self.default {
-            Some(default) => format!("{} Default: {}.", self.doc, default(&self.kind)),
+            Some(default) => format!("{} Default: {}.", self.doc, default(self)),
             None => self.doc.to_string(),
         }
+    }
+
+    /// Returns `true` if the key is a profile parameter whose default differs between profiles.
+    pub fn depends_on_profile(&self) -> bool {
+        self.default.is_some_and(|default| default(self).depends_on_profile())
     }
 }
 
@@ -184,9 +191,6 @@ pub struct Spec {
     pub what: &'static str,
     /// The table's own keys.
     pub keys: &'static [Key],
-    /// Additional keys from a separate list, such as a profile's parameters or the keys common to
-    /// all media.
-    pub more: &'static [Key],
     /// Groups of keys of which exactly one is required.
     pub choices: &'static [Choice],
     /// For a table that describes a host or a router, the kind of plugin keyword that installs a
@@ -218,7 +222,7 @@ impl Spec {
     /// to a choice between alternatives and keys that plugins add.
     pub fn all_keys(&self, vocabulary: &Vocabulary) -> impl Iterator<Item = &'static Key> + use<> {
         let chosen = self.choices.iter().flat_map(|choice| choice.keys(vocabulary));
-        let mut all: Vec<&Key> = chosen.chain(self.keys).chain(self.more).collect();
+        let mut all: Vec<&Key> = chosen.chain(self.keys).collect();
         let mut end = all.len();
         let contributed = vocabulary.contributed.iter().filter(|keys| keys.to == self.what);
         let placed = contributed.flat_map(|it| it.keys.iter().map(|key| (it.after, key)));
@@ -233,7 +237,7 @@ impl Spec {
     /// Returns `true` if `name` is one of the table's common keys, such as an entry's time, rather
     /// than a key that selects its action.
     pub fn is_common_key(&self, name: &str) -> bool {
-        self.keys.iter().chain(self.more).any(|key| key.name == name)
+        self.keys.iter().any(|key| key.name == name)
     }
     /// Returns the keys that the table must contain.
     ///
@@ -250,32 +254,9 @@ impl Spec {
     pub fn find(&self, vocabulary: &Vocabulary, name: &str) -> Option<&'static Key> {
         self.all_keys(vocabulary).find(|k| k.name == name)
     }
-    /// Returns this table extended by the service keys of one kind.
-    pub const fn with_services(self, kind: KeywordKind) -> Spec {
-        Spec { services: Some(kind), ..self }
-    }
 }
 
-/// Creates an optional key.
+/// Creates the key of a keyword. The keys of a table are the fields of a [`Keys`](trait@crate::Keys).
 pub const fn key(name: &'static str, kind: Kind, doc: &'static str) -> Key {
     Key { name, kind, required: false, doc, default: None }
 }
-/// Creates a required key.
-pub const fn required_key(name: &'static str, kind: Kind, doc: &'static str) -> Key {
-    Key { name, kind, required: true, doc, default: None }
-}
-/// Creates an optional key that takes the data of a registry value.
-pub const fn data(name: &'static str, doc: &'static str) -> Key {
-    key(name, Kind::Any, doc)
-}
-/// Creates the specification of a table with the given description and keys.
-pub const fn spec(what: &'static str, keys: &'static [Key]) -> Spec {
-    Spec { what, keys, more: &[], choices: &[], services: None }
-}
-
-/// The required `key` field, which names the registry key that a keyword acts on.
-pub const REGISTRY_KEY: Key = required_key(
-    "key",
-    Kind::Text,
-    "The registry key, relative to HKEY_LOCAL_MACHINE or with a root such as `HKLM`.",
-);

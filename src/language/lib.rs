@@ -44,5 +44,5 @@ pub mod vary;
 pub mod vary_ranges;
 
 pub use keys::{Keys, Spanned, Value};
-pub use profile::{Overrides, Profile};
-pub use winstorm_derive::{Keys, PluginKeys};
+pub use profile::{Overrides, Profile, ProfileDefaults};
+pub use winstorm_derive::{Keys, PluginKeys, Profile};

@@ -5,20 +5,19 @@
 //! the root cause is fixed. An undefined name is always an error, and is reported once with all its
 //! locations.
 
-use super::check::meant_key;
-use super::diagnose::{Basis, Diagnostic, Diagnostics, nearest};
-use super::document::{Entry, Item, Span, Table, Toml};
-use super::expand::matches;
-use super::grammar::{Kind, Spec};
 use super::lower::{ReadFile, default_label, default_step_label, lower};
 use super::plan::Plan;
 use super::setup::{EntityKind, Setup};
-use super::vary::{Axis, axes};
-use crate::grammar::Vocabulary;
-use crate::language::{HostKeys, ScenarioKeys};
 use crate::metrics::values::slug;
 use crate::plugins::Plugins;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
+use winstorm_language::check::meant_key;
+use winstorm_language::diagnose::{Basis, Diagnostic, Diagnostics, nearest};
+use winstorm_language::document::{Entry, Item, Span, Table, Toml};
+use winstorm_language::expand::matches;
+use winstorm_language::grammar::{Kind, Spec, Vocabulary};
+use winstorm_language::tables::{HostKeys, ScenarioKeys};
+use winstorm_language::vary::{Axis, axes};
 
 /// The top-level keys of the core language that define entities.
 const ENTITY_TABLES: [(&str, EntityKind); 8] = [

@@ -5,7 +5,6 @@ use super::facts::Facts;
 use super::history::History;
 use super::host_history::HostHistory;
 use super::invariant::InvariantLog;
-use super::limits::{Figure, Limit};
 use super::observations::CompletedLookup;
 use super::plan::Plan;
 use super::step::Step;
@@ -14,6 +13,7 @@ use crate::metrics::lookups::LookupResult;
 use crate::metrics::{Excuse, Violation};
 use std::any::Any;
 use winstorm_base::{Odds, SimDuration, SimTime};
+use winstorm_language::limits::{Figure, Limit};
 use winstorm_sim::{HostEventKind, HostId, World};
 use winstorm_wire::NetbiosName;
 

@@ -3,13 +3,13 @@
 //! Templates, overrides of templates, `each_of` and `vary` multiply their input, so a few lines can
 //! ask for gigabytes. The totals for the whole document are computed here before anything is built.
 
-use crate::diagnose::Diagnostic;
-use crate::document::{Entry, Item, Span, Table, Toml};
-use crate::expand::{TEXT_BYTES_MAX, longest, size};
-use crate::host_templates::HostTemplates;
-use crate::language::{EACH_OF, HostKeys, ScenarioKeys};
 use crate::plugins::Plugins;
-use crate::vary_ranges::{EXPANDED_MAX, VALUES_MAX};
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Entry, Item, Span, Table, Toml};
+use winstorm_language::expand::{TEXT_BYTES_MAX, longest, size};
+use winstorm_language::host_templates::HostTemplates;
+use winstorm_language::tables::{EACH_OF, HostKeys, ScenarioKeys};
+use winstorm_language::vary_ranges::{EXPANDED_MAX, VALUES_MAX};
 
 /// The maximum number of hosts in a scenario: a million clients, and their servers.
 const HOSTS_MAX: usize = 1_100_000;

@@ -1,9 +1,9 @@
 //! Failure domains: named sets of hosts that fail together, because they share a switch or a power
 //! supply.
 
-use crate::document::quoted;
-use crate::language::HostKeys;
 use winstorm_base::SortedMap;
+use winstorm_language::document::quoted;
+use winstorm_language::tables::HostKeys;
 use winstorm_sim::HostId;
 
 /// The equipment that the hosts of a failure domain share.

@@ -5,18 +5,18 @@
 //! including file replaces the included one. A host template that contains a template of an earlier
 //! file takes its place and inherits its keys.
 
-use crate::diagnose::{Diagnostic, Diagnostics};
-use crate::document::{self, Entry, Item, Span, Table, Toml};
-use crate::expand::{PrefixIndex, covers, expand, may_overlap, size};
 use crate::expansion_limits::check_expansion;
-use crate::host_templates::enclosing_template;
-use crate::language::{HostKeys, ScenarioKeys, SubnetKeys};
 use crate::normalize::Normalizer;
-use crate::paths::split_path;
 use crate::plugins::Plugins;
-use crate::sources::Sources;
-use crate::vary::{REMOVE, pin};
 use std::path::PathBuf;
+use winstorm_language::diagnose::{Diagnostic, Diagnostics};
+use winstorm_language::document::{self, Entry, Item, Span, Table, Toml};
+use winstorm_language::expand::{PrefixIndex, covers, expand, may_overlap, size};
+use winstorm_language::host_templates::enclosing_template;
+use winstorm_language::paths::split_path;
+use winstorm_language::sources::Sources;
+use winstorm_language::tables::{HostKeys, ScenarioKeys, SubnetKeys};
+use winstorm_language::vary::{REMOVE, pin};
 
 /// The top-level arrays to which an including file adds entries.
 const APPENDED: [&str; 5] = [

@@ -208,7 +208,7 @@ impl<'a> Inquiry<'a> {
     /// Returns the path of a host's key, such as `host.spoke.wins.pull_interval` for the key
     /// `wins.pull_interval`.
     pub fn key_of(&self, host: HostId, key: &str) -> String {
-        format!("host.{}.{key}", crate::document::quoted_key(self.name(host)))
+        format!("host.{}.{key}", winstorm_language::document::quoted_key(self.name(host)))
     }
 
     /// Ends the inquiry and returns what it found.

@@ -5,9 +5,7 @@
 
 use super::assumption::Assumption;
 use super::condition::Condition;
-use super::document::{Entry, Table};
 use super::fault::Fault;
-use super::grammar::{Key, Synonyms};
 use super::history::{Detail, History};
 use super::host_view::{HostView, NameReader};
 use super::installed::InstalledService;
@@ -26,6 +24,8 @@ use crate::metrics::{
 };
 use std::sync::Arc;
 use winstorm_base::StateMachine;
+use winstorm_language::document::{Entry, Table};
+use winstorm_language::grammar::{Key, Synonyms};
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{HostEventKind, LogEntry, World};
 

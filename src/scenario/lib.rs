@@ -51,7 +51,6 @@ mod installed;
 mod invariant;
 mod keyword;
 mod later_windows;
-mod legacy_disk;
 mod load;
 mod lower;
 mod memory;
@@ -84,24 +83,11 @@ mod variants;
 mod workload;
 mod world_plan;
 
-pub use winstorm_language::{
-    check, defaults, diagnose, document, expand, grammar, parameters, values,
-};
-use winstorm_language::{host_templates, limits, paths, sources, vary, vary_ranges};
-
-/// The core tables of the scenario language.
-pub mod language {
-    pub use crate::legacy_disk::DISK_PARAMETERS;
-    pub use winstorm_language::tables::*;
-}
-
 pub use condition::{
     AffectedHosts, AffectedNames, Condition, ConditionEvaluation, Confirmation, EventFilter,
     IntervalCondition, Level, MetricCondition, NameFilter, Offenders, PerHostCondition, Tally,
     View, ViewFn, first_mismatch,
 };
-pub use diagnose::{Diagnostic, Diagnostics, closing_line, nearest};
-pub use document::Span;
 pub use drawn::{DrawnActions, DrawnFault, WorkloadAction};
 pub use entry::EntryRef;
 pub use expectation::{ExpectKind, ExpectPlan, Moment, Period};
@@ -128,7 +114,6 @@ pub use inquiry::{
 pub use installed::{InstalledPlan, InstalledService};
 pub use invariant::{Checking, Invariant, InvariantLog, InvariantSet};
 pub use later_windows::LaterWindows;
-pub use limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
 pub use load::{Loader, SweepPlan, load, load_file, load_sweep, load_text, read_text};
 pub use lower::{PlanBuilder, bundle_members, disk_params, netbios_uppercase};
 pub use memory::MemoryEstimate;
@@ -136,7 +121,6 @@ pub use memory_use::MemoryUse;
 pub use metrics::lookups::FailedLookup;
 pub use occurrence::{Occurrence, Undo};
 pub use pace::{PaceKeys, WorkPace};
-pub use paths::{is_replaced, keys_of, path_of};
 pub use plan::Plan;
 pub use plugin_conflicts::PluginError;
 pub use plugins::Plugins;
@@ -152,6 +136,10 @@ pub use setup::{
 pub use source::ScenarioSource;
 pub use source::{FileSource, InputFile};
 pub use step::{EffectCheck, Step, StepPlan};
+pub use winstorm_language::diagnose::{Diagnostic, Diagnostics, closing_line, nearest};
+pub use winstorm_language::document::Span;
+pub use winstorm_language::limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
+pub use winstorm_language::paths::{is_replaced, keys_of, path_of};
 pub use winstorm_language::schema::{SCHEMA_TITLE, schema};
 pub use world_plan::{
     Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,
@@ -169,13 +157,13 @@ pub use keyword::{
 pub use observations::{Annotation, CompletedLookup, host_at, host_name_at};
 pub use suspect::Suspect;
 pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
-pub use target::{DynamicTarget, HostTarget, NODES_HELP, Selection};
+pub use target::{DynamicTarget, HostTarget, Selection};
 pub use trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, WriteKind, ordinal};
 pub use types::{
     BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, ImpactGuess, KbPlan,
     ParameterOverride, Port, StepRef, VaryPlan, VaryValue, WorkloadRef,
 };
-pub use vary::SMALL_PICK as SMALL;
+pub use winstorm_language::vary::SMALL_PICK as SMALL;
 pub use workload::{NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan};
 
 /// The default calendar time at the start of a run, in seconds since 1970: Monday, 2 March 1998,
@@ -189,7 +177,7 @@ pub const EPOCH_UNIX_S: u64 = 888_796_800;
 ///
 /// Returns a short message if `text` is not a valid time.
 pub fn parse_moment(text: &str) -> Result<winstorm_base::SimTime, String> {
-    values::time(text).map_err(|error| error.why)
+    winstorm_language::values::time(text).map_err(|error| error.why)
 }
 
 /// Parses a non-zero duration in scenario syntax, such as `1.5s` or `1min 30s`.
@@ -198,5 +186,5 @@ pub fn parse_moment(text: &str) -> Result<winstorm_base::SimTime, String> {
 ///
 /// Returns a short message if `text` is not a valid duration or is zero.
 pub fn parse_interval(text: &str) -> Result<winstorm_base::SimDuration, String> {
-    values::interval(text).map_err(|error| error.why)
+    winstorm_language::values::interval(text).map_err(|error| error.why)
 }

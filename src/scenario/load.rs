@@ -1,25 +1,26 @@
 //! Loads a scenario file into a plan, or reports all its errors.
 
 use super::cascading_errors::plan_of;
-use super::check::check_scenario;
-use super::diagnose::{Basis, Diagnostic, Diagnostics};
-use super::document::{Span, Table, span_of, with_unix_lines};
 use super::expansion_limits::check_expansion;
 use super::include::{Includer, OUTSIDE, ReadIncluded, confined, rebase_file_names};
 use super::lower::ReadFile;
 use super::overrides::apply_options;
-use super::paths::is_replaced;
 use super::plan::Plan;
 use super::required_plugins::check_required_plugins;
 use super::source::{FileSource, InputFile, ScenarioSource};
 use super::variants::VariantChecker;
-use super::vary::{Axis, apply, axes, base, combinations, combined, guess_axes, without_guesses};
 use crate::plugins::Plugins;
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_base::{NAMED_BYTES_MAX, SortedMap, file_mode, read_bytes};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{NAMED_BYTES_MAX, SimDuration, SimTime, SortedMap, file_mode, read_bytes};
+use winstorm_language::check::check_scenario;
+use winstorm_language::diagnose::{Basis, Diagnostic, Diagnostics};
+use winstorm_language::document::{Span, Table, span_of, with_unix_lines};
+use winstorm_language::paths::is_replaced;
+use winstorm_language::vary::{
+    Axis, apply, axes, base, combinations, combined, guess_axes, without_guesses,
+};
 
 /// The maximum size of a scenario file in bytes. Scenarios are written by hand, so a real one is
 /// far smaller.
@@ -186,7 +187,7 @@ impl Plan {
     /// previous value. Returns `None` if the scenario is invalid without `old`.
     pub fn inverse_of(&self, old: &str) -> Option<String> {
         let (path, before) = (old.split_once('=')?.0, self.reload(|it| it != old, &[]).ok()?);
-        let value = before.source.get(path).map(crate::document::write_value);
+        let value = before.source.get(path).map(winstorm_language::document::write_value);
         Some(format!("{path}={}", value.unwrap_or_default()))
     }
 

@@ -5,16 +5,18 @@
 //! in `vary` become arrays of values. The grammar guides the rewriting, so a host that happens to
 //! be called `law` keeps its name.
 
-use crate::diagnose::{Diagnostic, Diagnostics};
-use crate::document::{Item, Span, Table, Toml, bare_value, override_value, write_value};
-use crate::grammar::{Kind, Spec};
-use crate::language::{GuessKeys, ImpactKeys, KbKeys, ScenarioKeys};
 use crate::metrics::renamed::current_name;
-use crate::paths::split_path;
 use crate::plugins::Plugins;
-use crate::values::{address, address_range};
-use crate::vary::REMOVE;
-use crate::vary_ranges::expand_ranges;
+use winstorm_language::diagnose::{Diagnostic, Diagnostics};
+use winstorm_language::document::{
+    Item, Span, Table, Toml, bare_value, override_value, write_value,
+};
+use winstorm_language::grammar::{Kind, Spec};
+use winstorm_language::paths::split_path;
+use winstorm_language::tables::{GuessKeys, ImpactKeys, KbKeys, ScenarioKeys};
+use winstorm_language::values::{address, address_range};
+use winstorm_language::vary::REMOVE;
+use winstorm_language::vary_ranges::expand_ranges;
 
 /// The lists whose entries name their target with `on`.
 const ACTIONS: &[&str] = &[ScenarioKeys::FAULT, ScenarioKeys::STEP, ScenarioKeys::PROBE];

@@ -1,13 +1,12 @@
 //! Traces a blamed setting to the scenario, to the host's profile or to a registry file.
 
-use crate::defaults::DEPENDS_ON_PROFILE;
-use crate::document::write_value;
-use crate::grammar::{Key, Kind, Vocabulary};
-use crate::language::{HostKeys, ScenarioKeys};
 use crate::metrics::{BlamedSetting, CauseKind, Origin};
-use crate::paths::{keys_of, path_of};
 use crate::{Inquiry, Plan, View};
 use winstorm_base::SortedSet;
+use winstorm_language::document::write_value;
+use winstorm_language::grammar::{Key, Kind, Vocabulary};
+use winstorm_language::paths::{keys_of, path_of};
+use winstorm_language::tables::{HostKeys, ScenarioKeys};
 use winstorm_registry::Registry;
 use winstorm_sim::HostId;
 
@@ -75,7 +74,7 @@ fn profile(keys: &[String], plan: &Plan) -> Option<Vec<Origin>> {
     let vocabulary = plan.plugins.vocabulary();
     let key = key_in(ScenarioKeys::SPEC.find(vocabulary, &keys[0])?.kind, &keys[1..], vocabulary)?;
     let place = plan.source.origin_of(&path)?;
-    key.help().contains(DEPENDS_ON_PROFILE).then(|| vec![Origin::Profile { profile }, place])
+    key.depends_on_profile().then(|| vec![Origin::Profile { profile }, place])
 }
 
 /// Returns the specification of the key at `keys` within a value of the type `kind`.

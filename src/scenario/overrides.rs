@@ -3,13 +3,13 @@
 //! Overrides modify the document before validation, so an error in one is reported like an error in
 //! the file, but points at the override. `--set path=` removes a key.
 
-use super::diagnose::{Diagnostic, Diagnostics};
-use super::document::{Table, override_value, span_of};
 use super::normalize::Normalizer;
-use super::paths::{remove_gaps, set, split_assignment, split_path, take};
-use super::vary::{apply_vary, check_options, choose, pin};
-use crate::grammar::Vocabulary;
 use crate::plugins::Plugins;
+use winstorm_language::diagnose::{Diagnostic, Diagnostics};
+use winstorm_language::document::{Table, override_value, span_of};
+use winstorm_language::grammar::Vocabulary;
+use winstorm_language::paths::{remove_gaps, set, split_assignment, split_path, take};
+use winstorm_language::vary::{apply_vary, check_options, choose, pin};
 
 /// Applies the `--set` and `--vary` options to a normalized document, and normalizes the result.
 pub(crate) fn apply_options(

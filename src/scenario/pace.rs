@@ -68,13 +68,6 @@ impl WorkPace {
         })
     }
 
-    /// Legacy.
-    pub const KEYS: &[crate::grammar::Key] = PaceKeys::KEYS;
-    /// Legacy.
-    pub fn read(builder: &mut PlanBuilder<'_>, table: &crate::document::Table) -> Option<WorkPace> {
-        Self::new(builder, PaceKeys::read(table))
-    }
-
     /// Describes the pace, as in `each every 5min on average, from 08:00 to 17:00`.
     pub fn describe(self) -> String {
         let usual = match self.law {

@@ -3,15 +3,15 @@
 //! Without this check the earlier of two plugins would silently take a key, a packet or a metric
 //! from the later one.
 
-use crate::grammar::{Key, KeywordKind, Spec, Vocabulary};
 use crate::keyword::{KeywordSelector, Plugin};
-use crate::language::{add_tables, all_tables};
 use crate::metrics::Catalogue;
 use crate::metrics::catalogue::InvariantGroup;
 use crate::plugins::Plugins;
 use crate::setup::Setup;
 use crate::types::Port;
 use std::sync::Arc;
+use winstorm_language::grammar::{Key, KeywordKind, Spec, Vocabulary};
+use winstorm_language::tables::{add_tables, all_tables};
 
 /// The reason why a list of plugins cannot be used.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]

@@ -3,8 +3,6 @@
 //! The list is a value that the program passes to the loader; there is no global registry. Its
 //! order is the order in which services are installed and keys are listed, so digests depend on it.
 
-use crate::document::Table;
-use crate::grammar::Vocabulary;
 use crate::invariant::InvariantSet;
 use crate::keyword::{Keyword, KeywordSelector, Plugin};
 use crate::metrics::ProgramIdentity;
@@ -12,6 +10,8 @@ use crate::metrics::catalogue::Catalogue;
 use crate::plan::Plan;
 use crate::setup::{EntryDescription, Setup};
 use std::sync::Arc;
+use winstorm_language::document::Table;
+use winstorm_language::grammar::Vocabulary;
 
 /// An ordered list of plugins, with the scenario keys and metrics that they define. Cloning is cheap.
 #[derive(Clone)]

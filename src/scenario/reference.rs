@@ -3,11 +3,11 @@
 //! The page is written by walking the grammar from its root, so it cannot omit a key. Only the
 //! description of value syntax (`reference/values.md`) and a few supplements are written by hand.
 
-use super::check::describe;
-use super::grammar::{Key, KeywordKind, Kind, Spec};
 use super::keyword::KeywordSelector;
-use crate::language::ScenarioKeys;
 use crate::plugins::Plugins;
+use winstorm_language::check::describe;
+use winstorm_language::grammar::{Key, KeywordKind, Kind, Spec};
+use winstorm_language::tables::ScenarioKeys;
 
 const INTRODUCTION: &str = "\
 # Scenario reference

@@ -1,7 +1,7 @@
 //! Registry contents that a scenario specifies, and their source locations.
 
-use super::document::Item;
 use std::sync::Arc;
+use winstorm_language::document::Item;
 use winstorm_registry::services::SERVICES;
 use winstorm_registry::{KeyPath, RegFile, Registry};
 use winstorm_sim::HostId;

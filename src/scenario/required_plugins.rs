@@ -1,12 +1,12 @@
 //! The top-level key `plugins`, which names the plugins that a scenario needs.
 
-use crate::diagnose::{Diagnostic, Diagnostics, nearest};
-use crate::document::{Item, Span, Table, Toml, quoted};
-use crate::grammar::{Kind, Spec, Vocabulary};
-use crate::language::ScenarioKeys;
 use crate::plugin_conflicts::vocabulary_of;
 use crate::plugins::Plugins;
 use winstorm_language::Keys;
+use winstorm_language::diagnose::{Diagnostic, Diagnostics, nearest};
+use winstorm_language::document::{Item, Span, Table, Toml, quoted};
+use winstorm_language::grammar::{Kind, Spec, Vocabulary};
+use winstorm_language::tables::ScenarioKeys;
 
 /// Checks the scenario's `plugins` key, and warns about third-party plugins that are used but not
 /// listed.

@@ -6,8 +6,6 @@
 //! [`ServiceDescription`](super::ServiceDescription), which [`Setup::read`] adds to the plan.
 
 use super::Fault;
-use super::document::{Item, Span, Table};
-use super::grammar::ContributedKeys;
 use super::lower::PlanBuilder;
 use super::memory_use::MemoryUse;
 use super::plan::Plan;
@@ -18,6 +16,8 @@ use super::world_plan::WorldPlan;
 use std::fmt;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
+use winstorm_language::document::{Item, Span, Table};
+use winstorm_language::grammar::ContributedKeys;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{HostId, World};
 use winstorm_wire::NameError;

@@ -1,10 +1,10 @@
 //! What a plan was loaded from, kept so that a diagnosis can locate a setting and try another value.
 
-use super::diagnose::Diagnostics;
-use super::document::Table;
-use super::host_templates::HostTemplates;
 use std::sync::OnceLock;
 use winstorm_base::SortedMap;
+use winstorm_language::diagnose::Diagnostics;
+use winstorm_language::document::Table;
+use winstorm_language::host_templates::HostTemplates;
 
 /// The place from which the files that a scenario refers to are read.
 #[derive(Copy, Clone, Default)]

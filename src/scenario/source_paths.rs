@@ -1,12 +1,12 @@
 //! Finds the settings of a loaded scenario by their paths, as `--set` writes them.
 
-use super::document::{Item, Span, Toml};
-use super::host_templates::HostTemplates;
-use super::paths::{keys_of, path_of};
 use super::source::ScenarioSource;
-use crate::language::ScenarioKeys;
 use crate::metrics::Origin;
 use std::iter::successors;
+use winstorm_language::document::{Item, Span, Toml};
+use winstorm_language::host_templates::HostTemplates;
+use winstorm_language::paths::{keys_of, path_of};
+use winstorm_language::tables::ScenarioKeys;
 
 impl ScenarioSource {
     /// Returns the value that the scenario gives the key at `path`, or `None` if it gives none. A
@@ -100,7 +100,7 @@ fn below<'a>(item: &'a Item, path: &[String]) -> Option<&'a Item> {
     path.iter().try_fold(item, |item, key| match item.table() {
         Some(table) => table.get(key),
         None => {
-            let index = super::paths::entry_of(item.items(), key, item.span).ok()?;
+            let index = winstorm_language::paths::entry_of(item.items(), key, item.span).ok()?;
             item.items().get(index)
         }
     })

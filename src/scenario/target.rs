@@ -5,11 +5,6 @@ use std::sync::Arc;
 use winstorm_base::RngStream;
 use winstorm_sim::{Host, HostId, World};
 
-/// The help text for a scenario key that selects cluster nodes, either by name or by their current
-/// role.
-pub const NODES_HELP: &str = "The hosts to act on. Cluster nodes can also be selected as `quorum-owner`, \
-                              `owner-of GROUP`, `both-nodes` or `all but owner-of GROUP`.";
-
 /// How hosts are selected from a set.
 #[derive(Clone, PartialEq)]
 pub enum Selection {

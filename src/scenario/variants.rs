@@ -3,19 +3,19 @@
 //! failure.
 
 use super::cascading_errors::plan_of;
-use super::check::check_scenario;
-use super::diagnose::{Diagnostic, Diagnostics};
-use super::document::{Item, Span, Table, override_value};
 use super::expansion_limits::check_expansion;
 use super::lower::ReadFile;
-use super::paths::{put, split_assignment};
-use super::vary::{
-    Variant, apply, axes, base, combinations, combined, guess_axes, small, without_guesses,
-};
-use super::vary_ranges::VALUES_MAX;
-use crate::language::{ManualKey, ScenarioKeys};
 use crate::plugins::Plugins;
 use std::cell::LazyCell;
+use winstorm_language::check::check_scenario;
+use winstorm_language::diagnose::{Diagnostic, Diagnostics};
+use winstorm_language::document::{Item, Span, Table, override_value};
+use winstorm_language::paths::{put, split_assignment};
+use winstorm_language::tables::{ManualKey, ScenarioKeys};
+use winstorm_language::vary::{
+    Variant, apply, axes, base, combinations, combined, guess_axes, small, without_guesses,
+};
+use winstorm_language::vary_ranges::VALUES_MAX;
 use winstorm_language::{Keys, Spanned};
 
 /// The maximum number of combinations of varied values. Each combination is checked as a whole

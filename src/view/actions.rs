@@ -3,8 +3,8 @@
 use crate::client::Answer;
 use serde::Deserialize;
 use ts_rs::TS;
+use winstorm_language::document::{quoted, quoted_list};
 use winstorm_scenario::Plan;
-use winstorm_scenario::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::EntryKind::{self, Fault, Step};
 use winstorm_scenario::metrics::{HostComposite, OfferedAction};
 use winstorm_scenario::serving::is_server;

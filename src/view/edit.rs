@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use std::ops::Range;
 use ts_rs::TS;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::document::{self, Item, Table, Toml, quoted};
-use winstorm_scenario::language::{FaultKeys, ScenarioKeys};
+use winstorm_language::document::{self, Item, Table, Toml, quoted};
+use winstorm_language::tables::{FaultKeys, ScenarioKeys};
 use winstorm_scenario::metrics::EntryKind;
 use winstorm_scenario::{Diagnostics, amounts};
 

@@ -2,8 +2,9 @@
 
 use serde::Serialize;
 use ts_rs::TS;
-use winstorm_scenario::language::{KbKeys, ScenarioKeys};
-use winstorm_scenario::{Diagnostics, document};
+use winstorm_language::document;
+use winstorm_language::tables::{KbKeys, ScenarioKeys};
+use winstorm_scenario::Diagnostics;
 
 /// The path below `scenarios/` and the contents of each file, sorted by path.
 pub static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/examples.rs"));

@@ -5,8 +5,8 @@ use crate::edit;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::document::{Item, Table, quoted, write_value};
-use winstorm_scenario::language::{FaultEntryKeys, FaultKeys, ScenarioKeys};
+use winstorm_language::document::{Item, Table, quoted, write_value};
+use winstorm_language::tables::{FaultEntryKeys, FaultKeys, ScenarioKeys};
 use winstorm_scenario::metrics::Origin;
 use winstorm_scenario::{FaultPlan, FaultSchedule, Plan, bundle_members};
 

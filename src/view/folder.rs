@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::SystemTime;
 use winstorm_base::{SortedMap, hash_bytes};
-use winstorm_scenario::document::with_unix_lines;
+use winstorm_language::document::with_unix_lines;
 use winstorm_scenario::read_text;
 
 /// The folder of the scenario that was named on the command line.

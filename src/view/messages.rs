@@ -9,9 +9,9 @@ use winstorm_base::{ActorId, SimTime};
 use winstorm_explore::{
     RunOptions, TraceLine, Tracer, describe_packet, excerpt_around, packet_fields, run,
 };
+use winstorm_language::document::quoted;
 use winstorm_report::data;
 use winstorm_scenario::Plan;
-use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::{EntryKind, Incident, IncidentKind, MessageDelivery, RunResult};
 use winstorm_sim::HostId;
 use winstorm_sim::net::PacketEvent;

@@ -3,9 +3,10 @@
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_base::{SimDuration, SortedMap};
-use winstorm_scenario::document::{Item, Toml};
-use winstorm_scenario::language::ScenarioKeys;
-use winstorm_scenario::{Plan, path_of, values};
+use winstorm_language::document::{Item, Toml};
+use winstorm_language::tables::ScenarioKeys;
+use winstorm_language::values;
+use winstorm_scenario::{Plan, path_of};
 
 /// The maximum number of settings that are suggested for a sweep.
 const SUGGESTIONS_MAX: usize = 300;

@@ -7,8 +7,8 @@ use crate::values::Values;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
-use winstorm_scenario::diagnose::Diagnostics;
-use winstorm_scenario::grammar::Key;
+use winstorm_language::diagnose::Diagnostics;
+use winstorm_language::grammar::Key;
 use winstorm_scenario::{Plan, Plugin};
 
 /// The greatest number of faults, and of random steps.

@@ -5,8 +5,8 @@
 use crate::network::{Family, Network};
 use crate::random::Random;
 use std::collections::BTreeMap;
+use winstorm_language::grammar::{Key, Kind};
 use winstorm_scenario::Plugin;
-use winstorm_scenario::grammar::{Key, Kind};
 
 /// The optional keys that are never drawn, each with the reason.
 const OMITTED: &[(&str, &str)] = &[

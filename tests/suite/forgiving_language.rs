@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 use winstorm::plugins;
 use winstorm_explore::RunOptions;
-use winstorm_scenario::document::{Item, Toml, write_value};
+use winstorm_language::document::{Item, Toml, write_value};
 use winstorm_scenario::{Plan, SweepPlan, load_text};
 
 const BASE: &str = r#"title = "t"

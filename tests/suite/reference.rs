@@ -2,8 +2,8 @@
 
 use crate::support::assert_contains;
 use serde_json::Value;
-use winstorm_scenario::grammar::{Key, Kind, Spec};
-use winstorm_scenario::language::all_tables;
+use winstorm_language::grammar::{Key, Kind, Spec};
+use winstorm_language::tables::all_tables;
 use winstorm_scenario::{Plugins, reference, schema};
 
 /// Returns the lines of the reference that describe `name`, without Markdown escapes: its list

@@ -2,63 +2,78 @@
 
 use super::keywords::{BrowserHostKeys, BrowserKeys};
 use super::plan::BrowserPlanExt;
-use crate::{DomainRole, MaintainServerList};
+use crate::{BrowserProfile, DomainRole, MaintainServerList};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::Keys;
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Table, Toml};
+use winstorm_netbios::nameserver::model::scenario::NetbiosKeys;
 use winstorm_netbios::nbt::Role;
+use winstorm_netbios::nbt::model::keywords::ClientKeys;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
-use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::{Table, Toml};
 use winstorm_scenario::{Boot, PlanBuilder};
 use winstorm_sim::HostId;
 
-// TODO(55): the five lists
 /// Keys that apply only to nmbd.
-const NMBD_KEYS: &[&str] = &["announces_after_losing", "master_check", "stuck_after_refusal"];
+const NMBD_KEYS: &[&str] = &[
+    BrowserProfile::ANNOUNCES_AFTER_LOSING,
+    BrowserProfile::MASTER_CHECK,
+    BrowserProfile::STUCK_AFTER_REFUSAL,
+];
 /// Keys that apply only to Windows elections and backup browsers.
 const WINDOWS_BROWSER_KEYS: &[&str] = &[
-    "first_domain_periods",
-    "master_delay",
-    "backup_delay",
-    "potential_delay",
-    "winner_slows_down",
-    "elects_by_seconds",
-    "opens_with_empty_frame",
-    "first_master_announcement",
-    "servers_per_backup",
-    "promote_after",
-    "backups_max",
-    "alone_below",
-    "backup_periodicity",
-    "search_tries",
-    "search_wait",
-    "elects_at_shutdown",
+    BrowserProfile::FIRST_DOMAIN_PERIODS,
+    BrowserProfile::MASTER_DELAY,
+    BrowserProfile::BACKUP_DELAY,
+    BrowserProfile::POTENTIAL_DELAY,
+    BrowserProfile::WINNER_SLOWS_DOWN,
+    BrowserProfile::ELECTS_BY_SECONDS,
+    BrowserProfile::OPENS_WITH_EMPTY_FRAME,
+    BrowserProfile::FIRST_MASTER_ANNOUNCEMENT,
+    BrowserProfile::SERVERS_PER_BACKUP,
+    BrowserProfile::PROMOTE_AFTER,
+    BrowserProfile::BACKUPS_MAX,
+    BrowserProfile::ALONE_BELOW,
+    BrowserProfile::BACKUP_PERIODICITY,
+    BrowserProfile::SEARCH_TRIES,
+    BrowserProfile::SEARCH_WAIT,
+    BrowserProfile::ELECTS_AT_SHUTDOWN,
 ];
 /// Keys that apply only to Windows announcements and browse clients.
-const WINDOWS_SERVER_KEYS: &[&str] =
-    &["announcement_request_delay", "backup_list_wait", "repeats_token", "asks_own_domain_master"];
+const WINDOWS_SERVER_KEYS: &[&str] = &[
+    BrowserProfile::ANNOUNCEMENT_REQUEST_DELAY,
+    BrowserProfile::BACKUP_LIST_WAIT,
+    BrowserProfile::REPEATS_TOKEN,
+    BrowserProfile::ASKS_OWN_DOMAIN_MASTER,
+];
 /// Keys that apply only to hosts that can be elected.
 const BROWSER_KEYS: &[&str] = &[
-    "preferred_master",
-    "os_level",
-    "master_periodicity",
-    "injected_bugs",
-    "max_ttl",
-    "asks_controllers",
-    "comment_max",
-    "entries_max",
-    "listed_name_max",
-    "drops_backup_list_requests",
-    "refuse_reset",
+    BrowserProfile::PREFERRED_MASTER,
+    BrowserProfile::OS_LEVEL,
+    BrowserProfile::MASTER_PERIODICITY,
+    BrowserProfile::INJECTED_BUGS,
+    BrowserProfile::MAX_TTL,
+    BrowserProfile::ASKS_CONTROLLERS,
+    BrowserProfile::COMMENT_MAX,
+    BrowserProfile::ENTRIES_MAX,
+    BrowserProfile::LISTED_NAME_MAX,
+    BrowserProfile::DROPS_BACKUP_LIST_REQUESTS,
+    BrowserProfile::REFUSE_RESET,
 ];
 /// Keys that apply only to hosts that run a server service.
-const SERVER_KEYS: &[&str] =
-    &["maintain_server_list", "hidden", "comment", "announce", "first_periods", "lm_announce"];
+const SERVER_KEYS: &[&str] = &[
+    BrowserProfile::MAINTAIN_SERVER_LIST,
+    BrowserProfile::HIDDEN,
+    BrowserProfile::COMMENT,
+    BrowserProfile::ANNOUNCE,
+    BrowserProfile::FIRST_PERIODS,
+    BrowserProfile::LM_ANNOUNCE,
+];
 
 pub(super) fn check(builder: &mut PlanBuilder<'_>) {
     for (host, entry) in builder.first_hosts() {
         let keys = BrowserHostKeys::read(entry).settings();
-        let nbt = entry.inner("nbt"); // TODO(55)
+        let nbt = entry.inner(NetbiosKeys::NBT);
         domain_master(builder, host, &keys, nbt);
         long_comment(builder, &keys);
         unelected_master(builder, host, nbt);
@@ -72,7 +87,7 @@ pub(super) fn check(builder: &mut PlanBuilder<'_>) {
 /// Rejects a server comment longer than 255 bytes. Shorter comments are accepted even if Windows
 /// masters would drop the announcement, because a scenario may test that behaviour (Q231312).
 fn long_comment(builder: &mut PlanBuilder<'_>, keys: &BrowserKeys<'_>) {
-    let Some(comment) = keys.parameters.entry("comment") else { return }; // TODO(55)
+    let Some(comment) = keys.parameters.entry(BrowserProfile::COMMENT) else { return };
     if comment.node.text().is_some_and(|text| text.len() > u8::MAX.into()) {
         let hint = "the limit is 255 bytes; Windows master browsers accept only 48 (Q231312)";
         builder.out.refuse(comment.node.span, "this comment is too long", hint);
@@ -89,7 +104,7 @@ fn domain_master(
     let (Some(own), Some(nbt)) = (builder.plan.browser_of(host), builder.plan.nbt_of(host)) else {
         return;
     };
-    let has_domain = client.get("domain").is_some(); // TODO(55)
+    let has_domain = client.get(ClientKeys::DOMAIN).is_some();
     let (message, hint) = match (keys.domain_master.value, nbt.role == Role::PrimaryController) {
         (Some(true), false) if !has_domain => {
             ("a domain master browser must belong to a domain", "add `nbt.domain`")
@@ -114,7 +129,7 @@ fn domain_master(
 /// another host of its workgroup on the subnet does.
 fn unelected_master(builder: &mut PlanBuilder<'_>, host: HostId, nbt: &Table) {
     let plan = &builder.plan;
-    let Some(entry) = nbt.entry("local_master") else { return }; // TODO(55)
+    let Some(entry) = nbt.entry(ClientKeys::LOCAL_MASTER) else { return };
     if !matches!(entry.node.value, Toml::Switch(true)) {
         return;
     }

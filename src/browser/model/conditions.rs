@@ -17,15 +17,14 @@ use crate::wire::browse::FrameKind;
 use crate::{BrowserRole, ListKind};
 use std::sync::Arc;
 use winstorm_base::keyword_of;
+use winstorm_language::diagnose::{Basis, Diagnostic};
+use winstorm_language::document::{Entry, Item, Span, Table, Toml};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::key;
 use winstorm_language::{Keys, Spanned, Value};
-use winstorm_scenario::Offenders;
-use winstorm_scenario::diagnose::{Basis, Diagnostic};
-use winstorm_scenario::document::{Entry, Item, Span, Table, Toml};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::key;
 use winstorm_scenario::serving::{Isolated, is_isolated};
 use winstorm_scenario::{
-    Condition, ConditionEvaluation, DependsOnHistory, IntervalCondition, Keyword, Plan,
+    Condition, ConditionEvaluation, DependsOnHistory, IntervalCondition, Keyword, Offenders, Plan,
     PlanBuilder, View, amounts, hosts_by_name, keyword, table_keyword,
 };
 use winstorm_sim::{HostEventKind, HostId, HostState};

@@ -13,14 +13,14 @@ use crate::{
 use std::sync::Arc;
 use winstorm_base::EnumNames;
 use winstorm_language::Keys;
+use winstorm_language::document::Span;
+use winstorm_language::grammar::ContributedKeys;
 use winstorm_netbios::nbt::model::client_config::needs_netbt;
 use winstorm_netbios::nbt::model::plan::{AdditionalNames, NbtPlanExt};
 use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment};
 use winstorm_netbios::nbt::{NameUse, Role};
 use winstorm_registry::Registry;
 use winstorm_registry::services::browser::READS;
-use winstorm_scenario::document::Span;
-use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::{
     Assumption, EntityKind, ExplainSections, HostProfile, HostTarget, IdleService, KeywordMatch,
     MemoryUse, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, ServiceDescription,
@@ -221,14 +221,15 @@ fn plan_names(plan: &mut WorldPlan, host: HostId) {
     }
 }
 
-/// Returns the profiles whose values the reference shows as defaults.
-pub(super) fn default_profiles() -> Vec<(&'static str, BrowserProfile)> {
-    let mut profiles =
-        HostProfile::map_all(|_, host| Some(profile_of(host, DomainRole::Workstation)));
-    let nt40 = |role| profile_of(HostProfile::Nt40 { sp: 6 }, role);
-    profiles.push(("nt40 in a server role", nt40(DomainRole::Server)));
-    profiles.push(("nt40 as a domain controller", nt40(DomainRole::BackupController)));
-    profiles
+impl winstorm_language::ProfileDefaults for BrowserProfile {
+    fn defaults() -> Vec<(&'static str, BrowserProfile)> {
+        let mut profiles =
+            HostProfile::map_all(|_, host| Some(profile_of(host, DomainRole::Workstation)));
+        let nt40 = |role| profile_of(HostProfile::Nt40 { sp: 6 }, role);
+        profiles.push(("nt40 in a server role", nt40(DomainRole::Server)));
+        profiles.push(("nt40 as a domain controller", nt40(DomainRole::BackupController)));
+        profiles
+    }
 }
 
 fn profile_of(host: HostProfile, role: DomainRole) -> BrowserProfile {

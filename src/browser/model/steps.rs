@@ -8,10 +8,10 @@ use crate::wire::browse::{RESET_CLEAR_ALL, RESET_STOP_MASTER};
 use crate::{BrowserInput, BrowserRole, ListKind};
 use winstorm_base::RngStream;
 use winstorm_language::Keys;
+use winstorm_language::document::{Item, Table};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::key;
 use winstorm_language::parameters::keyword_enum;
-use winstorm_scenario::document::{Item, Table};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::key;
 use winstorm_scenario::{
     ActionContext, Keyword, NextWork, PaceKeys, PlanBuilder, Probe, ProbeSource, Step, WorkPace,
     Workload, keyword, table_keyword, unavailable_reason,

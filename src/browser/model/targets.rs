@@ -7,9 +7,9 @@ use super::service::browser_statuses;
 use crate::BrowserRole;
 use std::sync::Arc;
 use winstorm_language::Keys;
+use winstorm_language::document::{Item, Span, Toml, text_node};
 use winstorm_netbios::nbt::model::client_config::read_domain;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
-use winstorm_scenario::document::{Item, Span, Toml, text_node};
 use winstorm_scenario::{
     DynamicTarget, HostTarget, KeywordMatch, PlanBuilder, Reported, Selection,
 };

@@ -22,15 +22,15 @@ use super::storage::own_path;
 use super::{ClusterHost, ClusterProtocolEvent, ClusterSite, ClusterWorld, ClusteredHost};
 use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
 use winstorm_base::SortedSet;
-use winstorm_language::{Keys, Spanned};
+use winstorm_language::document::{Entry, Item, Span, Table};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::{Kind, key};
+use winstorm_language::{Keys, Spanned, values};
 use winstorm_registry::{Caller, EVERYONE, KeyPath};
-use winstorm_scenario::document::{Entry, Item, Span, Table};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::serving::{Hung, is_unreachable};
 use winstorm_scenario::{
     Condition, CountRange, DependsOnHistory, Keyword, Offenders, PlanBuilder, View, amounts,
-    hosts_by_name, keyword, table_keyword, values,
+    hosts_by_name, keyword, table_keyword,
 };
 use winstorm_sim::{Host, HostEventKind, HostId, HostState, World};
 

@@ -12,12 +12,12 @@ use crate::{
     ClusterVersion, Control, DbChange, DbData, GroupId, ResourceConfig, ResourceId, ResourceKind,
 };
 use winstorm_base::keyword_of;
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Item, Span, Table, Toml};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::key;
 use winstorm_language::{Keys, Spanned};
 use winstorm_registry::Value as Data;
-use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::{Item, Span, Table, Toml};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::key;
 use winstorm_scenario::{Keyword, PlanBuilder, Step, amounts, data_of, keyword, value_name};
 
 pub(super) const CREATE_RESOURCE: Keyword<Step> = keyword(

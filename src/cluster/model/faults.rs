@@ -12,10 +12,10 @@ use super::{ClusterHost, ClusterWorld};
 use crate::DiskId;
 use winstorm_base::{ActorId, Odds, SortedMap};
 use winstorm_language::Keys;
+use winstorm_language::document::Item;
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::{Kind, key};
 use winstorm_language::parameters::keyword_enum;
-use winstorm_scenario::document::Item;
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::{
     ActionContext, DiskImpairment, Fault, HostTarget, Keyword, Occurrence, PlanBuilder, Selection,
     Undo, keyword, off_already,

@@ -5,14 +5,12 @@ use super::lowering::resources::ResourceType;
 use crate::{ClusterProfile, NetworkRole, RestartAction};
 use std::net::Ipv4Addr;
 use winstorm_base::{DurationRange, SimDuration};
-use winstorm_language::parameters::keyword_enum;
+use winstorm_language::document::{Item, Table};
+use winstorm_language::grammar::ContributedKeys;
+use winstorm_language::parameters::{EnumKind, keyword_enum};
+use winstorm_language::tables::{DiskKeys, ScenarioKeys};
 use winstorm_language::{Keys, Overrides, Spanned};
-use winstorm_netbios::wins::model::keywords::SERVER;
-use winstorm_scenario::document::{Item, Table};
-use winstorm_scenario::grammar::ContributedKeys;
-use winstorm_scenario::language::DISK_PARAMETERS;
-use winstorm_scenario::parameters::EnumKind;
-use winstorm_sim::disk::DiskParams;
+use winstorm_netbios::wins::model::keywords::ServerKeys;
 
 /// The names of the Windows versions that a cluster can emulate.
 pub(crate) const CLUSTER_PROFILES: &[&str] = &[
@@ -24,7 +22,7 @@ pub(crate) const CLUSTER_PROFILES: &[&str] = &[
 pub(super) static KEYS: &[ContributedKeys] = &[
     ContributedKeys {
         to: "a scenario",
-        after: "router", // TODO(55)
+        after: ScenarioKeys::ROUTER,
         keys: ClusterScenarioKeys::KEYS,
     },
     ContributedKeys { to: "a service", after: "", keys: ClusterServiceKeys::KEYS },
@@ -119,18 +117,7 @@ pub(crate) struct SharedDiskKeys<'a> {
     #[key(default = false)]
     pub dirty: bool,
     #[key(flatten)]
-    pub platter: PlatterKeys,
-}
-
-// TODO(55): replace by `DiskKeys`.
-pub(crate) struct PlatterKeys(pub DiskParams);
-
-impl Keys<'_> for PlatterKeys {
-    const KEYS: &'static [winstorm_scenario::grammar::Key] = DISK_PARAMETERS.keys;
-
-    fn read(table: &Table) -> Self {
-        PlatterKeys(DISK_PARAMETERS.read(Some(table), DiskParams::default()))
-    }
+    pub platter: DiskKeys,
 }
 
 #[derive(Keys)]
@@ -245,8 +232,8 @@ pub(crate) struct PropertyKeys<'a> {
     /// `backup` folder in `database_path`.
     pub backup_path: Spanned<'a, Option<&'a str>>,
     /// The server settings of a `wins` resource. Default: the default settings of a WINS server.
-    #[key(kind = Table(&SERVER))]
-    pub server: &'a Table, // TODO(55): the `SPEC` that replaces `SERVER`
+    #[key(kind = Table(ServerKeys::SPEC))]
+    pub server: &'a Table,
 }
 
 /// The key with which a step or a condition names the cluster that it applies to.

@@ -12,8 +12,8 @@ use super::{ClusterWorld, invariant};
 use crate::{GroupId, NodeId, ResourceId};
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_language::document::{Item, Span, Table};
 use winstorm_language::{Keys, Spanned};
-use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::metrics::{Excuse, Violation};
 use winstorm_scenario::{
     Bounds, Condition, ConditionEvaluation, CountRange, IntervalCondition, InvariantLog,

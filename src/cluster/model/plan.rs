@@ -150,7 +150,7 @@ impl ClusterPlan {
         };
         let group = &self.config.groups[usize::from(resource.group.0)];
         let [cluster, group, resource] = [&self.name, &group.name, &resource.name]
-            .map(|name| winstorm_scenario::document::quoted_key(name));
+            .map(|name| winstorm_language::document::quoted_key(name));
         format!("cluster.{cluster}.group.{group}.resource.{resource}.server")
     }
 

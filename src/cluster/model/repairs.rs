@@ -14,13 +14,13 @@ use super::{ClusterHost, ClusterSite, ClusterWorld};
 use crate::model::lowering::refs::{cluster_named, disk_named, one_cluster, resource_named};
 use crate::model::lowering::{signature_in, start_switches};
 use crate::{CLUSDB, ClusterNode, DiskId, ResourceId, quorum};
+use winstorm_language::diagnose::{Diagnostic, nearest};
+use winstorm_language::document::{Entry, Item, Span, Table};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::{Kind, key};
 use winstorm_language::parameters::keyword_enum;
 use winstorm_language::{Keys, Spanned};
 use winstorm_registry::KeyPath;
-use winstorm_scenario::diagnose::{Diagnostic, nearest};
-use winstorm_scenario::document::{Entry, Item, Span, Table};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::{
     ActionContext, DurationRange, HostTarget, Keyword, PlanBuilder, Selection, Step, amounts,
     keyword, table_keyword, unavailable_reason,

@@ -9,10 +9,10 @@ use crate::model::lowering::servers::{check_ineffective_cluster_settings, cluste
 use crate::model::lowering::{read_clusters, reserve_virtual_addresses};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_language::document::{Item, Span, text_node};
+use winstorm_language::grammar::ContributedKeys;
 use winstorm_netbios::nameserver::model::install_clustered_wins;
 use winstorm_netbios::wins::model::plan::wins_install;
-use winstorm_scenario::document::{Item, Span, text_node};
-use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{
     Describer, DiskImpairment, EntityKind, ExplainSections, Fault, HostTarget, KeywordMatch, Plan,

@@ -12,11 +12,11 @@ use super::{ClusterSite, ClusterWorld, configuration};
 use crate::{ClusterNode, Control, GroupId, NodeId, QuorumKind, ResourceId, ResourceState};
 use std::sync::Arc;
 use winstorm_language::Keys;
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Entry, Item, Span, Table};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::key;
 use winstorm_registry::KeyPath;
-use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::{Entry, Item, Span, Table};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::key;
 use winstorm_scenario::{
     ActionContext, EffectCheck, Keyword, PlanBuilder, Step, amounts, keyword, table_keyword,
 };

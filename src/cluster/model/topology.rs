@@ -7,9 +7,9 @@ use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use super::steps::AddedKey;
 use crate::{Database, DiskId, GroupId, ResourceKind};
 use winstorm_base::{ActorId, SortedSet};
+use winstorm_language::document::quoted;
 use winstorm_registry::KeyPath;
 use winstorm_scenario::Plan;
-use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::{
     CompositePart, EntryKind, Equipment, HostComposite, OfferedAction, Topology,
 };

@@ -6,9 +6,10 @@ use crate::{ConfigError, Options, ScopeConfig, ScopeSubnet};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Span, Table};
+use winstorm_language::tables::HostKeys;
 use winstorm_registry::services::dhcp;
-use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::{
     Assumption, EntryDescription, HostProfile, IdleService, MemoryUse, NeedsFixedAddress, Plan,
     PlanBuilder, ReadPass, Setup, WorldPlan,
@@ -152,7 +153,7 @@ fn static_address_conflicts(
     let (mut found, clients) = (Vec::new(), by_host::<ClientFact>(&builder.plan));
     for (host, table) in builder.first_hosts() {
         let Some(ClientFact(span)) = clients.get(&host) else { continue };
-        let address = table.get("address"); // TODO(55)
+        let address = table.get(HostKeys::ADDRESS);
         if let Some(node) = address {
             let diagnostic =
                 Diagnostic::new(node.span, "a host cannot have both `address` and `dhcp`");

@@ -13,14 +13,14 @@ use crate::{
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedSet};
-use winstorm_language::{Keys, Spanned};
-use winstorm_scenario::document::{Entry, Item, Span, Table, Toml};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::key;
-use winstorm_scenario::parameters::keyword_enum;
+use winstorm_language::document::{Entry, Item, Span, Table, Toml};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::key;
+use winstorm_language::parameters::keyword_enum;
+use winstorm_language::{Keys, Spanned, values};
 use winstorm_scenario::{
     HostProfile, InstalledService, Keyword, PlanBuilder, PropagationDelay, RelaysRequests, Step,
-    keyword, values,
+    keyword,
 };
 use winstorm_sim::{HostContext, HostId};
 use winstorm_wire::name_service::NodeType;

@@ -5,10 +5,10 @@
 
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedSet};
+use winstorm_language::document::Item;
+use winstorm_language::parameters::keyword_enum;
 use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::PlanBuilder;
-use winstorm_scenario::document::Item;
-use winstorm_scenario::parameters::keyword_enum;
 use winstorm_wire::name_service::NodeType;
 
 /// The kind of place at which an option is set, from the widest to the narrowest.

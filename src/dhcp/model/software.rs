@@ -1,6 +1,6 @@
 //! The values of the key `dhcp_server.software`.
 
-use winstorm_scenario::parameters::keyword_enum;
+use winstorm_language::parameters::keyword_enum;
 
 /// The program of the real server that a simulated DHCP server stands for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -4,12 +4,12 @@ use super::keywords::DnsHostKeys;
 use crate::{DnsName, NameSource, ResolverConfig, ResolverProfile, SourceOrder};
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Item, Span};
+use winstorm_language::grammar::Kind;
+use winstorm_language::parameters::keyword_enum;
 use winstorm_language::{Keys, Overrides, Spanned, Value};
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
-use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::{Item, Span};
-use winstorm_scenario::grammar::Kind;
-use winstorm_scenario::parameters::keyword_enum;
 use winstorm_scenario::{HostProfile, PlanBuilder};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -114,8 +114,8 @@ pub(super) fn read_resolver(
     }
     // Naming a multicast source in a lookup order enables it, unless its own key is set.
     let enables = |key, source| keys.parameters.entry(key).is_none() && named.contains(&source);
-    profile.llmnr |= enables("llmnr", NameSource::Llmnr); // TODO(55)
-    profile.mdns |= enables("mdns", NameSource::Mdns); // TODO(55)
+    profile.llmnr |= enables(ResolverProfile::LLMNR, NameSource::Llmnr);
+    profile.mdns |= enables(ResolverProfile::MDNS, NameSource::Mdns);
     let mut name = |node: &Item| dns_name(builder, node.text()?, node.span);
     let config = ResolverConfig {
         domain: keys.domain.item().and_then(&mut name),
@@ -190,11 +190,11 @@ fn warn_unused_resolver_keys(
         let need_server = [
             keys.domain.entry,
             keys.search.entry,
-            parameters.entry("head_start"),           // TODO(55)
-            parameters.entry("cache_life"),           // TODO(55)
-            parameters.entry("negative_cache_life"),  // TODO(55)
-            parameters.entry("server_priority_life"), // TODO(55)
-            parameters.entry("asks_bare_name"),       // TODO(55)
+            parameters.entry(ResolverProfile::HEAD_START),
+            parameters.entry(ResolverProfile::CACHE_LIFE),
+            parameters.entry(ResolverProfile::NEGATIVE_CACHE_LIFE),
+            parameters.entry(ResolverProfile::SERVER_PRIORITY_LIFE),
+            parameters.entry(ResolverProfile::ASKS_BARE_NAME),
         ];
         for entry in need_server {
             builder.warn_no_effect(entry, "the host has no DNS server");
@@ -208,15 +208,19 @@ fn warn_unused_resolver_keys(
         );
     }
     if !has_lease && domain.is_none() && profile.register {
-        builder.warn_no_effect(parameters.entry("register"), "the host has no `domain`"); // TODO(55)
+        builder.warn_no_effect(
+            parameters.entry(ResolverProfile::REGISTER),
+            "the host has no `domain`",
+        );
     }
     if !search.is_empty() {
-        builder.warn_no_effect(parameters.entry("devolution"), "`search` overrides it"); // TODO(55)
+        builder
+            .warn_no_effect(parameters.entry(ResolverProfile::DEVOLUTION), "`search` overrides it");
     }
     if !profile.llmnr && !profile.mdns {
         let why = "the host uses neither LLMNR nor mDNS";
-        builder.warn_no_effect(parameters.entry("multicast_tries"), why); // TODO(55)
-        builder.warn_no_effect(parameters.entry("multicast_timeout"), why); // TODO(55)
+        builder.warn_no_effect(parameters.entry(ResolverProfile::MULTICAST_TRIES), why);
+        builder.warn_no_effect(parameters.entry(ResolverProfile::MULTICAST_TIMEOUT), why);
     }
 }
 

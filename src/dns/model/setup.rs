@@ -13,9 +13,9 @@ use winstorm_base::figures::pluralize;
 use winstorm_base::{SortedMap, keyword_of};
 use winstorm_language::Keys;
 use winstorm_language::document::Toml;
+use winstorm_language::grammar::ContributedKeys;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::possible_holders::Assignee;
-use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::{
     Describer, ExplainSections, MemoryUse, Plan, PlanBuilder, ReadPass, ServiceDescription,
     ServiceRole, Setup, WorldBuilder, WorldPlan,

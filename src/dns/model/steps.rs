@@ -2,7 +2,7 @@
 
 use super::client::ResolverService;
 use super::zones::SET_ZONE;
-use winstorm_scenario::grammar::{Kind, key};
+use winstorm_language::grammar::{Kind, key};
 use winstorm_scenario::{Keyword, Step, keyword, unavailable_reason};
 
 pub(super) static STEPS: &[Keyword<Step>] = &[

@@ -8,10 +8,10 @@ use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SortedMap, SortedSet, keyword_of};
+use winstorm_language::document::{Item, Span, Table};
+use winstorm_language::grammar::{Kind, key};
 use winstorm_language::{Keys, Spanned};
 use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment, NetbiosAlias};
-use winstorm_scenario::document::{Item, Span, Table};
-use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::{
     Diagnostic, HostProfile, Keyword, PlanBuilder, Step, WorldPlan, table_keyword,
     unavailable_reason,

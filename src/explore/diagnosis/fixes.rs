@@ -9,8 +9,8 @@ use crate::run::RunOptions;
 use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SortedSet, sort_by_key};
-use winstorm_scenario::document::{Item, Toml, write_value};
-use winstorm_scenario::language::{HostKeys, ScenarioKeys, ServiceKeys};
+use winstorm_language::document::{Item, Toml, write_value};
+use winstorm_language::tables::{HostKeys, ScenarioKeys, ServiceKeys};
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
 use winstorm_scenario::metrics::lookups::{FAILED, SUCCESS};
 use winstorm_scenario::metrics::{

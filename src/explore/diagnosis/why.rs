@@ -14,7 +14,7 @@ use crate::run::RunOptions;
 use std::cmp::Reverse;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
-use winstorm_scenario::language::ScenarioKeys;
+use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::{
     Cause, CauseKind, Explanation, Findings, IncidentKind, Note, Origin, Reason, Verdict, Violation,
 };

@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_language::Keys;
-use winstorm_scenario::document::override_value;
-use winstorm_scenario::grammar::Kind;
-use winstorm_scenario::language::{
+use winstorm_language::document::override_value;
+use winstorm_language::grammar::Kind;
+use winstorm_language::tables::{
     ExpectKindKeys, FaultKeys, ImpactKeys, ScenarioKeys, StepLabelKey, SwarmKeys,
 };
 use winstorm_scenario::metrics::search::{AddedFault, Reproduction};

@@ -4,7 +4,7 @@ use super::baseline::Document;
 use crate::firing::Firing;
 use crate::shrink::exactly;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::document::quoted;
+use winstorm_language::document::quoted;
 use winstorm_scenario::metrics::Equipment;
 use winstorm_scenario::metrics::search::AddedFault;
 use winstorm_scenario::{Boots, FailureDomain, Plan, amounts, ordinal};

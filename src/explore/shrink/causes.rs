@@ -3,7 +3,7 @@
 use super::cuts::hosts_of;
 use super::node::ScenarioNode;
 use winstorm_base::SortedSet;
-use winstorm_scenario::language::{HostKeys, ScenarioKeys};
+use winstorm_language::tables::{HostKeys, ScenarioKeys};
 use winstorm_scenario::metrics::failures::role_of;
 use winstorm_scenario::metrics::{Cause, Findings, Origin};
 

@@ -8,9 +8,9 @@ use super::layout::inline;
 use super::node::{NodeForm, NodePath, ScenarioNode};
 use super::times::action_paths;
 use winstorm_base::SortedSet;
-use winstorm_scenario::expand::expand;
-use winstorm_scenario::grammar::Kind;
-use winstorm_scenario::language::{ExpectKeys, FaultKeys, HostKeys, ScenarioKeys};
+use winstorm_language::expand::expand;
+use winstorm_language::grammar::Kind;
+use winstorm_language::tables::{ExpectKeys, FaultKeys, HostKeys, ScenarioKeys};
 
 /// The maximum number of pieces into which the shrinker splits a list when it tries to remove one
 /// piece at a time. If a failure needs thousands of items, removing a single one is not worth the

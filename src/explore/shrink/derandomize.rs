@@ -10,14 +10,13 @@ use super::node::{NodeForm, NodePath, ScenarioNode};
 use super::times::{ends_of, exactly, grain_within, shift, time_at, time_form};
 use std::sync::Arc;
 use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime, sort_by_key};
-use winstorm_scenario::Plan;
-use winstorm_scenario::document::override_value;
-use winstorm_scenario::grammar::Kind;
-use winstorm_scenario::language::{
+use winstorm_language::document::override_value;
+use winstorm_language::grammar::Kind;
+use winstorm_language::tables::{
     FaultKeys, HostKeys, MediumKeys, ScenarioKeys, SwarmKeys, WhenKey,
 };
 use winstorm_scenario::metrics::definition::slug;
-use winstorm_scenario::{Boot, DrawnFault, Selection, WorkloadAction, WorkloadRef};
+use winstorm_scenario::{Boot, DrawnFault, Plan, Selection, WorkloadAction, WorkloadRef};
 
 /// The maximum number of fault occurrences that the shrinker writes out as individual entries. If a
 /// run has more, their total number matters rather than any single occurrence.

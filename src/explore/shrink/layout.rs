@@ -5,8 +5,8 @@
 
 use super::node::{NodeForm, ScenarioNode};
 use winstorm_base::sort_by_key;
-use winstorm_scenario::document::{is_literal, quoted, quoted_key};
-use winstorm_scenario::language::ScenarioKeys;
+use winstorm_language::document::{is_literal, quoted, quoted_key};
+use winstorm_language::tables::ScenarioKeys;
 
 /// The maximum line length, unless a single value is longer.
 pub(crate) const COLUMNS_MAX: usize = 110;

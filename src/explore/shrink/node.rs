@@ -2,9 +2,9 @@
 //! control scenario differs there.
 
 use std::sync::Arc;
-use winstorm_scenario::document::{Item, Table, Toml, write_value};
-use winstorm_scenario::grammar::{Kind, Vocabulary};
-use winstorm_scenario::language::{EACH_OF, ScenarioKeys};
+use winstorm_language::document::{Item, Table, Toml, write_value};
+use winstorm_language::grammar::{Kind, Vocabulary};
+use winstorm_language::tables::{EACH_OF, ScenarioKeys};
 use winstorm_scenario::{Span, bundle_members};
 
 /// The keys of the lists of timed actions.

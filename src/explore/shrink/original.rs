@@ -9,13 +9,12 @@ use super::trial::{ControlRun, Rejection, Trial};
 use crate::fingerprint::Fingerprint;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::ConditionEvaluation::Metric;
-use winstorm_scenario::grammar::Kind;
-use winstorm_scenario::language::{
+use winstorm_language::grammar::Kind;
+use winstorm_language::tables::{
     BackgroundKey, FaultEntryKeys, ScenarioKeys, StepEntryKeys, WorkloadKeys,
 };
-use winstorm_scenario::metrics::CauseKind;
-use winstorm_scenario::metrics::{ExpectationResult, RunResult};
+use winstorm_scenario::ConditionEvaluation::Metric;
+use winstorm_scenario::metrics::{CauseKind, ExpectationResult, RunResult};
 use winstorm_scenario::{DrawnActions, ExpectKind, Plan, SMALL, SweepPlan};
 
 /// The key under which every protocol lists the bugs that can be injected into it.

@@ -6,10 +6,11 @@
 use super::layout::toml_of;
 use super::node::{NodeForm, NodePath, ScenarioNode};
 use std::path::Path;
-use winstorm_scenario::document::{Item, Toml};
-use winstorm_scenario::language::ScenarioKeys;
+use winstorm_language::document;
+use winstorm_language::document::{Item, Toml};
+use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::Note;
-use winstorm_scenario::{Diagnostics, Loader, Plan, Span, document};
+use winstorm_scenario::{Diagnostics, Loader, Plan, Span};
 
 /// The maximum number of repair rounds. Each round may reveal new errors.
 const ROUNDS_MAX: usize = 12;

@@ -25,8 +25,8 @@ use crate::pool::in_order;
 use std::cell::LazyCell;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::Plan;
-use winstorm_scenario::language::ScenarioKeys;
 use winstorm_scenario::metrics::{Cause, ExpectationResult, RunResult};
 
 /// The percentage of the shrinking budget by which the first phase, which makes the scenario small,

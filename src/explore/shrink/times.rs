@@ -3,10 +3,10 @@
 use super::candidate::{Candidate, Counterexample, PropertyKind};
 use super::node::{ACTION_LISTS, NodeForm, NodePath, ScenarioNode};
 use winstorm_base::{RngStream, SimDuration, SimTime, sort_by_key};
+use winstorm_language::grammar::Kind;
+use winstorm_language::tables::{FaultKeys, ScenarioKeys};
+use winstorm_language::values;
 use winstorm_scenario::amounts;
-use winstorm_scenario::grammar::Kind;
-use winstorm_scenario::language::{FaultKeys, ScenarioKeys};
-use winstorm_scenario::values;
 
 // All times in this module are in nanoseconds.
 const MILLI: u64 = SimDuration::from_millis(1).0;

@@ -15,7 +15,7 @@ use crate::run::{RunOptions, run};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::language::{ExpectKeys, ScenarioKeys};
+use winstorm_language::tables::{ExpectKeys, ScenarioKeys};
 use winstorm_scenario::metrics::{CauseKind, ExpectationResult, Findings, RunResult, Verdict};
 use winstorm_scenario::{Boot, Boots, DrawnActions, PerformsLookups, Plan, Step, Undo};
 

@@ -3,6 +3,7 @@
 use super::Configuration;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, sorted_by_key};
+use winstorm_dhcp::model::keys::SERVER_KEY;
 use winstorm_dhcp::model::replace_server;
 use winstorm_dhcp::{AddressRange, DhcpConfig, OptionCode, Options, ScopeConfig, ScopeSubnet};
 
@@ -30,7 +31,7 @@ pub(super) fn dhcpd(config: &mut Configuration<'_, '_>) {
     let file = config.own_file.clone();
     let own_lines = config.own_lines.clone();
     let is_pair = config.entry.keys.members.is_present();
-    let has_server = config.entry.host.get("dhcp_server").is_some(); // TODO(55)
+    let has_server = config.entry.host.get(SERVER_KEY).is_some();
     let (failover_lines, other_lines): (Vec<_>, Vec<_>) = own_lines.lines().partition(|line| {
         is_pair && FAILOVER_STATEMENTS.iter().any(|name| line.trim_start().starts_with(name))
     });

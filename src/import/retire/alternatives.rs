@@ -3,11 +3,13 @@
 use super::baseline::{Baseline, Pair, baseline};
 use super::changes::Changes;
 use super::rollout::client_settings;
+use super::site::guesses_path;
 use super::site::{Site, host_path};
 use winstorm_base::{SortedMap, SortedSet, unique_in_order};
 use winstorm_dhcp::model::keys::{ScopeKeys, ServerKeys, server_key};
+use winstorm_language::document::{Entry, Item, Toml, override_value, write_value};
+use winstorm_language::tables::GuessKeys;
 use winstorm_scenario::Plan;
-use winstorm_scenario::document::{Entry, Item, Toml, override_value, write_value};
 use winstorm_scenario::metrics::impact::Impact;
 
 /// An alternative of a guess, or a combination of alternatives.
@@ -77,7 +79,7 @@ pub(super) fn guesses_override(
     others: &[(&Alternative, Site)],
     changes: &Changes,
 ) -> Option<String> {
-    let mut guesses = base.source.get("impact.guess")?.clone(); // TODO(55)
+    let mut guesses = base.source.get(&guesses_path())?.clone();
     let common = SortedSet::from_iter(client_settings(likeliest, changes));
     for (alternative, site) in others {
         let &[(guess, index)] = &alternative.chosen[..] else { continue };
@@ -105,6 +107,7 @@ fn entries_of(guesses: &mut Item, guess: usize, index: usize) -> Option<&mut Vec
         if let Toml::Table(table) = &mut item.value { Some(&mut table.entries) } else { None }
     }
     let Toml::List(all) = &mut guesses.value else { return None };
-    let alternatives = entries(all.get_mut(guess)?)?.iter_mut().find(|it| it.key == "alternatives"); // TODO(55)
+    let alternatives =
+        entries(all.get_mut(guess)?)?.iter_mut().find(|it| it.key == GuessKeys::ALTERNATIVES);
     entries(&mut entries(&mut alternatives?.node)?.get_mut(index)?.node)
 }

@@ -6,14 +6,16 @@ use super::commands::{Script, Shell, dns, hosts, join};
 use super::dhcp_steps::dhcp_steps;
 use super::placeholders::manual_step;
 use super::rollout::{by_host, search_list, servers_of};
+use super::site::nbt_key;
 use super::site::{Host, Site};
 use serde::Serialize;
 use winstorm_base::figures::{abbreviate_list, duration};
 use winstorm_base::{SimDuration, SortedMap, sort_by_key, unique_in_order};
 use winstorm_dns::DnsSoftware;
 use winstorm_dns::model::plan::DnsPlanExt;
+use winstorm_language::document::Toml;
+use winstorm_netbios::nbt::NbtProfile;
 use winstorm_scenario::HostProfile;
-use winstorm_scenario::document::Toml;
 
 /// The time after which monthly jobs have run.
 const MONTH: SimDuration = SimDuration::from_days(31);
@@ -333,7 +335,7 @@ fn host_steps(
                 false => ("hosts", hosts::add_hosts_lines(host, &lines)),
             };
             let names = abbreviate_list(unique_in_order(names.into_iter()));
-            let uses = site.setting(id, "nbt.uses_lmhosts"); // TODO(55)
+            let uses = site.setting(id, &nbt_key(NbtProfile::USES_LMHOSTS));
             if is_lmhosts
                 && !host.is_samba()
                 && uses.is_some_and(|it| matches!(it.value, Toml::Switch(false)))

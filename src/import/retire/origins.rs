@@ -3,7 +3,7 @@
 use crate::facts::{OptionFacts, OptionSyntax, Origin};
 use std::net::Ipv4Addr;
 use winstorm_dhcp::model::OriginKeys;
-use winstorm_scenario::document::Item;
+use winstorm_language::document::Item;
 
 /// An entry of `dhcp_server.origins`.
 pub(super) struct Statement {

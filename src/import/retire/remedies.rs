@@ -13,8 +13,8 @@ use winstorm_base::{SortedMap, SortedSet};
 use winstorm_dns::model::DnsHostKeys;
 use winstorm_dns::model::plan::DnsPlanExt;
 use winstorm_dns::{CallerKind, DnsName, DnsSoftware, NameSource};
+use winstorm_language::document::Toml;
 use winstorm_scenario::HostProfile;
-use winstorm_scenario::document::Toml;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// Changes that restore a lookup only together.

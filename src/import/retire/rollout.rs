@@ -6,6 +6,7 @@
 use super::changes::{
     Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange, StatementChange,
 };
+use super::site::nbt_key;
 use super::site::{Goal, Host, Scope, Site, host_path};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of, unique_in_order};
@@ -13,11 +14,15 @@ use winstorm_dhcp::model::DhcpSoftware;
 use winstorm_dhcp::model::keys::{ScopeKeys, scope_key};
 use winstorm_dns::model::{ResolverKeys, resolver_key};
 use winstorm_dns::{NameSource, ResolverProfile};
-use winstorm_scenario::document::{
+use winstorm_language::Keys;
+use winstorm_language::document::{
     Entry, Item, Table, Toml, override_value, quoted, quoted_key, quoted_list, write_value,
 };
-use winstorm_scenario::expand::expand;
-use winstorm_scenario::parse_moment;
+use winstorm_language::expand::expand;
+use winstorm_language::tables::ScenarioKeys;
+use winstorm_language::tables::StepEntryKeys;
+use winstorm_netbios::nbt::NbtProfile;
+use winstorm_netbios::nbt::model::keywords::ClientKeys;
 use winstorm_wire::name_service::NodeType;
 
 const LEASE: SimDuration = SimDuration::from_mins(30);
@@ -270,12 +275,13 @@ pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<Stri
     let new = steps
         .iter()
         .map(|(after, it)| format!("{{ at = {}, {it} }}", time_text(goal.since + *after)));
-    let old = site.plan.source.get("step").map_or(&[][..], Item::items).iter().filter(|step| {
-        // TODO(55)
-        let at = step.keys().text("at").and_then(|it| parse_moment(it).ok()); // TODO(55)
-        at.is_some_and(|at| at < goal.since)
-            || REPLACED_STEPS.iter().all(|it| step.keys().get(it).is_none())
-    });
+    let old = site.plan.source.get(ScenarioKeys::STEP).map_or(&[][..], Item::items).iter().filter(
+        |step| {
+            let at = StepEntryKeys::read(step.keys()).at.value;
+            at.is_some_and(|at| at < goal.since)
+                || REPLACED_STEPS.iter().all(|it| step.keys().get(it).is_none())
+        },
+    );
     all.push(format!("step=[{}]", Vec::from_iter(old.map(write_value).chain(new)).join(", ")));
     all.extend(leases.into_iter().map(|(server, number)| {
         let path = host_path(server, &scope_key(number, ScopeKeys::LEASE));
@@ -323,8 +329,9 @@ pub(super) fn client_settings(site: &Site, changes: &Changes) -> Vec<ClientSetti
 
 fn client_overrides(site: &Site, changes: &Changes) -> Vec<String> {
     let all = client_settings(site, changes);
-    let Some(hosts) = site.plan.source.get("host").filter(|_| all.len() > OVERRIDES_MAX) else {
-        // TODO(55)
+    let Some(hosts) =
+        site.plan.source.get(ScenarioKeys::HOST).filter(|_| all.len() > OVERRIDES_MAX)
+    else {
         return all
             .iter()
             .map(|ClientSetting { entry, key, value }| format!("{}={value}", host_path(entry, key)))
@@ -372,7 +379,7 @@ fn host_settings(
             HostChange::DnsServers(all) => {
                 settings.push((resolver_key(ResolverKeys::SERVERS), quoted_list(all)))
             }
-            HostChange::HybridNode => settings.push(("nbt.node_type".into(), quoted("H"))), // TODO(55)
+            HostChange::HybridNode => settings.push((nbt_key(ClientKeys::NODE_TYPE), quoted("H"))),
             HostChange::SambaUsesDns => order.push(vec![NameSource::Sockets]),
             HostChange::Lmhosts(_, lines) => lmhosts.extend(lines.iter().cloned()),
             HostChange::HostsLine(name, address) => hosts.push(format!("{address} {name}")),
@@ -385,9 +392,8 @@ fn host_settings(
         if order.first() != Some(&first) {
             order.insert(0, first);
         }
-        if site.setting(id, "nbt.uses_lmhosts").is_some() {
-            // TODO(55)
-            settings.push(("nbt.uses_lmhosts".into(), "true".into())); // TODO(55)
+        if site.setting(id, &nbt_key(NbtProfile::USES_LMHOSTS)).is_some() {
+            settings.push((nbt_key(NbtProfile::USES_LMHOSTS), "true".into()));
         }
     }
     if old_order.is_some_and(|old| *old != order) {
@@ -398,15 +404,13 @@ fn host_settings(
         ));
     }
     for (key, lines) in
-        [("nbt.lmhosts".into(), lmhosts), (resolver_key(ResolverKeys::HOSTS_FILE), hosts)]
+        [(nbt_key(ClientKeys::LMHOSTS), lmhosts), (resolver_key(ResolverKeys::HOSTS_FILE), hosts)]
     {
-        // TODO(55)
         if lines.is_empty() {
             continue;
         }
         let old = match site.setting(id, &key) {
-            Some(Item { value: Toml::Text(file), .. }) if key == "nbt.lmhosts" => {
-                // TODO(55)
+            Some(Item { value: Toml::Text(file), .. }) if key == nbt_key(ClientKeys::LMHOSTS) => {
                 vec![format!("#INCLUDE {file}")]
             }
             Some(list) => list.items().iter().filter_map(Item::text).map(String::from).collect(),

@@ -9,8 +9,11 @@ use super::baseline::{Baseline, Pair, Pairs, baseline, fill_gaps, has_gaps};
 use super::changes::{Change, Changes, HostChange};
 use super::remedies::{Advisor, Remedy};
 use super::rollout::{SETTLED_AFTER, complete, overrides, time_text};
+use super::site::guesses_path;
 use super::site::{Goal, Site};
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
+use winstorm_language::tables::HostKeys;
+use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::{HostProfile, Plan};
 use winstorm_wire::{CodePage, Suffix};
@@ -22,7 +25,8 @@ pub type Simulate<'a> = dyn FnMut(Plan) -> Result<Impact, String> + 'a;
 /// cause another pair to fail.
 const ROUNDS_MAX: usize = 8;
 /// The parts of a scenario that the fixed scenario omits, because they may refer to replaced steps.
-pub(super) const OMITTED: [&str; 4] = ["vary", "small", "expect", "kb"]; // TODO(55)
+pub(super) const OMITTED: [&str; 4] =
+    [ScenarioKeys::VARY, ScenarioKeys::SMALL, ScenarioKeys::EXPECT, ScenarioKeys::KB];
 
 /// The scenario under one set of assumptions, with the results that a fix must preserve.
 pub(super) struct Variant {
@@ -147,7 +151,8 @@ fn failing(baseline: &Baseline, pairs: &Pairs) -> SortedSet<Pair> {
 
 /// Loads `base` with `alternative`, and without the parts that only slow the search down.
 fn prepared(base: &Plan, goal: &Goal, alternative: &[String]) -> Result<Plan, String> {
-    let omitted = OMITTED.iter().chain(&["impact.guess"]); // TODO(55)
+    let guesses = guesses_path();
+    let omitted = OMITTED.into_iter().chain([guesses.as_str()]);
     let mut all = alternative.to_vec();
     all.extend(omitted.filter_map(|it| base.source.removal_of(it)));
     all.push(format!("impact.since={}", time_text(goal.since)));
@@ -184,9 +189,9 @@ fn netbios_keepers(
         }
     };
     add(&likeliest.site, &likeliest.baseline, None);
-    for other in
-        alternatives.iter().filter(|it| it.overrides.iter().any(|it| it.contains("profile")))
-    // TODO(55)
+    for other in alternatives
+        .iter()
+        .filter(|it| it.overrides.iter().any(|it| it.contains(HostKeys::PROFILE)))
     {
         // `cover` reports an alternative that does not load.
         let Ok(site) = prepared(base, goal, &other.overrides).map(Site::new) else { continue };

@@ -11,11 +11,17 @@ use winstorm_dhcp::model::keys::{SERVER_KEY, ScopeKeys, ServerKeys, server_key};
 use winstorm_dhcp::model::{DhcpSoftware, OriginKeys};
 use winstorm_dns::model::plan::DnsPlanExt;
 use winstorm_dns::{DnsName, DnsSoftware, ResolverConfig, Zone, ZoneData};
+use winstorm_language::document::Item;
+use winstorm_language::expand::{expand, matches};
+use winstorm_language::tables::ImpactKeys;
+use winstorm_language::tables::ScenarioKeys;
 use winstorm_language::{Keys, Value};
+use winstorm_netbios::nameserver::model::scenario::NetbiosKeys;
+use winstorm_netbios::nbt::model::keywords::ClientKeys;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::wins::StaticType;
+use winstorm_netbios::wins::model::keywords::StaticKeys;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
-use winstorm_scenario::document::Item;
-use winstorm_scenario::expand::{expand, matches};
 use winstorm_scenario::{HostProfile, Plan, path_of};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
@@ -40,7 +46,7 @@ pub(super) struct Goal {
 impl Goal {
     /// Reads the goal from the steps of `plan`. Returns `None` if the plan switches nothing off.
     pub(super) fn of(plan: &Plan) -> Option<Goal> {
-        let steps = plan.source.get("step").map_or(&[][..], Item::items); // TODO(55)
+        let steps = plan.source.get(ScenarioKeys::STEP).map_or(&[][..], Item::items);
         let last = |action: &str, id: &str| {
             let selects = |text: &str| {
                 matches(text, id)
@@ -150,7 +156,7 @@ pub(super) struct Site {
 
 /// Returns the path of `key` in the entry of the host `id`, as an override writes it.
 pub(super) fn host_path(id: &str, key: &str) -> String {
-    format!("{}.{key}", path_of(&["host".into(), id.into()])) // TODO(55)
+    format!("{}.{key}", path_of(&[ScenarioKeys::HOST.into(), id.into()]))
 }
 
 impl Site {
@@ -190,7 +196,7 @@ impl Site {
             let host = Host {
                 index,
                 profile,
-                is_p_node: is_windows && is_p_node(text("nbt.node_type")), // TODO(55)
+                is_p_node: is_windows && is_p_node(text(&nbt_key(ClientKeys::NODE_TYPE))),
                 is_appliance: is_windows && is_appliance,
                 subnet: plan.subnets[own.subnet.0 as usize].name.clone(),
                 address: Some(own.address).filter(|_| !own.obtains_address),
@@ -281,7 +287,8 @@ impl Site {
     /// Returns `true` if the host `id` does not register its computer name. An import writes a
     /// computer of unknown name in this way.
     pub(super) fn has_no_name(&self, id: &str) -> bool {
-        self.setting(id, "nbt.suffixes").is_some_and(|suffixes| suffixes.items().is_empty()) // TODO(55)
+        self.setting(id, &nbt_key(ClientKeys::SUFFIXES))
+            .is_some_and(|suffixes| suffixes.items().is_empty())
     }
 
     /// Returns the names for which a zone has another address than the computer of that name.
@@ -327,7 +334,10 @@ impl Site {
         });
         let listed = listed.flatten().filter_map(|&it| Some(self.plan.name_of(self.host_at(it)?)));
         let has_role = |id: &&str| {
-            matches!(self.setting(id, "nbt.role").and_then(Item::text), Some("pdc" | "bdc")) // TODO(55)
+            matches!(
+                self.setting(id, &nbt_key(ClientKeys::ROLE)).and_then(Item::text),
+                Some("pdc" | "bdc")
+            )
         };
         self.hosts.keys().map(String::as_str).filter(has_role).chain(listed).collect()
     }
@@ -360,7 +370,7 @@ impl Site {
         let mut all = SortedMap::new();
         let with_dhcp = !self.scopes.is_empty();
         for (id, host) in self.hosts.iter().filter(|it| with_dhcp && !retired.contains(it.0)) {
-            let suffixes = self.setting(id, "nbt.suffixes").map(Item::items); // TODO(55)
+            let suffixes = self.setting(id, &nbt_key(ClientKeys::SUFFIXES)).map(Item::items);
             let shares = suffixes.is_none_or(|all| all.iter().any(|it| it.text() == Some("20")));
             let address = host.address.filter(|address| !is_placeholder_address(address));
             if let Some(address) = address.filter(|_| shares && host.has_netbios) {
@@ -370,13 +380,18 @@ impl Site {
                 );
             }
         }
-        let statics = self.wins_servers.keys().filter_map(|id| self.setting(id, "wins.statics")); // TODO(55)
-        for mapping in statics.flat_map(Item::items).map(Item::keys) {
-            let name = mapping.text("name").unwrap_or_default(); // TODO(55)
+        let statics_key = format!(
+            "{}.{}",
+            NetbiosKeys::WINS,
+            winstorm_netbios::wins::model::keywords::ServerKeys::STATICS
+        );
+        let statics = self.wins_servers.keys().filter_map(|id| self.setting(id, &statics_key));
+        for mapping in statics.flat_map(Item::items).map(Item::keys).map(StaticKeys::read) {
+            let name = mapping.name.unwrap_or_default();
             let name = NetbiosName::parse_in(name, self.plan.code_page).ok().filter(is_host_name);
-            let addresses = mapping.items("addresses").iter(); // TODO(55)
+            let addresses = mapping.addresses.value.iter();
             let addresses = Vec::from_iter(addresses.filter_map(|it| it.text()?.parse().ok()));
-            let is_unique = matches!(mapping.text("kind"), None | Some("unique" | "multihomed")); // TODO(55)
+            let is_unique = matches!(mapping.kind, StaticType::Unique | StaticType::Multihomed);
             if let Some(name) = name.filter(|_| is_unique && !addresses.is_empty()) {
                 all.insert(name.text_in(self.plan.code_page).to_lowercase(), addresses);
             }
@@ -494,4 +509,14 @@ fn zones_of(plan: &Plan) -> Vec<HostedZone> {
         }
     }
     all
+}
+
+/// Returns the path of one of the [`ClientKeys`] within the entry of a host.
+pub(super) fn nbt_key(key: &str) -> String {
+    format!("{}.{key}", NetbiosKeys::NBT)
+}
+
+/// Returns the path of the list of guesses.
+pub(super) fn guesses_path() -> String {
+    format!("{}.{}", ScenarioKeys::IMPACT, ImpactKeys::GUESS)
 }

@@ -8,8 +8,8 @@ use crate::model::{ImportedHost, ImportedNetwork};
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
 use winstorm_base::figures::abbreviate_list;
+use winstorm_language::document::quoted_key;
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
-use winstorm_scenario::document::quoted_key;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
 

@@ -20,7 +20,7 @@ use page::{TomlWriter, toml_string};
 use plans::PlanTimes;
 pub(crate) use plans::fits_microsoft_dns;
 use winstorm_base::figures::{abbreviate_list, pluralize};
-use winstorm_scenario::document::quoted_key;
+use winstorm_language::document::quoted_key;
 use winstorm_wire::CodePage;
 
 /// Maximum number of items from each list of findings that the summary shows.

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::net::Ipv4Addr;
 use winstorm_base::text::{columns, wrap};
 use winstorm_base::{SimDuration, escape_controls};
-use winstorm_scenario::document::quoted;
+use winstorm_language::document::quoted;
 use winstorm_wire::{CodePage, NetbiosName};
 
 const COLUMNS: usize = 110;

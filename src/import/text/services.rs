@@ -10,8 +10,8 @@ use crate::model::{
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap, sorted_by_key};
+use winstorm_language::document::quoted_key;
 use winstorm_netbios::wins::NameKind;
-use winstorm_scenario::document::quoted_key;
 use winstorm_wire::{CodePage, Suffix};
 
 /// Settings that have no effect on a server without partners.

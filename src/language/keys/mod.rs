@@ -17,6 +17,7 @@ pub mod __derive {
     pub use super::declaration::{accepts_default, can_hold, concat, total_length};
     pub use super::table::{read_or_default, read_or_empty};
     pub use super::{Keys, Spanned, Value};
-    pub use crate::document::{Item, Table};
-    pub use crate::grammar::{Choice, Key, KeywordKind, Kind, Spec};
+    pub use crate::document::{Item, Table, Toml};
+    pub use crate::grammar::{Choice, Key, KeywordKind, Kind, Spec, key};
+    pub use crate::profile::{Parameter, Profile, kind_at, with_defaults};
 }

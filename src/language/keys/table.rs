@@ -1,7 +1,7 @@
 //! The trait of structs whose fields are the keys of a table.
 
 use super::value::Value;
-use crate::document::{Table, override_value};
+use crate::document::{Item, Span, Table, Toml};
 use crate::grammar::{Key, Kind};
 
 /// A struct whose fields are keys of a scenario table. Implement it with `#[derive(Keys)]`.
@@ -70,12 +70,12 @@ pub fn read_or_empty<'a, T: Value<'a> + Default>(table: &'a Table, name: &str, k
     }
 }
 
-/// Reads a field whose `default` is given as TOML.
+/// Reads a field that has a `default`.
 ///
 /// # Panics
 ///
 /// Panics if the default is needed and is not a value of `kind`.
-pub fn read_or_default<T>(table: &Table, name: &str, kind: &Kind, default: &str) -> T
+pub fn read_or_default<T>(table: &Table, name: &str, kind: &Kind, default: Toml) -> T
 where
     T: for<'a> Value<'a>,
 {
@@ -84,8 +84,8 @@ where
     {
         return value;
     }
-    match T::from_item(&override_value(0, 0, default), kind) {
+    match T::from_item(&Item { span: Span::default(), value: default }, kind) {
         Some(value) => value,
-        None => panic!("{default} is not a valid default for `{name}`"),
+        None => panic!("the default of `{name}` is not a valid value"),
     }
 }

@@ -9,9 +9,9 @@ use crate::chart::{Chart, ChartLine, Placement, SIZE};
 use crate::draw::{self, MARGIN, Plot, SOFT, TEXT, text};
 use crate::format::{capitalize, unique_in_order};
 use crate::ticks::{self, Tick};
+use winstorm_language::values::quantity;
 use winstorm_scenario::metrics::axis_label;
 use winstorm_scenario::metrics::sweep::Sweep;
-use winstorm_scenario::values::quantity;
 
 /// An axis is logarithmic if its middle value is less than this share of its highest.
 const CROWDED_SHARE: f64 = 0.15;

@@ -11,10 +11,10 @@ use winstorm_base::SortedMap;
 use winstorm_base::columnar::Cell::{
     self, Bins, Boolean, Double, Doubles, Floats, Integer, Null, Text,
 };
+use winstorm_language::values::quantity;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::distribution::edges;
 use winstorm_scenario::metrics::sweep::{Row, Sweep};
-use winstorm_scenario::values::quantity;
 
 /// The columns that every table begins with.
 const RUN: &str = "

@@ -2,8 +2,8 @@
 
 use super::intervals::Bounds;
 use std::str::FromStr;
+use winstorm_language::values::quantity;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::values::quantity;
 
 const SYNTAX: &str = "expected a metric and a signed change, such as 'failover.time>+10%', 'failover.time>+2s' or \
                       'lookup.success<-1%'";

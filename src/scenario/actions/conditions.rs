@@ -2,16 +2,16 @@
 
 use super::shared_keys::RegistryPathKeys;
 use crate::causes::ServiceRuns;
-use crate::document::{Item, Table};
 use crate::facts::DependsOnHistory;
-use crate::grammar::Kind::*;
-use crate::grammar::key;
 use crate::lower::{METRIC_KEYWORD, MetricKeys};
 use crate::metrics::catalogue;
 use crate::{
-    Condition, ConditionEvaluation, Edits, HostTarget, Keyword, Offenders, PlanBuilder,
-    Selection, View, amounts, data_of, first_mismatch, keyword, table_keyword, value_name,
+    Condition, ConditionEvaluation, Edits, HostTarget, Keyword, Offenders, PlanBuilder, Selection,
+    View, amounts, data_of, first_mismatch, keyword, table_keyword, value_name,
 };
+use winstorm_language::document::{Item, Table};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::key;
 use winstorm_language::{Keys, Spanned};
 use winstorm_registry::{KeyPath, Value as Data};
 use winstorm_sim::HostEventKind::{Down, Program, Registry, Up};
@@ -73,7 +73,6 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
         service_runs,
     ),
 ];
-
 
 #[derive(Keys)]
 #[keys(table = "a logged event")]

@@ -1,13 +1,12 @@
 //! The `invariants_hold` condition.
 
-use crate::amounts;
-use crate::document::{Entry, Item, Toml};
 use crate::invariant::RequestedInvariants;
 use crate::{
     Checking, Condition, ConditionEvaluation, IntervalCondition, Invariant, InvariantLog,
-    ObservesPackets, PlanBuilder, View,
+    ObservesPackets, PlanBuilder, View, amounts,
 };
 use winstorm_base::SimTime;
+use winstorm_language::document::{Entry, Item, Toml};
 
 /// The name that stands for all packet invariants.
 const PACKETS: &str = "packets";

@@ -1,14 +1,14 @@
 //! Steps that edit registries, as an administrator would with `regedit`.
 
 use super::shared_keys::{RegistryPathKeys, TargetKeys};
-use crate::document::Item;
-use crate::grammar::Kind::*;
-use crate::grammar::key;
 use crate::{
     Edits, HostTarget, Keyword, PlanBuilder, RegistryOrigin, RegistryValues, Step, data_of,
     known_key, table_keyword, unavailable_reason, value_name,
 };
 use winstorm_language::Keys;
+use winstorm_language::document::Item;
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::key;
 use winstorm_registry::services::SERVICES;
 use winstorm_registry::{KeyPath, Registry, RegistryError, Rights, SecurityDescriptor};
 

@@ -1,7 +1,7 @@
 //! The keys that several steps, faults and conditions have in common.
 
-use crate::document::Item;
 use winstorm_language::Keys;
+use winstorm_language::document::Item;
 
 #[derive(Keys)]
 pub(crate) struct TargetKeys<'a> {

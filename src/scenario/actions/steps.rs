@@ -1,11 +1,11 @@
 //! Steps that boot, shut down and move hosts.
 
-use crate::document::{Item, Table};
-use crate::grammar::Kind::*;
-use crate::grammar::key;
 use crate::lower::AddressOwner;
 use crate::{Boots, Keyword, Moves, PlanBuilder, Step, keyword, table_keyword, unavailable_reason};
 use std::net::Ipv4Addr;
+use winstorm_language::document::{Item, Table};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::key;
 use winstorm_language::{Keys, Spanned};
 use winstorm_sim::{HostId, HostState, World};
 

@@ -1,15 +1,15 @@
 //! Workloads that boot, shut down and move clients. Each host has its own random number stream.
 
-use crate::document::{Item, Table};
-use crate::grammar::Kind::*;
-use crate::grammar::key;
-use crate::parameters::keyword_enum;
 use crate::workload::Work;
 use crate::{
     Boot, Keyword, Moves, NextWork, PlanBuilder, Workload, WorkloadRef, amounts, table_keyword,
 };
 use std::ops;
 use winstorm_base::{DurationRange, RngStream, SimDuration, SimTime};
+use winstorm_language::document::{Item, Table};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::key;
+use winstorm_language::parameters::keyword_enum;
 use winstorm_language::{Keys, Spanned};
 use winstorm_sim::{HostState, StopKind};
 

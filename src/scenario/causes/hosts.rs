@@ -2,7 +2,6 @@
 
 use super::{network, services};
 use crate::amounts::{clock, drawn};
-use crate::language::HostKeys;
 use crate::metrics::{CauseKind, Origin};
 use crate::{
     Boot, CrashedService, HostOutage, HostUnavailable, Inquiry, MissingAddress, Occurrence, Port,
@@ -10,6 +9,7 @@ use crate::{
 };
 use std::any::Any;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_language::tables::HostKeys;
 use winstorm_sim::{HostId, HostState, StopKind};
 
 /// How long before a log entry about a peer the network is examined.

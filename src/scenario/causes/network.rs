@@ -4,12 +4,12 @@
 //! either was active at the end of the period in question or acted on packets during that period.
 
 use crate::amounts::{odds, time};
-use crate::document::{quoted, quoted_key};
-use crate::language::{MediumKeys, ScenarioKeys};
 use crate::metrics::CauseKind;
 use crate::{Inquiry, Occurrence, Plan, Port, Unreachable};
 use petgraph::unionfind::UnionFind;
 use winstorm_base::{ActorId, Odds, SimDuration};
+use winstorm_language::document::{quoted, quoted_key};
+use winstorm_language::tables::{MediumKeys, ScenarioKeys};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{
     Carrier, DropCause, Impairment, LinkId, RouterId, RuleEffect, RuleScope, SideMembers, SubnetId,

@@ -4,11 +4,11 @@ use crate::actions::{
     FailedService, MissingValue, UnstartedService, ValueTest, WantedData, running_offender, runs,
 };
 use crate::amounts::{between, clock, odds, time};
-use crate::document::quoted_key;
-use crate::language::ServiceKeys;
 use crate::metrics::CauseKind;
 use crate::{CrashedService, HostTarget, Inquiry, data_of};
 use winstorm_base::SimTime;
+use winstorm_language::document::quoted_key;
+use winstorm_language::tables::ServiceKeys;
 use winstorm_sim::{HostId, ProgramState, same_program};
 
 /// The question why the named service is not running on all of these hosts.

@@ -1,8 +1,6 @@
 //! Describes hosts for `check --expand`, one row per file entry.
 
 use super::amounts::{clock, drawn, signed, size, time};
-use crate::document::Table;
-use crate::language::HostKeys;
 use crate::lower::DEFAULT_CPU;
 use crate::plan::Plan;
 use crate::registry_file::RegistryFile;
@@ -11,6 +9,8 @@ use crate::types::{GroupRef, ParameterOverride};
 use crate::world_plan::{Boot, GroupPlan, HostPlan};
 use winstorm_base::SortedMap;
 use winstorm_language::Keys;
+use winstorm_language::document::Table;
+use winstorm_language::tables::HostKeys;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::{AdapterSpec, HostId};
 

@@ -19,7 +19,6 @@ use super::world_plan::LinkPlan;
 use crate::expectation::ExpectPlan;
 use crate::fault::FaultPlan;
 use crate::swarm::{FaultFamily, SwarmPlan};
-use crate::values::BANDWIDTHS;
 use crate::workload::ProbePlan;
 use crate::world_plan::{RouterPlan, SubnetPlan};
 use amounts::{clock, drawn, odds, plural, size, time};
@@ -28,6 +27,7 @@ pub use hosts::{changes, host_row};
 pub use programs::{data_of, value_name};
 use std::fmt::Write;
 use winstorm_base::{SimTime, sort_by_key};
+use winstorm_language::values::BANDWIDTHS;
 use winstorm_sim::net::{MediumConfig, SubnetId};
 use winstorm_wire::CodePage;
 

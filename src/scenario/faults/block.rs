@@ -2,10 +2,10 @@
 //! passes everything else.
 
 use super::partition::Side;
-use crate::document::{Item, Table};
-use crate::grammar::{Kind, key};
 use crate::{Fault, Keyword, PlanBuilder, Undo, table_keyword};
 use winstorm_language::Keys;
+use winstorm_language::document::{Item, Table};
+use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::net::{PacketFilter, RuleEffect};
 
 pub(super) const BLOCK: Keyword<Fault> = table_keyword(

@@ -1,11 +1,11 @@
 //! The `clock_drift` fault: a clock runs fast or slow.
 
-use crate::document::Item;
-use crate::grammar::{Kind, key};
 use crate::serving::ClockChanged;
 use crate::{Fault, Keyword, amounts, table_keyword};
 use std::ops::RangeInclusive;
 use winstorm_base::Scheduler;
+use winstorm_language::document::Item;
+use winstorm_language::grammar::{Kind, key};
 use winstorm_language::{Keys, Spanned};
 
 #[derive(Keys)]

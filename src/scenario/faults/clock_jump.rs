@@ -1,12 +1,12 @@
 //! The `clock_jump` fault (Q246568). The jump is instantaneous; if the fault has a duration, the
 //! jump is reversed at its end.
 
-use crate::document::Item;
-use crate::grammar::{Kind, key};
 use crate::serving::ClockChanged;
 use crate::{Fault, Keyword, amounts, table_keyword};
 use winstorm_base::Scheduler;
 use winstorm_language::Keys;
+use winstorm_language::document::Item;
+use winstorm_language::grammar::{Kind, key};
 
 #[derive(Keys)]
 #[keys(table = "a clock jump")]

@@ -1,9 +1,9 @@
 //! The `slow_disk` and `full_disk` faults, for the local disks of hosts and for shared disks.
 
-use crate::document::{Item, Span};
-use crate::grammar::{Kind, key};
 use crate::{DiskImpairment, Fault, HostTarget, Keyword, PlanBuilder, keyword, table_keyword};
 use winstorm_language::Keys;
+use winstorm_language::document::{Item, Span};
+use winstorm_language::grammar::{Kind, key};
 
 const SLOW: &str = "slow disk";
 const FULL: &str = "full disk";

@@ -1,7 +1,7 @@
 //! The `link_down` fault: a link drops all packets in both directions.
 
-use crate::grammar::{Kind, key};
 use crate::{AffectedPart, Fault, Keyword, Undo, keyword};
+use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::net::Carrier;
 
 pub(super) const LINK_DOWN: Keyword<Fault> = keyword(

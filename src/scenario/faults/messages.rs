@@ -1,14 +1,15 @@
 //! The faults that drop, delay, duplicate or corrupt messages of a certain sender, receiver and kind.
 
 use crate::explain::amounts;
-use crate::grammar::{Kind::Table, key};
 use crate::keyword::{Keyword, table_keyword};
-use crate::language::{MessageKeys, POSITION};
 use crate::trigger::{AwaitedEvent, Trigger, ordinal};
 use crate::{AffectedPart, Fault, PlanBuilder, Undo};
 use std::sync::Arc;
 use winstorm_base::DurationRange;
 use winstorm_language::Keys;
+use winstorm_language::grammar::Kind::Table;
+use winstorm_language::grammar::key;
+use winstorm_language::tables::{MessageKeys, POSITION};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{ContentTest, MessageEffect, MessageRule, RuleEffect};
 

@@ -13,7 +13,7 @@ mod outage;
 mod packets;
 mod partition;
 mod pause;
-mod restore;
+pub(crate) mod restore;
 mod router_down;
 mod service_crash;
 mod slow_host;

@@ -1,12 +1,12 @@
 //! The `crash`, `power_cut`, `reboot` and `wipe` faults: hosts go down, and boot again when the
 //! fault ends.
 
-use crate::document::{Entry, Item};
-use crate::grammar::{Kind, key};
-use crate::parameters::keyword_enum;
 use crate::{ActionContext, Fault, Keyword, Occurrence, PlanBuilder, Undo, keyword};
 use winstorm_base::{SimDuration, keyword_of};
 use winstorm_language::Keys;
+use winstorm_language::document::{Entry, Item};
+use winstorm_language::grammar::{Kind, key};
+use winstorm_language::parameters::keyword_enum;
 use winstorm_sim::StopKind;
 use winstorm_sim::disk::PendingWrites;
 

@@ -1,11 +1,11 @@
 //! The `loss`, `delay` and `duplicate` faults: datagrams are impaired on some links, on some
 //! subnets, or to and from some hosts.
 
-use crate::diagnose::{Diagnostic, nearest};
-use crate::document::Item;
-use crate::grammar::{Kind, key};
 use crate::{AffectedPart, Fault, Keyword, PlanBuilder, Undo, amounts, table_keyword};
 use winstorm_base::{ActorId, DurationRange, Odds};
+use winstorm_language::diagnose::{Diagnostic, nearest};
+use winstorm_language::document::Item;
+use winstorm_language::grammar::{Kind, key};
 use winstorm_language::{Keys, Spanned};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{BurstLoss, Carrier, Impairment, RuleEffect, RuleScope};

@@ -1,13 +1,13 @@
 //! The `partition` fault: nothing passes between two sides, in both directions or in one.
 
-use crate::document::{Item, Toml};
 use crate::facts::PartitionedHosts;
-use crate::grammar::{Kind, key};
 use crate::{
     AffectedPart, Describer, Fault, HostTarget, Keyword, PlanBuilder, Selection, Undo, keyword,
 };
 use winstorm_base::ActorId;
 use winstorm_language::Keys;
+use winstorm_language::document::{Item, Toml};
+use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::net::{RuleEffect, SideMembers, SubnetId};
 use winstorm_sim::{HostId, World};
 

@@ -1,7 +1,7 @@
 //! The `pause` fault: a host freezes, and later resumes where it stopped.
 
-use crate::grammar::{Kind, key};
 use crate::{ActionContext, Fault, Keyword, keyword};
+use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::{HostId, HostState};
 
 const PAUSED: &str = "paused";

@@ -2,16 +2,16 @@
 //! again when the fault ends.
 
 use super::outage;
-use crate::document::Item;
-use crate::grammar::{Kind, key};
 use crate::{Fault, Keyword, Undo, amounts, table_keyword};
 use winstorm_base::SimTime;
 use winstorm_language::Keys;
+use winstorm_language::document::Item;
+use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::StopKind;
 
 #[derive(Keys)]
 #[keys(table = "a restore from an image")]
-struct RestoreKeys<'a> {
+pub(crate) struct RestoreKeys<'a> {
     /// The hosts that are restored.
     #[key(required, kind = Hosts)]
     on: Option<&'a Item>,
@@ -20,7 +20,7 @@ struct RestoreKeys<'a> {
     image: Option<SimTime>,
 }
 
-pub(super) const RESTORE: Keyword<Fault> = table_keyword(
+pub(crate) const RESTORE: Keyword<Fault> = table_keyword(
     key(
         "restore",
         Kind::Table(RestoreKeys::SPEC),

@@ -1,7 +1,7 @@
 //! The `router_down` fault: a router forwards nothing.
 
-use crate::grammar::{Kind, key};
 use crate::{AffectedPart, Fault, Keyword, Undo, keyword};
+use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::net::{Carrier, RouterId};
 
 pub(super) const ROUTER_DOWN: Keyword<Fault> = keyword(

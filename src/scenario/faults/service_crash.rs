@@ -2,9 +2,9 @@
 //! restarted when the fault ends.
 
 use crate::actions::TargetKeys;
-use crate::grammar::{Kind, key};
 use crate::{Fault, Keyword, off_already, table_keyword};
 use winstorm_base::hash_bytes;
+use winstorm_language::grammar::{Kind, key};
 use winstorm_language::{Keys, Spanned};
 use winstorm_sim::{HostId, ProgramState};
 

@@ -1,10 +1,10 @@
 //! The `slow_host` fault: a server's processor takes longer by a factor. If several such faults
 //! overlap, the largest factor applies.
 
-use crate::document::Item;
-use crate::grammar::{Kind, key};
 use crate::{Fault, Keyword, table_keyword};
 use winstorm_language::Keys;
+use winstorm_language::document::Item;
+use winstorm_language::grammar::{Kind, key};
 
 const SLOW: &str = "slow host";
 

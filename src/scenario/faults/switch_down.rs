@@ -1,8 +1,8 @@
 //! The `switch_down` fault: the hosts on a switch can reach no other host, including each other.
 
-use crate::grammar::{Kind, key};
 use crate::{AffectedPart, FailureDomainKind, Fault, Keyword, Undo, keyword};
 use winstorm_base::{ActorId, SortedSet};
+use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{RuleEffect, SideMembers, SubnetId};
 

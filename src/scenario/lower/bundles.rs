@@ -4,11 +4,11 @@
 
 use super::PlanBuilder;
 use super::plan_builder::tables_in;
-use crate::diagnose::Diagnostic;
-use crate::document::{Entry, Item, Table, Toml};
-use crate::language::{BackgroundKey, EACH_OF, FaultKeys};
 use crate::plan::Plan;
 use crate::types::{BundlePlan, BundleRef};
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Entry, Item, Table, Toml};
+use winstorm_language::tables::{BackgroundKey, EACH_OF, FaultKeys};
 use winstorm_language::{Keys, Spanned};
 
 /// Returns `true` if `entry` is a timing key, such as `at` or `lasts`. When such a key is written

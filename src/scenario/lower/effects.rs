@@ -3,11 +3,11 @@
 use super::PlanBuilder;
 use super::dead_ends::dead_end_links;
 use super::plan_builder::NoEffectReason;
-use crate::diagnose::Diagnostic;
-use crate::document::Item;
 use crate::facts::{Boots, Moves};
 use crate::world_plan::Boot;
 use winstorm_base::SortedMap;
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::Item;
 use winstorm_sim::HostId;
 use winstorm_sim::net::LinkId;
 

@@ -3,16 +3,15 @@
 use super::PlanBuilder;
 use super::metrics::METRIC_KEYWORD;
 use super::plan_builder::tables_in;
-use crate::check::has_key_or_misspelling;
-use crate::diagnose::{Basis, Diagnostic};
-use crate::document::{Entry, Item, Table};
 use crate::expectation::{ExpectKind, ExpectPlan, Moment, Period};
-use crate::language::{ExpectKeys, ExpectKindKeys, ReachScope};
-use crate::limits::{Bounds, CountRange};
-use crate::parameters::Setting;
 use crate::types::Span;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_language::check::has_key_or_misspelling;
+use winstorm_language::diagnose::{Basis, Diagnostic};
+use winstorm_language::document::{Entry, Item, Table};
+use winstorm_language::limits::{Bounds, CountRange};
+use winstorm_language::tables::{ExpectKeys, ExpectKindKeys, ReachScope};
 use winstorm_language::{Keys, Spanned};
 
 impl PlanBuilder<'_> {
@@ -166,50 +165,5 @@ impl PlanBuilder<'_> {
             Some(span) => self.bounds(low, high, "the count", span),
             None => CountRange { at_least: low.value, at_most: high.value },
         }
-    }
-
-    /// Reads `at_least` and `at_most`. If both are missing, reports at `span` that `what` needs a
-    /// limit.
-    pub fn legacy_bounds<T: Setting>(
-        &mut self,
-        table: &Table,
-        what: &str,
-        span: Span,
-    ) -> Bounds<T> {
-        if table.get("at_least").or(table.get("at_most")).is_none() {
-            self.out.refuse_literal(
-                span,
-                format!("{what} needs a limit"),
-                "add `at_most` or `at_least`",
-            );
-        }
-        Bounds { at_least: table.value("at_least"), at_most: table.value("at_most") }
-    }
-
-    /// Reads a range of counts from `table`. `keys` names the keys of the lower and the upper
-    /// bound.
-    ///
-    /// Reports an error if the upper bound is below the lower bound. If `needed` is `true`, also
-    /// reports an error if both keys are missing.
-    pub fn legacy_count_range(
-        &mut self,
-        table: &Table,
-        keys: [&str; 2],
-        needed: bool,
-    ) -> CountRange {
-        let [low, high] = keys;
-        let within = CountRange { at_least: table.count(low), at_most: table.count(high) };
-        if needed && table.get(low).is_none() && table.get(high).is_none() {
-            let message = "the count needs a limit";
-            self.out.refuse_literal(table.start(), message, format!("add `{high}` or `{low}`"));
-        }
-        if within.at_least.zip(within.at_most).is_some_and(|(from, to)| from > to) {
-            self.out.refuse_literal(
-                table.span(high),
-                format!("`{high}` is less than `{low}`"),
-                "no count can satisfy both",
-            );
-        }
-        within
     }
 }

@@ -2,10 +2,10 @@
 //! they define.
 
 use super::PlanBuilder;
-use crate::diagnose::Diagnostic;
-use crate::document::Span;
 use crate::failure_domain::FailureDomainKind;
-use crate::language::HostKeys;
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::Span;
+use winstorm_language::tables::HostKeys;
 use winstorm_sim::HostId;
 
 impl PlanBuilder<'_> {

@@ -1,18 +1,18 @@
 //! Lowers faults: what fails, when, and for how long.
 
 use super::PlanBuilder;
-use crate::check::has_key_or_misspelling;
-use crate::diagnose::{Basis, Diagnostic};
-use crate::document::{Item, Table, Toml};
 use crate::fault::{FaultPlan, FaultSchedule};
-use crate::grammar::{Kind, Vocabulary};
-use crate::language::{FaultEntryKeys, FaultKeys, TriggerKeys, WhenKey, tables_of};
+use crate::faults::restore::{RESTORE, RestoreKeys};
 use crate::metrics::values::slug;
 use crate::types::FaultRef;
-use crate::values;
 use crate::{Fault, Trigger};
 use winstorm_base::SimTime;
-use winstorm_language::{Keys, Spanned};
+use winstorm_language::check::has_key_or_misspelling;
+use winstorm_language::diagnose::{Basis, Diagnostic};
+use winstorm_language::document::{Item, Table, Toml};
+use winstorm_language::grammar::{Kind, Vocabulary};
+use winstorm_language::tables::{FaultEntryKeys, FaultKeys, TriggerKeys, WhenKey, tables_of};
+use winstorm_language::{Keys, Spanned, values};
 
 impl PlanBuilder<'_> {
     pub(super) fn faults(&mut self) {
@@ -94,7 +94,7 @@ impl PlanBuilder<'_> {
         if image.is_some_and(|image| image >= first) {
             let message = "the image must be taken before the fault begins";
             let hint = format!("the fault can begin at {first}");
-            self.out.refuse(table.inner("restore").span("image"), message, hint); // TODO(55)
+            self.out.refuse(table.inner(RESTORE.key.name).span(RestoreKeys::IMAGE), message, hint);
         }
     }
 

@@ -1,10 +1,10 @@
 //! Lowers the clock, the processor and the disk of a host.
 
-use crate::document::Table;
-use crate::language::{ClockKeys, CpuKeys, DiskKeys};
 use crate::world_plan::ClockPlan;
 use std::sync::LazyLock;
 use winstorm_language::Keys;
+use winstorm_language::document::Table;
+use winstorm_language::tables::{ClockKeys, CpuKeys, DiskKeys};
 use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 
@@ -40,6 +40,9 @@ mod tests {
         let empty = Table::default();
         assert_eq!(disk_params(&DiskKeys::read(&empty)), DiskParams::default());
         assert_eq!(clock_plan(&ClockKeys::read(&empty)), ClockPlan::default());
-        assert_eq!(crate::language::ScenarioKeys::read(&empty).epoch, crate::EPOCH_UNIX_S);
+        assert_eq!(
+            winstorm_language::tables::ScenarioKeys::read(&empty).epoch,
+            crate::EPOCH_UNIX_S
+        );
     }
 }

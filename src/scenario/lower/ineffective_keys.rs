@@ -2,13 +2,13 @@
 //! runs.
 
 use super::PlanBuilder;
-use crate::diagnose::Diagnostic;
-use crate::document::{Entry, Table};
-use crate::expand::overlaps;
-use crate::language::{HostKeys, MediumKeys, ScenarioKeys};
-use crate::paths::split_path;
 use crate::world_plan::{Boot, HostPlan};
 use winstorm_language::Keys;
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Entry, Table};
+use winstorm_language::expand::overlaps;
+use winstorm_language::paths::split_path;
+use winstorm_language::tables::{HostKeys, MediumKeys, ScenarioKeys};
 use winstorm_sim::HostId;
 
 impl<'a> PlanBuilder<'a> {
@@ -56,13 +56,6 @@ impl<'a> PlanBuilder<'a> {
         if let Some(entry) = entry {
             let message = format!("`{}` has no effect: {why}", entry.key);
             self.out.warn(Diagnostic::new(entry.key_span, message));
-        }
-    }
-
-    /// Warns that `key` has no effect, if `table` contains it.
-    pub fn legacy_warn_no_effect(&mut self, table: &Table, key: &str, why: &str) {
-        if let Some(span) = table.key_span(key) {
-            self.out.warn(Diagnostic::new(span, format!("`{key}` has no effect: {why}")));
         }
     }
 

@@ -2,15 +2,15 @@
 
 use super::PlanBuilder;
 use super::hosts::group;
-use crate::document::{Entry, Table};
 use crate::installed::{InstalledPlan, InstalledService};
 use crate::keyword::KeywordSelector;
-use crate::language::HostKeys;
 use crate::service_description::ServiceDescription;
 use crate::setup::ReadPass;
 use crate::types::{DurationRange, GroupRef};
 use crate::world_plan::{GroupPlan, HostPlan};
 use winstorm_language::Keys;
+use winstorm_language::document::{Entry, Table};
+use winstorm_language::tables::HostKeys;
 use winstorm_sim::{AdapterSpec, HostId};
 
 impl PlanBuilder<'_> {

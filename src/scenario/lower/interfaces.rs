@@ -1,12 +1,11 @@
 //! Lowers the additional adapters of hosts, such as those on a cluster interconnect.
 
 use super::{AddressOwner, PlanBuilder};
-use crate::diagnose::Basis;
-use crate::document::{Item, Span, Table, text_node};
-use crate::language::HostKeys;
-use crate::values;
 use std::net::Ipv4Addr;
-use winstorm_language::Keys;
+use winstorm_language::diagnose::Basis;
+use winstorm_language::document::{Item, Span, Table, text_node};
+use winstorm_language::tables::HostKeys;
+use winstorm_language::{Keys, values};
 use winstorm_sim::{AdapterSpec, HostId};
 
 /// The maximum number of additional network adapters per host. No computer of the simulated era had

@@ -1,8 +1,8 @@
 //! Dispatches entries to the readers of their keywords, whichever plugin registered them.
 
 use super::PlanBuilder;
-use crate::document::{Entry, Table, Toml, write_value};
 use crate::keyword::{Keyword, KeywordReader, KeywordSelector};
+use winstorm_language::document::{Entry, Table, Toml, write_value};
 
 impl PlanBuilder<'_> {
     /// Finds the first entry of `table` whose key is a keyword, and reads that entry. `of` selects

@@ -5,10 +5,10 @@
 //! names.
 
 use super::plan_builder::HostEntry;
-use crate::document::{Entry, Table, Toml};
-use crate::host_templates::HostTemplates;
-use crate::language::HostKeys;
 use crate::plugins::Plugins;
+use winstorm_language::document::{Entry, Table, Toml};
+use winstorm_language::host_templates::HostTemplates;
+use winstorm_language::tables::HostKeys;
 
 /// Resolves the inheritance between the entries of `hosts`.
 pub(super) fn host_entries<'a>(plugins: &Plugins, hosts: &'a Table) -> Vec<HostEntry<'a>> {

@@ -3,15 +3,14 @@
 
 use super::PlanBuilder;
 use crate::condition::MetricCondition;
-use crate::diagnose::{Basis, Diagnostic, listed, nearest};
-use crate::document::{Item, Table};
 use crate::fault::{FaultPlan, FaultSchedule};
-use crate::limits::{Figure, Limit, LimitValue};
 use crate::metrics::definition::MetricDefinition;
 use crate::metrics::values::slug;
 use crate::types::Span;
-use crate::values;
-use winstorm_language::{Keys, Spanned};
+use winstorm_language::diagnose::{Basis, Diagnostic, listed, nearest};
+use winstorm_language::document::{Item, Table};
+use winstorm_language::limits::{Figure, Limit, LimitValue};
+use winstorm_language::{Keys, Spanned, values};
 
 /// The maximum number of placeholder values listed in a diagnostic.
 const LISTED: usize = 12;

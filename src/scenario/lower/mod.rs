@@ -41,16 +41,16 @@ pub use plan_builder::PlanBuilder;
 pub(crate) use plan_builder::{AddressOwner, ReadFile};
 pub(crate) use steps::default_step_label;
 
-use super::diagnose::Diagnostics;
-use super::document::{Span, Table};
 use super::plan::Plan;
 use super::setup::ReadPass;
-use crate::language::ScenarioKeys;
 use crate::plugins::Plugins;
 use name_map::NameMap;
 use std::cell::OnceCell;
 use winstorm_base::{Digest, SimDuration, SortedMap, SortedSet};
 use winstorm_language::Keys;
+use winstorm_language::diagnose::Diagnostics;
+use winstorm_language::document::{Span, Table};
+use winstorm_language::tables::ScenarioKeys;
 
 /// Converts a scenario document into a plan. All errors are added to `out`, including errors that
 /// are only consequences of other errors.
@@ -76,7 +76,7 @@ pub(crate) fn lower(
         ..Plan::default()
     };
     // Structural validation reports an unknown code page.
-    plan.code_page = crate::check::code_page(root).unwrap_or_default();
+    plan.code_page = winstorm_language::check::code_page(root).unwrap_or_default();
     if let Some(span) = scenario.include.key_span() {
         // The loader has removed the key from every file, so an override has set it.
         out.refuse_literal(

@@ -3,13 +3,13 @@
 
 use super::PlanBuilder;
 use crate::EntryRef;
-use crate::diagnose::{Basis, Diagnostic, nearest};
-use crate::document::Item;
 use crate::expectation::Moment;
 use crate::fault::{FaultPlan, FaultSchedule};
 use crate::types::{DurationRange, FaultRef};
-use crate::values;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
+use winstorm_language::document::Item;
+use winstorm_language::values;
 
 /// The earliest and latest times of a moment that a scenario refers to, such as the start of a
 /// fault.

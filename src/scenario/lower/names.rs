@@ -2,12 +2,13 @@
 
 use super::failure_domains::split_selector;
 use super::{AddressOwner, PlanBuilder};
-use crate::diagnose::{Basis, Diagnostic, listed, nearest};
-use crate::document::{Item, Span, Table, text_node};
+use crate::KeywordMatch;
 use crate::target::{HostTarget, Selection};
-use crate::{KeywordMatch, expand};
 use std::net::Ipv4Addr;
 use winstorm_base::{sort_by_key, sorted_by_key};
+use winstorm_language::diagnose::{Basis, Diagnostic, listed, nearest};
+use winstorm_language::document::{Item, Span, text_node};
+use winstorm_language::expand;
 use winstorm_registry::services::netbt;
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
@@ -98,11 +99,6 @@ impl PlanBuilder<'_> {
             );
         }
         Some(target)
-    }
-
-    /// Reads the `hosts` key of a workload.
-    pub fn legacy_clients_in(&mut self, table: &Table) -> Option<Vec<HostId>> {
-        self.clients(table.get("hosts")?)
     }
 
     /// Resolves the hosts of a workload. Returns `None` if there are none.

@@ -1,16 +1,15 @@
 //! Lowers subnets, routers and links, and tracks the assignment of addresses.
 
 use super::{AddressOwner, PlanBuilder};
-use crate::diagnose::{Basis, Diagnostic};
-use crate::document::{Item, Span};
-use crate::language::{LinkKeys, MediumKeys, RouterKeys, ScenarioKeys, SubnetKeys};
 use crate::types::DurationRange;
-use crate::values;
 use crate::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
 use petgraph::unionfind::UnionFind;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration, SortedMap};
-use winstorm_language::Keys;
+use winstorm_language::diagnose::{Basis, Diagnostic};
+use winstorm_language::document::{Item, Span};
+use winstorm_language::tables::{LinkKeys, MediumKeys, RouterKeys, ScenarioKeys, SubnetKeys};
+use winstorm_language::{Keys, values};
 use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId};
 
 /// The lowest host number that is assigned automatically in a subnet of size /24 or larger. Lower

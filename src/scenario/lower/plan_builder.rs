@@ -1,19 +1,19 @@
 //! The state of lowering a file to a plan, and the helpers that all keyword readers share.
 
 use super::name_map::NameMap;
-use crate::diagnose::{Diagnostic, Diagnostics};
-use crate::document::{Entry, Item, Span, Table, Toml};
 use crate::explain::Describer;
-use crate::language::ScenarioKeys;
 use crate::plan::Plan;
 use crate::plugins::Plugins;
 use crate::source::InputFile;
 use crate::types::{FaultRef, KbPlan, StepRef};
-use crate::values::{self, is_article};
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use winstorm_base::{Digest, SimTime, SortedMap, SortedSet, sorted_by_key};
 use winstorm_language::Spanned;
+use winstorm_language::diagnose::{Diagnostic, Diagnostics};
+use winstorm_language::document::{Entry, Item, Span, Table, Toml};
+use winstorm_language::tables::ScenarioKeys;
+use winstorm_language::values::is_article;
 use winstorm_sim::HostId;
 
 /// The number of bytes after which a scenario cannot read further files.
@@ -263,14 +263,6 @@ impl<'a> PlanBuilder<'a> {
         label
     }
 
-    /// Reads the time at `key`, and reports an error if it is after the end of the run.
-    fn legacy_time(&mut self, table: &Table, key: &str) -> Option<SimTime> {
-        let node = table.get(key)?;
-        let time = node.parse(values::time)?;
-        self.check_within_run(time, node.span);
-        Some(time)
-    }
-
     /// Reports an error if `time` is after the end of the run.
     pub fn check_within_run(&mut self, time: SimTime, span: Span) {
         let end = SimTime::ZERO + self.plan.duration;
@@ -305,32 +297,6 @@ impl<'a> PlanBuilder<'a> {
             self.out.refuse_literal(until.span(), "the period ends before it starts", hint);
         }
         start..end
-    }
-
-    /// Reads the start time at `key`, and reports an error unless it is before the end of the run.
-    pub fn legacy_start(&mut self, table: &Table, key: &str) -> Option<SimTime> {
-        let time = self.legacy_time(table, key)?;
-        if let (true, Some(node)) = (time == SimTime::ZERO + self.plan.duration, table.get(key)) {
-            let message = "this start time is at the very end of the run";
-            self.out.refuse_literal(node.span, message, format!("the run ends at {time}"));
-        }
-        Some(time)
-    }
-
-    /// Reads `from` and `until`, which default to the start and end of the run.
-    pub fn legacy_window(&mut self, table: &Table) -> (SimTime, SimTime) {
-        let from = self.legacy_start(table, "from").unwrap_or(SimTime::ZERO);
-        let until = self.legacy_time(table, "until").unwrap_or(SimTime::ZERO + self.plan.duration);
-        if let Some(node) = table.get("until")
-            && until <= from
-        {
-            self.out.refuse_literal(
-                node.span,
-                "the period ends before it starts",
-                format!("it starts at {from}"),
-            );
-        }
-        (from, until)
     }
 
     /// Reads the `[kb]` table, which describes the documented failure that the scenario reproduces.

@@ -5,13 +5,15 @@
 //! registry while it runs, and may crash.
 
 use super::PlanBuilder;
-use crate::diagnose::{Basis, Diagnostic};
-use crate::document::{Item, Span, Table, Toml};
-use crate::language::{HostKeys, RequiredValueKeys, ServiceKeys, ServiceWriteKeys, ValueNameKey};
 use crate::registry_file::RegistryFile;
 use std::sync::Arc;
 use winstorm_base::SortedMap;
 use winstorm_language::Keys;
+use winstorm_language::diagnose::{Basis, Diagnostic};
+use winstorm_language::document::{Item, Span, Table, Toml};
+use winstorm_language::tables::{
+    HostKeys, RequiredValueKeys, ServiceKeys, ServiceWriteKeys, ValueNameKey,
+};
 use winstorm_registry::{
     KeyPath, PathError, REG_QWORD, RegFile, RegParseError, SkippedSections, Value as Data,
     reg_file_text,

@@ -4,10 +4,10 @@
 //! key takes precedence. Each line that has no effect causes a warning.
 
 use super::PlanBuilder;
-use crate::diagnose::{Diagnostic, nearest};
-use crate::language::HostKeys;
 use crate::registry_file::{RegistryFile, RegistryOrigin, RegistryValues, service_key};
 use crate::setup::IdleService;
+use winstorm_language::diagnose::{Diagnostic, nearest};
+use winstorm_language::tables::HostKeys;
 use winstorm_registry::services::{
     ADDRESS_KEY, ParameterDiagnostic, ServiceEntry, ServiceKey, StartType, UnreadEntry,
 };

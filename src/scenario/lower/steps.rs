@@ -1,14 +1,14 @@
 //! Lowers steps: what operators and users do, and when.
 
 use super::PlanBuilder;
-use crate::check::has_key_or_misspelling;
-use crate::document::{Entry, Table};
-use crate::language::{StepEntryKeys, WhenKey};
 use crate::metrics::values::slug;
 use crate::step::StepPlan;
 use crate::types::StepRef;
 use winstorm_base::SimTime;
 use winstorm_language::Keys;
+use winstorm_language::check::has_key_or_misspelling;
+use winstorm_language::document::{Entry, Table};
+use winstorm_language::tables::{StepEntryKeys, WhenKey};
 
 impl PlanBuilder<'_> {
     pub(super) fn steps(&mut self) {

@@ -1,15 +1,15 @@
 //! Lowers `[swarm]`: fault families, budgets and the healing time.
 
 use super::PlanBuilder;
-use crate::diagnose::{Basis, Diagnostic};
-use crate::document::{Item, Table};
 use crate::expectation::{ExpectKind, Moment};
-use crate::language::{BeyondBudget, BudgetKeys, FaultEntryKeys, FaultKeys};
 use crate::metrics::values::slug;
 use crate::swarm::{FaultBudget, FaultFamily, SwarmPlan};
 use crate::types::FaultRef;
 use winstorm_base::{Odds, SimTime};
 use winstorm_language::Keys;
+use winstorm_language::diagnose::{Basis, Diagnostic};
+use winstorm_language::document::{Item, Table};
+use winstorm_language::tables::{BeyondBudget, BudgetKeys, FaultEntryKeys, FaultKeys};
 
 const ALL: Odds = Odds { numerator: 1, denominator: 1 };
 

@@ -2,14 +2,14 @@
 
 use super::PlanBuilder;
 use crate::ConditionEvaluation;
-use crate::diagnose::Diagnostic;
-use crate::document::{Item, Table};
 use crate::expectation::{ExpectKind, ExpectPlan, Moment, Period};
-use crate::language::{AwaitedEventKeys, DiskWriteKeys, MessageKeys, WhenKey};
 use crate::metrics::values::slug;
 use crate::trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, ordinal};
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, unique_in_order};
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Item, Table};
+use winstorm_language::tables::{AwaitedEventKeys, DiskWriteKeys, MessageKeys, WhenKey};
 use winstorm_sim::net::MessageEnds;
 
 impl PlanBuilder<'_> {

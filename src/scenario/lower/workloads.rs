@@ -2,14 +2,14 @@
 
 use super::PlanBuilder;
 use super::plan_builder::tables_in;
-use crate::document::{Item, Span};
-use crate::language::{ProbeKeys, WorkloadKeys};
 use crate::metrics::impact::Unread;
 use crate::types::ImpactGuess;
-use crate::vary::{Variant, guess_axes};
 use crate::workload::{ProbePlan, WorkloadPlan};
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_language::Keys;
+use winstorm_language::document::{Item, Span};
+use winstorm_language::tables::{ProbeKeys, WorkloadKeys};
+use winstorm_language::vary::{Variant, guess_axes};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The maximum number of samples that a probe may take in a run. No chart shows more points than

@@ -1,6 +1,7 @@
 //! Explains the result of a client's browse request.
 
 use super::case::{ATTEMPT, Browser, Case, before};
+use crate::BrowserProfile;
 use crate::model::events::Electorate;
 use crate::model::history::requests::BrowseResult;
 use crate::model::plan::BrowserPlanExt;
@@ -103,7 +104,7 @@ impl<'a> Case<'a, '_> {
             self.inquiry.name(client),
             self.inquiry.name(host)
         );
-        let suspect = self.key(host, "long_lists", false, true); // TODO(55)
+        let suspect = self.key(host, BrowserProfile::LONG_LISTS, false, true);
         self.report(host, Setting, "browser.list-truncated", summary, [suspect])
     }
 
@@ -146,7 +147,8 @@ impl<'a> Case<'a, '_> {
                 "The adapter driver of the master browser {other} drops the requests of clients \
                  (`drops_backup_list_requests`, Q141119)."
             );
-            let suspect = self.key(master.host, "drops_backup_list_requests", true, false); // TODO(55)
+            let suspect =
+                self.key(master.host, BrowserProfile::DROPS_BACKUP_LIST_REQUESTS, true, false);
             return self.report(
                 master.host,
                 Setting,

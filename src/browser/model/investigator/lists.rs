@@ -7,10 +7,10 @@ use crate::model::events::Electorate;
 use crate::model::plan::{BrowserPlanExt, ElectorateFilter};
 use crate::model::service::machine_of;
 use crate::wire::datagram::PORT;
-use crate::{EntrySource, ListKind, MaintainServerList};
+use crate::{BrowserProfile, EntrySource, ListKind, MaintainServerList};
+use winstorm_language::document::quoted;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::questions::UnresolvedName;
-use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
 use winstorm_scenario::{MissingName, Port, Suspect, unavailable_reason};
 use winstorm_sim::HostId;
@@ -112,7 +112,7 @@ impl<'a> Case<'a, '_> {
             "The browse list of {} is full: `entries_max` is {most}.",
             self.inquiry.name(host)
         );
-        let suspect = self.key(host, "entries_max", most, 100_000); // TODO(55)
+        let suspect = self.key(host, BrowserProfile::ENTRIES_MAX, most, 100_000);
         self.report(host, Setting, "browser.list-full", summary, [suspect])
     }
 
@@ -128,7 +128,7 @@ impl<'a> Case<'a, '_> {
             (self.inquiry.name(host), self.profile(host), &reader.status.electorate);
         if profile.hidden {
             let summary = format!("{server} does not announce itself: `hidden` is true.");
-            let suspect = self.key(host, "hidden", true, false); // TODO(55)
+            let suspect = self.key(host, BrowserProfile::HIDDEN, true, false);
             return self.report(host, Setting, "browser.hidden", summary, [suspect]);
         }
         let adapters = self.browsers().filter(|it| it.host == host);
@@ -149,7 +149,8 @@ impl<'a> Case<'a, '_> {
                  limit is {limit} (Q231312).",
                 profile.comment.len()
             );
-            let suspect = self.key(host, "comment", quoted(&profile.comment), quoted("server")); // TODO(55)
+            let suspect =
+                self.key(host, BrowserProfile::COMMENT, quoted(&profile.comment), quoted("server"));
             return self.report(host, Setting, "browser.comment-too-long", summary, [suspect]);
         }
         let (every, since) = (profile.announce, self.details(master.host).role_since);
@@ -165,7 +166,7 @@ impl<'a> Case<'a, '_> {
             "{other} has been master browser since {since} and has not heard from {server}, which \
              announces itself only every {every} (`announce`)."
         );
-        let suspect = self.interval(host, "announce", every); // TODO(55)
+        let suspect = self.interval(host, BrowserProfile::ANNOUNCE, every);
         self.report(host, Timer, "browser.announcement-not-due", summary, [suspect])
     }
 
@@ -262,7 +263,7 @@ impl<'a> Case<'a, '_> {
             self.inquiry.name(hub.host),
             name.text()
         );
-        let suspect = self.interval(hub.host, "master_periodicity", every); // TODO(55)
+        let suspect = self.interval(hub.host, BrowserProfile::MASTER_PERIODICITY, every);
         self.plan.uses_wins(hub.host).then(|| {
             self.report(hub.host, Timer, "browser.domain-query-not-due", summary, [suspect])
         })?
@@ -289,7 +290,11 @@ impl<'a> Case<'a, '_> {
                         "{server_name} is running and announces itself: `hidden` was false when \
                          it started."
                     );
-                    ("browser.not-hidden", summary, self.key(host, "hidden", false, true)) // TODO(55)
+                    (
+                        "browser.not-hidden",
+                        summary,
+                        self.key(host, BrowserProfile::HIDDEN, false, true),
+                    )
                 }
                 false => {
                     let summary = format!(
@@ -326,7 +331,8 @@ impl<'a> Case<'a, '_> {
                 self.inquiry.name(master.host),
                 kept.expires
             );
-            let suspect = every.map(|(host, every)| self.interval(host, "announce", every)); // TODO(55)
+            let suspect =
+                every.map(|(host, every)| self.interval(host, BrowserProfile::ANNOUNCE, every));
             return self.report(master.host, Timer, "browser.entry-not-expired", summary, suspect);
         }
         let electorate = &browser.status.electorate;
@@ -349,7 +355,9 @@ impl<'a> Case<'a, '_> {
         }
         let (key, lifetime) = profile
             .max_ttl
-            .map_or(("backup_periodicity", profile.backup_periodicity), |ttl| ("max_ttl", ttl)); // TODO(55)
+            .map_or((BrowserProfile::BACKUP_PERIODICITY, profile.backup_periodicity), |ttl| {
+                (BrowserProfile::MAX_TTL, ttl)
+            });
         let summary = format!(
             "{} keeps {name} until {}: no later fetch removes the entry, so it expires only after \
              three times {lifetime} (`{key}`).",

@@ -116,8 +116,8 @@ impl Case<'_, '_> {
                 self.details(host).role_since
             );
             let suspects = [
-                self.key(host, "search_wait", wait.to_exact_string(), "1s"), // TODO(55)
-                self.key(host, "search_tries", tries, 1),                    // TODO(55)
+                self.key(host, BrowserProfile::SEARCH_WAIT, wait.to_exact_string(), "1s"),
+                self.key(host, BrowserProfile::SEARCH_TRIES, tries, 1),
             ];
             return self.report(host, Timer, "browser.election-pending", summary, suspects);
         };
@@ -128,13 +128,13 @@ impl Case<'_, '_> {
                     "the backup browser {name} fetches its list only every {every} \
                      (`backup_periodicity`)"
                 );
-                (check, self.interval(host, "backup_periodicity", every)) // TODO(55)
+                (check, self.interval(host, BrowserProfile::BACKUP_PERIODICITY, every))
             }
             (_, true) => {
                 let every = profile.master_check;
                 (
                     format!("{name} checks for a master only every {every} (`master_check`)"),
-                    self.interval(host, "master_check", every), // TODO(55)
+                    self.interval(host, BrowserProfile::MASTER_CHECK, every),
                 )
             }
             _ => {
@@ -151,7 +151,8 @@ impl Case<'_, '_> {
         let since = outage.map_or(since, |outage| outage.from.max(since));
         let stop = outage.and_then(|outage| outage.stop);
         let is_quiet = stop == Some(StopKind::ShutDown) && !self.profile(former).elects_at_shutdown;
-        let quiet = is_quiet.then(|| self.key(former, "elects_at_shutdown", false, true)); // TODO(55)
+        let quiet =
+            is_quiet.then(|| self.key(former, BrowserProfile::ELECTS_AT_SHUTDOWN, false, true));
         let how = if is_quiet { " without forcing an election" } else { "" };
         let summary = format!(
             "{vacant}: {} stopped at {since}{how}, and no host has noticed, because {check}.",
@@ -289,8 +290,13 @@ impl Case<'_, '_> {
             .details(host)
             .contest
             .filter(|it| it.0 >= started || own.os_level < rival.os_level);
-        let prefer = self.key(host, "preferred_master", is_preferred(own), true); // TODO(55)
-        let level = self.key(host, "os_level", own.os_level, rival.os_level.saturating_add(1)); // TODO(55)
+        let prefer = self.key(host, BrowserProfile::PREFERRED_MASTER, is_preferred(own), true);
+        let level = self.key(
+            host,
+            BrowserProfile::OS_LEVEL,
+            own.os_level,
+            rival.os_level.saturating_add(1),
+        );
         let (code, reason, suspects) = if own.os_level < rival.os_level {
             let reason = format!(
                 "its `os_level` is {}, and that of {other} is {}",
@@ -299,7 +305,7 @@ impl Case<'_, '_> {
             (
                 "browser.lower-os-level",
                 reason,
-                vec![level, self.key(master, "os_level", rival.os_level, 0)], // TODO(55)
+                vec![level, self.key(master, BrowserProfile::OS_LEVEL, rival.os_level, 0)],
             )
         } else if lost.is_none() && since < started {
             let reason = format!(
@@ -314,7 +320,7 @@ impl Case<'_, '_> {
                 vec![level],
             )
         } else if is_preferred(rival) {
-            let demote = self.key(master, "preferred_master", true, false); // TODO(55)
+            let demote = self.key(master, BrowserProfile::PREFERRED_MASTER, true, false);
             (
                 "browser.other-preferred",
                 format!("{other} is a preferred master (`preferred_master`)"),
@@ -368,7 +374,7 @@ impl Case<'_, '_> {
         let demote = profile
             .preferred_master
             .filter(|&it| it)
-            .map(|_| self.key(host, "preferred_master", true, false)); // TODO(55)
+            .map(|_| self.key(host, BrowserProfile::PREFERRED_MASTER, true, false));
         let suspects =
             demote.into_iter().chain([self.maintain_server_list(host, MaintainServerList::No)]);
         self.report(host, Setting, "browser.won-election", summary, suspects)

@@ -1,6 +1,7 @@
 //! Explains why one browser has not fetched the current list of another.
 
 use super::case::{ATTEMPT, Browser, Case, before};
+use crate::BrowserProfile;
 use crate::DomainRole;
 use crate::fetch::{FetchFailure, SESSION_PORT};
 use crate::model::plan::BrowserPlanExt;
@@ -41,7 +42,7 @@ impl<'a> Case<'a, '_> {
                 "The master browser {local} never contacts the domain master browser: \
                  `knows_domain_master` is false, as on Windows for Workgroups (Q117633)."
             );
-            let suspect = self.key(host, "knows_domain_master", false, true); // TODO(55)
+            let suspect = self.key(host, BrowserProfile::KNOWS_DOMAIN_MASTER, false, true);
             return self.report(host, Setting, "browser.ignores-domain-master", summary, [suspect]);
         }
         let contact = details.contact.filter(|it| it.0 >= details.role_since);
@@ -103,7 +104,8 @@ impl<'a> Case<'a, '_> {
                          does so \
                          until it restarts (`deaf_after_promotion`, Q130401)."
                     );
-                    let suspect = self.key(fetcher, "deaf_after_promotion", true, false); // TODO(55)
+                    let suspect =
+                        self.key(fetcher, BrowserProfile::DEAF_AFTER_PROMOTION, true, false);
                     return self.report(
                         fetcher,
                         Setting,
@@ -128,7 +130,7 @@ impl<'a> Case<'a, '_> {
              last tried at {last}, so the list of {} is out of date about {name}.",
             self.inquiry.name(fetcher)
         );
-        let suspect = self.interval(host, "master_periodicity", every); // TODO(55)
+        let suspect = self.interval(host, BrowserProfile::MASTER_PERIODICITY, every);
         self.report(host, Timer, "browser.exchange-not-due", summary, [suspect])
     }
 
@@ -158,7 +160,7 @@ impl<'a> Case<'a, '_> {
             self.inquiry.name(host),
             self.inquiry.name(master.host)
         );
-        let suspect = self.interval(host, "backup_periodicity", every); // TODO(55)
+        let suspect = self.interval(host, BrowserProfile::BACKUP_PERIODICITY, every);
         self.report(host, Timer, "browser.fetch-not-due", summary, [suspect])
     }
 
@@ -184,14 +186,18 @@ impl<'a> Case<'a, '_> {
                 (
                     "browser.anonymous-refused",
                     reason,
-                    self.key(server, "restrict_anonymous", true, false), // TODO(55)
+                    self.key(server, BrowserProfile::RESTRICT_ANONYMOUS, true, false),
                 )
             }
             (FetchFailure::RefusesSmb1, _) => {
                 let reason = format!(
                     "{other} does not serve SMB1 (`smb1` is false), which browsing requires"
                 );
-                ("browser.smb1-refused", reason, self.key(server, "smb1", false, true)) // TODO(55)
+                (
+                    "browser.smb1-refused",
+                    reason,
+                    self.key(server, BrowserProfile::SMB1, false, true),
+                )
             }
             (FetchFailure::Code(code), Some(most))
                 if code != NOT_ACCEPTED && code != NO_BROWSERS =>
@@ -200,7 +206,11 @@ impl<'a> Case<'a, '_> {
                     "the list contains a name of more than {most} characters (`listed_name_max`, \
                      Q123771)"
                 );
-                ("browser.name-too-long", reason, self.key(server, "listed_name_max", most, 15)) // TODO(55)
+                (
+                    "browser.name-too-long",
+                    reason,
+                    self.key(server, BrowserProfile::LISTED_NAME_MAX, most, 15),
+                )
             }
             _ => {
                 let running = self.browsers().find(|it| it.host == server);

@@ -3,14 +3,14 @@
 use super::history::{DatagramEvent, DatagramHistory, describe_destination};
 use super::service::MailslotProgram;
 use winstorm_base::Odds;
+use winstorm_language::document::{Item, Span, Table};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::key;
 use winstorm_language::{Keys, Spanned};
 use winstorm_netbios::nbt::model::client_config::netbt_hosts;
 use winstorm_netbios::nbt::model::netbios_unavailable;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::targets::lookup_target;
-use winstorm_scenario::document::{Item, Span, Table};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::key;
 use winstorm_scenario::{
     Condition, ConditionEvaluation, CountRange, Keyword, PerHostCondition, PlanBuilder, Step, View,
     first_mismatch, table_keyword,

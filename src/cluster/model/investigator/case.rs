@@ -10,7 +10,7 @@ use crate::model::{ClusterSite, ClusterWorld};
 use crate::{GroupConfig, GroupId, NodeId, ResourceConfig, ResourceId, ResourceState};
 use std::fmt::Display;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::document::{quoted_key, quoted_list};
+use winstorm_language::document::{quoted_key, quoted_list};
 use winstorm_scenario::metrics::{CauseKind, Origin};
 use winstorm_scenario::{Inquiry, Suspect, View};
 use winstorm_sim::{HostId, HostState, ProgramSpec, World, same_program};

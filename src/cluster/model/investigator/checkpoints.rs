@@ -11,11 +11,12 @@ use crate::model::grammar::ResourceKeys;
 use crate::model::history::{NodeEvent, NodeEventKind};
 use crate::model::registry::CALLER;
 use crate::model::{CLUSTER_KEY, KeyEvent};
-use crate::{ClusterObservation, Database, NodeId, ResourceId, ResourceState};
+use crate::{ClusterObservation, ClusterProfile, Database, NodeId, ResourceId, ResourceState};
 use winstorm_base::SimTime;
+use winstorm_language::document::quoted_list;
+use winstorm_language::tables::ServiceKeys;
 use winstorm_registry::{KeyPath, Rights};
 use winstorm_scenario::actions::UnreplicatedValue;
-use winstorm_scenario::document::quoted_list;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
 use winstorm_scenario::{Suspect, nearest};
 
@@ -222,7 +223,7 @@ impl Case<'_, '_> {
             "{changed}, but {outcome}: a change is saved {delay} after it is made \
              (`checkpoint_save_delay`)."
         );
-        let suspect = self.timer("checkpoint_save_delay", delay, "0s"); // TODO(55)
+        let suspect = self.timer(ClusterProfile::CHECKPOINT_SAVE_DELAY, delay, "0s");
         self.report(node, Timer, "cluster.checkpoint-not-saved", summary, [suspect])
     }
 
@@ -251,11 +252,11 @@ impl Case<'_, '_> {
             let (reason, suspect) = match program.leaks_handles {
                 true => (
                     "leaves the key open when it stops",
-                    self.program_key(node, program, "leaks_handles", true, "false"), // TODO(55)
+                    self.program_key(node, program, ServiceKeys::LEAKS_HANDLES, true, "false"),
                 ),
                 false => (
                     "keeps the key open",
-                    self.program_key(node, program, "keeps_open", open, "[]"), // TODO(55)
+                    self.program_key(node, program, ServiceKeys::KEEPS_OPEN, open, "[]"),
                 ),
             };
             let summary = format!("{failed}: the service {name} {reason} (Q316772).");

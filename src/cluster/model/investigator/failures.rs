@@ -2,6 +2,7 @@
 
 use super::REQUEST_TIME;
 use super::case::Case;
+use crate::ClusterProfile;
 use crate::model::ClusterProtocolEvent::ResourceError;
 use crate::model::current::resource;
 use crate::model::grammar::{GroupKeys, PropertyKeys, ResourceKeys};
@@ -9,6 +10,7 @@ use crate::model::history::{NodeEvent, NodeEventKind, describe_give_up};
 use crate::model::questions::FailsResource;
 use crate::{GiveUpReason, ResourceId, ResourceKind, ResourceState};
 use winstorm_base::SimTime;
+use winstorm_language::tables::ServiceKeys;
 use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_netbios::nbt::NameState;
 use winstorm_scenario::actions::FailedService;
@@ -95,7 +97,13 @@ impl Case<'_, '_> {
                     &enough,
                 );
                 let start = program.map(|it| {
-                    self.program_key(node, it, "starts_in", it.starts_in.1.to_exact_string(), "1s") // TODO(55)
+                    self.program_key(
+                        node,
+                        it,
+                        ServiceKeys::STARTS_IN,
+                        it.starts_in.1.to_exact_string(),
+                        "1s",
+                    )
                 });
                 return self.report(
                     node,
@@ -211,7 +219,7 @@ impl Case<'_, '_> {
                 (
                     "cluster.too-many-resources",
                     "",
-                    Some(self.parameter("resources_max", most, "65535")), // TODO(55)
+                    Some(self.parameter(ClusterProfile::RESOURCES_MAX, most, "65535")),
                 )
             }
             GiveUpReason::NoOtherNode => {

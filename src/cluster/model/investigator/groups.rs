@@ -1,6 +1,7 @@
 //! Explains an outage of a group: what began it, and which phase of the recovery took the time.
 
 use super::case::Case;
+use crate::ClusterProfile;
 use crate::model::ClusterProtocolEvent::Up;
 use crate::model::current::{GroupState, resource, service};
 use crate::model::grammar::{GroupKeys, PropertyKeys};
@@ -10,6 +11,7 @@ use crate::{
     ResourceKind, ResourceState,
 };
 use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_language::tables::ServiceKeys;
 use winstorm_scenario::amounts;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
 
@@ -293,8 +295,8 @@ impl Case<'_, '_> {
                 let summary = format!(
                     "{effect}: `regroup_tick` is {tick}, and `regroup_stage_timeout` is {stage}."
                 );
-                let tick = self.timer("regroup_tick", tick, "100ms"); // TODO(55)
-                let stage = self.timer("regroup_stage_timeout", stage, "1s"); // TODO(55)
+                let tick = self.timer(ClusterProfile::REGROUP_TICK, tick, "100ms");
+                let stage = self.timer(ClusterProfile::REGROUP_STAGE_TIMEOUT, stage, "1s");
                 self.report(node, Timer, "cluster.slow-regroup", summary, [tick, stage])
             }
             Phase::Declined(index) => self.inaction(history.events().nth(index)?),
@@ -498,15 +500,15 @@ impl Case<'_, '_> {
                 if !spent.is_explained_by(delay) {
                     return None;
                 }
-                let suspect = self.timer("restart_delay", delay, "500ms"); // TODO(55)
+                let suspect = self.timer(ClusterProfile::RESTART_DELAY, delay, "500ms");
                 ("cluster.restart-delay", format!(": `restart_delay` is {delay}"), vec![suspect])
             }
             (_, Some(program), _) => {
                 let (code, key, takes) = match state {
                     ResourceState::OnlinePending => {
-                        ("cluster.slow-start", "starts_in", program.starts_in) // TODO(55)
+                        ("cluster.slow-start", ServiceKeys::STARTS_IN, program.starts_in)
                     }
-                    _ => ("cluster.slow-stop", "stops_in", program.stops_in), // TODO(55)
+                    _ => ("cluster.slow-stop", ServiceKeys::STOPS_IN, program.stops_in),
                 };
                 if !spent.is_explained_by(takes.1) {
                     return None;
@@ -538,7 +540,7 @@ impl Case<'_, '_> {
                         (
                             "cluster.slow-disk",
                             reason,
-                            vec![self.timer("data_disk_wait", wait, "1s")], // TODO(55)
+                            vec![self.timer(ClusterProfile::DATA_DISK_WAIT, wait, "1s")],
                         )
                     }
                 }

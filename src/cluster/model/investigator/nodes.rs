@@ -2,17 +2,16 @@
 
 use super::case::Case;
 use crate::model::ClusterProtocolEvent::{Down, Up};
-use crate::model::ClusteredHost;
-use crate::model::current;
 use crate::model::events::ENDED_WITH_ERROR;
 use crate::model::grammar::ClusterKeys;
 use crate::model::history::{NodeEvent, NodeEventKind, describe_halt};
 use crate::model::service::SERVICE;
+use crate::model::{ClusteredHost, current};
 use crate::votes::{Partition, Verdict};
 use crate::wire::SHARE_PORT;
-use crate::{ClusterObservation, HaltReason, NetworkRole, NodeId, NodeSet, PORT};
+use crate::{ClusterObservation, ClusterProfile, HaltReason, NetworkRole, NodeId, NodeSet, PORT};
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::document::quoted_key;
+use winstorm_language::document::quoted_key;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::{
     CrashedService, HostUnavailable, Port, Unreachable, amounts, unavailable_reason,
@@ -90,8 +89,8 @@ impl Case<'_, '_> {
                  arbitration ends after {most} (`arbitration_max`)."
             );
             let suspects = [
-                self.timer("challenge_wait", wait, "7s"), // TODO(55)
-                self.timer("arbitration_max", most, &(wait * 2).to_exact_string()), // TODO(55)
+                self.timer(ClusterProfile::CHALLENGE_WAIT, wait, "7s"),
+                self.timer(ClusterProfile::ARBITRATION_MAX, most, &(wait * 2).to_exact_string()),
             ];
             return self.report(node, Setting, "cluster.arbitration-too-short", summary, suspects);
         }
@@ -153,7 +152,8 @@ impl Case<'_, '_> {
             amounts::drawn(delay)
         );
         let delay = self.key(ClusterKeys::STARTS_AFTER, delay.high.to_exact_string(), "1s");
-        let wait = Some(self.timer("join_wait", wait, "5s")).filter(|it| self.is_set(it)); // TODO(55)
+        let wait =
+            Some(self.timer(ClusterProfile::JOIN_WAIT, wait, "5s")).filter(|it| self.is_set(it));
         self.report(
             node,
             Timer,
@@ -239,10 +239,10 @@ impl Case<'_, '_> {
         }
         let profile = &config.profile;
         let timers = [
-            self.timer("reservation_renewal", profile.reservation_renewal, "3s"), // TODO(55)
-            self.timer("challenge_wait", profile.challenge_wait, "7s"),           // TODO(55)
-            self.timer("heartbeat", profile.heartbeat, "1200ms"),                 // TODO(55)
-            self.parameter("node_lost_after", profile.node_lost_after, "6"),      // TODO(55)
+            self.timer(ClusterProfile::RESERVATION_RENEWAL, profile.reservation_renewal, "3s"),
+            self.timer(ClusterProfile::CHALLENGE_WAIT, profile.challenge_wait, "7s"),
+            self.timer(ClusterProfile::HEARTBEAT, profile.heartbeat, "1200ms"),
+            self.parameter(ClusterProfile::NODE_LOST_AFTER, profile.node_lost_after, "6"),
         ];
         let timers = Vec::from_iter(timers.into_iter().filter(|it| self.is_set(it)));
         let set = timers
@@ -369,8 +369,8 @@ impl Case<'_, '_> {
              (`node_lost_after`), which are sent every {every} (`heartbeat`)."
         );
         let suspects = [
-            self.timer("heartbeat", every, "500ms"),        // TODO(55)
-            self.parameter("node_lost_after", missed, "3"), // TODO(55)
+            self.timer(ClusterProfile::HEARTBEAT, every, "500ms"),
+            self.parameter(ClusterProfile::NODE_LOST_AFTER, missed, "3"),
         ];
         self.report(node, Timer, "cluster.slow-detection", summary, suspects)
     }
@@ -384,8 +384,10 @@ impl Case<'_, '_> {
             "{effect}. That includes {wait} in which the node waits for the owner to defend the quorum \
              disk (`challenge_wait`). No arbitration is shorter than {least} (`arbitration_min`)."
         );
-        let suspects =
-            [self.timer("challenge_wait", wait, "4s"), self.timer("arbitration_min", least, "4s")]; // TODO(55)
+        let suspects = [
+            self.timer(ClusterProfile::CHALLENGE_WAIT, wait, "4s"),
+            self.timer(ClusterProfile::ARBITRATION_MIN, least, "4s"),
+        ];
         self.report(node, Timer, "cluster.slow-arbitration", summary, suspects)
     }
 
@@ -405,8 +407,9 @@ impl Case<'_, '_> {
                 "a challenger waits only {wait} (`challenge_wait`), but the owner renews its \
                  reservation every {renewal} (`reservation_renewal`)"
             );
-            let wait = self.timer("challenge_wait", wait, &(renewal * 2).to_exact_string()); // TODO(55)
-            let renewal = self.timer("reservation_renewal", renewal, "3s"); // TODO(55)
+            let wait =
+                self.timer(ClusterProfile::CHALLENGE_WAIT, wait, &(renewal * 2).to_exact_string());
+            let renewal = self.timer(ClusterProfile::RESERVATION_RENEWAL, renewal, "3s");
             ("cluster.challenge-too-short", reason, vec![wait, renewal])
         } else {
             return None;

@@ -6,11 +6,11 @@ use crate::model::explain::describe_profile;
 use crate::model::grammar::{PropertyKeys, ResourceKeys};
 use crate::{ClusterVersion, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind};
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_language::diagnose::{Diagnostic, nearest};
+use winstorm_language::document::Item;
 use winstorm_language::{Keys, Spanned};
 use winstorm_registry::KeyPath;
 use winstorm_scenario::PlanBuilder;
-use winstorm_scenario::diagnose::{Diagnostic, nearest};
-use winstorm_scenario::document::Item;
 use winstorm_sim::HostId;
 
 /// Reads and validates the quorum setting.

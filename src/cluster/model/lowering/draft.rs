@@ -4,8 +4,8 @@ use crate::model::grammar::{ClusterKeys, GroupKeys};
 use crate::model::plan::ClusterPlan;
 use crate::{ClusterConfig, DiskId, GroupId, ResourceConfig, ResourceId};
 use winstorm_base::SortedMap;
+use winstorm_language::document::{Span, Table};
 use winstorm_netbios::wins::model::plan::WinsPlan;
-use winstorm_scenario::document::{Span, Table};
 
 /// The scenario key and the display name of the group that every cluster has.
 pub(crate) const CLUSTER_GROUP: (&str, &str) = ("cluster-group", "Cluster Group");

@@ -7,11 +7,11 @@ use crate::model::grammar::{GroupKeys, ResourceKeys};
 use crate::model::lowering::node_list;
 use crate::{Failback, GroupConfig, GroupId, ResourceId};
 use winstorm_base::SortedMap;
-use winstorm_language::{Keys, Spanned};
-use winstorm_scenario::diagnose::{Basis, Diagnostic, nearest};
-use winstorm_scenario::document::Entry;
+use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
+use winstorm_language::document::Entry;
+use winstorm_language::{Keys, Spanned, values};
+use winstorm_scenario::PlanBuilder;
 use winstorm_scenario::metrics::definition::slug;
-use winstorm_scenario::{PlanBuilder, values};
 
 /// The maximum number of groups in one cluster, and also the maximum number of resources. The limit
 /// is far above that of any real product, and small enough for the 16-bit IDs.

@@ -36,9 +36,10 @@ use groups::cluster_groups;
 use profile::cluster_profile;
 use resources::cluster_resources;
 use winstorm_base::SortedMap;
+use winstorm_language::diagnose::{Basis, Diagnostic};
+use winstorm_language::document::{Entry, Item, Span, text_node};
+use winstorm_language::tables::HostKeys;
 use winstorm_language::{Keys, Value};
-use winstorm_scenario::diagnose::{Basis, Diagnostic};
-use winstorm_scenario::document::{Entry, Item, Span, text_node};
 use winstorm_scenario::{PlanBuilder, ServiceDescription, netbios_uppercase};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -51,7 +52,7 @@ const FIRST_SIGNATURE: u32 = 0x5743_0001;
 pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
     for (host, table) in builder.first_hosts() {
         let group = builder.plan.hosts[host.index()].group;
-        let services = table.inner("service"); // TODO(55)
+        let services = table.inner(HostKeys::SERVICE);
         for program in &mut builder.plan.groups[group.index()].programs {
             // A cluster-aware program writes through the cluster registry, so its changes reach
             // every node.
@@ -261,7 +262,7 @@ fn shared_disks(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
         let signature = read_signature(builder, draft, disk.signature);
         let name = entry.key.clone();
         draft.plan.config.disks.push(DiskConfig { name, signature, letter });
-        let platter = disk.platter.0; // TODO(55)
+        let platter = winstorm_scenario::disk_params(&disk.platter);
         draft.plan.disks.push(SharedDiskPlan { platter, chkdsk: disk.chkdsk, dirty: disk.dirty });
     }
 }

@@ -4,8 +4,9 @@
 use super::draft::Draft;
 use crate::ClusterProfile;
 use crate::model::explain::version_name;
-use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::{HostProfile, PlanBuilder, values};
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::values;
+use winstorm_scenario::{HostProfile, PlanBuilder};
 
 pub(super) fn cluster_profile(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let text = draft.keys.profile.value.and_then(named);
@@ -57,14 +58,14 @@ fn cluster_parameters(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
         None => draft.span,
     };
     if profile.arbitration_min > profile.arbitration_max {
-        let span = at("arbitration_min", "arbitration_max"); // TODO(55)
+        let span = at(ClusterProfile::ARBITRATION_MIN, ClusterProfile::ARBITRATION_MAX);
         let message = "`arbitration_min` is greater than `arbitration_max`";
         let hint =
             format!("the values are {} and {}", profile.arbitration_min, profile.arbitration_max);
         builder.out.refuse(span, message, hint);
     }
     if profile.node_lost_after < profile.interface_lost_after {
-        let span = at("node_lost_after", "interface_lost_after"); // TODO(55)
+        let span = at(ClusterProfile::NODE_LOST_AFTER, ClusterProfile::INTERFACE_LOST_AFTER);
         let message = "a node would be considered dead before its interfaces are reported as lost";
         let (node, interface) = (profile.node_lost_after, profile.interface_lost_after);
         let hint = format!(

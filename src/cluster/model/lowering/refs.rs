@@ -11,8 +11,8 @@ use crate::model::lowering::node_of;
 use crate::model::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use crate::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use std::sync::Arc;
-use winstorm_scenario::diagnose::{Basis, Diagnostic, listed, nearest};
-use winstorm_scenario::document::{Item, Span, text_node};
+use winstorm_language::diagnose::{Basis, Diagnostic, listed, nearest};
+use winstorm_language::document::{Item, Span, text_node};
 use winstorm_scenario::{
     DynamicTarget, HostTarget, KeywordMatch, PlanBuilder, Reported, Selection,
 };

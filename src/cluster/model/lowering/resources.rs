@@ -11,12 +11,12 @@ use crate::{
 };
 use winstorm_base::{EnumNames, SortedSet, keyword_of};
 use winstorm_language::Keys;
+use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
+use winstorm_language::document::{Entry, Item, Span, Table};
 use winstorm_language::parameters::keyword_enum;
 use winstorm_netbios::wins::model::plan::{WinsPlan, default_wins_plan};
 use winstorm_registry::KeyPath;
 use winstorm_registry::services::{dhcp, wins};
-use winstorm_scenario::diagnose::{Basis, Diagnostic, nearest};
-use winstorm_scenario::document::{Entry, Item, Span, Table};
 use winstorm_scenario::{HostProfile, PlanBuilder, netbios_uppercase};
 
 /// The type of a resource. `Dns` exists only so that it can be rejected with an explanation.

@@ -13,9 +13,10 @@ use crate::{LossReason, Refusal, SERVER_PORT, ScopeSubnet};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_language::document::{quoted, quoted_key, quoted_list};
+use winstorm_language::tables::HostKeys;
 use winstorm_registry::services::dhcp::SERVICE;
 use winstorm_scenario::amounts::clock;
-use winstorm_scenario::document::{quoted, quoted_key, quoted_list};
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::{
     CrashedService, HostUnavailable, Port, Unreachable, host_at, host_name_at,
@@ -48,7 +49,7 @@ impl Case<'_, '_> {
                 client,
                 "dhcp.move-unnoticed",
                 summary,
-                self.path(client, "profile"), // TODO(55)
+                self.path(client, HostKeys::PROFILE),
                 Some("w2k".into()),
             );
         }

@@ -6,7 +6,7 @@ use crate::model::keys::{ScopeKeys, ServerKeys, scope_key, server_key};
 use crate::model::server::{ServerService, server_of};
 use crate::{DhcpConfig, ScopeConfig};
 use std::net::Ipv4Addr;
-use winstorm_scenario::document::{quoted_key, write_value};
+use winstorm_language::document::{quoted_key, write_value};
 use winstorm_scenario::metrics::{BlamedSetting, Origin};
 use winstorm_scenario::{Inquiry, Plan};
 use winstorm_sim::{HostId, World};

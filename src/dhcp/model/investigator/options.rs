@@ -7,6 +7,7 @@ use crate::model::keys::{OptionKeys, SERVER_KEY, ScopeKeys, server_key};
 use crate::{Lease, OptionCode, Options, SERVER_PORT};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, keyword_of};
+use winstorm_language::tables::HostKeys;
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::{CauseKind, Origin};
 use winstorm_scenario::{LeaseOption, MissingAddress, Port, Unreachable, host_at, host_name_at};
@@ -102,7 +103,7 @@ impl Case<'_, '_> {
                 host,
                 "dhcp.option-not-requested",
                 summary,
-                self.path(host, "profile"), // TODO(55)
+                self.path(host, HostKeys::PROFILE),
                 None,
             );
         }

@@ -7,14 +7,15 @@ use crate::model::history::Query;
 use crate::model::keywords::resolver_key;
 use crate::model::resolver_config::ResolverKeys;
 use crate::model::zones::ZoneKeys;
-use crate::{CallerKind, DnsName, QueryStep};
+use crate::{CallerKind, DnsName, QueryStep, ResolverProfile};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
+use winstorm_language::document::{quoted, quoted_list};
+use winstorm_language::tables::HostKeys;
 use winstorm_netbios::nbt::model::questions::{ReusedAddress, WrongAddress};
 use winstorm_scenario::HostProfile;
 use winstorm_scenario::amounts::clock;
-use winstorm_scenario::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_wire::name_calls::LookupOutcome;
@@ -33,13 +34,13 @@ impl Case<'_, '_> {
             true => (
                 "dns.negative-cache",
                 "a negative response".into(),
-                resolver_key("negative_cache_life"), // TODO(55)
+                resolver_key(ResolverProfile::NEGATIVE_CACHE_LIFE),
                 profile.negative_cache_life,
             ),
             false => (
                 "dns.cached-answer",
                 abbreviate_list(&lookup.failed.found),
-                resolver_key("cache_life"), // TODO(55)
+                resolver_key(ResolverProfile::CACHE_LIFE),
                 profile.cache_life,
             ),
         };
@@ -85,7 +86,8 @@ impl Case<'_, '_> {
             entry.source.description(),
             clock(entry.expires)
         );
-        let blame = Blame::resolver("smb_cache_life").by_default(&quoted(&life.to_exact_string())); // TODO(55)
+        let blame = Blame::resolver(ResolverProfile::SMB_CACHE_LIFE)
+            .by_default(&quoted(&life.to_exact_string()));
         self.blame(client, "dns.smb-cache", summary, blame.wanted("0s".to_string()));
         true
     }
@@ -137,7 +139,7 @@ impl Case<'_, '_> {
             return false;
         }
         let client = lookup.client;
-        let key = &resolver_key("server_priority_life"); // TODO(55)
+        let key = &resolver_key(ResolverProfile::SERVER_PRIORITY_LIFE);
         // The query may be the very one that has made the alternate server preferred.
         let preferred = query.preferred.filter(|preferred| preferred.address == responder);
         let since = preferred.map_or(query.step_at, |preferred| preferred.since);
@@ -203,7 +205,7 @@ impl Case<'_, '_> {
                     owner,
                     "dns.numeric-name",
                     summary,
-                    Blame::key("computer").wanted(quoted(&format!("N{name}"))), // TODO(55)
+                    Blame::key(HostKeys::COMPUTER).wanted(quoted(&format!("N{name}"))),
                 );
             }
             (LookupOutcome::HostsFile, _) => {
@@ -239,7 +241,7 @@ impl Case<'_, '_> {
                 if let Some(host) =
                     self.host_at(failed.found[0]).filter(|_| failed.result == LookupResult::Wrong)
                 {
-                    self.blame(host, "dns.duplicate-name", summary, Blame::key("computer")); // TODO(55)
+                    self.blame(host, "dns.duplicate-name", summary, Blame::key(HostKeys::COMPUTER));
                 }
             }
             // On a Samba host, NetBT keeps no trace of the answer.

@@ -10,16 +10,16 @@ use crate::model::plan::DnsPlanExt;
 use crate::model::resolver_config::ResolverKeys;
 use crate::{
     CallerKind, DnsName, DnsServerEvent, DnsStatus, LLMNR_PORT, MDNS_PORT, NameSource, QueryStep,
-    ResolverConfig,
+    ResolverConfig, ResolverProfile,
 };
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_language::document::{quoted, quoted_list};
 use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::questions::{Success, UnresolvedName, latest_success};
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::amounts::clock;
-use winstorm_scenario::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{
@@ -307,7 +307,9 @@ impl Case<'_, '_> {
         let asks =
             lookup.sources.iter().any(|it| matches!(it, NameSource::Llmnr | NameSource::Mdns));
         let answers = self.resolver(owner).is_some_and(|it| it.config.profile.llmnr);
-        let enable = || Blame::resolver("llmnr").by_default("false").wanted("true".to_string()); // TODO(55)
+        let enable = || {
+            Blame::resolver(ResolverProfile::LLMNR).by_default("false").wanted("true".to_string())
+        };
         if asks && !is_neighbor {
             let summary = format!(
                 "{who} has no DNS server, and its LLMNR and mDNS queries end at the router; \
@@ -323,7 +325,7 @@ impl Case<'_, '_> {
             let summary =
                 format!("{who} has no DNS server, and {whom} does not answer LLMNR queries.");
             self.blame(owner, "dns.llmnr-off", summary, enable());
-        } else if !asks && is_neighbor && self.is_set(client, &resolver_key("llmnr" /* TODO(55) */))
+        } else if !asks && is_neighbor && self.is_set(client, &resolver_key(ResolverProfile::LLMNR))
         {
             let summary = format!("{who} has no DNS server, and has LLMNR switched off.");
             self.blame(client, "dns.llmnr-off", summary, enable());
@@ -424,9 +426,9 @@ impl Case<'_, '_> {
             let (what, blame) = match caller {
                 CallerKind::Locator => (
                     "to find domain controllers",
-                    Blame::resolver("locates_by_dns")
+                    Blame::resolver(ResolverProfile::LOCATES_BY_DNS)
                         .by_default("false")
-                        .wanted("true".to_string()), // TODO(55)
+                        .wanted("true".to_string()),
                 ),
                 CallerKind::Smb => (
                     "for file sharing",
@@ -467,8 +469,9 @@ impl Case<'_, '_> {
                 let why = format!(
                     "tries only {tried}, because its devolution is limited to {devolution} levels"
                 );
-                let blame =
-                    Blame::resolver("devolution").by_default(&devolution).wanted("255".to_string()); // TODO(55)
+                let blame = Blame::resolver(ResolverProfile::DEVOLUTION)
+                    .by_default(&devolution)
+                    .wanted("255".to_string());
                 ("dns.devolution", why, blame.or(other))
             } else {
                 let why = format!("has no search list and tries only the suffix {tried}");

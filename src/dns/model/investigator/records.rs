@@ -5,17 +5,16 @@ use super::case::{Blame, Case, Owner, zone_key};
 use super::path::Trail;
 use crate::model::history::Update;
 use crate::model::keywords::{DnsHostKeys, resolver_key, server_key};
-use crate::model::resolver_config::ResolverKeys;
-use crate::model::resolver_config::profile_of;
+use crate::model::resolver_config::{ResolverKeys, profile_of};
 use crate::model::zones::{ServerKeys, ZoneKeys};
 use crate::server::Authority;
-use crate::{CONTROLLERS, DnsName, PORT, UpdateRefusal, ZoneData};
+use crate::{CONTROLLERS, DnsName, PORT, ResolverProfile, UpdateRefusal, ZoneData};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_language::document::{quoted, quoted_key, quoted_list, write_value};
 use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_scenario::amounts::clock;
-use winstorm_scenario::document::{quoted, quoted_key, quoted_list, write_value};
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::{Port, Unreachable};
 use winstorm_sim::HostId;
@@ -342,7 +341,7 @@ impl Case<'_, '_> {
         };
         let (code, why, blame) = match resolver.domain() {
             _ if !resolver.config.profile.register => {
-                let blame = Blame::resolver("register").wanted("true".to_string()); // TODO(55)
+                let blame = Blame::resolver(ResolverProfile::REGISTER).wanted("true".to_string());
                 ("dns.registration-off", "has dynamic registration switched off".into(), blame)
             }
             _ if resolver.servers().is_empty() => {

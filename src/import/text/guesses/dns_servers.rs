@@ -6,7 +6,7 @@ use crate::model::{Forwarding, GLOBAL_NAMES};
 use crate::text::page::toml_string;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
-use winstorm_scenario::document::quoted_key;
+use winstorm_language::document::quoted_key;
 
 impl Guesser<'_> {
     fn dns_path(&self, server: Ipv4Addr, key: impl std::fmt::Display) -> String {

@@ -24,13 +24,13 @@ use crate::wins::model::server_config::{add_wins_server, read_wins_server};
 use crate::wins::model::warnings::warn_about_wins_servers;
 use std::sync::Arc;
 use winstorm_language::Keys;
+use winstorm_language::document::{Item, Span, Table, Toml, text_node};
+use winstorm_language::grammar::ContributedKeys;
+use winstorm_language::tables::{HostKeys, ScenarioKeys};
 use winstorm_registry::services::{netbt, wins};
-use winstorm_scenario::Reported;
-use winstorm_scenario::document::{Item, Span, Table, Toml, text_node};
-use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::{
     Describer, EntityKind, EntryDescription, ExplainSections, IdleService, KeywordMatch, Keywords,
-    MemoryUse, NameServer, Plan, PlanBuilder, Plugin, Port, ReadPass, RegistryValues,
+    MemoryUse, NameServer, Plan, PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Reported,
     ServiceDescription, ServiceRole, Setup, WorldBuilder, WorldPlan, host_row,
 };
 use winstorm_sim::HostId;
@@ -161,9 +161,9 @@ impl<'a> NetbiosKeys<'a> {
 }
 
 static KEYS: &[ContributedKeys] = &[
-    ContributedKeys { to: "a scenario", after: "router", keys: DomainListKeys::KEYS }, // TODO(55)
-    ContributedKeys { to: "a host", after: "on", keys: NetbiosKeys::KEYS },            // TODO(55)
-    ContributedKeys { to: "a host", after: "computer", keys: HostNameKeys::KEYS },     // TODO(55)
+    ContributedKeys { to: "a scenario", after: ScenarioKeys::ROUTER, keys: DomainListKeys::KEYS },
+    ContributedKeys { to: "a host", after: HostKeys::ON, keys: NetbiosKeys::KEYS },
+    ContributedKeys { to: "a host", after: HostKeys::COMPUTER, keys: HostNameKeys::KEYS },
 ];
 
 /// The two spellings of the selector for all hosts that run their own WINS server.
@@ -287,7 +287,7 @@ impl Setup for NameSetup {
         let all = Vec::from_iter(plan.host_refs().filter(|&host| plan.nbt_of(host).is_some()));
         let sample = all.iter().step_by(all.len().div_ceil(HOSTS_MAX).max(1));
         let hosts =
-            winstorm_scenario::document::quoted_list(sample.map(|&host| plan.name_of(host)));
+            winstorm_language::document::quoted_list(sample.map(|&host| plan.name_of(host)));
         let every = (plan.duration.secs() / LOOKUPS_PER_HOST).max(1);
         let keys = format!("hosts = {hosts}, names = {hosts}, every = \"{every}s\", cache = false");
         (all.len() > 1).then(|| format!("{{ lookups = {{ {keys} }}, estimated = true }}"))

@@ -9,14 +9,15 @@ use crate::nbt::{NameUse, NbtProfile, Role};
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::server_config::check_server;
 use std::net::Ipv4Addr;
-use winstorm_language::{Keys, Spanned, Value as _};
+use winstorm_language::diagnose::{Diagnostic, nearest};
+use winstorm_language::document::{Item, Span, Table};
+use winstorm_language::tables::{HostKeys, ScenarioKeys};
+use winstorm_language::{Keys, Spanned, Value as _, values};
 use winstorm_registry::Value;
 use winstorm_registry::services::netbt::{self, NetBtParameters, NetBtSettings};
-use winstorm_scenario::diagnose::{Diagnostic, nearest};
-use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::{
     HostProfile, KEEPS_OLD_VALUE, ParameterOverride, PlanBuilder, RegistryOrigin, RegistryValues,
-    known_key, netbios_uppercase, values,
+    known_key, netbios_uppercase,
 };
 use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
@@ -56,7 +57,7 @@ pub(crate) fn read_domains(builder: &mut PlanBuilder<'_>) {
     if !declared.is_empty() {
         return;
     }
-    let hosts = builder.named("host"); // TODO(55)
+    let hosts = builder.named(ScenarioKeys::HOST);
     for entry in hosts {
         let Some(node) = NetbiosKeys::read(entry.node.keys()).client().domain else { continue };
         let Some(text) = node.text() else { continue };
@@ -124,7 +125,7 @@ pub struct HostNameKeys<'a> {
 /// has a client. `entry` is the table that declares the host.
 pub(crate) fn add_client(builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table) {
     if builder.plan.nbt_of(host).is_none() {
-        let version_name = entry.text("profile"); // TODO(55)
+        let version_name = entry.text(HostKeys::PROFILE);
         let fresh = fresh_client(builder.plan.group_of(host).profile, version_name);
         builder.plan.set_part_of_group(host, fresh);
     }
@@ -238,7 +239,7 @@ fn read_servers(
     // The overrides are not yet in the profile. A lower limit only leaves listed servers unused, so
     // it does not count here.
     let mut limit = usize::from(nbt.profile.servers_max);
-    let servers_max = keys.parameters.entry("servers_max"); // TODO(55)
+    let servers_max = keys.parameters.entry(NbtProfile::SERVERS_MAX);
     if let Some(entry) = servers_max
         && let Some(written) = usize::from_item(&entry.node, &usize::KIND)
     {

@@ -15,10 +15,10 @@ use crate::wins::model::descriptions::describe_server;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::server_config::wins_host;
 use winstorm_base::{Odds, SimDuration};
+use winstorm_language::document::{Item, Table};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::{Kind, key};
 use winstorm_language::{Keys, Spanned};
-use winstorm_scenario::document::{Item, Table};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::serving::is_silent_change;
 use winstorm_scenario::{

@@ -8,9 +8,9 @@ use crate::nbt::{Lmhosts, LmhostsFile};
 use crate::wire::lmhosts::{decode_text, lint_line};
 use std::sync::Arc;
 use winstorm_base::SortedMap;
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Item, Span, text_node};
 use winstorm_scenario::PlanBuilder;
-use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::{Item, Span, text_node};
 
 /// Maximum number of errors shown for one table. A file of the wrong kind has an error in every
 /// line.

@@ -11,10 +11,10 @@ use super::targets::{QueriedNameKeys, lookup_targets};
 use crate::nameserver::model::operations::NetbiosWorldExt;
 use crate::nbt::NbtInput;
 use winstorm_base::{RngStream, SortedSet, keyword_of, sorted_by_key};
+use winstorm_language::document::{Item, Table};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::{Key, key};
 use winstorm_language::{Keys, Spanned};
-use winstorm_scenario::document::{Item, Table};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Key, key};
 use winstorm_scenario::{
     ActionContext, Keyword, NamesWanted, NextWork, PaceKeys, PerformsLookups, PlanBuilder, Probe,
     ProbeSource, Step, WorkPace, Workload, WorldPlan, keyword, table_keyword, unavailable_reason,

@@ -13,10 +13,10 @@ use crate::wins::model::descriptions::name_of_address;
 use crate::wins::model::plan::WinsPlanExt;
 use winstorm_base::keyword_of;
 use winstorm_language::Keys;
+use winstorm_language::document::{Item, Table};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::key;
 use winstorm_language::parameters::keyword_enum;
-use winstorm_scenario::document::{Item, Table};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::key;
 use winstorm_scenario::{
     Keyword, Plan, PlanBuilder, Step, keyword, table_keyword, unavailable_reason,
 };

@@ -4,9 +4,10 @@ use super::lookups::{LOOKUPS, LookupsKeys};
 use super::possible_holders::{LookupTarget, NameHoldersExt};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::Keys;
+use winstorm_language::diagnose::{Diagnostic, nearest};
+use winstorm_language::document::{Item, Span};
+use winstorm_language::tables::{ScenarioKeys, WorkloadKeys};
 use winstorm_scenario::PlanBuilder;
-use winstorm_scenario::diagnose::{Diagnostic, nearest};
-use winstorm_scenario::document::{Item, Span};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -134,10 +135,10 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
 /// Returns the locations of the names in the workloads that were observed in a real network.
 fn observed_names(builder: &PlanBuilder<'_>) -> SortedSet<Span> {
     let mut spans = SortedSet::new();
-    let workloads = builder.named("workload"); // TODO(55)
+    let workloads = builder.named(ScenarioKeys::WORKLOAD);
     for entry in workloads {
         let workload = entry.node.keys();
-        let is_observed = workload.get("observed_in").is_some(); // TODO(55)
+        let is_observed = workload.get(WorkloadKeys::OBSERVED_IN).is_some();
         if is_observed {
             let keys = LookupsKeys::read(workload.inner(LOOKUPS.name));
             spans.extend(keys.names.value.iter().map(|name| name.span));

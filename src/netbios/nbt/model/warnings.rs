@@ -10,8 +10,9 @@ use crate::nameserver::model::scenario::NetbiosKeys;
 use crate::nbt::{NbtProfile, Role};
 use winstorm_base::SortedSet;
 use winstorm_language::Keys;
-use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::{Item, Table};
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Item, Table};
+use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::{Edits, PlanBuilder};
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
@@ -19,23 +20,35 @@ use winstorm_wire::name_service::{ENTRIES_MAX, NodeType};
 
 /// The keys that matter only to a client with an LMHOSTS file.
 const LMHOSTS_KEYS: &[&str] = &[
-    "uses_lmhosts",            // TODO(55)
-    "lmhosts_timeout",         // TODO(55)
-    "preloads_max",            // TODO(55)
-    "domain_lines_max",        // TODO(55)
-    "reads_all_alternates",    // TODO(55)
-    "joins_multihomed_lines",  // TODO(55)
-    "preloads_before_network", // TODO(55)
+    NbtProfile::USES_LMHOSTS,
+    NbtProfile::LMHOSTS_TIMEOUT,
+    NbtProfile::PRELOADS_MAX,
+    NbtProfile::DOMAIN_LINES_MAX,
+    NbtProfile::READS_ALL_ALTERNATES,
+    NbtProfile::JOINS_MULTIHOMED_LINES,
+    NbtProfile::PRELOADS_BEFORE_NETWORK,
 ];
 /// The keys that matter only to a client with several adapters.
-const MULTIHOMED_KEYS: &[&str] =
-    &["skips_multihomed_refresh", "releases_first_adapter", "reregisters_first_adapter"]; // TODO(55)
+const MULTIHOMED_KEYS: &[&str] = &[
+    NbtProfile::SKIPS_MULTIHOMED_REFRESH,
+    NbtProfile::RELEASES_FIRST_ADAPTER,
+    NbtProfile::REREGISTERS_FIRST_ADAPTER,
+];
 /// The scenario keys that affect only a client that uses WINS servers.
-const SERVER_KEYS: &[&str] =
-    &["proxy", "server_timeout", "server_tries", "servers_max", "wins_down"]; // TODO(55)
+const SERVER_KEYS: &[&str] = &[
+    NbtProfile::PROXY,
+    NbtProfile::SERVER_TIMEOUT,
+    NbtProfile::SERVER_TRIES,
+    NbtProfile::SERVERS_MAX,
+    NbtProfile::WINS_DOWN,
+];
 /// The keys that matter only to a client that broadcasts.
-const BROADCAST_KEYS: &[&str] =
-    &["broadcast_timeout", "broadcast_tries", "overwrite_demand", "repeats_broadcast_claim"]; // TODO(55)
+const BROADCAST_KEYS: &[&str] = &[
+    NbtProfile::BROADCAST_TIMEOUT,
+    NbtProfile::BROADCAST_TRIES,
+    NbtProfile::OVERWRITE_DEMAND,
+    NbtProfile::REPEATS_BROADCAST_CLAIM,
+];
 
 /// Checks the finished plan and adds all warnings about NetBT clients.
 pub(crate) fn warn_about_clients(builder: &mut PlanBuilder<'_>) {
@@ -117,7 +130,7 @@ fn warn_names_without_netbios(builder: &mut PlanBuilder<'_>) {
 /// hosts ever runs. It is also the case for a host whose only target is its own name, because a
 /// host never looks itself up.
 fn warn_idle_lookups(builder: &mut PlanBuilder<'_>) {
-    let entries = builder.named("workload"); // TODO(55)
+    let entries = builder.named(ScenarioKeys::WORKLOAD);
     for (entry, workload) in entries.iter().zip(&builder.plan.workloads) {
         let Some(LookedUpNames(targets)) = workload.workload.facts.of().next() else { continue };
         if workload.workload.hosts.iter().all(|host| builder.never_runs(*host)) {
@@ -175,10 +188,13 @@ fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostId, table: &Tab
         }
     };
     if !has_lease {
-        warn(&["follows_dhcp", "static_servers_make_h"], "the host does not use DHCP"); // TODO(55)
+        warn(
+            &[NbtProfile::FOLLOWS_DHCP, NbtProfile::STATIC_SERVERS_MAKE_H],
+            "the host does not use DHCP",
+        );
     }
     if !may_be_m {
-        warn(&["swaps_for_each_name"], "the host is not an M-node"); // TODO(55)
+        warn(&[NbtProfile::SWAPS_FOR_EACH_NAME], "the host is not an M-node");
     }
     if !has_lmhosts {
         warn(LMHOSTS_KEYS, "the host has no `lmhosts`");
@@ -187,10 +203,10 @@ fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostId, table: &Tab
         warn(&[ClientKeys::LMHOSTS], "LMHOSTS lookup is disabled");
     }
     if !proxy {
-        warn(&["proxy_checks_claims"], "the host is not a `proxy`"); // TODO(55)
+        warn(&[NbtProfile::PROXY_CHECKS_CLAIMS], "the host is not a `proxy`");
     }
     if !has_scope {
-        warn(&["capitalizes_scope"], "the host has no `scope`"); // TODO(55)
+        warn(&[NbtProfile::CAPITALIZES_SCOPE], "the host has no `scope`");
     }
     if !is_multihomed {
         warn(MULTIHOMED_KEYS, "the host has only one adapter");

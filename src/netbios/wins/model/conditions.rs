@@ -17,16 +17,15 @@ use std::borrow::Cow;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SortedMap, keyword_of};
+use winstorm_language::diagnose::{Basis, Diagnostic};
+use winstorm_language::document::{Item, Table, Toml};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::{Kind, key};
 use winstorm_language::{Keys, Spanned};
-use winstorm_scenario::Offenders;
-use winstorm_scenario::diagnose::{Basis, Diagnostic};
-use winstorm_scenario::document::{Item, Table, Toml};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::metrics::Excuse;
 use winstorm_scenario::serving::is_unreachable;
 use winstorm_scenario::{
-    AffectedNames, Condition, CountRange, Keyword, Plan, PlanBuilder, View, amounts,
+    AffectedNames, Condition, CountRange, Keyword, Offenders, Plan, PlanBuilder, View, amounts,
     first_mismatch, keyword, table_keyword,
 };
 use winstorm_sim::{HostEventKind, HostId};
@@ -195,7 +194,7 @@ fn record_count_within(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<C
         None => String::new(),
     };
     let who = describe_servers(&describer, &servers);
-    let range = amounts::legacy_count_range(&within);
+    let range = amounts::count_range(&within);
     let description = format!("{who} {have} {range}{adjective} records{whose}");
     let count = move |wins: &WinsServer| record_count(wins, owner, state);
     let what = if owner.is_none() && state.is_none() { "record" } else { "matching record" };
@@ -229,7 +228,7 @@ fn owner_known(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
     let know = if servers.len() == 1 { "knows" } else { "know" };
     let who = describe_servers(&builder.describer(), &servers);
     let whom = name_of_address(&builder.describer(), owner);
-    let range = amounts::legacy_count_range(&within);
+    let range = amounts::count_range(&within);
     let description = format!("{who} {know} the records of {whom} up to version {range}");
     let known = move |wins: &WinsServer| match wins.core() {
         core if core.own == Owner(owner) => core.own_maximum().0,
@@ -428,7 +427,7 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
         description.push_str(&format!(", owned by {}", describer.host(owner)));
     }
     if !version.is_open() {
-        description.push_str(&format!(", version {}", amounts::legacy_count_range(&version)));
+        description.push_str(&format!(", version {}", amounts::count_range(&version)));
     }
     let sorted = |mut addresses: Vec<Ipv4Addr>| {
         addresses.sort();

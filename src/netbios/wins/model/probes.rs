@@ -4,8 +4,8 @@ use super::current::{current_host, queue_length, record_count, wins_at};
 use super::plan::WinsPlanExt;
 use super::server_config::wins_hosts;
 use crate::wins::RecordState;
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::key;
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::key;
 use winstorm_scenario::{Keyword, Probe, ProbeSource, keyword};
 
 /// The WINS probe keywords, most frequently used first.

@@ -5,8 +5,8 @@ use super::plan::{UnsimulatedDnsProxy, WinsPlan, WinsPlanExt};
 use crate::nbt::model::plan::NbtPlanExt;
 use crate::wins::WinsVersion;
 use winstorm_base::SimDuration;
-use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::{Span, Table};
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Span, Table};
 use winstorm_scenario::{Assumption, HostProfile, Plan, PlanBuilder, SetsClocks};
 use winstorm_sim::HostId;
 

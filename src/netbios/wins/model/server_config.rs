@@ -16,12 +16,12 @@ use crate::wins::{
     WinsVersion, lmhosts_warnings, parse_lmhosts,
 };
 use std::net::Ipv4Addr;
-use winstorm_base::TimerPhase;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SortedSet, keyword_of};
+use winstorm_base::{SortedSet, TimerPhase, keyword_of};
+use winstorm_language::diagnose::{Basis, Diagnostic};
+use winstorm_language::document::{Item, Span, Table};
+use winstorm_language::tables::HostKeys;
 use winstorm_language::{Keys, Spanned};
-use winstorm_scenario::diagnose::{Basis, Diagnostic};
-use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::{HostProfile, NeedsFixedAddress, PlanBuilder};
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
@@ -50,7 +50,7 @@ pub(crate) fn add_wins_server(
     {
         builder.report_error(wins.span, why);
     }
-    let has_boot_time = entry.get("boot").is_some(); // TODO(55)
+    let has_boot_time = entry.get(HostKeys::BOOT).is_some();
     // The crate that declares this key depends on this one, so its constant is out of reach.
     let has_program = entry.get("program").is_some();
     let mut wins = default_wins_plan(profile);
@@ -242,7 +242,7 @@ pub fn read_wins_server(
         // The message starts with the key whose value is out of range.
         let written = table.get(text.split(' ').next().unwrap_or_default());
         let description = builder.service_values(host, winstorm_registry::services::wins::SERVICE);
-        let span = written.map_or(table.span("renewal_interval"), |node| node.span); // TODO(55)
+        let span = written.map_or(table.span(WinsProfile::RENEWAL_INTERVAL), |node| node.span);
         let in_registry =
             registry_limit(builder, &description, &text).filter(|_| written.is_none());
         let mut diagnostic = in_registry.unwrap_or(Diagnostic::new(span, text));

@@ -16,11 +16,11 @@ use crate::wins::{
 };
 use std::net::Ipv4Addr;
 use winstorm_base::keyword_of;
+use winstorm_language::document::{Entry, Item, Table};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::key;
+use winstorm_language::parameters::keyword_enum;
 use winstorm_language::{Keys, Spanned};
-use winstorm_scenario::document::{Entry, Item, Table};
-use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::key;
-use winstorm_scenario::parameters::keyword_enum;
 use winstorm_scenario::{
     Describer, Keyword, PlanBuilder, Step, keyword, table_keyword, unavailable_reason,
 };

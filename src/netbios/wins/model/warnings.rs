@@ -10,12 +10,12 @@ use crate::nameserver::model::scenario::NetbiosKeys;
 use crate::nbt::model::plan::{AdditionalNames, NbtPlanExt};
 use crate::nbt::model::possible_holders::{Assignee, NameAssignment};
 use crate::nbt::{NameUse, Role};
-use crate::wins::{MEMBERS_MAX, StaticType};
+use crate::wins::{MEMBERS_MAX, StaticType, WinsProfile};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::Keys;
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Item, Span, Table};
 use winstorm_scenario::PlanBuilder;
-use winstorm_scenario::diagnose::Diagnostic;
-use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -50,7 +50,7 @@ pub fn warn_unused_partner_settings(builder: &mut PlanBuilder<'_>, host: HostId,
     let replicates = gets_partners_later
         || !(wins.pull_from.is_empty() && wins.push_to.is_empty())
         || !wins.profile.only_configured_partners;
-    let pull_retries = keys.parameters.entry("pull_retries"); // TODO(55)
+    let pull_retries = keys.parameters.entry(WinsProfile::PULL_RETRIES);
     if replicates && wins.profile.pull_retry_step.is_some() {
         builder.warn_no_effect(pull_retries, "`pull_retry_step` is set");
     }
@@ -62,7 +62,7 @@ pub fn warn_unused_partner_settings(builder: &mut PlanBuilder<'_>, host: HostId,
         builder.warn_no_effect(defaults.push_after_changes.entry, "no push partner uses it");
     }
     if !replicates {
-        let associations = keys.parameters.entry("persistent_associations"); // TODO(55)
+        let associations = keys.parameters.entry(WinsProfile::PERSISTENT_ASSOCIATIONS);
         for entry in [pull_retries, keys.persona_non_grata.entry, associations] {
             builder.warn_no_effect(entry, "the server has no partners");
         }

@@ -3,10 +3,12 @@
 use super::case::{Case, clock, reason};
 use super::lookup::Attempt;
 use crate::nbt::NameState;
+use crate::nbt::NbtProfile;
 use crate::nbt::model::ground_truth::connects;
 use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::questions::ExpectedAnswer;
 use crate::wins::NameKind;
+use crate::wins::WinsProfile;
 use crate::wins::model::plan::WinsPlanExt;
 use std::net::Ipv4Addr;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
@@ -103,7 +105,7 @@ impl<'a> Case<'a, '_> {
             "{who} keeps the old address {address} of {name} in its name cache for {life}, until \
              {until}{is}."
         );
-        let setting = self.nbt_setting(client, "cache_life", Some(&life)); // TODO(55)
+        let setting = self.nbt_setting(client, NbtProfile::CACHE_LIFE, Some(&life));
         self.report(reason(client, Timer, "nbt.cached-address", summary).fix(setting, ["0s"]))
     }
 
@@ -144,7 +146,7 @@ impl<'a> Case<'a, '_> {
                 "nbt.lmhosts-line-unused",
                 format!("but uses at most {most} #DOM lines, preloaded ones first, and so omits"),
             )
-            .fix(self.nbt_setting(client, "domain_lines_max", Some(&most)), [25]) // TODO(55)
+            .fix(self.nbt_setting(client, NbtProfile::DOMAIN_LINES_MAX, Some(&most)), [25])
         } else {
             cause("nbt.no-lmhosts-entry", "which has no #DOM line for".into())
                 .blame(self.nbt_setting(client, ClientKeys::LMHOSTS, None))
@@ -208,12 +210,14 @@ impl<'a> Case<'a, '_> {
                 {
                     return false;
                 }
-                (true, _) => ("randomize_1c", true, "rotates the list at random"), // TODO(55)
-                (_, false) => {
-                    ("prepend_1b", false, "does not put the primary domain controller first") // TODO(55)
-                }
+                (true, _) => (WinsProfile::RANDOMIZE_1C, true, "rotates the list at random"),
+                (_, false) => (
+                    WinsProfile::PREPEND_1B,
+                    false,
+                    "does not put the primary domain controller first",
+                ),
                 (_, true) => (
-                    "prepend_1b", // TODO(55)
+                    WinsProfile::PREPEND_1B,
                     true,
                     "puts the primary domain controller first, and then its own clients",
                 ),
@@ -235,7 +239,7 @@ impl<'a> Case<'a, '_> {
                     "{who} keeps an answer for {name} without {address} in its name cache for \
                      {life}."
                 );
-                let setting = self.nbt_setting(client, "cache_life", Some(&life)); // TODO(55)
+                let setting = self.nbt_setting(client, NbtProfile::CACHE_LIFE, Some(&life));
                 self.report(
                     reason(client, Timer, "nbt.cached-address", summary).fix(setting, ["0s"]),
                 )

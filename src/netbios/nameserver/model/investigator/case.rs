@@ -6,6 +6,7 @@ use crate::nameserver::model::NetbiosNameService;
 use crate::nbt::model::ground_truth::connects;
 use crate::nbt::model::history::NbtHistory;
 use crate::nbt::{NameState, NameUse, NbtClient};
+use crate::wins::WinsProfile;
 use crate::wins::model::current::{current_host, wins_at};
 use crate::wins::model::history::WinsHistory;
 use crate::wins::model::keywords::ServerKeys;
@@ -374,7 +375,8 @@ impl<'a, 'i> Case<'a, 'i> {
             return true;
         } else if self.wins(server).is_some_and(|wins| wins.core().paused) {
             let summary = format!("{own} answers no requests until its first pull has succeeded.");
-            let setting = self.wins_setting(server, "pause_until_replicated", Some(&true)); // TODO(55)
+            let setting =
+                self.wins_setting(server, WinsProfile::PAUSE_UNTIL_REPLICATED, Some(&true));
             let cause = reason(server, Setting, "wins.paused-until-replicated", summary);
             return self.report(cause.fix(setting, [false]));
         } else if self.ask(&self.unreachable(host, address, since), consequence)

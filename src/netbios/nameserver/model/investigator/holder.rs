@@ -11,11 +11,13 @@ use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::plan::NbtPlanExt;
 use crate::nbt::model::possible_holders::{Assignee, NameAssignment, NameHoldersExt};
 use crate::nbt::model::targets::nearest_held_name;
-use crate::nbt::{NameState, NameUse, Registrar};
+use crate::nbt::{NameState, NameUse, NbtProfile, Registrar};
+use crate::wins::WinsProfile;
 use crate::wins::model::plan::WinsPlanExt;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedSet, keyword_of};
-use winstorm_scenario::document::quoted_list;
+use winstorm_language::document::quoted_list;
+use winstorm_language::tables::HostKeys;
 use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::{LeaseOption, MissingName, Unreachable, host_at};
@@ -178,8 +180,9 @@ impl Case<'_, '_> {
             return role.value.is_some().then_some(role);
         }
         let base = holder.name.text();
-        let computer = "computer"; // TODO(55)
-        for key in [computer, HostNameKeys::NAMES, HostNameKeys::GROUP_NAMES, HostNameKeys::USER] {
+        for key in
+            [HostKeys::COMPUTER, HostNameKeys::NAMES, HostNameKeys::GROUP_NAMES, HostNameKeys::USER]
+        {
             let setting = self.setting(self.host_path(holder.host, key), None, None);
             if let Some(value) = &setting.value
                 && value.to_uppercase().contains(base.trim())
@@ -341,7 +344,7 @@ impl Case<'_, '_> {
              again until {}.",
             clock(next)
         );
-        let retry = format!("{}=1min", self.nbt_path(host, "initial_refresh")); // TODO(55)
+        let retry = format!("{}=1min", self.nbt_path(host, NbtProfile::INITIAL_REFRESH));
         let gave_up = format!(
             "{who} gave up registering {name}, and does not try again until {}.",
             clock(next)
@@ -424,7 +427,7 @@ impl Case<'_, '_> {
         };
         let (tries, every) =
             (wins.core().profile.challenge_tries, wins.core().profile.challenge_interval);
-        let setting = self.wins_setting(server, "challenge_interval", Some(&every)); // TODO(55)
+        let setting = self.wins_setting(server, WinsProfile::CHALLENGE_INTERVAL, Some(&every));
         let summary = format!(
             "{both}: the challenge by {own} ({tries} tries, {every} apart at first) ended at {} \
              before {who} had answered.",

@@ -2,12 +2,12 @@
 
 use super::case::{Case, Reason, clock, reason};
 use super::server_details::{PullFailure, Wait};
-use crate::wins::UPDATE_COUNT;
 use crate::wins::model::keywords::{PartnerDefaultKeys, PullKeys, PushKeys, ServerKeys};
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::replication::REQUEST_TIMEOUT;
+use crate::wins::{UPDATE_COUNT, WinsProfile};
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::document::quoted;
+use winstorm_language::document::quoted;
 use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::{Port, Unreachable};
@@ -96,7 +96,7 @@ impl Case<'_, '_> {
                     clock(end)
                 );
                 let cause = reason(to, Timer, "wins.pulls-suspended", summary);
-                let setting = self.wins_setting(to, "pull_retries", Some(&retries)); // TODO(55)
+                let setting = self.wins_setting(to, WinsProfile::PULL_RETRIES, Some(&retries));
                 return self.report(self.shorten(cause.fix(setting, [1000]), wait));
             } else if at >= since {
                 let backs_off = self.profile(to).pull_retry_step.is_some();

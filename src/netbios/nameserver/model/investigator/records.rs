@@ -1,7 +1,9 @@
 //! Explains a WINS server's record of a name: why it is missing, wrong, or still there.
 
 use super::case::{Case, Holder, clock, reason};
+use crate::nbt::NbtProfile;
 use crate::nbt::{NameState, Registrar};
+use crate::wins::WinsProfile;
 use crate::wins::model::Operation;
 use crate::wins::model::keywords::ServerKeys;
 use crate::wins::model::plan::WinsPlanExt;
@@ -158,7 +160,7 @@ impl Case<'_, '_> {
             "The record of {name} on {own} is full: it holds at most {limit} addresses, and each \
              further one replaces an older one."
         );
-        let setting = self.wins_setting(server, "members_max", Some(&limit)); // TODO(55)
+        let setting = self.wins_setting(server, WinsProfile::MEMBERS_MAX, Some(&limit));
         let larger = Some(MEMBERS_MAX).filter(|&most| most > limit);
         let cause = reason(server, Setting, "wins.member-list-full", summary).fix(setting, larger);
         record.kind.has_member_list() && record.members.len() >= limit && self.report(cause)
@@ -250,7 +252,7 @@ impl Case<'_, '_> {
                 "{own} kept {name} for only {lifetime}, but confirmed the longer TTL that {who} \
                  requested. {refresh}"
             );
-            let setting = self.wins_setting(server, "ttl_max", Some(&lifetime)); // TODO(55)
+            let setting = self.wins_setting(server, WinsProfile::TTL_MAX, Some(&lifetime));
             return self
                 .report(reason(server, Setting, "wins.expired", summary).fix(setting, ["6d"]));
         } else if has_expired && !past.removals.contains_key(&name) {
@@ -270,11 +272,11 @@ impl Case<'_, '_> {
                     "{own} was overloaded and acknowledged {name} without storing it (burst \
                      handling)"
                 );
-                let setting = self.wins_setting(server, "burst_handling", Some(&true)); // TODO(55)
+                let setting = self.wins_setting(server, WinsProfile::BURST_HANDLING, Some(&true));
                 self.report(cause(Event, "wins.burst-not-stored", text).fix(setting, [false]))
             } else if let Some(at) = stopped.map(clock) {
                 let text = format!("{own} lost its record of {name} when WINS stopped at {at}");
-                let strict = format!("{}=strict", self.wins_path(server, "commit")); // TODO(55)
+                let strict = format!("{}=strict", self.wins_path(server, WinsProfile::COMMIT));
                 self.report(cause(Event, "wins.lost-in-restart", text).suggest([strict]))
             } else {
                 false
@@ -291,8 +293,8 @@ impl Case<'_, '_> {
         }
         let expired = format!("{name} expired on {own} at {at} (renewal interval {renewal})");
         let (key, value, every) = match client.refresh_every {
-            Some(every) => ("refresh_every", every, every), // TODO(55)
-            None => ("ttl_min", client.ttl_min, client.ttl_min / 2), // TODO(55)
+            Some(every) => (NbtProfile::REFRESH_EVERY, every, every),
+            None => (NbtProfile::TTL_MIN, client.ttl_min, client.ttl_min / 2),
         };
         if every >= renewal {
             let summary =
@@ -300,7 +302,7 @@ impl Case<'_, '_> {
             let cause = reason(host, Setting, "nbt.refresh-too-rare", summary)
                 .fix(self.nbt_setting(host, key, Some(&value)), [(renewal / 2).to_exact_string()])
                 .fix(
-                    self.wins_setting(server, "renewal_interval", Some(&renewal)), // TODO(55)
+                    self.wins_setting(server, WinsProfile::RENEWAL_INTERVAL, Some(&renewal)),
                     [(every * 2).to_exact_string()],
                 );
             return self.report(cause);
@@ -365,7 +367,7 @@ impl Case<'_, '_> {
             let all = self
                 .plan
                 .wins_servers()
-                .map(|server| self.wins_path(server, "migrate_on") + "=true"); // TODO(55)
+                .map(|server| self.wins_path(server, WinsProfile::MIGRATE_ON) + "=true");
             cause = cause.suggest(all);
         }
         self.report(cause)
@@ -471,19 +473,19 @@ impl Case<'_, '_> {
         let (code, key, interval, state) = match record.state {
             RecordState::Active => (
                 "wins.not-expired",
-                "renewal_interval", // TODO(55)
+                WinsProfile::RENEWAL_INTERVAL,
                 profile.renewal_interval,
                 "was not released by its host, so it stays active",
             ),
             RecordState::Released => (
                 "wins.not-tombstoned",
-                "extinction_interval", // TODO(55)
+                WinsProfile::EXTINCTION_INTERVAL,
                 profile.extinction_interval,
                 "is released, which does not replicate, and stays so",
             ),
             RecordState::Tombstone => (
                 "wins.not-deleted",
-                "extinction_timeout", // TODO(55)
+                WinsProfile::EXTINCTION_TIMEOUT,
                 profile.extinction_timeout,
                 "stays a tombstone",
             ),
@@ -502,7 +504,8 @@ impl Case<'_, '_> {
                 let wait = profile.replica_tombstones_wait;
                 let summary =
                     format!("{subject} stays a tombstone until {own} has been running for {wait}.");
-                let setting = self.wins_setting(server, "replica_tombstones_wait", Some(&wait)); // TODO(55)
+                let setting =
+                    self.wins_setting(server, WinsProfile::REPLICA_TOMBSTONES_WAIT, Some(&wait));
                 let is_young =
                     self.at.since(self.sim_time(self.node(server), wins.core().started)) < wait;
                 return record.state == RecordState::Tombstone
@@ -514,7 +517,7 @@ impl Case<'_, '_> {
                 "{subject} has expired, but {own} scavenges only every {every}, counted from the \
                  start of the service."
             );
-            let setting = self.wins_setting(server, "scavenge_every", Some(&every)); // TODO(55)
+            let setting = self.wins_setting(server, WinsProfile::SCAVENGE_EVERY, Some(&every));
             let cause = reason(server, Timer, "wins.scavenging-not-due", summary);
             return self.report(cause.fix(setting, ["10min", "1min"]));
         }

@@ -11,7 +11,7 @@ use crate::wins::{
 use std::collections::VecDeque;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimTime, SortedSet};
-use winstorm_scenario::document::{Item, quoted_list};
+use winstorm_language::document::{Item, quoted_list};
 use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 use winstorm_sim::HostId;
@@ -281,7 +281,7 @@ impl<'a> Case<'a, '_> {
             let summary = format!("{name} is a static mapping, and {source} sends none of those.");
             reason(from, Setting, "wins.statics-withheld", summary).blame(self.wins_setting(
                 from,
-                "sends_statics", // TODO(55)
+                WinsProfile::SENDS_STATICS,
                 Some(&false),
             ))
         } else if record.is_static()
@@ -325,8 +325,10 @@ impl<'a> Case<'a, '_> {
                 "{own} uses only its first {}, and {source} comes later in its list.",
                 pluralize(most as u64, "partner")
             );
-            reason(to, Setting, "wins.too-many-partners", summary)
-                .fix(self.wins_setting(to, "partners_max", Some(&most)), [partners.len()]) // TODO(55)
+            reason(to, Setting, "wins.too-many-partners", summary).fix(
+                self.wins_setting(to, WinsProfile::PARTNERS_MAX, Some(&most)),
+                [partners.len()],
+            )
         } else if owners.is_some_and(has_no_room) {
             let most = profile.owners_max;
             let summary = format!(
@@ -334,7 +336,7 @@ impl<'a> Case<'a, '_> {
                 pluralize(most as u64, "owner")
             );
             reason(to, Setting, "wins.too-many-owners", summary)
-                .fix(self.wins_setting(to, "owners_max", Some(&most)), [1_000_000]) // TODO(55)
+                .fix(self.wins_setting(to, WinsProfile::OWNERS_MAX, Some(&most)), [1_000_000])
         } else {
             return false;
         };
@@ -400,7 +402,7 @@ impl<'a> Case<'a, '_> {
                 }
                 let start = self
                     .server_at(record.owner.0)
-                    .map(|owner| self.wins_path(owner, "version_start")); // TODO(55)
+                    .map(|owner| self.wins_path(owner, WinsProfile::VERSION_START));
                 let cause = reason(from, Event, "wins.version-reused", summary);
                 return self
                     .report(cause.suggest(start.map(|path| format!("{path}={}", known.next()))));
@@ -463,7 +465,7 @@ impl<'a> Case<'a, '_> {
             "{own} lost its record of {name} when WINS stopped at {}. {consequence}",
             clock(stopped)
         );
-        let strict = format!("{}=strict", self.wins_path(owner, "commit")); // TODO(55)
+        let strict = format!("{}=strict", self.wins_path(owner, WinsProfile::COMMIT));
         self.report(reason(owner, Event, "wins.lost-in-restart", summary).suggest([strict]))
     }
 }

@@ -7,17 +7,16 @@ use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nameserver::model::scenario::NetbiosKeys;
 use crate::nameserver::model::{LeaseOptions, NetbiosNameService};
 use crate::nameserver::netbt_keys::key_of;
-use crate::nbt::NbtClient;
-use crate::nbt::model::keywords::ClientKeys;
-use crate::nbt::model::keywords::in_scope;
+use crate::nbt::model::keywords::{ClientKeys, in_scope};
 use crate::nbt::model::plan::NbtPlanExt;
+use crate::nbt::{NbtClient, NbtProfile};
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::registry::registry_value_of;
 use std::fmt::Display;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, keyword_of};
+use winstorm_language::document::{quoted, quoted_key, quoted_list, write_value};
 use winstorm_registry::services::netbt::{NetBtParameters, PARAMETERS};
-use winstorm_scenario::document::{quoted, quoted_key, quoted_list, write_value};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 use winstorm_scenario::metrics::{BlamedSetting, Origin};
 use winstorm_scenario::{LeaseOption, known_key};
@@ -218,7 +217,7 @@ impl Case<'_, '_> {
             }
             None if uses_dhcp && !is_static && !nbt.profile.follows_dhcp => {
                 cause(" It ignores the WINS servers of a DHCP lease (`follows_dhcp` is false).")
-                    .blame(self.nbt_setting(host, "follows_dhcp", Some(&false))) // TODO(55)
+                    .blame(self.nbt_setting(host, NbtProfile::FOLLOWS_DHCP, Some(&false)))
             }
             _ => cause(""),
         };
@@ -256,7 +255,7 @@ impl Case<'_, '_> {
                 "{who} has stopped using its only WINS server after an unanswered registration \
                  (Q155501), so {consequence}."
             );
-            let setting = self.nbt_setting(host, "single_server_stays_b", Some(&true)); // TODO(55)
+            let setting = self.nbt_setting(host, NbtProfile::SINGLE_SERVER_STAYS_B, Some(&true));
             self.report(reason(host, Event, "nbt.server-given-up", summary).fix(setting, [false]))
         } else {
             false

@@ -3,6 +3,7 @@
 use super::case::{Case, clock, reason};
 use super::client_details::Switch;
 use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nbt::NbtProfile;
 use crate::wins::model::plan::WinsPlanExt;
 use winstorm_base::SimDuration;
 use winstorm_scenario::Occurrence;
@@ -64,7 +65,7 @@ impl Case<'_, '_> {
         }
         let summary =
             format!("{who} waited {took} for {old} before it switched to {new} at {}.", clock(at));
-        let setting = self.nbt_setting(client, "server_timeout", Some(&timeout)); // TODO(55)
+        let setting = self.nbt_setting(client, NbtProfile::SERVER_TIMEOUT, Some(&timeout));
         let shorter = [timeout / 3, timeout / 10].map(SimDuration::to_exact_string);
         self.report(reason(client, Timer, "nbt.server-timeout", summary).fix(setting, shorter))
     }

@@ -3,10 +3,12 @@
 use super::case::{Case, clock, reason};
 use super::queues::Queue;
 use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nbt::NbtProfile;
 use crate::nbt::model::failovers::ClientFailover;
 use crate::nbt::model::findable::{computer_name, unfindable_name};
 use crate::nbt::model::waits::HostWait;
 use crate::nbt::{NameState, Registrar, RetryPolicy};
+use crate::wins::WinsProfile;
 use crate::wins::model::plan::WinsPlanExt;
 use winstorm_base::SimDuration;
 use winstorm_scenario::Unreachable;
@@ -55,7 +57,7 @@ impl Case<'_, '_> {
                 "{own} was overloaded and acknowledged {name} without storing it (burst handling). \
                  {consequence}"
             );
-            let setting = self.wins_setting(server, "burst_handling", Some(&true)); // TODO(55)
+            let setting = self.wins_setting(server, WinsProfile::BURST_HANDLING, Some(&true));
             let cause = reason(server, Event, "wins.burst-not-stored", summary);
             return self.report(cause.fix(setting, [false]));
         }
@@ -148,7 +150,7 @@ impl Case<'_, '_> {
         if request == RetryPolicy::ProgramQuery && profile.daemon.is_some() {
             return self.report(cause);
         }
-        let setting = self.nbt_setting(client, "server_timeout", Some(&timeout)); // TODO(55)
+        let setting = self.nbt_setting(client, NbtProfile::SERVER_TIMEOUT, Some(&timeout));
         let shorter = [3, 10].map(|divisor| {
             SimDuration::from_millis((timeout.nanos() / 1_000_000 / divisor).max(1))
                 .to_exact_string()
