@@ -1,6 +1,6 @@
 //! Reads back the long-format tables of runs and sweeps.
 //!
-//! `tests/tables/read.py` tests them with DuckDB and polars. `sweep.rs` checks that threads, parts
+//! `tests/scripts/tables/read.py` tests them with DuckDB and polars. `sweep.rs` checks that threads, parts
 //! and interruptions do not change their bytes.
 
 use parquet::file::reader::{FileReader, SerializedFileReader};

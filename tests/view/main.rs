@@ -1,4 +1,4 @@
-//! Tests of the requests behind `winstorm view`. `tests/page/view.py` tests the page in a browser.
+//! Tests of the requests behind `winstorm view`. `tests/scripts/page/view.py` tests the page in a browser.
 
 mod actions;
 mod faults;

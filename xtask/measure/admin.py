@@ -1,6 +1,6 @@
 """Measures how long `winstorm admin list`, `backup` and `reload` delay queries on a server with many records.
 
-    WINSTORM=target/dist/winstorm unshare --net python3 tests/measure/admin.py [RECORDS]
+    WINSTORM=target/dist/winstorm unshare --net python3 xtask/measure/admin.py [RECORDS]
 
 Needs root for the private network. RECORDS defaults to a million. The exit status is 1 if a query takes more than
 50 ms during a command. The first row shows the delays that the machine itself causes.
@@ -14,7 +14,7 @@ import time
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "faults"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests/scripts/faults"))
 
 from harness import PATIENCE, WINSTORM, Server, query_packet, run, udp_socket
 

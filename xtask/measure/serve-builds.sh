@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Compares the throughput of two builds of `winstorm serve wins`, which run at the same time on one processor.
 #
-#     LOAD=PATH-OF-BENCHES-SERVE tests/measure/serve-builds.sh OLD NEW [ROUNDS]
+#     LOAD=PATH-OF-BENCHES-SERVE xtask/measure/serve-builds.sh OLD NEW [ROUNDS]
 #
 # Both load generators share a second processor, so noise on the machine affects both builds alike. Each line gives
 # the requests per second of OLD and NEW with strict commits, and their ratio.

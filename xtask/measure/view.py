@@ -12,7 +12,7 @@ import sys
 import tempfile
 
 sys.dont_write_bytecode = True
-sys.path.append("tests/page")
+sys.path.append("tests/scripts/page")
 import networks
 from driver import WINSTORM, factory, served
 

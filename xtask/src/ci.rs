@@ -40,7 +40,7 @@ const fn step(name: &'static str, tier: Tier, action: Action) -> Step {
 
 /// Scripts that are sensitive to timing. They run beside the lints, which have a low priority.
 const SAMBA_PEERS: &[&str] =
-    &["tests/samba/names.sh", "tests/samba/replication.sh", "tests/samba/clients.sh"];
+    &["tests/scripts/samba/names.sh", "tests/scripts/samba/replication.sh", "tests/scripts/samba/clients.sh"];
 
 const STEPS: &[Step] = &[
     step("format", Always, Foreground(|sh| Ok(cmd!(sh, "cargo fmt --all --check").run()?))),
@@ -48,19 +48,19 @@ const STEPS: &[Step] = &[
     step("book", Always, Foreground(crate::book::check)),
     step("web", Always, Foreground(|sh| web::npm(sh, "check"))),
     step("main-job", Always, Foreground(main_job)),
-    step("samba-suites", Always, Background(&["tests/samba/suites.sh"])),
-    step("samba-browser", Always, Background(&["tests/samba/browser.sh"])),
-    step("samba-import", Full, Background(&["tests/samba/import.sh"])),
+    step("samba-suites", Always, Background(&["tests/scripts/samba/suites.sh"])),
+    step("samba-browser", Always, Background(&["tests/scripts/samba/browser.sh"])),
+    step("samba-import", Full, Background(&["tests/scripts/samba/import.sh"])),
     step("samba-peers", Always, Background(SAMBA_PEERS)),
     step("clippy", Always, Foreground(clippy)),
     step("doc", Always, Foreground(doc)),
     step("features", Full, Foreground(layers::check_without_simulator)),
     step("windows", Full, Foreground(release::windows::check)),
     step("test", Always, Foreground(test)),
-    step("dhcp-clients", Always, Background(&["tests/dhcp/clients.sh"])),
-    step("dhcp-precedence", Always, Background(&["tests/dhcp/precedence.py"])),
-    step("dhcp-checklist", Always, Background(&["tests/dhcp/checklist.py"])),
-    step("faults", Always, Background(&["tests/faults/run.sh"])),
+    step("dhcp-clients", Always, Background(&["tests/scripts/dhcp/clients.sh"])),
+    step("dhcp-precedence", Always, Background(&["tests/scripts/dhcp/precedence.py"])),
+    step("dhcp-checklist", Always, Background(&["tests/scripts/dhcp/checklist.py"])),
+    step("faults", Always, Background(&["tests/scripts/faults/run.sh"])),
     step("scenarios", Always, Foreground(scenarios::run_twice)),
     step("snapshots", Always, Foreground(crate::snapshots::check)),
     step("pages", Full, Foreground(pages)),
@@ -222,7 +222,7 @@ fn doc(sh: &Shell) -> Result<()> {
 /// Opens the HTML reports in headless Chromium.
 fn pages(sh: &Shell) -> Result<()> {
     pin_program(sh)?;
-    Ok(cmd!(sh, "bash tests/page/pages.sh").run()?)
+    Ok(cmd!(sh, "bash tests/scripts/page/pages.sh").run()?)
 }
 
 /// Clicks through `winstorm view` in headless Chromium.
@@ -233,7 +233,7 @@ fn view(sh: &Shell) -> Result<()> {
 /// Runs the queries of `docs/tables.md` in DuckDB and polars.
 fn tables(sh: &Shell) -> Result<()> {
     let winstorm = crate::winstorm(sh, "release")?;
-    let read = cmd!(sh, "python3 tests/tables/read.py {winstorm}");
+    let read = cmd!(sh, "python3 tests/scripts/tables/read.py {winstorm}");
     Ok(read.env("PYTHONPATH", target_dir(sh).join("tables")).run()?)
 }
 

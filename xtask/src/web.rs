@@ -22,9 +22,9 @@ pub(crate) fn npm(sh: &Shell, script: &str) -> Result<()> {
     Ok(cmd!(sh, "npm run {script}").run()?)
 }
 
-/// Returns the command that runs a script of `tests/page` against `program` in headless Chromium.
+/// Returns the command that runs a script of `tests/scripts/page` against `program` in headless Chromium.
 pub(crate) fn browser_script<'a>(sh: &'a Shell, name: &str, program: &Path) -> Cmd<'a> {
-    cmd!(sh, "python3 -B tests/page/{name}.py")
+    cmd!(sh, "python3 -B tests/scripts/page/{name}.py")
         .env("WINSTORM", program)
         .env("PYTHONPATH", target_dir(sh).join("playwright"))
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the DHCP step of `winstorm retire`, and its undo, on real DHCP servers.
 
-    tests/dhcp/checklist.py [FIRST_SEED [COUNT]]
+    tests/scripts/dhcp/checklist.py [FIRST_SEED [COUNT]]
 
 Each of dhcpd, dnsmasq and Kea gets option 44 at each of its levels alone, at all levels together,
 and in unusual spellings, and then one random configuration per seed. After the printed commands, no

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Third-party clients get their addresses from the DHCP server of `winstorm::dhcp`.
 #
-#     cargo build --example dhcp-server && tests/dhcp/clients.sh
+#     cargo build --example dhcp-server && tests/scripts/dhcp/clients.sh
 #
 # udhcpc and ISC's dhclient, each on a machine of its own: address and options, renewal, a server that is killed and
 # started again, a reboot, a release, an address in use. tshark reads every message without complaint.
@@ -12,8 +12,8 @@
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
-root=$(cd "$here/../.." && pwd)
-. "$root/tests/samba/lib.sh"
+root=$(cd "$here/../../.." && pwd)
+. "$root/tests/scripts/samba/lib.sh"
 
 [ "${WINSTORM_MUST_RUN:-}" = yes ] && skip() { die "$* (WINSTORM_MUST_RUN)"; }
 enter_private_network "$0" "$@"

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares the options that `winstorm import` derives with those that real DHCP servers send.
 
-    tests/dhcp/precedence.py [FIRST_SEED [COUNT]]
+    tests/scripts/dhcp/precedence.py [FIRST_SEED [COUNT]]
 
 Each seed generates one configuration for each of dhcpd, dnsmasq and Kea. The server runs in a
 network namespace with two subnets. A scripted Windows client asks for an address in each subnet,
@@ -28,7 +28,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 from configurations import GENERATORS, NAMES, SUBNETS
 
-WINSTORM = os.environ.get("WINSTORM") or Path(__file__).parents[2] / "target/release/winstorm"
+WINSTORM = os.environ.get("WINSTORM") or Path(__file__).parents[3] / "target/release/winstorm"
 COMMANDS = {
     "dhcpd": "dhcpd -4 -d --no-pid -cf server.conf -lf leases eth1 eth2",
     "dnsmasq": "dnsmasq -d --no-ping --no-resolv --no-hosts --leasefile-ro -C server.conf",

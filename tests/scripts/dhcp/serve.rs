@@ -1,5 +1,5 @@
 //! Runs the DHCP server of `winstorm_dhcp` on a real socket and a real disk, for
-//! `tests/dhcp/clients.sh`.
+//! `tests/scripts/dhcp/clients.sh`.
 //!
 //! ```text
 //! dhcp-server INTERFACE ADDRESS LEASE-FILE LEASE-SECONDS PINGS

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Injects faults into `winstorm serve wins`, and checks that the server survives them.
 #
-#     tests/faults/run.sh [CASE...]       runs the given cases of cases.py, or all of them
+#     tests/scripts/faults/run.sh [CASE...]       runs the given cases of cases.py, or all of them
 #
 # WINSTORM is the program under test (default: the release build). NAMES is the size of the large database
 # (default: 30000). Exit status 0: all cases passed; 1: a case failed; 2: bad usage. Prints SKIPPED without root or
@@ -9,8 +9,8 @@
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
-root=$(cd "$here/../.." && pwd)
-. "$root/tests/samba/lib.sh"
+root=$(cd "$here/../../.." && pwd)
+. "$root/tests/scripts/samba/lib.sh"
 
 enter_private_network "$0" "$@"
 find_winstorm

@@ -2,7 +2,7 @@
 # Checks the reports of every protocol and of a sweep in headless Chromium. Screenshots go to out/pages/shots.
 # Needs chromium, and playwright in target/playwright, as .ci/run installs them.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 target=${CARGO_TARGET_DIR:-target}
 winstorm=${WINSTORM:-$target/release/winstorm}
 pages=()
@@ -24,4 +24,4 @@ make sweep 1 sweep scenarios/cluster/crash-loses-last-change.toml --seeds 1..10 
     --vary cluster.mars.checkpoint_save_delay=10s,500ms,30s --vary cluster.mars.heartbeat=1200ms,3s
 make curve 1 sweep tests/suite/wins_figures/three-sites.toml --vary 'host.wins-*.wins.pull_interval=5min..60min step 5min'
 make checkpoint 0 run src/cli/templates/checkpoint.toml
-PYTHONPATH=$target/playwright python3 tests/page/look.py out/pages/shots "${pages[@]}"
+PYTHONPATH=$target/playwright python3 tests/scripts/page/look.py out/pages/shots "${pages[@]}"

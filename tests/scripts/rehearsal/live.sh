@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
 # Rehearses the retirement of WINS on live Samba, BIND and dnsmasq, and scores winstorm's prediction and checklist.
 #
-#     tests/rehearsal/live.sh [SEED..]
+#     tests/scripts/rehearsal/live.sh [SEED..]
 #
 # Each seed (default: 1) generates another site; live.py describes the procedure. The script needs root, and runs in
 # private namespaces. WINSTORM names the program to test. If LOGS names a folder, each site's files are kept there.
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
-root=$(cd "$here/../.." && pwd)
-. "$root/tests/samba/lib.sh"
+root=$(cd "$here/../../.." && pwd)
+. "$root/tests/scripts/samba/lib.sh"
 
 [ "${WINSTORM_MUST_RUN:-}" = yes ] && skip() { die "$* (WINSTORM_MUST_RUN)"; }
 for tool in nmbd nmblookup winbindd net named rndc dnsmasq udhcpc dumpcap nsenter python3; do

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Our browser on real sockets beside live nmbd, and `winstorm net browse` looking at them all.
 #
-#     tests/samba/browser.sh
+#     tests/scripts/samba/browser.sh
 #
 # Four workgroups on one wire, in namespaces. BENCH: an nmbd of level 20 is master, ours of level 32 takes over, one
 # of level 65 outvotes it. MODERN: ours of level 16 loses to an nmbd that refuses SMB1. LONELY: no candidates.
@@ -13,7 +13,7 @@
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
-root=$(cd "$here/../.." && pwd)
+root=$(cd "$here/../../.." && pwd)
 . "$here/lib.sh"
 
 [ "${WINSTORM_MUST_RUN:-}" = yes ] && skip() { die "$* (WINSTORM_MUST_RUN)"; }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Third-party programs query `winstorm serve wins`, and nmbd runs beside it on the same machine.
 #
-#     tests/samba/clients.sh
+#     tests/scripts/samba/clients.sh
 #
 # nbtscan, nmap's script nbstat, jcifs, impacket and Net::NBName read the node status and resolve names, a list of 25
 # addresses, a group and an unregistered name, as far as each of them can. docs/clients.md tells users the same.
@@ -13,7 +13,7 @@
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
-root=$(cd "$here/../.." && pwd)
+root=$(cd "$here/../../.." && pwd)
 . "$here/lib.sh"
 
 [ "${WINSTORM_MUST_RUN:-}" = yes ] && skip() { die "$* (WINSTORM_MUST_RUN)"; }

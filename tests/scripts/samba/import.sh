@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A live network of Samba machines is captured, imported, simulated and audited; then a server is taken over.
 #
-#     tests/samba/import.sh
+#     tests/scripts/samba/import.sh
 #
 # Three routed subnets in namespaces: two domain controllers that replicate a thousand records, and five nmbd machines
 # that look names up with Samba's own resolver. The simulated servers must hold what the live ones hold, names must
@@ -13,7 +13,7 @@
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
-root=$(cd "$here/../.." && pwd)
+root=$(cd "$here/../../.." && pwd)
 . "$here/lib.sh"
 
 [ "${WINSTORM_MUST_RUN:-}" = yes ] && skip() { die "$* (WINSTORM_MUST_RUN)"; }

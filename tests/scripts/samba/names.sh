@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the client commands and names with umlauts against Samba's nmbd as client and as WINS server.
 #
-#     tests/samba/names.sh
+#     tests/scripts/samba/names.sh
 #
 # Four machines on a wire, in namespaces: `winstorm serve wins`, nmbd as a WINS server, an nmbd called MÜLLER that
 # registers with ours, and a client from which both servers are asked, by `winstorm` and by nmblookup.
@@ -12,7 +12,7 @@
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
-root=$(cd "$here/../.." && pwd)
+root=$(cd "$here/../../.." && pwd)
 . "$here/lib.sh"
 
 [ "${WINSTORM_MUST_RUN:-}" = yes ] && skip() { die "$* (WINSTORM_MUST_RUN)"; }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # `winstorm serve wins` and a live Samba domain controller as each other's push and pull partners.
 #
-#     tests/samba/replication.sh
+#     tests/scripts/samba/replication.sh
 #
 # Two machines joined by a cable, in namespaces: names registered on either side are resolved on the other, lists of
 # a domain are joined, releases travel as tombstones, and after the cable was cut and repaired both sides agree. A
@@ -16,7 +16,7 @@
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
-root=$(cd "$here/../.." && pwd)
+root=$(cd "$here/../../.." && pwd)
 . "$here/lib.sh"
 
 [ "${WINSTORM_MUST_RUN:-}" = yes ] && skip() { die "$* (WINSTORM_MUST_RUN)"; }

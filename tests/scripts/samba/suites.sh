@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Samba's own NetBIOS suites against `winstorm serve wins`.
 #
-#     tests/samba/suites.sh [SUITE..]        nbt.register nbt.wins nbt.winsreplication unless given
+#     tests/scripts/samba/suites.sh [SUITE..]        nbt.register nbt.wins nbt.winsreplication unless given
 #
 # Prints a line for every test of the suites: PASS, FAIL, or LIMIT for the one test whose last check the suite
 # itself cannot meet. Status 0: the goals are reached. 1: something fell short. 2: setup error.
@@ -14,7 +14,7 @@
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
-root=$(cd "$here/../.." && pwd)
+root=$(cd "$here/../../.." && pwd)
 . "$here/lib.sh"
 
 [ "${WINSTORM_MUST_RUN:-}" = yes ] && skip() { die "$* (WINSTORM_MUST_RUN)"; }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Throughput on loopback: `winstorm serve wins`, strict and lazy, beside nmbd and Samba's AD server.
 #
-#     tests/samba/throughput.sh [FOLDER]       under 4 minutes; keeps raw.txt and table.md in FOLDER
+#     tests/scripts/samba/throughput.sh [FOLDER]       under 4 minutes; keeps raw.txt and table.md in FOLDER
 #
 # Four servers stand ready, each in a network of its own, and take turns under the same generators: smbtorture's
 # nbt.bench-wins and nbt.bench, and benches/serve with 64 and 1,000 requests outstanding. ROUNDS rounds (3),
@@ -21,7 +21,7 @@
 set -u
 [ -n "${TMPDIR:-}" ] || { [ -d /dev/shm ] && export TMPDIR=/dev/shm; }
 here=$(cd "$(dirname "$0")" && pwd)
-root=$(cd "$here/../.." && pwd)
+root=$(cd "$here/../../.." && pwd)
 . "$here/lib.sh"
 
 for tool in smbtorture nmbd samba samba-tool nsenter; do

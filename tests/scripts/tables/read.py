@@ -1,6 +1,6 @@
 """Runs the commands and queries of docs/tables.md, and compares the answers with the output of each run.
 
-    PYTHONPATH=target/tables python3 tests/tables/read.py target/release/winstorm
+    PYTHONPATH=target/tables python3 tests/scripts/tables/read.py target/release/winstorm
 
 Also reads the XML of `run --junit`. Needs duckdb, polars and junitparser, as .ci/run installs them.
 """
@@ -20,7 +20,7 @@ import duckdb
 import junitparser
 import polars as pl
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 PAGE = (ROOT / "docs/tables.md").read_text()
 WINSTORM = os.path.abspath(sys.argv[1])
 TABLES = re.findall(r"^## (\w+)\.parquet$", PAGE, re.M)

@@ -22,10 +22,10 @@ fn with_examples_enabled(text: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs the packages that tests/dhcp/examples.sh unpacks"]
+#[ignore = "needs the packages that tests/scripts/dhcp/examples.sh unpacks"]
 #[expect(clippy::disallowed_methods, reason = "the examples are not part of the repository")]
 fn every_dhcpv4_example_imports_unless_it_has_only_comments() {
-    let root = std::env::var("WINSTORM_DHCP_EXAMPLES").expect("see tests/dhcp/examples.sh");
+    let root = std::env::var("WINSTORM_DHCP_EXAMPLES").expect("see tests/scripts/dhcp/examples.sh");
     let mut examples = Vec::new();
     for (path, bytes) in contents(Path::new(&root)) {
         let (name, text) = (format!("{path:?}"), String::from_utf8_lossy(&bytes).into_owned());

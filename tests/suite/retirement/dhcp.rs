@@ -1,4 +1,4 @@
-//! Tests the options that an imported DHCP server gives to each client. `tests/dhcp/precedence.py`
+//! Tests the options that an imported DHCP server gives to each client. `tests/scripts/dhcp/precedence.py`
 //! compares generated configurations with the real servers.
 
 use crate::support::assert_contains;

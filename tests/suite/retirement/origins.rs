@@ -1,5 +1,5 @@
 //! Tests that the checklist changes a DHCP or VPN option at the place where it is set.
-//! `tests/dhcp/checklist.py` runs the commands for dhcpd, dnsmasq and Kea on the real servers.
+//! `tests/scripts/dhcp/checklist.py` runs the commands for dhcpd, dnsmasq and Kea on the real servers.
 
 use super::commands::{lines_of, run_with_state};
 use crate::formats::imported;

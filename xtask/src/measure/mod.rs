@@ -42,7 +42,7 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
         [] => println!("{TOPICS}"),
         ["admin", ref args @ ..] => {
             sh.set_var("WINSTORM", winstorm(sh, "dist")?);
-            cmd!(sh, "unshare --net python3 tests/measure/admin.py {args...}").run()?;
+            cmd!(sh, "unshare --net python3 xtask/measure/admin.py {args...}").run()?;
         }
         [
             topic @ ("audit" | "engines" | "models" | "page" | "programs" | "search" | "view"),
@@ -50,7 +50,7 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
         ] => {
             let profile = if topic == "audit" { "dist" } else { "release" };
             sh.set_var("WINSTORM", winstorm(sh, profile)?);
-            let script = cmd!(sh, "python3 tests/measure/{topic}.py {args...}");
+            let script = cmd!(sh, "python3 xtask/measure/{topic}.py {args...}");
             script.env("PYTHONPATH", target_dir(sh).join("playwright")).run()?;
         }
         ["browsers"] => cost::browsers(sh)?,
@@ -68,10 +68,10 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
         ["real-traffic", folder] => real_traffic(sh, std::fs::canonicalize(folder)?)?,
         ["rehearsal", ref seeds @ ..] => {
             sh.set_var("WINSTORM", winstorm(sh, "release")?);
-            cmd!(sh, "bash tests/rehearsal/live.sh {seeds...}").run()?;
+            cmd!(sh, "bash tests/scripts/rehearsal/live.sh {seeds...}").run()?;
         }
         ["scale"] => cost::scale(sh)?,
-        ["serve", ref args @ ..] => cmd!(sh, "bash tests/samba/throughput.sh {args...}").run()?,
+        ["serve", ref args @ ..] => cmd!(sh, "bash tests/scripts/samba/throughput.sh {args...}").run()?,
         _ => bail!("unknown topic or wrong arguments\n{TOPICS}"),
     }
     Ok(())
