@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Our browser on real sockets beside live nmbd, and `winstorm net browse` looking at them all.
+# Tests `winstorm net browse` against live nmbd and smbd.
 #
 #     tests/scripts/samba/browser.sh
 #
-# Four workgroups on one wire, in namespaces. BENCH: an nmbd of level 20 is master, ours of level 32 takes over, one
-# of level 65 outvotes it. MODERN: ours of level 16 loses to an nmbd that refuses SMB1. LONELY: no candidates.
-# CORP: ours is master, and an nmbd domain master and WINS server. It takes some three minutes, mostly waiting.
+# Four workgroups share one wire, in namespaces. BENCH has a master and a member. The master of MODERN refuses SMB1.
+# LONELY has no candidates. CORP has a master, and a domain master that is also the WINS server. The script takes about
+# two minutes, mostly waiting. scenarios/programs/windows-among-samba.toml tests the simulated browser against Samba.
 #
 # Prints a line for every check. Exit code 0: all pass. 1: a check fails. 2: setup error. Prints SKIPPED and
-# ends with 0 where Samba (Debian: samba, samba-common-bin, smbclient), root or namespaces are missing;
+# ends with 0 where Samba (Debian: samba, samba-common-bin), root or namespaces are missing;
 # WINSTORM_MUST_RUN=yes makes that a failure. WINSTORM is the program; CAPTURE, if set, a file for what is on the wire.
 
 set -u
@@ -17,16 +17,17 @@ root=$(cd "$here/../../.." && pwd)
 . "$here/lib.sh"
 
 [ "${WINSTORM_MUST_RUN:-}" = yes ] && skip() { die "$* (WINSTORM_MUST_RUN)"; }
-for tool in nmbd smbd nmblookup smbclient; do
-    command -v $tool >/dev/null || skip "$tool is not installed (Debian: samba samba-common-bin smbclient)"
+for tool in nmbd smbd nmblookup; do
+    command -v $tool >/dev/null || skip "$tool is not installed (Debian: samba samba-common-bin)"
 done
 enter_private_network "$0" "$@"
 begin
 find_winstorm
 
-ours=10.99.0.1 plain=10.99.0.2 strong=10.99.0.3 weak=10.99.0.4 newer=10.99.0.5 alone=10.99.0.6
+# shellcheck disable=SC2034 # `join_by_wire` reads the addresses by name.
+plain=10.99.0.2 strong=10.99.0.3 newer=10.99.0.5 alone=10.99.0.6
 mute=10.99.0.7 branch=10.99.0.8 head=10.99.0.20 client=10.99.0.9
-join_by_wire ours plain strong weak newer alone mute branch head client
+join_by_wire plain strong newer alone mute branch head client
 if [ -n "${CAPTURE:-}" ]; then
     dumpcap -q -i wire -w - > "$CAPTURE" 2>/dev/null &
     started+=("$!")
@@ -46,17 +47,11 @@ start_samba() {
     done
 }
 
-# Ours on machine $1, with its name; further arguments are options.
-start_ours() {
-    become "$1" "$winstorm" serve browser --listen "${!1}" --name "$1" --verbose "${@:2}" &> "$work/$1.log" &
-    started+=("$!")
-}
-
 # $1 is what is checked, $2 a pattern; the rest is a command that must print it within two minutes.
 soon() {
     local until=$((SECONDS + 120)) said
     until said=$("${@:3}" 2>&1); [[ $said =~ $2 ]]; do
-        [ $SECONDS -lt $until ] || { say "FAIL  $1: no \`$2\` in: $said"; tail -n 40 "$work"/*.log; exit 1; }
+        [ $SECONDS -lt $until ] || { say "FAIL  $1: no \`$2\` in: $said"; tail -n 40 "$work"/*/nmbd; exit 1; }
         sleep 1
     done
     say "ok    $1 (at $SECONDS s)"
@@ -81,31 +76,18 @@ soon "nmbd is master" "^$plain$" masters BENCH
 soon "another nmbd is master of another workgroup" "^$newer$" masters MODERN
 soon "a third is domain master" "$head CORP<1b>" at client nmblookup -s /dev/null -U $head --recursion "CORP#1b"
 
-start_ours branch --workgroup CORP --wins $head
-start_ours weak --workgroup MODERN --os-level 16 --preferred-master --backup
-start_ours ours --workgroup BENCH --backup --comment "made here"
-our_process=$!
-soon "level 32 is elected against nmbd's 20" "^$ours$" masters BENCH
-soon "Samba fetches our list" "Server.OURS.made here.*Server.PLAIN.Samba.*Workgroup.BENCH.OURS" \
-    at client smbclient -s /dev/null -g -N -L $ours -p 139 --option "client min protocol=NT1"
-soon "browse shows our list, and all in order" "master +OURS .*listed +PLAIN .*status 0" browse client --workgroup BENCH
-soon "a second browser with the same name exits" "the name OURS is already in use by another computer.*status 2" \
-    at client sh -c '"$0" serve browser --listen "$1" --name OURS; echo "status $?"' "$winstorm" $client
-soon "level 16 took part in the election" "sending election" cat "$work/weak.log"
-soon "and lost to nmbd's 20" "^$newer$" masters MODERN
-soon "a backup names a master that refuses SMB1" "browse list from NEWER: the server refuses SMB1" cat "$work/weak.log"
-soon "so does browse" "browse list from NEWER: the server refuses SMB1.*status 1" browse client --workgroup MODERN
+start_samba branch "$smb1" "workgroup = CORP" "wins server = $head" "preferred master = yes"
+soon "browse shows the list, and all in order" "master +PLAIN .*listed +PLAIN .*status 0" browse client --workgroup BENCH
+soon "browse names a master that refuses SMB1" "browse list from NEWER: the server refuses SMB1.*status 1" browse client --workgroup MODERN
 soon "browse beside nmbd finds a workgroup without a master" "LONELY.*has no master browser" browse plain
 
 start_samba strong "$smb1" "os level = 65" "preferred master = yes"
-soon "nmbd of level 65 outvotes ours" "^$strong$" masters BENCH
-soon "ours is in nmbd's list" '"OURS" +[0-9a-f]+ +"made here"' cat "$work/strong/state/browse.dat"
-soon "ours fetches nmbd's list" "fetched the browse lists from STRONG" cat "$work/ours.log"
-soon "browse shows master and backup" "master +STRONG +$strong +lists 3 servers.*backup +OURS " browse client
+soon "nmbd of level 65 takes over" "^$strong$" masters BENCH
+soon "browse shows the new master and its list" "master +STRONG +$strong +lists 2 servers" browse client
 soon "and finds them address by address" '"name": ?"STRONG"' browse client --subnet 10.99.0.0/28 --format json
 
-soon "our master finds the domain master by WINS and fetches its list" "fetched the browse lists from HEAD" cat "$work/branch.log"
-soon "so does browse, outside the subnet" "domain master +HEAD +$head +lists.*master +BRANCH " \
+soon "CORP has a master" "^$branch$" masters CORP
+soon "browse finds the domain master by WINS, outside the subnet" "domain master +HEAD +$head +lists.*master +BRANCH " \
     browse client --subnet 10.99.0.0/28 --domain CORP --wins $head
 
 # It answers for its names, and its broadcasts go to the wrong address for this subnet (Q143153).
@@ -114,7 +96,3 @@ start_samba mute "local master = no"
 soon "browse shows a host with a wrong mask as missing" "MISSING +MUTE .*browse list of STRONG is missing MUTE.*status 1" \
     browse client --subnet 10.99.0.0/24 --workgroup BENCH
 browse client --subnet 10.99.0.0/24
-
-end $our_process
-soon "ours shuts down cleanly" "stopped" cat "$work/ours.log"
-soon "and nmbd drops it after its shutdown announcement" "^0$" grep -c '^"OURS"' "$work/strong/state/browse.dat"
