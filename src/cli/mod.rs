@@ -137,7 +137,7 @@ enum Command {
     /// Query real WINS servers and computers, or audit packet captures.
     #[command(subcommand)]
     Net(net::NetCommand),
-    /// Run a WINS server or a browser on a real network (Linux only).
+    /// Run a WINS server on a real network (Linux only).
     Serve(serve::ServeArguments),
     /// Inspect and change a running WINS server (Linux only), or replay a recording.
     Admin(admin::AdminArguments),

@@ -1,4 +1,4 @@
-//! `winstorm serve`: runs a WINS server or a browser for real clients.
+//! `winstorm serve`: runs a WINS server for real clients.
 
 use super::exit::{Exit, print, report_fatal, report_invalid_input};
 use super::files::{PathArgument, ensure_distinct, ensure_new_database};
@@ -11,9 +11,8 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use winstorm_netbios::wins::{SalvageReport, identify, is_database, salvage};
 use winstorm_serve::{
-    BrowserOptions, LiveOptions, ServeError, StoreFile, backup_generations, backup_temp_path,
-    check_options, drop_privileges, flush_log, has_recording_magic, journal_path, serve,
-    serve_browser, start_log,
+    LiveOptions, ServeError, StoreFile, backup_generations, backup_temp_path, check_options,
+    drop_privileges, flush_log, has_recording_magic, journal_path, serve, start_log,
 };
 
 #[derive(Args, Debug)]
@@ -27,18 +26,11 @@ pub(super) struct ServeArguments {
 enum ServedProtocol {
     /// Run a WINS server, with name service on UDP port 137 and replication on TCP port 42.
     Wins(WinsArguments),
-    /// Run a browser that takes part in elections and maintains a subnet's browse list (ports 137 to 139).
-    Browser(BrowserOptions),
 }
 
 pub(super) fn main(arguments: &ServeArguments) -> Result<Exit, Exit> {
-    let exit = match &arguments.service {
-        ServedProtocol::Wins(arguments) => wins(arguments),
-        ServedProtocol::Browser(options) => {
-            start_log(options.log, options.quiet, options.verbose).map_err(cannot_log)?;
-            serve_exit_code(serve_browser(options))
-        }
-    };
+    let ServedProtocol::Wins(arguments) = &arguments.service;
+    let exit = wins(arguments);
     flush_log();
     exit
 }

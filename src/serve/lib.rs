@@ -22,9 +22,8 @@
 //! | `backups`, `restore` | keeps generations of backups, and replaces a damaged or missing database with one |
 //! | `client` | sends queries, registrations, releases and node status requests over UDP, one at a time |
 //! | `partner` | reads a WINS server's database by replication over TCP |
-//! | `browser` | the browser service on one subnet, with its own event loop |
 //! | `survey` | queries a network for its browsers and their lists |
-//! | `interfaces`, `sessions` | shared by `browser` and `survey`: the local subnets, and connections on port 139 |
+//! | `interfaces`, `sessions` | for `survey`: the local subnets, and connections on port 139 |
 //! | `counters`, `log` | counters and logging |
 //! | `metrics`, `scrape` | the counters in Prometheus format, and the port that serves them |
 //! | `copy`, `takeover` | copies another server's database to a file, and starts from the copy |
@@ -47,8 +46,6 @@
 mod access;
 #[cfg(unix)]
 mod backups;
-#[cfg(unix)]
-mod browser;
 pub mod client;
 mod clock;
 #[cfg(unix)]
@@ -110,8 +107,6 @@ mod tap;
 pub use access::Network;
 #[cfg(unix)]
 pub use backups::backup_generations;
-#[cfg(unix)]
-pub use browser::{BrowserOptions, serve_browser};
 pub use clock::time_of_day;
 #[doc(hidden)]
 pub use control::fuzz::fuzz_control;
