@@ -254,9 +254,6 @@ pub(super) fn read_rows(plugins: &Plugins, folder: &Path) -> Result<Sweep, ReadE
 
 fn from_tables(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
     read_rows(plugins, folder).map_err(|error| match Folder::unfinished_in(folder) {
-        _ if matches!(error, ReadError::Outdated(_)) => {
-            usage_error!("cannot read the results in `{}`: {error}", folder.display())
-        }
         Some(why) => usage_error!("`{}` has no results yet: {why}", folder.display()),
         None => usage_error!(
             "`{}` is not the output folder of a sweep or run: {error}",

@@ -1,7 +1,7 @@
 //! The generations of `--backup`, and the checks that keep a backup from being replaced by a copy
 //! of the wrong database.
 
-use super::restore::{sync_parent_dir, unused_path};
+use super::restore::sync_parent_dir;
 use super::store_file::{StoreFile, append_to_path, backup_temp_path, has_content, journal_path};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -78,8 +78,8 @@ fn identity(path: &Path) -> Option<StoreIdentity> {
 
 /// Returns an error if one of `backups` was made from a database other than `store`.
 ///
-/// A backup is accepted if it is too damaged to identify, or if it dates from before databases had
-/// IDs.
+/// A backup is accepted if it is too damaged to identify. An intact backup without an ID is
+/// refused, because it may be the only copy of another database.
 pub(super) fn check_same_database(store: &Path, backups: &[PathBuf]) -> Result<(), String> {
     if backups.is_empty() {
         return Ok(());
@@ -88,14 +88,16 @@ pub(super) fn check_same_database(store: &Path, backups: &[PathBuf]) -> Result<(
         || salvage_ids(&StoreFile::read_only(store).ok()?).ok().filter(|ids| !ids.is_empty());
     let own = identity(store).map(|own| Vec::from_iter(own.id)).or_else(salvaged);
     let Some(own) = own else { return Ok(()) };
-    let is_other =
-        |path: &&PathBuf| identity(path).and_then(|it| it.id).is_some_and(|id| !own.contains(&id));
-    backups.iter().find(is_other).map_or(Ok(()), |other| {
-        Err(format!(
-            "{} is a backup of a different database and will not be overwritten",
-            other.display()
-        ))
-    })
+    for path in backups {
+        let Some(backup) = identity(path) else { continue };
+        if backup.id.is_none_or(|id| !own.contains(&id)) {
+            return Err(format!(
+                "{} is a backup of a different database and will not be overwritten",
+                path.display()
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Fails if the newest readable one of `backups` has commits that `store` lacks.
@@ -146,16 +148,6 @@ fn read_back(path: &Path, records: usize) -> Result<(), StoreError> {
 /// can leave a gap, but loses no other backup.
 fn rotate(new: &Path, path: &Path) -> io::Result<()> {
     let paths = backup_generations(path);
-    // A backup without an ID may be the only copy of another database, so it leaves the rotation.
-    for old in paths.iter().filter(|path| identity(path).is_some_and(|it| it.id.is_none())) {
-        let kept = unused_path(path, ".old");
-        fs::rename(old, &kept)?;
-        tracing::warn!(
-            "{} has no database ID and was renamed to {}",
-            old.display(),
-            kept.display()
-        );
-    }
     let gap = paths.iter().position(|path| !path.exists()).unwrap_or(paths.len() - 1);
     for at in (0..gap).rev() {
         fs::rename(&paths[at], &paths[at + 1])?;

@@ -119,9 +119,7 @@ pub(crate) fn served_host(
     wins.code_page = settings.code_page;
     wins.harden(streams.stream("serve/challenges"));
     apply_policy(settings, &mut wins);
-    if settings.keeps_schedule {
-        wins.keep_schedule(loaded.schedule);
-    }
+    wins.keep_schedule(loaded.schedule);
     wins.load(loaded);
     let identity =
         Identity::new(&settings.name, &settings.workgroup, Role::Server, settings.code_page)?;

@@ -36,7 +36,6 @@ pub struct Settings {
     pub workgroup: String,
     /// The code page for names in options and LMHOSTS files, such as 850, 437, 852, 866 or 1252.
     #[arg(long, value_name = "PAGE", default_value_t)]
-    #[serde(default)] // recordings made before there was a choice have none
     pub code_page: CodePage,
     /// The WINS version to emulate: nt35, nt351, nt40, nt40-sp0 to nt40-sp6, w2k, w2k3.
     #[arg(long, value_name = "VERSION", default_value = "w2k3")]
@@ -47,7 +46,6 @@ pub struct Settings {
     /// A partner that is not sent static mappings (OnlyDynRecs). Can be repeated. Required for
     /// Samba 4, which aborts each pull at the first static mapping and misses all later records.
     #[arg(long, value_name = "IP")]
-    #[serde(default)]
     pub only_dynamic: Vec<Ipv4Addr>,
     /// Allow servers that are not partners to pull records, but not to change any. With w2k3, only
     /// partners receive static mappings; older versions send them to any server.
@@ -56,7 +54,6 @@ pub struct Settings {
     /// Like --any-partner, and also accept records from servers that are not partners. Any such
     /// server can then add or replace any record.
     #[arg(long)]
-    #[serde(default)]
     pub any_partner_writes: bool,
     /// The UDP port of the name service, also used to challenge clients.
     #[arg(long, value_name = "PORT", default_value_t = name_service::PORT)]
@@ -114,45 +111,33 @@ pub struct Settings {
     /// Names that are answered only from static mappings and cannot be registered (MS09-008),
     /// separated by commas, or `none`. The list replaces the default.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', default_value = "WPAD,ISATAP")]
-    #[serde(default)]
     pub static_only: Vec<String>,
     /// The addresses and networks that may query, such as 192.0.2.7,10.0.0.0/8, or `none`. By
     /// default, all may.
     #[arg(long, value_name = "NETS", value_delimiter = ',')]
-    #[serde(default)]
     pub allow_query: Vec<Network>,
     /// The addresses and networks that may register, refresh and release names, or `none`. By
     /// default, all may.
     #[arg(long, value_name = "NETS", value_delimiter = ',')]
-    #[serde(default)]
     pub allow_register: Vec<Network>,
     /// Further restrict the domain controller names (suffixes 1B and 1C) to these addresses and
     /// networks, or `none`.
     #[arg(long, value_name = "NETS", value_delimiter = ',')]
-    #[serde(default)]
     pub allow_domain_register: Vec<Network>,
     /// Refuse a registration or refresh for any address other than its sender's.
     #[arg(long)]
-    #[serde(default)]
     pub own_address_only: bool,
     /// The number of records, including replicas, at which new names are refused, or 0 for no limit.
     #[arg(long, value_name = "N", default_value_t = MAX_RECORDS)]
-    #[serde(default)]
     pub max_records: u32,
     /// The number of records created by one sender at which its new names are refused, or 0 for no
     /// limit. Loopback addresses are limited only if this option is given.
     #[arg(long, value_name = "N", help = per_client_help())]
-    #[serde(default)]
     pub max_records_per_client: Option<u32>,
     /// The seed of this server's random choices; random if not given. For tests only: anyone who
     /// knows the seed can predict the transaction IDs of challenges.
     #[arg(long, value_name = "N", default_value_t = random_seed(), hide_default_value = true)]
     pub seed: u64,
-    /// Whether the times of scavenging and backups are kept in the database. This is `false` only
-    /// in recordings from before they were kept.
-    #[arg(skip = true)]
-    #[serde(default)]
-    pub keeps_schedule: bool,
 }
 
 /// The default number of responses that must be waiting for a commit before burst handling starts.

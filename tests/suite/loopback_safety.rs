@@ -133,17 +133,14 @@ fn a_database_without_a_header_is_restored_from_its_own_backup() {
 }
 
 #[test]
-fn a_backup_without_an_id_leaves_the_rotation() {
+fn a_backup_without_an_id_is_never_replaced() {
     let site = Site::new(228);
     let mut old = fs::read(site.copy()).unwrap();
     while let Some(at) = old.windows(11).position(|key| key == b"database-id") {
         old[at] = b'e';
     }
-    for kept in ["copy.old", "copy.old-2"] {
-        fs::write(site.copy(), &old).unwrap();
-        site.run("D", "TERM", &[]);
-        assert!(fs::read(site.path(kept)).unwrap() == old);
-    }
+    fs::write(site.copy(), &old).unwrap();
+    site.assert_refused("a backup of a different database");
 }
 
 #[test]

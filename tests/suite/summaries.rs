@@ -275,18 +275,15 @@ fn folder_of_version_0_2(dir: &Path, header_file: &str) {
 }
 
 #[test]
-fn results_of_version_0_2_are_refused_with_the_reason_and_left_intact() {
-    for (header_file, option) in [
-        ("rows.jsonl", None),
-        ("unfinished-1.jsonl", Some("--out")),
-        ("blocks/sweep.json", Some("--share")),
-    ] {
+fn unfinished_sweeps_of_another_version_are_refused_and_left_intact() {
+    for (header_file, option) in [("unfinished-1.jsonl", "--out"), ("blocks/sweep.json", "--share")]
+    {
         let folder = temp_dir();
         let (old, out) = (folder.path().join("old"), folder.path().join("out"));
         folder_of_version_0_2(&old, header_file);
         let before = contents(&old);
-        let resume = option.map(|it| vec!["sweep", TWO_HOSTS, "--seeds", "1..4", it, arg(&old)]);
-        for command in resume.into_iter().chain([vec!["compare", arg(&old), "--out", arg(&out)]]) {
+        let resume = vec!["sweep", TWO_HOSTS, "--seeds", "1..4", option, arg(&old)];
+        for command in [resume, vec!["compare", arg(&old), "--out", arg(&out)]] {
             assert_contains(
                 &output_of(2, &command),
                 &["winstorm 0.2.0", env!("CARGO_PKG_VERSION")],

@@ -24,22 +24,11 @@ use winstorm_scenario::metrics::{
 
 /// Name of the file that holds all rows of a finished sweep or run.
 pub(super) const ROWS: &str = "rows.jsonl";
-/// The prefixes of the versions whose rows cannot be read.
-const OUTDATED: [&str; 2] = ["0.1.", "0.2."];
 
-/// The error returned when a folder does not contain a readable sweep.
+/// The error returned when the rows file of a folder is missing or malformed.
 #[derive(Debug, thiserror::Error)]
-pub enum ReadError {
-    /// The rows file is missing or malformed.
-    #[error("{ROWS}: {0}")]
-    Invalid(String),
-    /// The folder was written by this version of winstorm, whose metrics have other names.
-    #[error(
-        "it was written by winstorm {0}, and this is winstorm {VERSION}, which names its metrics \
-         differently; repeat the run or sweep with this version, or chart it with winstorm {0}"
-    )]
-    Outdated(String),
-}
+#[error("{ROWS}: {0}")]
+pub struct ReadError(String);
 
 /// A stored distribution: metric index, sample count, `[min, median, p90, p99, max]` and
 /// dispersion.
@@ -58,8 +47,7 @@ struct RowJson {
     verdicts: Vec<(u32, Verdict)>,
     /// The expectation index and the detail of each failure.
     failures: Vec<(Option<u32>, String)>,
-    /// The signature of each failure. Rows of earlier versions have none, so their failures without a
-    /// cause are grouped by expectation alone.
+    /// The signature of each failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     signatures: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -131,30 +119,22 @@ pub(super) fn all_rows(sweep: &Sweep) -> String {
 ///
 /// # Errors
 ///
-/// Returns an error if the rows file is missing, malformed or outdated.
+/// Returns an error if the rows file is missing or malformed.
 pub fn read_sweep(
     catalogue: &Catalogue,
     read: &dyn Fn(&'static str) -> Result<String, String>,
 ) -> Result<Sweep, ReadError> {
-    let text = read(ROWS).map_err(ReadError::Invalid)?;
+    let text = read(ROWS).map_err(ReadError)?;
     let mut lines = text.lines();
     let header: SweepHeader = serde_json::from_str(lines.next().unwrap_or_default())
-        .map_err(|e| ReadError::Invalid(format!("the first line is not a valid header: {e}")))?;
-    if let Some(version) =
-        header.versions().find(|it| OUTDATED.iter().any(|old| it.starts_with(old)))
-    {
-        return Err(ReadError::Outdated(version.to_string()));
-    }
+        .map_err(|e| ReadError(format!("the first line is not a valid header: {e}")))?;
     let (metrics, mut sweep) = (header.units.clone(), header.sweep(catalogue.clone()));
     if sweep.combinations.iter().any(|c| c.values.len() != sweep.axes.len()) {
-        return Err(ReadError::Invalid(
-            "a setting does not have one value for each varied key".to_string(),
-        ));
+        return Err(ReadError("a setting does not have one value for each varied key".to_string()));
     }
     let row = |(number, line): (u64, &str)| {
         let read = read_row(line, &sweep, metrics.len()).filter(|it| it.new_metrics.is_empty());
-        read.map(|it| it.row)
-            .ok_or_else(|| ReadError::Invalid(format!("line {number} is not a valid run")))
+        read.map(|it| it.row).ok_or_else(|| ReadError(format!("line {number} is not a valid run")))
     };
     let rows = (2..).zip(lines).map(row).collect::<Result<_, _>>()?;
     sweep.append(metrics, rows, 0);
