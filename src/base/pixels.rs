@@ -3,34 +3,6 @@
 //! Only charts use these loops, but the report crate is optimized for size, which makes them
 //! several times slower.
 
-/// A pixel of a mask, relative to the position of the mask.
-#[derive(Copy, Clone, Debug)]
-pub struct MaskPixel {
-    /// The offset to the right and downward.
-    pub offset: (i32, i32),
-    /// The share of the pixel that is covered, from 0 to 256.
-    pub coverage: i32,
-}
-
-/// Blends `color` into an image that is `width` pixels wide, through a mask at the position `at`.
-/// Pixels outside the image are ignored.
-pub fn blend(image: &mut [u8], width: usize, mask: &[MaskPixel], at: (i32, i32), color: [u8; 3]) {
-    let pixels = image.as_chunks_mut::<3>().0;
-    for &MaskPixel { offset, coverage } in mask {
-        let (x, y) = (usize::try_from(at.0 + offset.0), usize::try_from(at.1 + offset.1));
-        if let (Ok(x), Ok(y)) = (x, y)
-            && x < width
-            && let Some(pixel) = pixels.get_mut(y * width + x)
-        {
-            let mix = |at: usize| {
-                let (old, new) = (i32::from(pixel[at]), i32::from(color[at]));
-                (old + (new - old) * coverage / 256) as u8
-            };
-            *pixel = if coverage == 256 { color } else { [mix(0), mix(1), mix(2)] };
-        }
-    }
-}
-
 /// Replaces `half` with an image that has the mean of each block of 2 by 2 pixels of `image`.
 /// `width` is the width of `image`, and must be even and positive.
 ///

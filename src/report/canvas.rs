@@ -5,7 +5,6 @@
 //! coordinates, and the PNG is downsampled, which smooths its edges. The font is bundled, so no
 //! system font library is needed. SVG text remains text, in the viewer's sans-serif font.
 
-use super::glyphs::Glyphs;
 use plotters::prelude::*;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 use winstorm_base::pixels::halve;
@@ -90,10 +89,9 @@ pub(super) fn svg(shapes: &[Shape], (width, height): (u32, u32), title: &str) ->
     )
 }
 
-/// Renders PNG files. The glyphs and the buffers, which have several megabytes, are reused.
+/// Renders PNG files. The buffers, which have several megabytes, are reused.
 #[derive(Default)]
 pub(super) struct PngRenderer {
-    glyphs: Glyphs,
     supersampled: Vec<u8>,
     image: Vec<u8>,
 }
@@ -111,7 +109,7 @@ impl PngRenderer {
         for start in (0..missing).step_by(BLANK.len()) {
             self.supersampled.extend_from_slice(&BLANK[..BLANK.len().min(missing - start)]);
         }
-        self.paint(&shapes[1..], size);
+        draw(BitMapBackend::with_buffer(&mut self.supersampled[..len], size), &shapes[1..], false);
         halve(&mut self.supersampled[..len], size.0 as usize, &mut self.image);
         let mut bytes = Vec::new();
         let mut encoder = png::Encoder::new(&mut bytes, width, height);
@@ -122,31 +120,6 @@ impl PngRenderer {
         writer.write_image_data(&self.image).expect("as many bytes as the header says");
         writer.finish().expect("writing into memory cannot fail");
         bytes
-    }
-
-    /// Draws `shapes` into the supersampled image, which has `(width, height)` pixels.
-    fn paint(&mut self, shapes: &[Shape], (width, height): (u32, u32)) {
-        register();
-        let pixels = &mut self.supersampled[..width as usize * height as usize * 3];
-        let is_text = |shape: &Shape| matches!(shape, Shape::Text { .. });
-        for batch in shapes.chunk_by(|a, b| !is_text(a) && !is_text(b)) {
-            let [Shape::Text { at, text, size, anchor, colour }] = batch else {
-                draw(BitMapBackend::with_buffer(pixels, (width, height)), batch, false);
-                continue;
-            };
-            let font = font(*size);
-            let (_, extent) = font.layout_box(text).expect("the bundled font");
-            // Bitmap text sits slightly high, because its box includes the descenders.
-            let (x, y) = fine((at.0, at.1 + size * 0.1));
-            let (x, y) = (x.clamp(0, width as i32), y.clamp(0, height as i32));
-            let left = match anchor {
-                Anchor::Start => x,
-                Anchor::Middle => x - extent.0 / 2,
-                Anchor::End => x - extent.0,
-            };
-            let (corner, colour) = ((left, y - extent.1 / 2), [colour.0, colour.1, colour.2]);
-            self.glyphs.draw((pixels, width as usize), text, &font, corner, colour);
-        }
     }
 }
 
@@ -211,9 +184,11 @@ fn draw(backend: impl DrawingBackend, shapes: &[Shape], is_svg: bool) {
                     Anchor::End => HPos::Right,
                 };
                 let style = TextStyle::from(font(*size)).color(colour);
+                // Bitmap text sits slightly high, because its box includes the descenders.
+                let y = if is_svg { at.1 } else { at.1 + size * 0.1 };
                 area.draw(&Text::new(
                     text.as_str(),
-                    fine(*at),
+                    fine((at.0, y)),
                     style.pos(Pos::new(h, VPos::Center)),
                 ))
             }
@@ -229,24 +204,4 @@ fn segment_rect(a: (f64, f64), b: (f64, f64), width: f64) -> [(i32, i32); 2] {
     let from = fine((a.0.min(b.0) - half, a.1.min(b.1) - half));
     let to = fine((a.0.max(b.0) + half, a.1.max(b.1) + half));
     [from, (to.0 - 1, to.1 - 1)] // `plotters` includes the far corner.
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn cached_glyphs_give_the_pixels_that_plotters_draws() {
-        let (image, mut renderer) = ((900, 60), PngRenderer::default());
-        let text = "AVATAR To fly · 1 h 30 min ▶ Yä, \u{4e16} “Wide” W. jT (clipped at the edge)";
-        for (size, anchor) in [(15.0, Anchor::Start), (17.3, Anchor::Middle), (22.0, Anchor::End)] {
-            let colour = RGBColor(0xC0, 0x39, 0x2B);
-            let at = |y| [Shape::Text { at: (200.5, y), text: text.into(), size, anchor, colour }];
-            let mut expected = vec![0x80; 900 * 60 * 3];
-            renderer.supersampled.clone_from(&expected);
-            renderer.paint(&at(5.0), image);
-            draw(BitMapBackend::with_buffer(&mut expected, image), &at(5.0 + size * 0.1), false);
-            assert!(renderer.supersampled == expected, "size {size}");
-        }
-    }
 }

@@ -19,7 +19,6 @@ mod draw;
 mod focus;
 mod folder;
 mod format;
-mod glyphs;
 mod headline;
 mod impact;
 mod json;
