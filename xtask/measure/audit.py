@@ -5,7 +5,13 @@
 
 Needs tshark, GNU time, and room for the largest file in TMPDIR. results/audit/README.md says what the files hold.
 """
-import json, os, random, struct, subprocess, sys, tempfile
+import json
+import os
+import random
+import struct
+import subprocess
+import sys
+import tempfile
 
 WINSTORM = os.environ.get("WINSTORM", "target/dist/winstorm")
 # What the audit reads of these packets.

@@ -69,7 +69,8 @@ On a shared machine, the same run can take twice as long as it did a moment earl
 |---|---|---|---|---|---|---|---|""")
     for run in RUNS:
         command = [WINSTORM, "run", *f"scenarios/{run}".split()]
-        timed = lambda more: seconds(lambda: subprocess.run(command + more, capture_output=True))
+        def timed(more):
+            return seconds(lambda: subprocess.run(command + more, capture_output=True))
         plain, written = map(statistics.median, zip(*[(timed([]), timed(["--out", OUT])) for _ in range(ROUNDS)]))
         opened = statistics.median(seconds(lambda: open_page(browser)) for _ in range(ROUNDS))
         added = statistics.median(side_by_side(command) for _ in range(ROUNDS))

@@ -62,7 +62,8 @@ def measure(title, file, server):
                 view.page.locator(".node").first.focus()
                 while not view.node(server).count():
                     view.button("Zoom in on the map").click()
-        seek = lambda share, events, text: timed(views, lambda view: view.page.get_by_role("slider"), share=share, events=events, text=text)
+        def seek(share, events, text):
+            return timed(views, lambda view: view.page.get_by_role("slider"), share=share, events=events, text=text)
         frames = [seek(step / 50, ["input"], "") for step in range(50)]
         seek(0.5, ["input", "change"], "")
         for number in range(ROUNDS):

@@ -45,6 +45,7 @@ const SAMBA_PEERS: &[&str] =
 const STEPS: &[Step] = &[
     step("format", Always, Foreground(|sh| Ok(cmd!(sh, "cargo fmt --all --check").run()?))),
     step("layers", Always, Foreground(layers::check)),
+    step("scripts", Always, Foreground(crate::scripts::lint)),
     step("book", Always, Foreground(crate::book::check)),
     step("web", Always, Foreground(|sh| web::npm(sh, "check"))),
     step("main-job", Always, Foreground(main_job)),

@@ -10,6 +10,7 @@ mod measure;
 mod process;
 mod release;
 mod scenarios;
+mod scripts;
 mod snapshots;
 mod tools;
 mod web;

@@ -4,7 +4,13 @@
     trial.py validate [BUG...]   checks each bug with a hand-placed power cut, and measures its window
     trial.py trial [BUG...]      runs the search, and then random seeds for ten times its processor time
 """
-import os, re, shutil, signal, subprocess, sys, time
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import time
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent

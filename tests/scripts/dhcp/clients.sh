@@ -96,8 +96,7 @@ cut_power() {
 # $1 says what must hold, $2 is a file, $3 an extended regular expression that one of its lines must match within
 # $4 seconds (or 10).
 check() {
-    local tick
-    for tick in $(seq $((${4:-10} * 10))); do
+    for _ in $(seq $((${4:-10} * 10))); do
         grep -qE -- "$3" "$work/$2" 2>/dev/null && { say "PASS $1"; return; }
         sleep 0.1
     done

@@ -51,7 +51,8 @@ def photograph(view, name):
 
 def wait_until_idle(process):
     """Waits until `process` uses no processor time for half a second."""
-    ticks = lambda: pathlib.Path(f"/proc/{process.pid}/stat").read_text().split()[13:15]
+    def ticks():
+        return pathlib.Path(f"/proc/{process.pid}/stat").read_text().split()[13:15]
     for _ in range(PATIENCE // 500):
         before = ticks()
         time.sleep(0.5)
@@ -98,7 +99,8 @@ class Tests(unittest.TestCase):
         expect(view.node("node-1")).to_contain_text(re.compile("◆.*stock"))
         view.act("group stock", "Take offline")
         view.act("node-1", "Set Limit to")
-        state = lambda place: view.panel.locator(".history tr", has_text=place).first.locator("td").nth(2)
+        def state(place):
+            return view.panel.locator(".history tr", has_text=place).first.locator("td").nth(2)
         expect(state("node-1")).to_have_text("1001")
         expect(state("quorum disk")).to_have_text("1")
         view.act("group stock", "Bring online")
@@ -157,7 +159,8 @@ class Tests(unittest.TestCase):
         expect(view.panel).to_contain_text("Tables at")
         view.button("Whole run").click()
         slider, sent = view.page.get_by_role("slider").bounding_box(), len(view.requests)
-        move = lambda hour: view.page.mouse.move(slider["x"] + 8 + (slider["width"] - 16) * hour / 24, slider["y"] + 9, steps=10)
+        def move(hour):
+            return view.page.mouse.move(slider["x"] + 8 + (slider["width"] - 16) * hour / 24, slider["y"] + 9, steps=10)
         move(3)
         view.page.mouse.down()
         move(9.3)
@@ -482,7 +485,8 @@ class Tests(unittest.TestCase):
         view.page.get_by_label("Metric").select_option(label="Lookups answered correctly")
         expect(view.page.locator(".point")).to_have_count(12)
         expect(view.page.locator(".median")).to_have_count(1)
-        point = lambda lasts: view.page.locator(f'.point[aria-label^="fault.1.lasts={lasts}, seed 2:"]')
+        def point(lasts):
+            return view.page.locator(f'.point[aria-label^="fault.1.lasts={lasts}, seed 2:"]')
         self.assertGreater(point("20min").bounding_box()["y"], point("5min").bounding_box()["y"])
         point("15min").press("Enter")
         expect(view.page.locator(".synopsis")).to_contain_text("from 00:20:00 to 00:35:00")

@@ -5,7 +5,7 @@
 #
 # Four workgroups share one wire, in namespaces. BENCH has a master and a member. The master of MODERN refuses SMB1.
 # LONELY has no candidates. CORP has a master, and a domain master that is also the WINS server. The script takes about
-# two minutes, mostly waiting. scenarios/programs/windows-among-samba.toml tests the simulated browser against Samba.
+# a minute, mostly waiting. scenarios/programs/windows-among-samba.toml tests the simulated browser against Samba.
 #
 # Prints a line for every check. Exit code 0: all pass. 1: a check fails. 2: setup error. Prints SKIPPED and
 # ends with 0 where Samba (Debian: samba, samba-common-bin), root or namespaces are missing;
@@ -25,8 +25,8 @@ begin
 find_winstorm
 
 # shellcheck disable=SC2034 # `join_by_wire` reads the addresses by name.
-plain=10.99.0.2 strong=10.99.0.3 newer=10.99.0.5 alone=10.99.0.6
-mute=10.99.0.7 branch=10.99.0.8 head=10.99.0.20 client=10.99.0.9
+plain=10.99.0.2 strong=10.99.0.3 newer=10.99.0.5 alone=10.99.0.6 client=10.99.0.9
+mute=10.99.0.7 branch=10.99.0.8 head=10.99.0.20
 join_by_wire plain strong newer alone mute branch head client
 if [ -n "${CAPTURE:-}" ]; then
     dumpcap -q -i wire -w - > "$CAPTURE" 2>/dev/null &

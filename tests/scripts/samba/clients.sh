@@ -33,7 +33,7 @@ check() {
     local what=$1 word
     shift
     "$@" > "$work/said" 2>&1 < /dev/null
-    for word in $wanted; do
+    for word in ${wanted?}; do
         grep -qwF -- "$word" "$work/said" && continue
         say "FAIL $what: no $word in"
         sed 's/^/         /' "$work/said" | head -n 8
@@ -61,8 +61,7 @@ start_nmbd() {
     nmbd -F -s "$work/files/smb.conf" --no-process-group > "$work/nmbd.log" 2>&1 &
     nmbd=$!
     started+=("$nmbd")
-    local tick
-    for tick in $(seq 100); do ss -lnu | grep -q "0.0.0.0:137 " && return; sleep 0.1; done
+    for _ in $(seq 100); do ss -lnu | grep -q "0.0.0.0:137 " && return; sleep 0.1; done
     die "nmbd does not listen: $(tail -n 3 "$work/nmbd.log")"
 }
 start_server() {
@@ -73,8 +72,7 @@ start_server() {
     wait_until_up $server "$serving" "$work/server.log"
 }
 resolves() { # name address
-    local tick
-    for tick in $(seq 60); do
+    for _ in $(seq 60); do
         "$winstorm" net query "$1" --server $server --timeout 1s 2>/dev/null | grep -qF "$2" && { echo "$2"; return; }
         sleep 0.5
     done
@@ -102,7 +100,6 @@ done
 
 # --- programs ----------------------------------------------------------------------------------------------------
 
-own="OURSRV OFFICE"
 if have nbtscan command -v nbtscan; then
     wanted="OURSRV $server 00:00:00:00:00:00" check "nbtscan finds the server" timeout 30 nbtscan $server
 fi
@@ -125,7 +122,7 @@ asks() {
     wanted="$server" check "$program resolves a name" "$@" query $server OURSRV 20
     wanted="255.255.255.255" check "$program resolves a group" "$@" query $server OFFICE 00
     wanted="$list" check "$program gets a list of 25" "$@" query $server CORP 1C
-    wanted="$none" check "$program gets a negative response for an unknown name" "$@" query $server NOBODY 20
+    wanted="${none?}" check "$program gets a negative response for an unknown name" "$@" query $server NOBODY 20
 }
 jar=/usr/share/java/jcifs.jar
 if have "jcifs (Debian: libjcifs-java and a JDK)" javac -cp $jar -d "$work" "$here/clients/AskJcifs.java"; then

@@ -30,11 +30,11 @@ PATIENCE=180
 # --- the network: this namespace is its router ------------------------------------------------------------------
 
 dca=10.97.0.2 dcb=10.97.0.3 admin=10.97.0.9
-client=10.97.1.11 files=10.97.1.12
-press=10.97.2.11 lathe=10.97.2.12 lonely=10.97.2.13
+# shellcheck disable=SC2034 # `plug_in` reads the addresses by name.
+client=10.97.1.11 files=10.97.1.12 press=10.97.2.11 lathe=10.97.2.12 lonely=10.97.2.13
 machines="client files press lathe lonely"
 declare -A process
-declare -A wins=([client]=$dca [files]=$dca [press]=$dcb [lathe]=$dcb [lonely]=)
+declare -A wins=([client]=$dca [files]=$dca [press]=$dcb [lathe]=$dcb [lonely]="")
 declare -A asks=([client]="PRESS PC300 LONELY" [files]="GONE" [press]="FILES PC7" [lathe]="LONELY" [lonely]="FILES PRESS")
 
 mkdir -p /run/netns && mount -t tmpfs none /run/netns || die "no private /run/netns"
@@ -150,7 +150,7 @@ once "the simulated servers hold the records of the live ones" simulated records
 once "names resolve for the same clients" simulated lookups
 
 for server in $dca $dcb; do ip route add blackhole $server; done
-for round in 1 2; do look_up; done > "$work/without-wins.txt"
+for _ in 1 2; do look_up; done > "$work/without-wins.txt"
 for server in $dca $dcb; do ip route del blackhole $server; done
 "$winstorm" net audit "$work/live.pcapng" --format json > "$work/audit.json"
 once "the audit names those who lose a name without WINS" verify dependents

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # What the scripts beside this file share: a private network, servers that are started in it and ended with
 # it, and Samba's tools pointed at them. To be sourced, by bash.
 #
@@ -43,8 +44,7 @@ finish() {
 # Ends one server that was started here, and what it started.
 end() {
     kill -TERM "$1" 2>/dev/null || return 0
-    local tick
-    for tick in $(seq 50); do
+    for _ in $(seq 50); do
         kill -0 "$1" 2>/dev/null || break
         sleep 0.1
     done
@@ -62,8 +62,7 @@ find_winstorm() {
 
 # Waits until the server at $1 answers a query; $2 is its process, $3 its log.
 wait_until_up() {
-    local tick
-    for tick in $(seq 300); do
+    for _ in $(seq 300); do
         "$winstorm" net query "NOBODY" --server "$1" --timeout 200ms --tries 1 >/dev/null 2>&1
         [ $? -le 1 ] && return
         kill -0 "$2" 2>/dev/null || { tail -n 20 "$3" >&2; die "the server at $1 ended"; }

@@ -68,8 +68,7 @@ wants() {
 
 # The client asks $1 for $2 until it is known, half a minute at most.
 known() {
-    local tick
-    for tick in $(seq 60); do
+    for _ in $(seq 60); do
         at client "$winstorm" net query "$2" --server "$1" --timeout 400ms --tries 1 >/dev/null 2>&1 && return
         sleep 0.5
     done

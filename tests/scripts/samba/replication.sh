@@ -68,8 +68,7 @@ start_samba() {
     become theirs samba -s "$work/dc/smb.conf" -i -M single --no-process-group >> "$work/samba.out" 2>&1 &
     samba=$!
     started+=("$samba")
-    local tick
-    for tick in $(seq 200); do
+    for _ in $(seq 200); do
         at theirs ss -lnu 2>/dev/null | grep -q "$theirs:137 " && return
         kill -0 "$samba" 2>/dev/null || { tail -n 5 "$work/samba.out"; skip "samba does not start here"; }
         sleep 0.1
@@ -214,7 +213,7 @@ become client nmbd -F -s "$work/client/smb.conf" --no-process-group > "$work/nmb
 nmbd=$!
 started+=("$nmbd")
 soon "nmbd registers its names" has $ours PC3 $client
-lookup() { at client nmblookup -s "$work/client/smb.conf" "$@" 2>/dev/null | grep -q "$found"; }
+lookup() { at client nmblookup -s "$work/client/smb.conf" "$@" 2>/dev/null | grep -q "${found?}"; }
 found="^10.1.0.1 ALPHA" soon "nmblookup resolves a name" lookup --recursion -U $ours ALPHA#20
 found="OURSRV  *<20>" soon "nmblookup reads the node status" lookup -A $ours
 end "$nmbd"

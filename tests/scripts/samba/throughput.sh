@@ -113,8 +113,7 @@ start ad samba --configfile="$work/ad/etc/smb.conf" --foreground --no-process-gr
 
 # lib.sh's wait, in the server's network.
 wait_beside() {
-    local tick
-    for tick in $(seq 300); do
+    for _ in $(seq 300); do
         beside "$1" "$winstorm" net query NOBODY --server $server --timeout 200ms --tries 1 >/dev/null 2>&1
         [ $? -le 1 ] && return
         kill -0 "${process[$1]}" 2>/dev/null || { tail "$work/$1.log" >&2; die "$1 ended"; }
