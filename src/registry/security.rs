@@ -5,7 +5,7 @@
 //! is allowed. A saved subtree includes its descriptors, so it can carry an account to a node on
 //! which that account is unknown (compare Q241796).
 
-use super::path::{cmp_names, names_equal};
+use super::path::cmp_names;
 use std::ops::BitOr;
 
 /// The group that every account belongs to.
@@ -77,11 +77,6 @@ impl SecurityDescriptor {
         }
     }
 
-    /// Removes the entry for `account`.
-    pub fn revoke(&mut self, account: &str) {
-        self.grants.retain(|(name, _)| !names_equal(name, account));
-    }
-
     /// Returns `true` if the entries for `account` and [`EVERYONE`] together grant all of `rights`.
     pub fn allows(&self, account: &str, rights: Rights) -> bool {
         let of = |name: &str| {
@@ -119,7 +114,7 @@ mod tests {
         assert!(security.allows(r"corp\CLUSTER", Rights::FULL));
         assert!(security.allows(r"CORP\other", Rights::READ));
         assert!(!security.allows(r"CORP\other", Rights::WRITE));
-        security.revoke(r"CORP\CLUSTER");
+        security.grants.retain(|(account, _)| account.as_ref() == EVERYONE);
         assert!(!security.allows(r"CORP\cluster", Rights::READ | Rights::WRITE));
         security.grant(r"CORP\cluster", Rights::WRITE);
         assert!(security.allows(r"CORP\cluster", Rights::READ | Rights::WRITE));

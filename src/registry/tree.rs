@@ -310,7 +310,8 @@ impl Registry {
     /// # Errors
     ///
     /// Fails if the handle is not open or its key has been deleted.
-    pub fn handle_path(&self, id: HandleId) -> Result<&KeyPath, RegistryError> {
+    #[cfg(test)]
+    pub(crate) fn handle_path(&self, id: HandleId) -> Result<&KeyPath, RegistryError> {
         match self.handles.get(&id) {
             None => Err(RegistryError::NoSuchHandle(id)),
             Some(handle) if handle.deleted => Err(RegistryError::KeyDeleted(handle.path.clone())),
@@ -339,7 +340,8 @@ impl Registry {
     }
 
     /// Returns the number of open handles.
-    pub fn open_count(&self) -> usize {
+    #[cfg(test)]
+    pub(crate) fn open_count(&self) -> usize {
         self.handles.len()
     }
 

@@ -320,11 +320,6 @@ impl Flags {
         self.with(Flags::BROADCAST, on)
     }
 
-    /// Returns these flags with the result code replaced.
-    pub const fn with_rcode(self, rcode: Rcode) -> Flags {
-        Flags(self.0 & !0x000F | rcode.code() as u16)
-    }
-
     const fn with(self, bit: u16, on: bool) -> Flags {
         Flags(if on { self.0 | bit } else { self.0 & !bit })
     }

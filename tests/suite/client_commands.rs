@@ -476,7 +476,7 @@ fn a_status_shows_names_flags_and_mac() {
         assert_eq!(packet.question.as_ref().expect("a question").rr_type, TYPE_NBSTAT);
         let active = NameFlags::active(false, NodeType::H);
         let names = [
-            NodeStatusName { name: name("FILES1#00"), flags: active.with_permanent(true) },
+            NodeStatusName { name: name("FILES1#00"), flags: NameFlags(active.0 | 0x0200) }, // PRM
             NodeStatusName { name: name("CORP#00"), flags: NameFlags::active(true, NodeType::H) },
             NodeStatusName { name: name("FILES1#20"), flags: active.with_conflict(true) },
         ];

@@ -400,7 +400,7 @@ proptest! {
         prop_assert_eq!(Opcode::from_code(code).code(), code);
         prop_assert_eq!(Rcode::from_code(code).code(), code);
         prop_assert_eq!(Flags::response(Opcode::from_code(code), Rcode::Ok).opcode().code(), code);
-        prop_assert_eq!(Flags(0xFFF0).with_rcode(Rcode::from_code(code)).rcode().code(), code);
+        prop_assert_eq!(Flags(0xFFF0 | u16::from(code)).rcode().code(), code);
     }
 }
 

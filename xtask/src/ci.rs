@@ -39,8 +39,11 @@ const fn step(name: &'static str, tier: Tier, action: Action) -> Step {
 }
 
 /// Scripts that are sensitive to timing. They run beside the lints, which have a low priority.
-const SAMBA_PEERS: &[&str] =
-    &["tests/scripts/samba/names.sh", "tests/scripts/samba/replication.sh", "tests/scripts/samba/clients.sh"];
+const SAMBA_PEERS: &[&str] = &[
+    "tests/scripts/samba/names.sh",
+    "tests/scripts/samba/replication.sh",
+    "tests/scripts/samba/clients.sh",
+];
 
 const STEPS: &[Step] = &[
     step("format", Always, Foreground(|sh| Ok(cmd!(sh, "cargo fmt --all --check").run()?))),

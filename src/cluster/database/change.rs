@@ -6,8 +6,8 @@ use super::layout::{self, checkpoint_name, set_value};
 use super::read::{list, number};
 use crate::wire::{DbRequest, errors};
 use crate::{
-    ClusterConfig, ClusterError, Database, DbChange, DbData, GroupConfig, GroupId, NodeId,
-    ResourceConfig, ResourceId,
+    ClusterConfig, ClusterError, Database, DbChange, DbData, GroupId, NodeId, ResourceConfig,
+    ResourceId,
 };
 use std::sync::Arc;
 use winstorm_base::{SortedMap, SortedSet};
@@ -138,7 +138,8 @@ impl Database {
     }
 
     /// Returns the ID of a new, empty group and the changes that create it.
-    pub fn create_group(&self, group: &GroupConfig) -> (GroupId, Vec<DbChange>) {
+    #[cfg(test)]
+    pub(crate) fn create_group(&self, group: &crate::GroupConfig) -> (GroupId, Vec<DbChange>) {
         let last = self.groups().last().map(|(id, _)| id.0);
         let id = GroupId(self.next_unused_number("Groups", last));
         (id, layout::group_keys(self.instance(), id, group))
@@ -226,7 +227,8 @@ impl Database {
     /// # Errors
     ///
     /// Returns error 5013 if the group does not exist, or 145 if it still contains resources.
-    pub fn delete_group(&self, group: GroupId) -> Result<Vec<DbChange>, ClusterError> {
+    #[cfg(test)]
+    pub(crate) fn delete_group(&self, group: GroupId) -> Result<Vec<DbChange>, ClusterError> {
         let key = self.group_key(group).ok_or(errors::GROUP_NOT_FOUND)?;
         if list(key, "Contains").next().is_some() {
             return Err(errors::NOT_EMPTY);

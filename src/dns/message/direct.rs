@@ -1,5 +1,6 @@
 //! Writes and reads the most common messages without building the data structures of
-//! `hickory-proto`, which cost more than the rest of a lookup.
+//! `hickory-proto`, which cost more than the rest of a lookup. With the library alone, the workload
+//! `retirement` of `cargo xtask bench` executes at least 30 % more instructions.
 //!
 //! The common messages are queries, updates and their responses, except for responses with aliases,
 //! SRV records or very many addresses. The bytes are exactly those of the library.

@@ -39,7 +39,8 @@ impl WinsServer {
 
     /// Returns the static records that this server owns, as shown in the list of static mappings
     /// (Q139541). Static records of other owners appear only in the database.
-    pub fn static_records(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
+    #[cfg(test)]
+    pub(crate) fn static_records(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
         let own = self.core.own;
         self.core.names.iter().filter(move |record| record.owner == own && record.is_static())
     }

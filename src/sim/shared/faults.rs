@@ -2,8 +2,10 @@
 
 use super::volume::{Volume, VolumeDamage};
 use super::{BusChangeError, Initiator, SharedBus, SharedDisk, SharedDiskSpec, Signature};
-use crate::disk::{DiskLoss, SECTOR_BYTES};
-use winstorm_base::{RngStream, SimTime};
+use crate::disk::SECTOR_BYTES;
+use winstorm_base::SimTime;
+#[cfg(test)]
+use {crate::disk::DiskLoss, winstorm_base::RngStream};
 
 /// The start or end of a fault on a shared bus.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -232,7 +234,8 @@ impl SharedBus {
 
     /// Power-cycles the disk enclosure. All reservations are cleared, writes in flight are kept,
     /// dropped or torn, and nodes lose their mounted volumes.
-    pub fn enclosure_power_cut(&mut self, now: SimTime, rng: &mut RngStream) {
+    #[cfg(test)]
+    pub(crate) fn enclosure_power_cut(&mut self, now: SimTime, rng: &mut RngStream) {
         self.on_deadline(now);
         for i in 0..self.disks.len() {
             self.lose_all_mounts(i, now);

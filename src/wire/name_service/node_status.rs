@@ -59,11 +59,6 @@ impl NameFlags {
         self.with(NameFlags::DEREGISTERING, on)
     }
 
-    /// Returns these flags with the PRM bit set to `on`. The bit marks the node's permanent name.
-    pub const fn with_permanent(self, on: bool) -> NameFlags {
-        self.with(NameFlags::PERMANENT, on)
-    }
-
     /// Returns `true` for a group name (the G bit).
     pub const fn is_group(self) -> bool {
         self.0 & NameFlags::GROUP != 0

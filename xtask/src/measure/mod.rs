@@ -72,7 +72,9 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
             cmd!(sh, "bash tests/scripts/rehearsal/live.sh {seeds...}").run()?;
         }
         ["scale"] => cost::scale(sh)?,
-        ["serve", ref args @ ..] => cmd!(sh, "bash tests/scripts/samba/throughput.sh {args...}").run()?,
+        ["serve", ref args @ ..] => {
+            cmd!(sh, "bash tests/scripts/samba/throughput.sh {args...}").run()?
+        }
         _ => bail!("unknown topic or wrong arguments\n{TOPICS}"),
     }
     Ok(())

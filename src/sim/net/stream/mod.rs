@@ -395,7 +395,8 @@ impl TcpStack {
 
     /// Returns the number of streams. The count includes closed streams that are kept only to
     /// acknowledge late segments.
-    pub fn stream_count(&self) -> usize {
+    #[cfg(test)]
+    pub(crate) fn stream_count(&self) -> usize {
         self.connections.len()
     }
 
