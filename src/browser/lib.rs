@@ -47,4 +47,4 @@ pub use profile::{BrowserConfig, BrowserProfile, BrowserVersion, DomainRole, Mai
 pub use topics::topic_of;
 
 #[cfg(test)]
-mod unit_tests;
+mod tests;

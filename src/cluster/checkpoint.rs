@@ -513,5 +513,4 @@ fn answer(asker: Proposer, result: Result<(), ClusterError>, cx: &mut Context<'_
 }
 
 #[cfg(test)]
-#[path = "checkpoint_tests.rs"]
 mod tests;

@@ -73,4 +73,4 @@ pub use profile::ClusterProfile;
 pub(crate) use profile::{BadLogPolicy, ClusterInjectedBugs, ClusterVersion, SurvivalRule};
 
 #[cfg(test)]
-mod unit_tests;
+mod tests;

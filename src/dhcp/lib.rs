@@ -47,4 +47,4 @@ pub use server::{
 };
 
 #[cfg(test)]
-mod unit_tests;
+mod tests;

@@ -334,7 +334,7 @@ mod tests {
     use super::*;
     use crate::Value;
     use crate::name_map::Sum;
-    use crate::unit_tests::path;
+    use crate::tests::path;
 
     /// Checks that a flush does not serialize unchanged keys again. Otherwise, every update of a
     /// counter could rewrite 30 MB of imported keys in the same hive.

@@ -51,4 +51,4 @@ pub use value::{
 pub use watch::{WATCHES_MAX, WatchFilter};
 
 #[cfg(test)]
-mod unit_tests;
+mod tests;

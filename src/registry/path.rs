@@ -430,7 +430,7 @@ pub fn names_equal(a: &str, b: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::unit_tests::path;
+    use crate::tests::path;
     use proptest::prelude::*;
 
     fn fold(name: &str) -> String {

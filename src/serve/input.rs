@@ -208,5 +208,4 @@ fn decode_mapping(bytes: &[u8]) -> Option<StaticMapping> {
 }
 
 #[cfg(test)]
-#[path = "input_tests.rs"]
 mod tests;

@@ -763,5 +763,4 @@ impl fmt::Debug for Disk {
 }
 
 #[cfg(test)]
-#[path = "disk_tests.rs"]
 mod tests;

@@ -2,8 +2,8 @@
 //! full or missing files.
 
 use super::*;
-use crate::unit_tests::devices::{ME, NodeKeys, path};
-use crate::unit_tests::lab::{Harness, Lab, cluster};
+use crate::tests::devices::{ME, NodeKeys, path};
+use crate::tests::lab::{Harness, Lab, cluster};
 use crate::{ClusterOutput, ClusterProfile, NodeId};
 use std::collections::VecDeque;
 use winstorm_base::RngFactory;

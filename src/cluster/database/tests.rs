@@ -1,8 +1,8 @@
 //! Tests of the database's typed view: written values read back, and rejected changes have no
 //! effect.
 
-use crate::unit_tests::devices::path as key;
-use crate::unit_tests::lab;
+use crate::tests::devices::path as key;
+use crate::tests::lab;
 use crate::*;
 use proptest::prelude::*;
 use std::net::Ipv4Addr;

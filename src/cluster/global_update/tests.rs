@@ -5,7 +5,7 @@
 
 use super::*;
 use crate::database::set_value;
-use crate::unit_tests::lab::{Harness, Lab, cluster};
+use crate::tests::lab::{Harness, Lab, cluster};
 use crate::{ClusterProfile, DbChange, DbData, QuorumKind};
 use winstorm_base::RngFactory;
 

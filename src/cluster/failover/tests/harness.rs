@@ -5,7 +5,7 @@
 
 use crate::context::{Context, Notice, Proposer};
 use crate::failover::Failover;
-use crate::unit_tests::lab::{Harness, Lab, millis, secs};
+use crate::tests::lab::{Harness, Lab, millis, secs};
 use crate::*;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 

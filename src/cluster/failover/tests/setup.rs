@@ -1,8 +1,8 @@
 //! Cluster configurations for the tests, and the names that all of them use.
 
 pub(super) use super::harness::FailoverLab;
-use crate::unit_tests::lab;
-pub(super) use crate::unit_tests::lab::{disk, millis, resource, secs};
+use crate::tests::lab;
+pub(super) use crate::tests::lab::{disk, millis, resource, secs};
 pub(super) use crate::*;
 pub(super) use winstorm_base::SimDuration;
 

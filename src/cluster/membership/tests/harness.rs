@@ -6,8 +6,8 @@
 
 use crate::context::{Context, Notice};
 use crate::membership::Membership;
-use crate::unit_tests::lab::{Harness, Lab, address, cluster};
-pub(super) use crate::unit_tests::lab::{millis, secs};
+use crate::tests::lab::{Harness, Lab, address, cluster};
+pub(super) use crate::tests::lab::{millis, secs};
 use crate::wire::RpcKind;
 use crate::*;
 use std::collections::VecDeque;
@@ -121,7 +121,7 @@ impl MembershipLab {
             ..MembershipHarness::default()
         };
         let mut config = cluster(nodes, networks, 1, profile);
-        config.resources.push(crate::unit_tests::lab::disk(0, 0));
+        config.resources.push(crate::tests::lab::disk(0, 0));
         Lab::with_harness(harness, config, seed)
     }
 

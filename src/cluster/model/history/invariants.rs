@@ -704,5 +704,4 @@ fn update_name(sequence: u64) -> String {
 }
 
 #[cfg(test)]
-#[path = "invariants_tests.rs"]
 mod tests;

@@ -89,7 +89,7 @@ pub(super) fn visit_changed(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::unit_tests::devices::path;
+    use crate::tests::devices::path;
     use proptest::prelude::*;
     use winstorm_registry::{Registry, Value};
 

@@ -7,10 +7,10 @@
 use super::super::Quorum;
 use crate::context::{Context, Notice};
 use crate::disks::DiskDriver;
-use crate::unit_tests::devices::Storage;
-pub(super) use crate::unit_tests::devices::Tear;
-use crate::unit_tests::lab::{Harness, Lab, cluster, disk};
-pub(super) use crate::unit_tests::lab::{millis, secs};
+use crate::tests::devices::Storage;
+pub(super) use crate::tests::devices::Tear;
+use crate::tests::lab::{Harness, Lab, cluster, disk};
+pub(super) use crate::tests::lab::{millis, secs};
 use crate::*;
 use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime};
 

@@ -5,8 +5,6 @@
 pub(super) mod dhcp;
 pub(super) mod dns;
 pub(super) mod hosts;
-#[cfg(test)]
-mod powershell_tests;
 
 use serde::Serialize;
 use std::fmt::Display;
@@ -100,6 +98,8 @@ fn append_words(file: &str, words: &str) -> Script {
 
 #[cfg(test)]
 mod tests {
+    mod powershell;
+
     use super::*;
 
     #[test]

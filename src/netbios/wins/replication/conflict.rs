@@ -366,5 +366,4 @@ pub(crate) fn after_challenge(
 }
 
 #[cfg(test)]
-#[path = "conflict_tests.rs"]
 mod tests;

@@ -457,8 +457,4 @@ fn start_over_if_unfinished(backend: &impl StorageBackend) -> io::Result<()> {
 }
 
 #[cfg(test)]
-mod journal_tests;
-#[cfg(test)]
-mod salvage_tests;
-#[cfg(test)]
 mod tests;

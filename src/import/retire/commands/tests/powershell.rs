@@ -1,7 +1,7 @@
 //! Runs every PowerShell command of a checklist against the stand-ins in `stand_ins.ps1`.
 
-use super::dhcp::{DhcpOption, Edit, Place, Value};
-use super::{Script, Shell, dhcp, dns, hosts};
+use crate::retire::commands::dhcp::{DhcpOption, Edit, Place, Value};
+use crate::retire::commands::{Script, Shell, dhcp, dns, hosts};
 use crate::facts::{Origin, OriginLevel};
 use crate::retire::changes::{GLOBAL_NAMES, RecordData};
 use crate::retire::site::Host;
@@ -131,7 +131,7 @@ fn host_scripts() -> Vec<Script> {
 /// Returns PowerShell's error message if one of `commands` fails.
 #[expect(clippy::disallowed_types, reason = "only PowerShell can bind its own parameters")]
 fn run_against_stand_ins(commands: &str) -> Result<(), String> {
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/retire/commands/stand_ins.ps1");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/retire/commands/tests/stand_ins.ps1");
     let mut child = std::process::Command::new("pwsh")
         .args(["-NoProfile", "-NonInteractive", "-File", script])
         .stdin(Stdio::piped())

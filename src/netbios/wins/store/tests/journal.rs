@@ -1,8 +1,8 @@
 //! Tests of the journaled store: which data survives, which files are refused, and that refused
 //! files stay unchanged.
 
-use super::tests::{Memory, put, record, reserve};
-use super::*;
+use super::{Memory, put, record, reserve};
+use crate::wins::store::*;
 use crate::wins::NameRecord;
 use winstorm_base::RngFactory;
 

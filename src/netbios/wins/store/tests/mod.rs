@@ -1,5 +1,8 @@
 //! Tests of the store: the contents of a reopened database, and the files that it refuses to open.
 
+mod journal;
+mod salvage;
+
 use super::tables::{FORMAT_KEY, META};
 use super::*;
 use crate::wins::tests::unique_record;

@@ -1,11 +1,11 @@
 //! Tests that damage every page of a database: nothing panics, no invalid record is accepted, and
 //! intact records are recovered.
 
-use super::journal_tests::{StoreFiles, options, records};
-use super::pages::{Pages, Widths, leaf};
-use super::tables::unseal;
-use super::tests::{Memory, loaded_server, put, record};
-use super::*;
+use super::journal::{StoreFiles, options, records};
+use crate::wins::store::pages::{Pages, Widths, leaf};
+use crate::wins::store::tables::unseal;
+use super::{Memory, loaded_server, put, record};
+use crate::wins::store::*;
 use crate::wins::NameRecord;
 use winstorm_base::{RngFactory, RngStream, SortedMap, SortedSet};
 
