@@ -1,30 +1,29 @@
 //! A wrapper around the system allocator that counts live bytes and allocations.
 
 #![expect(unsafe_code, reason = "a global allocator cannot be written without it")]
-#![allow(dead_code, reason = "each program uses its part")]
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
 /// A counting allocator, to be installed as a program's global allocator.
-pub(crate) struct Counting;
+pub struct Counting;
 
 static LIVE: AtomicI64 = AtomicI64::new(0);
 static PEAK: AtomicI64 = AtomicI64::new(0);
 static ALLOCATIONS: AtomicU64 = AtomicU64::new(0);
 
 /// Returns the number of bytes currently allocated.
-pub(crate) fn live() -> i64 {
+pub fn live() -> i64 {
     LIVE.load(Ordering::Relaxed)
 }
 
 /// Returns the number of allocations so far, including reallocations.
-pub(crate) fn allocations() -> u64 {
+pub fn allocations() -> u64 {
     ALLOCATIONS.load(Ordering::Relaxed)
 }
 
 /// Returns the largest number of bytes that were allocated at once since the previous call.
-pub(crate) fn take_peak() -> i64 {
+pub fn take_peak() -> i64 {
     PEAK.swap(live(), Ordering::Relaxed)
 }
 

@@ -45,13 +45,13 @@ const DISK: DiskParams = DiskParams {
 };
 
 /// A simulated server together with the kernel that drives it.
-pub(crate) struct Storm {
+pub struct Storm {
     pub kernel: Kernel,
     pub rig: Rig,
 }
 
 /// The event loop's model: the world and the requests still to be sent.
-pub(crate) struct Rig {
+pub struct Rig {
     pub world: World,
     interface: InterfaceId,
     /// The number of the next request to send. Requests of kind `what` are sent up to `end`.
@@ -68,7 +68,7 @@ pub(crate) struct Rig {
 
 /// The kind of request that the clients send.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum StormRequest {
+pub enum StormRequest {
     /// Registers name `n` as a unique name.
     Register,
     /// Refreshes name `n`.
@@ -83,7 +83,7 @@ pub(crate) enum StormRequest {
 }
 
 /// Returns name `n`. The numbers are scrambled so that names do not arrive in sorted order.
-pub(crate) fn name_of(n: u32) -> NetbiosName {
+pub fn name_of(n: u32) -> NetbiosName {
     let spread = n.wrapping_mul(0x9E37_79B1);
     let mut name = *b"HOST00000000   \x20";
     for (i, byte) in name[4..12].iter_mut().enumerate() {
@@ -93,12 +93,12 @@ pub(crate) fn name_of(n: u32) -> NetbiosName {
 }
 
 /// Returns the name of group `n`.
-pub(crate) fn group_of(n: u32) -> NetbiosName {
+pub fn group_of(n: u32) -> NetbiosName {
     name_of(n).with_suffix(winstorm_wire::Suffix::DOMAIN_CONTROLLERS)
 }
 
 /// Appends request `n` to `bytes`.
-pub(crate) fn compose_request(
+pub fn compose_request(
     what: StormRequest,
     n: u32,
     id: u16,
@@ -126,7 +126,7 @@ pub(crate) fn compose_request(
 
 /// Returns the address that request `n` registers. Unique names use the sender's address, which
 /// releases require.
-pub(crate) fn claimant(what: StormRequest, n: u32, source: Ipv4Addr) -> Ipv4Addr {
+pub fn claimant(what: StormRequest, n: u32, source: Ipv4Addr) -> Ipv4Addr {
     if what == StormRequest::Member { Ipv4Addr::from_bits(0x0A80_0000 + n) } else { source }
 }
 
@@ -169,19 +169,19 @@ impl Rig {
         kernel.schedule(at, winstorm_base::ActorId(CLIENTS.0), kind::BOOT);
     }
 
-    pub(crate) fn wins(&self) -> &WinsServer {
+    pub fn wins(&self) -> &WinsServer {
         self.world.host(SERVER).wins().expect("the service runs")
     }
 
     /// Returns the bytes used by the server's simulated disk.
-    pub(crate) fn disk_bytes(&self) -> usize {
+    pub fn disk_bytes(&self) -> usize {
         self.world.host(SERVER).disk().expect("a server").memory()
     }
 }
 
 impl Storm {
     /// Creates a started server with an empty database.
-    pub(crate) fn new() -> Storm {
+    pub fn new() -> Storm {
         let mut kernel = Kernel::new();
         let actors: Vec<_> = (0..6).map(|_| kernel.add_actor()).collect();
         let mut net = Network::new(RngFactory::new(1));
@@ -229,7 +229,7 @@ impl Storm {
 
     /// Sends requests `from..to` and runs until they have been answered, without waiting for
     /// commits.
-    pub(crate) fn send(&mut self, what: StormRequest, from: u32, to: u32) {
+    pub fn send(&mut self, what: StormRequest, from: u32, to: u32) {
         (self.rig.what, self.rig.next, self.rig.end) = (what, from, to);
         let answered = self.rig.answered + u64::from(to - from);
         let now = self.now();
@@ -246,13 +246,13 @@ impl Storm {
     }
 
     /// Runs twenty idle seconds, so that pending commits become durable.
-    pub(crate) fn rest(&mut self) {
+    pub fn rest(&mut self) {
         let end = self.now() + SimDuration::from_secs(20);
         self.kernel.run_until(end, &mut self.rig);
     }
 
     /// Deletes names `from..to`, as an administrator would.
-    pub(crate) fn delete(&mut self, from: u32, to: u32) {
+    pub fn delete(&mut self, from: u32, to: u32) {
         for n in from..to {
             let (name, scope) = (name_of(n), ScopeId::none());
             let action = OperatorAction::DeleteRecord { name, scope };

@@ -1,19 +1,15 @@
 //! Memory usage tests. They are a separate binary because they install a counting allocator.
 
 mod allocations;
-mod counting;
 mod diagnosis;
 mod estimate;
 mod hosts;
 mod records;
 mod replicas;
-#[allow(dead_code, reason = "the bench uses the rest")]
-mod storm;
-#[path = "../suite/synthetic.rs"]
-mod synthetic;
 mod traffic;
 
 use std::sync::{Mutex, MutexGuard};
+use winstorm_benches::{counting, storm};
 
 winstorm_test_support::lab!(winstorm::plugins());
 

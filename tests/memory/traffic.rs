@@ -1,9 +1,9 @@
 //! Checks that reading a capture uses memory per host and name, but not per packet.
 
-use crate::synthetic::SyntheticCapture;
 use crate::{counting, exclusive};
 use std::io::{Cursor, Read};
 use winstorm_import::traffic::TrafficDigest;
+use winstorm_import_fixtures::synthetic::SyntheticCapture;
 use winstorm_test_support::sized;
 
 const HEADER_LEN: usize = 24;

@@ -22,6 +22,6 @@ make million 0 run scenarios/wins/primary-failover.toml --set duration=3d
 make retire 0 sweep scenarios/retire/switch-off.toml --seeds 1..5
 make sweep 1 sweep scenarios/cluster/crash-loses-last-change.toml --seeds 1..10 --set expect.2.lost_changes.at_most=5 \
     --vary cluster.mars.checkpoint_save_delay=10s,500ms,30s --vary cluster.mars.heartbeat=1200ms,3s
-make curve 1 sweep tests/suite/wins_figures/three-sites.toml --vary 'host.wins-*.wins.pull_interval=5min..60min step 5min'
+make curve 1 sweep tests/suite/data/wins_figures/three-sites.toml --vary 'host.wins-*.wins.pull_interval=5min..60min step 5min'
 make checkpoint 0 run src/cli/templates/checkpoint.toml
 PYTHONPATH=$target/playwright python3 tests/page/look.py out/pages/shots "${pages[@]}"

@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use winstorm_base::SimTime;
 use winstorm_explore::{RunOptions, TraceLine};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::{RunResult, Verdict};
@@ -11,20 +12,20 @@ use winstorm_scenario::{Plan, Plugins, load};
 /// A shipped scenario that must be rejected; `scenario_files.rs` checks the diagnostics.
 pub const REFUSED: &str = "scenarios/cluster/nt40-refuses-wins.toml";
 
-/// The directory of shrunk counterexamples, some of which must fail; `tests/suite/regressions.rs`
+/// The directory of shrunk counterexamples, some of which must fail; `tests/suite/repository/regressions.rs`
 /// runs them.
 pub const REGRESSIONS: &str = "scenarios/regressions";
 /// The folder of the scenarios that need external programs, and have no pinned digests.
 pub const PROGRAMS: &str = "scenarios/programs";
 
-/// A scenario too large for an unoptimized build even to load. `tests/suite/scale.rs` runs it
+/// A scenario too large for an unoptimized build even to load. `tests/suite/simulation/scale.rs` runs it
 /// scaled down, and CI at full size.
 pub const MILLION: &str = "scenarios/storms/million.toml";
 
-/// Returns the shipped scenarios, sorted, except the regressions and `MILLION`. The current
-/// directory must be the workspace root, as it is for the tests of the root package.
+/// Returns the shipped scenarios, sorted, except the regressions and `MILLION`. The paths are
+/// relative to the workspace root.
 pub fn shipped_scenarios() -> Vec<PathBuf> {
-    let mut found = crate::files_in(&["scenarios"], &[".toml"]);
+    let mut found = crate::files::files_in(&["scenarios"], &[".toml"]);
     found.retain(|path| {
         !path.starts_with(REGRESSIONS) && !path.starts_with(PROGRAMS) && path != Path::new(MILLION)
     });
@@ -82,6 +83,59 @@ pub fn run(plugins: &Plugins, text: &str) -> RunResult {
 pub fn run_seed(plugins: &Plugins, text: &str, seed: u64) -> RunResult {
     let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
     winstorm_explore::run("laboratory", &plan(plugins, text), options).expect("a valid plan runs")
+}
+
+/// Loads a scenario that names no other files. Returns the rendered diagnostics if it is invalid.
+pub fn try_load(plugins: &Plugins, text: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
+    let no_files = |_: &str| Err("no such file".to_string());
+    load(plugins, "case.toml", text, &owned(overrides), &no_files)
+        .map(Arc::new)
+        .map_err(|errors| errors.to_string())
+}
+
+/// Returns the rendered diagnostics of a scenario that must be rejected.
+#[track_caller]
+pub fn errors_of(plugins: &Plugins, text: &str) -> String {
+    try_load(plugins, text, &[]).expect_err(text)
+}
+
+/// Returns the loader's rendered warnings for a valid scenario.
+pub fn warnings_of(plugins: &Plugins, text: &str) -> String {
+    plan(plugins, text).notes.iter().map(|note| note.rendered.as_str()).collect()
+}
+
+/// Loads a valid scenario file.
+pub fn plan_of(plugins: &Plugins, path: impl AsRef<Path>, overrides: &[&str]) -> Arc<Plan> {
+    Arc::new(file_plan(plugins, path, &owned(overrides)))
+}
+
+/// Runs a plan with the given options.
+pub fn run_plan(plan: &Arc<Plan>, options: RunOptions<'_>) -> RunResult {
+    winstorm_explore::run("case.toml", plan, options).expect("a valid plan runs")
+}
+
+/// Runs a plan to its end with its own seed.
+pub fn run_default(plan: &Arc<Plan>) -> RunResult {
+    run_plan(plan, RunOptions::default())
+}
+
+/// Returns options that replace the seed of a run.
+pub fn with_seed<'a>(seed: u64) -> RunOptions<'a> {
+    RunOptions { seed: Some(seed), ..RunOptions::default() }
+}
+
+/// Returns options that stop a run at `time`.
+pub fn stop_at<'a>(time: SimTime) -> RunOptions<'a> {
+    RunOptions { until: Some(time), ..RunOptions::default() }
+}
+
+/// Parses a time such as `02:00` or `5min`.
+pub fn time_at(text: &str) -> SimTime {
+    winstorm_scenario::parse_moment(text).expect("a valid time")
+}
+
+fn owned(overrides: &[&str]) -> Vec<String> {
+    overrides.iter().map(ToString::to_string).collect()
 }
 
 /// A description of a dispatched event.
@@ -175,6 +229,10 @@ macro_rules! lab {
             $crate::lab! { @bind
                 plan(text: &str) -> Arc<Plan>;
                 file_plan(path: impl AsRef<Path>, overrides: &[String]) -> Plan;
+                try_load(text: &str, overrides: &[&str]) -> Result<Arc<Plan>, String>;
+                errors_of(text: &str) -> String;
+                warnings_of(text: &str) -> String;
+                plan_of(path: impl AsRef<Path>, overrides: &[&str]) -> Arc<Plan>;
                 run(text: &str) -> RunResult;
                 run_seed(text: &str, seed: u64) -> RunResult;
                 events(text: &str, seed: u64, kinds: &[&str]) -> Vec<ObservedEvent>;
@@ -184,7 +242,7 @@ macro_rules! lab {
         }
     };
     (@bind $($name:ident($($argument:ident: $type:ty),*) -> $output:ty;)*) => {
-        $(pub(crate) fn $name($($argument: $type),*) -> $output {
+        $(#[track_caller] pub(crate) fn $name($($argument: $type),*) -> $output {
             $crate::lab::$name(&plugins(), $($argument),*)
         })*
     };

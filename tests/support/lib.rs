@@ -4,12 +4,15 @@
 
 pub mod diagnostics;
 pub mod digests;
+pub mod files;
 pub mod generated;
+pub mod golden;
 pub mod lab;
 pub mod packets;
 pub mod scaled;
+pub mod strategies;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// `true` in optimized builds, which run the tests at full size. Debug builds are about ten times
 /// slower and run them at a reduced size.
@@ -30,23 +33,23 @@ pub const fn sized<T: Copy>(full: T, small: T) -> T {
     if FULL_SIZE { full } else { small }
 }
 
-/// Returns the files under `folders` whose names end with one of `endings`, sorted.
-///
-/// # Panics
-///
-/// Panics if a directory cannot be read.
-pub fn files_in(folders: &[impl AsRef<Path>], endings: &[&str]) -> Vec<PathBuf> {
-    let mut found = Vec::new();
-    for folder in folders.iter().map(AsRef::as_ref) {
-        for entry in folder.read_dir().unwrap_or_else(|e| panic!("{}: {e}", folder.display())) {
-            let path = entry.expect("a readable directory").path();
-            if path.is_dir() {
-                found.extend(files_in(&[path], endings));
-            } else if endings.iter().any(|end| path.to_string_lossy().ends_with(end)) {
-                found.push(path);
-            }
-        }
+/// Asserts that `text` contains every one of `parts`.
+#[track_caller]
+pub fn assert_contains(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "`{part}` is missing from:\n{text}");
     }
-    found.sort();
-    found
+}
+
+/// Fails with a list of `problems`, unless there are none.
+#[track_caller]
+pub fn assert_no_problems(problems: &[String]) {
+    assert!(problems.is_empty(), "\n{}\n", problems.join("\n"));
+}
+
+/// Returns the bytes that `encode` appends.
+pub fn bytes_from(encode: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    encode(&mut bytes);
+    bytes
 }

@@ -295,7 +295,7 @@ fn random_scenarios(sh: &Shell) -> Result<()> {
 
 /// Compares the headline figures with those of probe clients, and prints what was left out.
 fn probe_clients(sh: &Shell) -> Result<()> {
-    let test = cmd!(sh, "cargo test --release --test clients -- --nocapture");
+    let test = cmd!(sh, "cargo test --release --test suite clients:: -- --nocapture");
     Ok(test.env("WINSTORM_RANDOM_SCENARIOS", "2000").run()?)
 }
 

@@ -57,8 +57,10 @@ fn run() -> Result<()> {
         ["release", ref options @ ..] => release::run(&sh, options),
         ["bench", ref options @ ..] => bench::run(&sh, options),
         ["harsh", family, first, count] => {
-            let test =
-                cmd!(sh, "cargo test --release --test harsh campaign -- --ignored --nocapture");
+            let test = cmd!(
+                sh,
+                "cargo test --release --test suite harsh::campaign -- --ignored --nocapture"
+            );
             Ok(test.env("WINSTORM_HARSH", format!("{family} {first} {count}")).run()?)
         }
         ["measure", ref args @ ..] => measure::run(&sh, args),

@@ -1,11 +1,11 @@
 //! Compares winstorm's headline figures for one scenario with those of the probes.
 
-use crate::estimate::{Bounds, Estimate};
-use crate::faults::Fault;
-use crate::generator::{BOOT_TIME, DURATION_S, GROUPS, Host, STORM_GOAL, STORM_GOAL_S, Scenario};
-use crate::observations::{TICK, TIMEOUT};
-use crate::probes::{Run, run_with_probes, run_without_probes};
-use crate::{group_figures, name_figures};
+use super::estimate::{Bounds, Estimate};
+use super::faults::Fault;
+use super::generator::{BOOT_TIME, DURATION_S, GROUPS, Host, STORM_GOAL, STORM_GOAL_S, Scenario};
+use super::observations::{TICK, TIMEOUT};
+use super::probes::{Run, run_with_probes, run_without_probes};
+use super::{group_figures, name_figures};
 use winstorm::metrics::Metric;
 use winstorm::{RunResult, Verdict};
 

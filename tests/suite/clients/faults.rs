@@ -1,6 +1,6 @@
 //! Draws random faults, and states which of them keep the probes from seeing clearly.
 
-use crate::generator::{APP, DURATION_S, Quorum, Random, SETTLED_S, Scenario, Shape};
+use super::generator::{APP, DURATION_S, Quorum, Random, SETTLED_S, Scenario, Shape};
 
 /// Every kind of fault of the scenario language.
 pub(crate) const KINDS: &[&str] = &[

@@ -1,9 +1,9 @@
 //! Computes the figures of the cluster's groups from what the probes saw.
 
-use crate::estimate::{Bounds, Estimate};
-use crate::faults::Fault;
-use crate::generator::{BOOT_TIME, DURATION_S, Scenario};
-use crate::observations::{Contact, Observations, TICK, TIMEOUT, Write};
+use super::estimate::{Bounds, Estimate};
+use super::faults::Fault;
+use super::generator::{BOOT_TIME, DURATION_S, Scenario};
+use super::observations::{Contact, Observations, TICK, TIMEOUT, Write};
 
 /// The time after a fault in which its delayed packets may still be on their way, in seconds.
 const AFTEREFFECT: f64 = 4.0;

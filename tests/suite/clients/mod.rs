@@ -66,7 +66,7 @@ fn for_each_scenario<T: Send>(
 
 fn how_to_repeat(number: u64) -> String {
     format!(
-        "Repeat with `WINSTORM_RANDOM_SCENARIO={number} cargo test --test clients`. \
+        "Repeat with `WINSTORM_RANDOM_SCENARIO={number} cargo test --test suite clients::`. \
          Without the probes, the scenario is:\n\n{}",
         Scenario::generate(number).text("")
     )

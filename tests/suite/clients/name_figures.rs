@@ -1,12 +1,12 @@
 //! Computes the figures of the name service from what the probes saw.
 
-use crate::estimate::{Bounds, Estimate};
-use crate::faults::Fault;
-use crate::generator::{BOOT_TIME, DURATION_S, Scenario};
-use crate::observations::{
+use super::estimate::{Bounds, Estimate};
+use super::faults::Fault;
+use super::generator::{BOOT_TIME, DURATION_S, Scenario};
+use super::observations::{
     Acknowledgment, Exchange, Observations, Query, Round, Start, TICK, TICKS_PER_ROUND, TIMEOUT,
 };
-use crate::packets::{Name, Operation};
+use super::packets::{Name, Operation};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 

@@ -1,7 +1,7 @@
 //! What the probes saw during a run. All times are in seconds since the start of the run.
 
-use crate::generator::GROUPS;
-use crate::packets::{Header, Name};
+use super::generator::GROUPS;
+use super::packets::{Header, Name};
 use std::net::Ipv4Addr;
 
 /// The interval at which the probes contact the group and look for hosts that have started.

@@ -6,12 +6,12 @@
 //! - A [`Stopwatch`] on each host notes when the host's services start and stop.
 //! - A [`Sniffer`] records the packets between the ordinary hosts and the WINS servers.
 
-use crate::generator::{APP, GROUPS, Group, KEY, Scenario};
-use crate::observations::{
+use super::generator::{APP, GROUPS, Group, KEY, Scenario};
+use super::observations::{
     Acknowledgment, Answer, Contact, Exchange, Observations, Query, Round, Start, TICK,
     TICKS_PER_ROUND, TIMEOUT, Write,
 };
-use crate::packets::{self, Header, NAME_PORT, Name, Operation};
+use super::packets::{self, Header, NAME_PORT, Name, Operation};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::{Arc, Mutex, MutexGuard};
 use winstorm::RunResult;

@@ -2,9 +2,9 @@
 //! name, or a file that winstorm did not write. Also checks that its output never contains control
 //! characters from its input.
 
-use crate::loopback_support::{Folder, Server, address};
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir};
+use crate::support::loopback::{Folder, Server, address};
 use crate::support::program::{CommandExt, output_of, winstorm};
 use std::fs;
 use std::os::unix::fs::symlink;

@@ -1,9 +1,9 @@
 //! Tests `winstorm new` and its templates, shell completions, manual pages, and old command names.
 
+use crate::lab::{plan_of, run_plan};
 use crate::support::assert_contains;
 use crate::support::files::{arg, contents, read_file, temp_dir};
 use crate::support::program::{CommandExt, Finished, expect_code, winstorm};
-use crate::support::runs::{plan_of, run_plan};
 use std::fs;
 use std::path::Path;
 use winstorm_explore::RunOptions;

@@ -1,10 +1,10 @@
 //! Tests that a run ends when it makes no progress or when the user interrupts it at any size, and
 //! that it does not start if it is too large for the memory.
 
+use crate::lab::run_plan;
 use crate::support::assert_contains;
 use crate::support::files::{arg, temp_file};
 use crate::support::program::{CommandExt, winstorm};
-use crate::support::runs::run_plan;
 use std::sync::Arc;
 use winstorm::language::{Keyword, Kind, key, keyword};
 use winstorm::machine::{SimDuration, SimTime};

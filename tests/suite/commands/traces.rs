@@ -1,10 +1,9 @@
 //! Checks that the output of `--trace` conforms to `docs/trace.md` and to Perfetto's rules, and
 //! that the page shows what actually happened.
 
-use crate::lab;
+use crate::lab::{self, plan_of, run_plan, stop_at};
 use crate::support::files::{read_file, temp_dir};
 use crate::support::program::expect_code;
-use crate::support::runs::{plan_of, run_plan, stop_at};
 use serde_json::Value;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};

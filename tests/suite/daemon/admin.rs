@@ -1,7 +1,8 @@
 //! Tests of `winstorm admin` and the control socket.
 
-use crate::loopback_support::{Client, Folder, Server, address};
+use super::address;
 use crate::support::files::arg;
+use crate::support::loopback::{Client, Folder, Server};
 use crate::support::program::{Finished, expect_code, output_of, wait_for};
 use serde_json::Value;
 use std::fs;

@@ -1,7 +1,8 @@
 //! Tests of the configuration file, reloading, privileges and systemd.
 
-use crate::loopback_support::{Client, Folder, Server, address};
+use super::address;
 use crate::support::files::arg;
+use crate::support::loopback::{Client, Folder, Server};
 use crate::support::program::{CommandExt, PROGRAM, output_of, send_signal, wait_for, winstorm};
 use std::fs;
 use std::net::{Ipv4Addr, TcpStream};
@@ -70,7 +71,7 @@ fn flags_override_the_file() {
 
 #[test]
 fn the_shipped_file_is_valid_with_and_without_its_examples() {
-    let text = include_str!("../../packaging/wins.toml");
+    let text = include_str!("../../../packaging/wins.toml");
     check(0, text, &[]);
     let lines = text.lines().filter(|line| !line.starts_with("# ") && !line.starts_with("#static"));
     check(0, &Vec::from_iter(lines.map(|line| line.trim_start_matches('#'))).join("\n"), &[]);

@@ -1,9 +1,10 @@
 //! Tests of access lists, record limits and the log of changes.
 
-use crate::loopback_support::{Client, Folder, Server, address};
-use crate::streams::{associate, encoded};
+use super::address;
+use super::streams::{associate, encoded};
 use crate::support::bytes_from;
 use crate::support::files::arg;
+use crate::support::loopback::{Client, Folder, Server};
 use crate::support::program::{output_of, wait_for};
 use std::io::Write;
 use std::net::Ipv4Addr;

@@ -10,11 +10,10 @@ mod disk;
 mod guard;
 mod streams;
 
-#[allow(dead_code, reason = "shared with tests/suite")]
-#[path = "../suite/loopback_support.rs"]
-mod loopback_support;
-#[allow(dead_code, reason = "shared with tests/suite")]
-#[path = "../suite/support/mod.rs"]
-mod support;
+use crate::support::loopback::address_in_block;
+use std::net::Ipv4Addr;
 
-winstorm_test_support::lab!(winstorm::plugins());
+/// Returns a loopback address that no test outside this folder uses.
+fn address(n: u8) -> Ipv4Addr {
+    address_in_block(1, n)
+}

@@ -1,8 +1,9 @@
 //! Tests of the limits on connections, the log, the hook and the recording.
 
-use crate::loopback_support::{Client, Folder, Server, address};
+use super::address;
 use crate::support::bytes_from;
 use crate::support::files::arg;
+use crate::support::loopback::{Client, Folder, Server};
 use crate::support::program::{CommandExt, output_of, send_signal, wait_for, winstorm};
 use socket2::{Domain, Socket, Type};
 use std::fs;

@@ -1,10 +1,9 @@
 //! Tests the protocol-neutral part of `why`: the built-in investigator, the search for a fix, and
 //! the presentation of causes. A stub stands in for the histories of the protocols.
 
-use crate::lab;
+use crate::lab::{self, run_default, try_load};
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
 use crate::support::program::{expect_code, output_of};
-use crate::support::runs::{run_default, try_load};
 use serde_json::Value;
 use std::any::Any;
 use std::sync::Arc;
@@ -243,7 +242,7 @@ fn a_setting_is_traced_to_a_template_member_a_profile_a_registry_line_or_an_opti
     let (nested, _) = setting(&text, &["host.pc.nbt.lmhosts.2='10.1.0.99 FILES #PRE'"]);
     assert!(nested.ends_with("(from the command line)"), "{nested}");
 
-    let text = include_str!("../../scenarios/kb/Q123771.toml");
+    let text = include_str!("../../../scenarios/kb/Q123771.toml");
     let (profile, fix) = setting(text, &["host.pdc-new.profile=nt35"]);
     assert!(
         profile.ends_with("of the profile nt35, which is chosen in the command line)"),
@@ -261,7 +260,7 @@ fn no_trial_removes_what_the_expectation_tests() {
 
 #[test]
 fn a_necessary_fault_is_a_cause_although_another_expectation_relies_on_it() {
-    let text = include_str!("../../scenarios/kb/Q266204.toml");
+    let text = include_str!("../../../scenarios/kb/Q266204.toml");
     let found = diagnosed(text, &["fault.firewall.block.to=['branch-old', 'branch-new']"]);
     assert!(found.causes[0].summary.contains("the fault `firewall`"), "{found:#?}");
 }

@@ -1,9 +1,8 @@
 //! Tests `why`, `diff` and `when` on deliberately constructed failures with known causes.
 
-use crate::lab;
+use crate::lab::{self, run_plan, stop_at};
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
 use crate::support::program::{expect_code, output_of};
-use crate::support::runs::{run_plan, stop_at};
 use serde_json::Value;
 use winstorm_base::{Fork, SimDuration, SimTime};
 use winstorm_explore::{RunOptions, TraceLine};

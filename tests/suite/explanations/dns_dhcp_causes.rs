@@ -1,7 +1,7 @@
 //! Tests the causes that `why` reports for misconfigured DNS and DHCP. The cases are in
 //! `data/dns_dhcp_causes.toml`.
 
-use crate::support::runs::{run_default, try_load};
+use crate::lab::{run_default, try_load};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use winstorm_explore::Diagnosis;
@@ -26,7 +26,7 @@ struct Case {
 }
 
 fn cases() -> Cases {
-    toml::from_str(include_str!("data/dns_dhcp_causes.toml")).expect("the cases are valid")
+    toml::from_str(include_str!("../data/dns_dhcp_causes.toml")).expect("the cases are valid")
 }
 
 pub(crate) fn findings(scenario: &str, overrides: &[&str]) -> Findings {

@@ -1,10 +1,10 @@
 //! Tests that a failure has its code, hosts, objects and period as data, and that no conclusion
 //! depends on the words of a message.
 
+use crate::lab::errors_of;
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_file};
 use crate::support::program::{expect_code, output_of};
-use crate::support::runs::errors_of;
 use serde_json::{Value, json};
 
 /// An office whose WINS server is off from minute 10 to minute 15.
@@ -193,7 +193,7 @@ fn a_result_of_a_trial_is_not_presented_as_a_mechanism() {
 #[test]
 fn an_excuse_is_shown_as_text_and_as_data() {
     let scenario =
-        include_str!("../../src/cluster/tests/integration/data/cases/all-copies-wiped.toml");
+        include_str!("../../../src/cluster/tests/integration/data/cases/all-copies-wiped.toml");
     let (run, why) = (json_of(1, &["run"], scenario), json_of(0, &["why"], scenario));
     for failure in [&run["expectations"][0], &why["failure"]] {
         assert_eq!(failure["violation"]["excuse"]["kind"], "nothing-promised", "{failure}");

@@ -1,8 +1,8 @@
 //! Tests that `why` names the documented cause when a knowledge base scenario runs with the
 //! overrides in its `harm` key.
 
+use crate::lab::{plan_of, run_default};
 use crate::support::files::read_file;
-use crate::support::runs::{plan_of, run_default};
 use winstorm_explore::Diagnosis;
 use winstorm_scenario::metrics::Cause;
 

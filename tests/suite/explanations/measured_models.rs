@@ -1,11 +1,11 @@
 //! Varies the regression scenarios of Samba's name cache and its stale domain master, of
 //! alternate DNS servers and of rogue DHCP servers, and checks their causes.
 
-use crate::dns_dhcp_causes::findings;
-use crate::lab::REGRESSIONS;
+use crate::explanations::dns_dhcp_causes::findings;
+use crate::lab::{REGRESSIONS, run_default, try_load, warnings_of};
 use crate::support::assert_contains;
 use crate::support::files::read_file;
-use crate::support::runs::{run_default, summary_of, try_load, warnings_of};
+use crate::support::summary_of;
 use winstorm_scenario::metrics::Verdict;
 
 const NONE_STALE: &str = "expect=[{ always = 'fresh', stale_answers.at_most = 0 }]";

@@ -6,7 +6,7 @@ use crate::support::program::output_of;
 use serde_json::Value;
 
 /// The misconfigured scenarios. The top of the file describes its format.
-const CASES: &str = include_str!("data/name_causes.txt");
+const CASES: &str = include_str!("../data/name_causes.txt");
 
 /// Two subnets and a router, for the cases that define no network of their own.
 const NETWORK: &str = r#"

@@ -1,9 +1,9 @@
 //! Tests that `why` names the cause of failures that concern clusters, registry values, services,
 //! browsers and datagrams. The scenarios are in `data/role_causes.toml`.
 
+use crate::lab::{run_default, try_load};
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
 use crate::support::program::expect_code;
-use crate::support::runs::{run_default, try_load};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use winstorm_explore::Diagnosis;
@@ -31,7 +31,7 @@ struct Case {
 }
 
 fn table() -> Table {
-    toml::from_str(include_str!("data/role_causes.toml")).expect("a table of cases")
+    toml::from_str(include_str!("../data/role_causes.toml")).expect("a table of cases")
 }
 
 fn findings(text: &str, overrides: &[&str]) -> Findings {

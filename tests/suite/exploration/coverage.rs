@@ -1,8 +1,8 @@
 //! State coverage, and `reach` expectations that only some run of a sweep has to meet.
 
+use crate::lab::{errors_of, plan_of, run_plan, try_load, with_seed};
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
 use crate::support::program::{expect_code, output_of};
-use crate::support::runs::{errors_of, plan_of, run_plan, try_load, with_seed};
 use crate::support::{assert_contains, assert_no_problems};
 use std::path::Path;
 use winstorm_base::{CoverageRecorder, Outbox, state_machine};

@@ -4,10 +4,9 @@
 //! `docs/injected-bugs.md` is generated from the catalog by `cargo xtask regenerate`. Seeds and timings
 //! are in `results/injected-bugs`.
 
-use crate::lab;
+use crate::lab::{self, plan_of, run_plan, with_seed};
 use crate::support::files::{files_in, read_file};
 use crate::support::program::expect_code;
-use crate::support::runs::{plan_of, run_plan, with_seed};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,8 +20,7 @@ use winstorm_test_support::{generated, sample};
 const PROTOCOLS: [&str; 5] = ["WINS", "NetBT", "DHCP", "browsers", "clusters"];
 const PAGE: &str = "docs/injected-bugs.md";
 /// The marker below which the page is generated.
-const MARK: &str =
-    "<!-- tests/suite/injected_bugs.rs generates the rest from tests/injected_bugs.toml. -->\n";
+const MARK: &str = "<!-- tests/suite/exploration/injected_bugs.rs generates the rest from tests/injected_bugs.toml. -->\n";
 
 /// An entry in the catalog, whose header comment explains the fields.
 #[derive(Deserialize)]

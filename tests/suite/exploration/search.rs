@@ -391,7 +391,7 @@ fn each_protocol_survives_a_search() {
 fn documented_behavior_is_listed_apart_from_bugs() {
     let tries_pairs = !cfg!(debug_assertions);
     let options = SearchOptions { tries_pairs, ..DEFAULT };
-    let (search, results) = search(include_str!("data/search_noise.toml"), options);
+    let (search, results) = search(include_str!("../data/search_noise.toml"), options);
     assert!(results.findings.is_empty(), "{:#?}", results.findings);
     assert!(!results.documented.is_empty());
     assert_eq!(points(&search, PointKind::RepeatedStep), 1);

@@ -2,10 +2,10 @@
 //! request other seeds, the directory must end up byte-identical to a single process's result.
 //! Foreign contents must be rejected.
 
+use crate::exploration::sweep::{FEW_CHARTS, folder};
 use crate::support::assert_contains;
 use crate::support::files::{arg, assert_same_files, contents, read_file};
 use crate::support::program::{CommandExt, Finished, PROGRAM, expect_code, send_signal, winstorm};
-use crate::sweep::{FEW_CHARTS, folder};
 use std::collections::BTreeSet;
 use std::fs;
 use std::fs::File;

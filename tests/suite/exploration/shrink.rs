@@ -1,11 +1,11 @@
 //! End-to-end tests of `winstorm shrink`. The result must be small and must fail in the same way,
 //! for the same reason, with any seed. Anything that cannot be shrunk must be reported.
 
-use crate::regressions::failure_of;
+use crate::lab::{plan_of, run_default, with_seed};
+use crate::repository::regressions::failure_of;
 use crate::support::assert_contains;
 use crate::support::files::{read_file, temp_file};
 use crate::support::program::{CommandExt, winstorm};
-use crate::support::runs::{plan_of, run_default, with_seed};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -210,7 +210,8 @@ fn when_the_budget_runs_out_the_result_pins_its_seed() {
 #[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
 fn an_injected_bug_from_a_swarm_needs_two_hosts() {
     let text = read_file("scenarios/swarms/addresses.toml");
-    let catalogue: toml::Table = include_str!("../injected_bugs.toml").parse().expect("it is TOML");
+    let catalogue: toml::Table =
+        include_str!("../../injected_bugs.toml").parse().expect("it is TOML");
     let seed = &catalogue["lease-not-written"]["seed"];
     let options = format!("--seed {seed} --set vary.bug=lease-not-written");
     let (output, _, plan) = ShrinkFixture::with(&text).shrunk(&options);
@@ -290,7 +291,7 @@ fn another_failure_does_not_count() {
 #[test]
 #[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
 fn another_finding_of_the_same_expectation_does_not_count() {
-    let service = include_str!("../../scenarios/cluster/cluster-aware-service.toml");
+    let service = include_str!("../../../scenarios/cluster/cluster-aware-service.toml");
     let fault = "label = 'zz'\nbetween = '40s..90s'\npower_cut = 'one of *'";
     let fixture = ShrinkFixture::with(&format!("{service}\n[[fault]]\n{fault}"));
     fixture.run_command(0, "--budget 1h --out small.toml --failure Notes");

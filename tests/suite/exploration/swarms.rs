@@ -1,11 +1,10 @@
 //! Tests swarms (fault families, budgets and healing), and sweeps that stop at a budget and report
 //! their coverage.
 
-use crate::lab::{figure, run_seed};
+use crate::lab::{errors_of, figure, run_seed};
 use crate::support::assert_contains;
 use crate::support::files::{read_file, temp_dir};
 use crate::support::program::expect_code;
-use crate::support::runs::errors_of;
 use serde_json::Value;
 use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::{FaultSpan, RunResult, Verdict};

@@ -1,10 +1,10 @@
 //! Tests the statistics of sweeps: confidence intervals, values that are only lower bounds, and the
 //! notes on seeds or settings that made no difference.
 
+use crate::reports::tables::{Files, bytes, over, shown, table};
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_file};
 use crate::support::program::output_of;
-use crate::tables::{Files, bytes, over, shown, table};
 use serde_json::{Value, json};
 use winstorm_report::{
     Style, SummaryExtras, compare_sweeps, read_sweep, sweep_files, sweep_json, sweep_text,

@@ -8,11 +8,10 @@
 //! `.ci/run` checks all scenarios with `winstorm check --each-entry`. This file checks a sample of
 //! fast scenarios, and the mechanisms that the command relies on.
 
-use crate::lab;
+use crate::lab::{self, plan_of, run_plan, time_at, try_load};
 use crate::support::assert_contains;
 use crate::support::files::{arg, temp_dir};
 use crate::support::program::{CommandExt, winstorm};
-use crate::support::runs::{plan_of, run_plan, time_at, try_load};
 use std::path::PathBuf;
 use std::sync::Arc;
 use winstorm_base::SimDuration;
@@ -95,7 +94,7 @@ fn a_storm_without_burst_handling_at_one_server_is_detected() {
 
 /// A scenario in which a client looks up a server that loses power. Which expectations are
 /// evaluated depends on the removed entry.
-const SCENARIO: &str = include_str!("data/can_fail_scenario.toml");
+const SCENARIO: &str = include_str!("../data/can_fail_scenario.toml");
 
 #[test]
 fn a_removed_entry_keeps_its_times_and_leaves_other_rng_streams_unchanged() {

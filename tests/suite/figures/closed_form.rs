@@ -4,8 +4,7 @@
 //! code. The seeds are fixed, so the tests are deterministic. Run them with `--nocapture` to print
 //! the measured values of that page.
 
-use crate::lab;
-use crate::support::runs::{plan_of, run_plan, with_seed};
+use crate::lab::{self, plan_of, run_plan, with_seed};
 use winstorm_scenario::metrics::RunResult;
 
 const SEEDS: u64 = 200;

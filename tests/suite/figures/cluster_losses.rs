@@ -1,10 +1,9 @@
 //! Checks data loss in cluster scenarios: a crash loses more the later changes are saved, and the
 //! designs in `replicate-or-cluster.toml` rank as that file claims.
 
-use crate::lab;
+use crate::lab::{self, plan_of, run_plan, with_seed};
 use crate::support::files::{arg, temp_dir};
 use crate::support::program::expect_code;
-use crate::support::runs::{plan_of, run_plan, with_seed};
 use winstorm_base::SortedMap;
 use winstorm_scenario::VaryValue;
 use winstorm_scenario::metrics::Verdict;

@@ -257,7 +257,7 @@ fn answers_that_never_were_right_are_wrong() {
 
 #[test]
 fn invariants_hold_or_are_violated_individually() {
-    let injected = include_str!("../../scenarios/regressions/replica-overwrites-owner.toml");
+    let injected = include_str!("../../../scenarios/regressions/replica-overwrites-owner.toml");
     check(
         injected.split_once("expect = ").expect("its own expectation").0,
         &[

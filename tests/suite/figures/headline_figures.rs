@@ -1,5 +1,5 @@
 //! Tests the headline figures, and their explanations, where faults combine or outlast the run.
-//! `tests/clients` confirms the same figures on generated scenarios.
+//! `tests/suite/clients` confirms the same figures on generated scenarios.
 
 use crate::lab::{self, figure};
 use crate::support::assert_contains;

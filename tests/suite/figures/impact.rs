@@ -1,10 +1,9 @@
 //! Tests the impact report ("what breaks?"): which hosts cannot reach which names, since when, for
 //! how long, and in which order they are listed.
 
-use crate::lab::{figure, run, shipped_scenarios};
+use crate::lab::{figure, run, run_default, shipped_scenarios};
 use crate::support::files::{read_file, temp_dir};
 use crate::support::program::{CommandExt, winstorm};
-use crate::support::runs::run_default;
 use std::path::Path;
 use std::sync::Arc;
 use winstorm_scenario::load_sweep;

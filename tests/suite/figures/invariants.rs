@@ -1,9 +1,8 @@
 //! Tests `invariants_hold`: which invariants it checks and when, and which exceptions they allow. The
 //! injected-bug tests show that each invariant catches its bug.
 
-use crate::lab::run;
+use crate::lab::{errors_of, run};
 use crate::support::assert_contains;
-use crate::support::runs::errors_of;
 
 const ALL: &str = "invariants_hold = true";
 
@@ -86,7 +85,7 @@ fn unknown_or_inapplicable_invariants_are_rejected() {
 
 #[test]
 fn every_invariant_is_documented() {
-    let page = include_str!("../../docs/invariants.md");
+    let page = include_str!("../../../docs/invariants.md");
     let sets = winstorm::plugins().iter().flat_map(|plugin| plugin.instrumentation.invariant_sets);
     for rule in sets.flat_map(|catalog| catalog.invariants) {
         assert!(page.contains(&format!("| `{}` | {} |", rule.name, rule.description)), "{rule:?}");

@@ -2,7 +2,7 @@
 
 use crate::lab::{figure, run, verdict};
 use crate::support::assert_contains;
-use crate::support::runs::summary_of;
+use crate::support::summary_of;
 use winstorm_scenario::metrics::Verdict::{Fail, Inconclusive, Pass};
 use winstorm_scenario::metrics::{Metric, RunResult};
 
@@ -192,7 +192,7 @@ fn a_filter_on_its_port_or_total_loss_on_its_link_makes_a_server_unreachable() {
         let base = SITES.replace("on = 'a', boot = '1min'", "on = 'b', boot = '1min'");
         let base = base.replace("on = 'a', boot = '45min'", "on = 'b', boot = '45min'");
         let text = format!("{base}fault = [{{ at = '1h', {action} }}]");
-        let plan = crate::support::runs::try_load(&text, &[]).expect("a valid scenario");
+        let plan = crate::lab::try_load(&text, &[]).expect("a valid scenario");
         let wa = plan.host_refs().find(|&it| plan.name_of(it) == "wa").expect("the server");
         let (_, world) = winstorm_explore::run_keeping_world("", &plan, Default::default())
             .expect("a valid plan");

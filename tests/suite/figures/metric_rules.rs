@@ -1,8 +1,8 @@
 //! Examples of the rules that all metrics and conditions follow (see `docs/results.md`).
 
-use crate::lab::{figure, file_plan, run, verdict};
+use crate::lab::{figure, file_plan, run, run_default, verdict};
 use crate::support::assert_contains;
-use crate::support::runs::{run_default, summary_of};
+use crate::support::summary_of;
 use std::sync::Arc;
 use winstorm_scenario::metrics::Verdict::{Fail, Inconclusive, Pass};
 use winstorm_scenario::metrics::{RunResult, Verdict};
@@ -77,7 +77,7 @@ fn a_pause_shows_at_once_in_conditions_and_lanes() {
     }
     let plan = crate::lab::plan(&format!("{CLUSTER}fault = [{fault}]"));
     let options = winstorm_explore::RunOptions { lanes: true, ..Default::default() };
-    let result = crate::support::runs::run_plan(&plan, options);
+    let result = crate::lab::run_plan(&plan, options);
     let lane = result.lanes.iter().find(|lane| lane.name == "group \"db\"").expect("a lane");
     assert!(lane.spans.iter().any(|span| span.2.starts_with("paused, on")), "{lane:?}");
 }

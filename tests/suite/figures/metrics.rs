@@ -2,11 +2,10 @@
 //! that can never be evaluated. A value that was not counted must not appear as 0, and an
 //! unevaluated expectation must not pass.
 
-use crate::lab;
+use crate::lab::{self, errors_of, warnings_of};
 use crate::lab::{count, figure, run, verdict};
 use crate::support::assert_contains;
 use crate::support::files::read_file;
-use crate::support::runs::{errors_of, warnings_of};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// A scenario in which a client looks up the domain name `{name}`. `{dc}` may add a controller.
@@ -243,13 +242,13 @@ fn legends_count_the_values_and_not_the_points() {
 fn a_name_that_is_released_and_back_within_a_second_was_not_lost() {
     // A clock jump releases the server's own name for a second, and a client's name for twelve
     // hours.
-    let result = run(include_str!("../../scenarios/kb/Q246568.toml"));
+    let result = run(include_str!("../../../scenarios/kb/Q246568.toml"));
     assert_eq!(figure(&result, "loss.lost_registrations"), 1.0);
 }
 
 #[test]
 fn an_event_whose_number_means_two_things_is_called_by_what_it_meant() {
-    let text = include_str!("../../scenarios/kb/Q197047.toml");
+    let text = include_str!("../../../scenarios/kb/Q197047.toml");
     let meant = "event 1006 (the cluster service had to stop)";
     assert_eq!(run(text).labels["events.1006"], meant);
     let plan = lab::plan(text);
@@ -258,7 +257,7 @@ fn an_event_whose_number_means_two_things_is_called_by_what_it_meant() {
 
 #[test]
 fn events_precede_per_server_counters_in_a_truncated_summary() {
-    let result = run(include_str!("../../scenarios/kb/Q246568.toml"));
+    let result = run(include_str!("../../../scenarios/kb/Q246568.toml"));
     let first = |start| result.metrics.iter().position(|m| m.name.starts_with(start)).expect(start);
     assert!(first("events.") < first("server."));
 }

@@ -9,7 +9,7 @@ use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// A scenario with two sites that share no router, in which `remote` can find the file server only
 /// through WINS.
-const APART: &str = include_str!("data/unfinished_intervals_apart.toml");
+const APART: &str = include_str!("../data/unfinished_intervals_apart.toml");
 
 fn fault(label: &str, at: &str, what: &str) -> String {
     format!("[[fault]]\nlabel = \"{label}\"\nat = \"{at}\"\n{what}\n")

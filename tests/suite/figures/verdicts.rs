@@ -2,16 +2,16 @@
 //! not reported as having happened, nothing passes without being evaluated, and a failure states
 //! what was found.
 
-use crate::lab;
+use crate::lab::{self, errors_of, run_plan, stop_at, time_at, warnings_of};
 use crate::lab::{figure, run, verdict};
 use crate::support::assert_contains;
-use crate::support::runs::{errors_of, run_plan, stop_at, summary_of, time_at, warnings_of};
+use crate::support::summary_of;
 use winstorm_explore::{RunOptions, TraceLine};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// A scenario with a WINS server, a file server, and a client that looks up the file server every
 /// minute.
-const OFFICE: &str = include_str!("data/verdicts_office.toml");
+const OFFICE: &str = include_str!("../data/verdicts_office.toml");
 
 fn office(more: &str) -> RunResult {
     run(&format!("{OFFICE}{more}"))

@@ -1,13 +1,13 @@
 //! Checks that the figures and invariants of WINS say what a client would experience.
 
-use crate::lab::{figure, run};
+use crate::lab::{errors_of, figure, run, run_default, try_load};
 use crate::support::assert_contains;
-use crate::support::runs::{errors_of, run_default, summary_of, try_load};
+use crate::support::summary_of;
 use winstorm_scenario::metrics::Verdict::{self, Fail, Pass};
 use winstorm_scenario::metrics::{Excuse, Metric, RunResult};
 
-const STORM: &str = include_str!("wins_figures/storm.toml");
-const SWAPPED_RECORDS: &str = include_str!("wins_figures/swapped-records.toml");
+const STORM: &str = include_str!("../data/wins_figures/storm.toml");
+const SWAPPED_RECORDS: &str = include_str!("../data/wins_figures/swapped-records.toml");
 const WITHOUT_BURST: &str = "host.wins.wins.burst_handling=false";
 const FOUND: &str = "client.time_until_found";
 const DAY: f64 = 86_400.0;
@@ -48,7 +48,7 @@ fn assert_near(value: f64, expected: f64, tolerance: f64) {
 
 #[test]
 fn a_failover_takes_three_timeouts_however_rarely_clients_ask() {
-    let result = run(include_str!("wins_figures/three-sites.toml"));
+    let result = run(include_str!("../data/wins_figures/three-sites.toml"));
     let failover = metric(&result, "fault.outage.failover_time");
     assert_near(failover.min, 4.5, 0.1);
     assert_near(failover.max, 4.5, 0.1);
@@ -196,9 +196,9 @@ fn a_removed_metric_does_not_stand_for_one_that_measures_something_else() {
 #[test]
 fn delays_that_no_server_can_avoid_raise_no_alarm() {
     for text in [
-        include_str!("wins_figures/reboot-during-pause.toml"),
-        include_str!("wins_figures/paused-while-booting.toml"),
-        include_str!("wins_figures/slow-disk-at-start.toml"),
+        include_str!("../data/wins_figures/reboot-during-pause.toml"),
+        include_str!("../data/wins_figures/paused-while-booting.toml"),
+        include_str!("../data/wins_figures/slow-disk-at-start.toml"),
     ] {
         assert_eq!(verdicts(&run(text)), [Pass], "{text}");
     }
@@ -207,8 +207,8 @@ fn delays_that_no_server_can_avoid_raise_no_alarm() {
 #[test]
 fn harm_that_follows_from_a_documented_rule_is_labelled() {
     for (text, rule) in [
-        (include_str!("wins_figures/controller-dropped.toml"), "scavenge/special-group"),
-        (include_str!("wins_figures/own-name-refused.toml"), "challenge/frozen-record"),
+        (include_str!("../data/wins_figures/controller-dropped.toml"), "scavenge/special-group"),
+        (include_str!("../data/wins_figures/own-name-refused.toml"), "challenge/frozen-record"),
     ] {
         let result = run(text);
         let violation = result.expectations[0].violation.as_ref().expect("the run fails");
@@ -219,7 +219,7 @@ fn harm_that_follows_from_a_documented_rule_is_labelled() {
 
 #[test]
 fn a_documented_rule_excuses_no_other_failure_of_the_same_name() {
-    let dropped = include_str!("wins_figures/controller-dropped.toml");
+    let dropped = include_str!("../data/wins_figures/controller-dropped.toml");
     for (from, to) in [
         ("step = [", "step = [{ at = '58d', shut_down = 'wins-a' },"),
         (r#"["pdc", "bdc"]"#, "['wins-a']"),

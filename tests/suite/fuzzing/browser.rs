@@ -2,26 +2,25 @@
 
 use super::Features;
 use crate::support::bytes_from;
-use crate::wire_golden::browser as golden;
-use crate::wire_golden::browser::FRAME_AT;
 use std::net::Ipv4Addr;
 use winstorm_base::{Machine, Now, Outbox, SimTime, WallTime};
 use winstorm_browser::datagram::*;
 use winstorm_browser::wire::browse::{BrowseFrame, peek_frame};
 use winstorm_browser::wire::datagram::{DatagramBody, DatagramPacket};
 use winstorm_browser::wire::mailslot::{BROWSE, LANMAN, MailslotStyle, MailslotWrite};
+use winstorm_test_support::golden::{self, FRAME_AT};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 const START: Now = Now { time: SimTime::ZERO, wall: WallTime(0) };
 
 /// Returns the golden packets and two fragments.
 pub(crate) fn packets() -> Vec<Vec<u8>> {
-    [golden::packets(), fragments()].concat()
+    [golden::browser_packets(), fragments()].concat()
 }
 
 /// Returns the browser frames within the golden packets.
 pub(crate) fn frames() -> Vec<Vec<u8>> {
-    golden::packets().iter().map(|packet| packet[FRAME_AT..].to_vec()).collect()
+    golden::browser_packets().iter().map(|packet| packet[FRAME_AT..].to_vec()).collect()
 }
 
 /// Checks that every layer round-trips and that peeking agrees with the decoders.
@@ -88,4 +87,17 @@ fn fragments() -> Vec<Vec<u8>> {
         other => panic!("{other:?}"),
     };
     out.items.iter().map(bytes).collect()
+}
+
+#[test]
+fn any_one_damaged_byte_is_an_error_or_is_kept() {
+    for mut bytes in packets() {
+        for at in 0..bytes.len() {
+            let sound = bytes[at];
+            for byte in [0, 0xFF, sound ^ 1, sound] {
+                bytes[at] = byte;
+                datagram(&bytes, &mut Features::default());
+            }
+        }
+    }
 }

@@ -2,34 +2,21 @@
 
 use super::server::{OPERATIONS, Op, push_step};
 use crate::support::bytes_from;
-use crate::support::files::{files_in, read_file, relative};
-use crate::wire_golden::samples;
 use std::net::Ipv4Addr;
-use std::path::PathBuf;
 use winstorm_base::{RngFactory, WallTime};
 use winstorm_netbios::wins::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
 use winstorm_netbios::wire::discovery::Announcement;
+use winstorm_test_support::golden;
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::NodeType;
 
-/// Returns the golden bytes of the `winsrepl` files if `replication` is set, and of the other files
-/// otherwise.
-fn golden(replication: bool) -> Vec<Vec<u8>> {
-    let is_wanted = |path: &&PathBuf| {
-        let name = relative(path, samples::folder());
-        !name.contains('/') && name.starts_with("winsrepl") == replication
-    };
-    let paths = files_in(&[samples::folder()], &[".hex"]);
-    paths.iter().filter(is_wanted).map(|path| samples::parse_hex(&read_file(path))).collect()
-}
-
 pub(crate) fn datagrams() -> Vec<Vec<u8>> {
-    golden(false)
+    golden::name_service().into_iter().map(|(_, bytes)| bytes).collect()
 }
 
 /// Returns each replication message split in two ways, and all messages concatenated.
 pub(crate) fn streams() -> Vec<Vec<u8>> {
-    let messages = golden(true);
+    let messages = Vec::from_iter(golden::replication().into_iter().map(|(_, bytes)| bytes));
     let mut seeds: Vec<Vec<u8>> = messages.iter().map(|m| [&[0], &m[..]].concat()).collect();
     seeds.push([&[6], &messages.concat()[..]].concat());
     seeds
@@ -88,12 +75,12 @@ pub(crate) fn announcements() -> Vec<Vec<u8>> {
 pub(crate) fn scripts() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     let mut all = vec![0];
-    for bytes in golden(false) {
+    for (_, bytes) in golden::name_service() {
         push_step(Op::Datagram, &[&[3], &bytes[..]].concat(), &mut all);
     }
     seeds.push(all);
     let mut all = vec![1];
-    for bytes in golden(true) {
+    for (_, bytes) in golden::replication() {
         push_step(Op::Opened, &[0], &mut all);
         push_step(Op::Data, &[&[0], &bytes[..]].concat(), &mut all);
     }
@@ -128,5 +115,5 @@ pub(crate) fn scripts() -> Vec<Vec<u8>> {
 
 /// Returns every kind of message between cluster nodes.
 pub(crate) fn cluster() -> Vec<Vec<u8>> {
-    crate::wire_golden::cluster::all().into_iter().map(|sample| sample.bytes).collect()
+    crate::wire::cluster_golden::all().into_iter().map(|sample| sample.bytes).collect()
 }

@@ -2,9 +2,9 @@
 //! control characters.
 
 use super::Features;
-use crate::formats::{samples, tdb};
 use winstorm_base::hash_bytes;
 use winstorm_import::formats::read;
+use winstorm_import_fixtures::formats::{samples, tdb};
 use winstorm_wire::{CodePage, is_host_address};
 
 pub(crate) fn export(bytes: &[u8], features: &mut Features) {

@@ -24,6 +24,7 @@ use std::sync::Once;
 use std::time::{Duration, Instant};
 use winstorm_base::SortedSet;
 use winstorm_base::{RngFactory, RngStream};
+use winstorm_test_support::golden;
 use winstorm_test_support::sized;
 
 /// Number of inputs per target when no time is given.
@@ -223,7 +224,7 @@ fn target_of(path: &Path) -> Target {
 }
 
 fn run_file(path: &Path) {
-    let input = crate::wire_golden::samples::parse_hex(&read_file(path));
+    let input = golden::parse_hex(&read_file(path));
     (target_of(path).run)(&input, &mut Features::default());
 }
 

@@ -11,6 +11,7 @@ pub(crate) mod corpus;
 pub(crate) mod decoders;
 pub(crate) mod dhcp;
 pub(crate) mod exports;
+mod fuzz;
 pub(crate) mod mutate;
 pub(crate) mod server;
 

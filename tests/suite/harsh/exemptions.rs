@@ -3,7 +3,7 @@
 //! An exemption applies only if the failure disappears when the exempt entries are removed. Except
 //! for the invariants that it names, it never excuses a violated invariant or a panic.
 
-use crate::network::{Demand, Family};
+use super::network::{Demand, Family};
 
 pub(crate) struct Exemption {
     pub keywords: &'static [&'static str],

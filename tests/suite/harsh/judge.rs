@@ -1,8 +1,8 @@
 //! Runs a harsh scenario, decides whether its failures are explained, and shrinks it if not.
 
-use crate::exemptions::{self, Demands, Exemption};
-use crate::network::Demand;
-use crate::scenario::Scenario;
+use super::exemptions::{self, Demands, Exemption};
+use super::network::Demand;
+use super::scenario::Scenario;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_cluster::model::{ClusterWorld, current};

@@ -1,6 +1,6 @@
 //! The networks of harsh scenarios, with the steps that repair them and the state that must follow.
 
-use crate::random::Random;
+use super::random::Random;
 
 /// The kinds of network.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -1,9 +1,9 @@
 //! A harsh scenario: a network, up to 100 faults and 100 steps, and then repairs and demands.
 
-use crate::exemptions;
-use crate::network::{Demand, Family, Network, Recovery};
-use crate::random::Random;
-use crate::values::Values;
+use super::exemptions;
+use super::network::{Demand, Family, Network, Recovery};
+use super::random::Random;
+use super::values::Values;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;

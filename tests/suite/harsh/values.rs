@@ -2,8 +2,8 @@
 //!
 //! A value has the right form, but may make no sense for the network. The loader then rejects it.
 
-use crate::network::{Family, Network};
-use crate::random::Random;
+use super::network::{Family, Network};
+use super::random::Random;
 use std::collections::BTreeMap;
 use winstorm_scenario::Plugin;
 use winstorm_scenario::grammar::{Key, Kind};

@@ -1,47 +1,17 @@
-//! Tests captures in the forms in which people have them.
+//! Tests what the commands say about captures that are damaged, split or only partly read.
 
-use crate::audit::{audit, office, seen};
 use crate::support::assert_contains;
 use crate::support::files::read_file;
 use crate::support::program::output_of;
-use crate::synthetic::{DNS, SyntheticCapture, WINS, ip};
 use etherparse::PacketBuilder;
-use flate2::write::GzEncoder;
-use hickory_proto::op::{Message, MessageType, OpCode, Query};
-use hickory_proto::rr::rdata::CNAME;
-use hickory_proto::rr::{Name, RData, Record, RecordType};
-use std::io::Write;
 use std::time::Duration;
-use winstorm_import::facts::Export;
-use winstorm_wire::CodePage;
+use winstorm_import_fixtures::audit::{audit, office, seen};
+use winstorm_import_fixtures::capture_files::{
+    Wrapper, ethernet, gzip, in_ip, in_udp, netmon, wrapped,
+};
+use winstorm_import_fixtures::synthetic::{SyntheticCapture, WINS};
 
 const COMFORTING: &str = "No dependence on WINS seen";
-
-fn ethernet(kind: u16, payload: &[u8]) -> Vec<u8> {
-    [&[2; 12][..], &kind.to_be_bytes(), payload].concat()
-}
-
-fn in_ip(protocol: u8, parts: &[&[u8]]) -> Vec<u8> {
-    let payload = parts.concat();
-    let [high, low] = (20 + payload.len() as u16).to_be_bytes();
-    let header = [0x45, 0, high, low, 0, 0, 0, 0, 64, protocol, 0, 0, 10, 9, 0, 1, 10, 9, 0, 2];
-    ethernet(0x0800, &[&header[..], &payload].concat())
-}
-
-fn in_udp(port: u16, parts: &[&[u8]]) -> Vec<u8> {
-    let payload = parts.concat();
-    in_ip(
-        17,
-        &[&[50_000, port, 8 + payload.len() as u16, 0].map(u16::to_be_bytes).concat(), &payload],
-    )
-}
-
-type Wrapper = fn(&[u8]) -> Vec<u8>;
-
-fn wrapped(mut net: SyntheticCapture, wrap: Wrapper) -> SyntheticCapture {
-    net.frames.iter_mut().for_each(|(_, frame)| *frame = wrap(frame));
-    net
-}
 
 /// Returns a capture of one registration, followed by `frames`.
 fn quiet_with(frames: impl IntoIterator<Item = Vec<u8>>) -> Vec<u8> {
@@ -55,33 +25,6 @@ fn lookup() -> SyntheticCapture {
     SyntheticCapture::default().wins(10, "ERP#20", &[5]).clone()
 }
 
-fn gzip(bytes: &[u8]) -> Vec<u8> {
-    let mut encoder = GzEncoder::new(Vec::new(), flate2::Compression::default());
-    encoder.write_all(bytes).and_then(|()| encoder.finish()).expect("compressed")
-}
-
-/// Encodes `net` in version 2.`minor` of Network Monitor's format.
-fn netmon(net: &SyntheticCapture, minor: u8) -> Vec<u8> {
-    let start = [1970u16, 1, 4, 1, 0, 0, 0, 0].map(u16::to_le_bytes).concat();
-    let (mut file, mut table) =
-        ([&b"GMBU"[..], &[minor, 2, 1, 0], &start, &[0; 104]].concat(), Vec::new());
-    let filter = (Duration::ZERO, b"a capture filter".to_vec());
-    let frames = net.frames.iter().map(|it| (1u16, it));
-    for (medium, (time, frame)) in
-        (minor > 0).then_some((0xFFFF, &filter)).into_iter().chain(frames)
-    {
-        table.extend((file.len() as u32).to_le_bytes());
-        let (micros, len) = (time.as_micros() as u64, (frame.len() as u32).to_le_bytes());
-        let filetime = (116_444_736_000_000_000 + micros * 10).to_le_bytes();
-        let trailer = [&medium.to_le_bytes()[..], &[0; 4], &filetime, &[0]].concat();
-        let trailer = &trailer[..[0, 2, 6, 15][usize::from(minor)]];
-        file.extend([&micros.to_le_bytes()[..], &len, &len, frame, trailer].concat());
-    }
-    let place = [file.len(), table.len()].map(|it| (it as u32).to_le_bytes()).concat();
-    file[24..32].copy_from_slice(&place);
-    [file, table].concat()
-}
-
 /// Runs `command` on a folder with `files`, and returns the output without its line wrapping.
 fn on_folder(command: &str, code: i32, files: &[(&str, Vec<u8>)]) -> String {
     let folder = tempfile::tempdir().expect("a folder");
@@ -90,37 +33,6 @@ fn on_folder(command: &str, code: i32, files: &[(&str, Vec<u8>)]) -> String {
     }
     let output = output_of(code, &[command, folder.path().to_str().expect("Unicode")]);
     Vec::from_iter(output.split_whitespace()).join(" ")
-}
-
-#[test]
-fn tags_and_tunnels_do_not_change_the_audit() {
-    let wrappers: [Wrapper; 11] = [
-        |it| in_ip(47, &[&[0, 0, 0x88, 0xBE], it]),
-        |it| in_ip(47, &[&[0x10, 0, 0x88, 0xBE], &[0; 4], &[0x10; 8], it]),
-        |it| in_ip(47, &[&[0x10, 0, 0x22, 0xEB], &[0; 4], &[0; 12], it]),
-        |it| in_ip(47, &[&[0, 0, 0x22, 0xEB], &[0; 11], &[1], &[0; 8], it]),
-        |it| in_ip(47, &[&[0xA0, 0, 8, 0], &[0; 8], &it[14..]]),
-        |it| in_ip(47, &[&[0x20, 0, 0x65, 0x58], &[0; 4], it]),
-        |it| in_ip(4, &[&it[14..]]),
-        |it| in_udp(4789, &[&[8, 0, 0, 0, 0, 0, 7, 0], it]),
-        |it| [&it[..12], &[0x88, 0xA8, 0, 5, 0x81, 0, 0, 7], &it[12..]].concat(),
-        |it| in_ip(47, &[&[0, 0, 0x88, 0xBE], &it[..12], &[0x81, 0, 0, 7], &it[12..]]),
-        |it| it[14..].to_vec(),
-    ];
-    for (n, wrap) in wrappers.into_iter().enumerate() {
-        assert_eq!(audit(&wrapped(office(), wrap).pcap()), audit(&office().pcap()), "{n}");
-    }
-}
-
-#[test]
-fn gzip_and_network_monitor_do_not_change_the_audit() {
-    let wanted = audit(&office().pcap());
-    assert_eq!(audit(&gzip(&office().pcap())), wanted);
-    for minor in 0..4 {
-        let file = netmon(&office(), minor);
-        assert_eq!(audit(&file), wanted);
-        assert_eq!(audit(&gzip(&file)), wanted);
-    }
 }
 
 #[test]
@@ -187,33 +99,6 @@ fn unrelated_traffic_is_not_reported() {
 }
 
 #[test]
-fn a_dns_response_cut_by_pktmon_does_not_show_that_the_name_is_missing() {
-    let name = |text| Name::from_ascii(text).expect("a name");
-    let (alias, target) =
-        (name("erp.corp.example"), name("application-server-seventeen.plant.test"));
-    let mut message = Message::new(1, MessageType::Response, OpCode::Query);
-    message.queries.push(Query::query(alias.clone(), RecordType::A));
-    message.answers.push(Record::from_rdata(alias, 60, RData::CNAME(CNAME(target.clone()))));
-    message.answers.push(Record::from_rdata(target, 60, RData::A(ip(5).into())));
-    let mut net = SyntheticCapture::default();
-    net.dns(10, "erp.branch.example", &[]);
-    net.udp((DNS, 53), (10, 999), &message.to_vec().expect("a message")).wins(10, "ERP#20", &[5]);
-    let verdict = |net: &SyntheticCapture| {
-        audit(&net.pcap())["clients"][0]["questions"][0]["verdict"].clone()
-    };
-    assert_eq!(verdict(&net), "in-dns");
-    // pktmon also records each packet once per component.
-    let copies =
-        net.frames.iter().flat_map(|(time, it)| vec![(*time, it[..it.len().min(128)].to_vec()); 3]);
-    net.frames = copies.collect();
-    assert_eq!(verdict(&net), "dns-truncated");
-    let seen = seen(&[&net.pcap()]);
-    assert_eq!((seen.unread_packets, seen.files[0].name_packets), (1, 2));
-    let lookup = &Export::from_traffic(&seen, CodePage::DEFAULT)[0].lookups[0];
-    assert!(!lookup.dns_denied);
-}
-
-#[test]
 fn the_files_of_a_ring_buffer_are_one_capture_in_time_order() {
     let file = |hour: u64, found: &[u8]| {
         let mut net = SyntheticCapture::default();
@@ -259,12 +144,4 @@ fn the_recommended_filter_passes_tagged_frames() {
     let output = on_folder("audit", 1, &[("a", SyntheticCapture::default().pcap())]);
     let pages = [read_file("docs/audit.md"), read_file("docs/retire.md")];
     pages.iter().chain([&output]).for_each(|text| assert_contains(text, &[&filter]));
-}
-
-#[test]
-fn samba_clients_are_told_their_own_delay() {
-    let mut net = SyntheticCapture::default();
-    net.udp((10, 138), (255, 138), &crate::wire_golden::browser::packets()[0]);
-    let tasks = audit(&net.wins(10, "GONE#20", &[]).pcap())["todo"].to_string();
-    assert!(tasks.contains("Samba waits 2 s") && !tasks.contains("4.5 s"), "{tasks}");
 }

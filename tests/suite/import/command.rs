@@ -1,9 +1,9 @@
 //! Tests the `import` command against a winstorm server on the loopback interface.
 
-use super::{assert_contains_all, databases};
-use crate::loopback_support::{Client, Folder, Server, address};
 use crate::support::files::read_file;
+use crate::support::loopback::{Client, Folder, Server, address};
 use crate::support::program::{CommandExt, output_of, winstorm};
+use winstorm_import_fixtures::scenarios::{assert_contains_all, databases};
 
 #[test]
 fn a_partner_gets_the_records_and_a_non_partner_gets_advice() {

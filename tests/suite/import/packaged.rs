@@ -1,8 +1,7 @@
 //! Imports the example configurations in Debian's packages of Kea, dhcpd and dnsmasq.
 
-use crate::formats::imported;
 use crate::support::files::{arg, contents, read_file, temp_dir};
-use crate::support::program::output_of;
+use crate::support::program::{imported, output_of};
 use std::path::Path;
 use winstorm_import::facts::ExportWarningKind::NotUnderstood;
 
@@ -55,7 +54,7 @@ fn every_dhcpv4_example_imports_unless_it_has_only_comments() {
         }) {
             assert!(read_file(scenario).contains("dhcp_server"), "the pools are missing");
         }
-        let warnings = super::file("example", &text).warnings;
+        let warnings = winstorm_import_fixtures::scenarios::file("example", &text).warnings;
         let listed = warnings.iter().filter(|warning| warning.kind == NotUnderstood);
         assert!(listed.count() <= NOT_UNDERSTOOD_MAX, "{warnings:#?}");
     }

@@ -5,7 +5,7 @@ use crate::support::assert_contains;
 use winstorm_scenario::load;
 
 /// A scenario in which every item is referenced from everywhere possible.
-const EVERYTHING: &str = include_str!("data/cascading_errors_everything.toml");
+const EVERYTHING: &str = include_str!("../data/cascading_errors_everything.toml");
 
 fn read_file(name: &str) -> Result<String, String> {
     match name {

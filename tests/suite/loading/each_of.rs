@@ -1,7 +1,7 @@
 //! Tests `each_of`, which groups related faults or steps into one entry.
 
+use crate::lab::{run_default, run_plan, try_load};
 use crate::support::assert_contains;
-use crate::support::runs::{run_default, run_plan, try_load};
 use std::sync::Arc;
 use winstorm_explore::RunOptions;
 use winstorm_scenario::{EntryRef, FaultSchedule, Plan, explain};

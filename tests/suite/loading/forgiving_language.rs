@@ -439,7 +439,7 @@ fn a_member_of_a_template_inherits_the_required_keys_of_nested_tables() {
         ("host.pc-2.dhcp_server.lease=1h", false),
         ("host.dhcp-2.dhcp_server.scopes=[{ subnet = 'lan' }]", false),
     ] {
-        let result = crate::support::runs::try_load(text, &[setting]).map(drop);
+        let result = crate::lab::try_load(text, &[setting]).map(drop);
         assert_eq!(result.is_ok(), is_valid, "{setting}: {result:?}");
     }
 }

@@ -10,20 +10,20 @@ const PAGE: &str = "docs/reference.md";
 
 /// The tests that run scenarios and check the results. Tests of error messages do not count.
 const RUN: &[&str] = &[
-    include_str!("../../src/browser/tests/integration/browsers.rs"),
-    include_str!("../../scenarios/programs/nmbd-election.toml"),
-    include_str!("cluster_reports.rs"),
-    include_str!("data/cluster_reports_base.toml"),
-    include_str!("data/fault_effects_unfinished_commit.toml"),
-    include_str!("data/unfinished_intervals_apart.toml"),
+    include_str!("../../../src/browser/tests/integration/browsers.rs"),
+    include_str!("../../../scenarios/programs/nmbd-election.toml"),
+    include_str!("../reports/cluster_reports.rs"),
+    include_str!("../data/cluster_reports_base.toml"),
+    include_str!("../data/fault_effects_unfinished_commit.toml"),
+    include_str!("../data/unfinished_intervals_apart.toml"),
     include_str!("each_of.rs"),
-    include_str!("expectations.rs"),
-    include_str!("fault_effects.rs"),
-    include_str!("triggers.rs"),
-    include_str!("unfinished_intervals.rs"),
-    include_str!("registries.rs"),
-    include_str!("retirement/checklist.rs"),
-    include_str!("workloads_and_steps.rs"),
+    include_str!("../figures/expectations.rs"),
+    include_str!("../simulation/fault_effects.rs"),
+    include_str!("../simulation/triggers.rs"),
+    include_str!("../figures/unfinished_intervals.rs"),
+    include_str!("../simulation/registries.rs"),
+    include_str!("../retirement/checklist.rs"),
+    include_str!("../simulation/workloads_and_steps.rs"),
 ];
 
 #[test]

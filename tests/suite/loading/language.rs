@@ -1,8 +1,8 @@
 //! Tests the scenario language with all built-in plugins: synonyms, the schema, the metric
 //! catalog and `explain`.
 
+use crate::lab::errors_of;
 use crate::support::assert_contains;
-use crate::support::runs::errors_of;
 use std::path::Path;
 use winstorm::plugins;
 use winstorm_scenario::grammar::{Kind, Spec};

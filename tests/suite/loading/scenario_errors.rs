@@ -18,7 +18,7 @@ const SHIPPED: [&str; 5] = [
 ];
 
 /// A valid scenario that the test cases extend.
-const BASE: &str = include_str!("data/scenario_errors_base.toml");
+const BASE: &str = include_str!("../data/scenario_errors_base.toml");
 
 fn read_file(name: &str) -> Result<String, String> {
     match name {
@@ -37,7 +37,7 @@ fn a_list_of_hosts_is_told_to_name_them() {
 
 #[test]
 fn every_case_has_its_diagnostics() {
-    let cases = include_str!("data/scenario_errors.toml");
+    let cases = include_str!("../data/scenario_errors.toml");
     let found = diagnostics::of_cases(&winstorm::plugins(), BASE, cases, &read_file);
     insta::assert_snapshot!("diagnostics", found);
 }

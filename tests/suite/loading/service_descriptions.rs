@@ -1,6 +1,6 @@
 //! Tests the descriptions of services that plugins add to a plan.
 
-use crate::support::runs::try_load;
+use crate::lab::try_load;
 use std::net::Ipv4Addr;
 use winstorm_scenario::ServiceRole;
 

@@ -1,6 +1,6 @@
 //! What a program can observe is as on Linux, or is refused by name.
 
-use crate::support::{Workspace, host, output, printed, shell, subject};
+use super::support::{Workspace, host, output, printed, shell, subject};
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;

@@ -3,7 +3,7 @@
 //! The expected lease times and states were measured without winstorm, on two ISC dhcpd 4.4.3-P1 in
 //! network namespaces. `docs/programs.md` lists them.
 
-use crate::support::{Workspace, load, output, printed};
+use super::support::{Workspace, load, output, printed};
 use etherparse::{SlicedPacket, TransportSlice};
 use pcap_file::pcapng::{Block, PcapNgReader};
 use std::fs::File;
@@ -105,7 +105,7 @@ fn acknowledgments(folder: &Workspace) -> Vec<DhcpMessage> {
 #[ignore = "needs dhcpd"]
 fn a_simulated_client_gets_the_lead_time_first_and_then_the_whole_lease() {
     let folder = Workspace::new("");
-    folder.write("test.toml", include_str!("../../scenarios/programs/dhcpd-failover.toml"));
+    folder.write("test.toml", include_str!("../../../scenarios/programs/dhcpd-failover.toml"));
     let all = acknowledgments(&folder);
     let to_first = all.iter().filter(|message| message.hardware == all[0].hardware);
     let seconds = to_first.flat_map(|ack| ack.options.number(OptionCode::AddressLeaseTime));
@@ -257,7 +257,7 @@ fn partners_connect_only_if_their_clocks_are_within_a_minute() {
 #[ignore = "needs dhcpd"]
 fn a_lost_lease_file_is_no_excuse_for_a_pair() {
     let folder = Workspace::new("");
-    let pair = include_str!("../../scenarios/programs/dhcpd-failover.toml");
+    let pair = include_str!("../../../scenarios/programs/dhcpd-failover.toml");
     folder.write(
         "test.toml",
         &format!("{pair}[[fault]]\nat = '35min'\nlasts = '30s'\nwipe = 'secondary'"),

@@ -1,6 +1,6 @@
 //! A program that misbehaves ends the run with a sentence that names it and the cause.
 
-use crate::support::{Workspace, host, metric, output, shell, subject};
+use super::support::{Workspace, host, metric, output, shell, subject};
 use std::io::Read;
 use std::process::Stdio;
 

@@ -1,6 +1,6 @@
 //! Faults apply to programs and to their files.
 
-use crate::support::{Workspace, host, printed, shell, subject};
+use super::support::{Workspace, host, printed, shell, subject};
 
 fn under(hosts: &str, fault: &str) -> Vec<String> {
     printed(&Workspace::new(&format!("{hosts}fault = [{{ at = '100s', {fault} }}]")).run(1))

@@ -1,6 +1,6 @@
 //! The packet invariants catch the injected bugs of their kind in the simulated servers, and nothing else.
 
-use crate::support::load;
+use super::support::load;
 use winstorm::{Scenario, Verdict};
 use winstorm_test_support::FULL_SIZE;
 

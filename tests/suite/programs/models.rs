@@ -1,6 +1,6 @@
 //! Runs regression scenarios of the Samba models with the real programs in their place.
 
-use crate::support::{Workspace, load, output, printed};
+use super::support::{Workspace, load, output, printed};
 use winstorm::Verdict;
 
 #[test]

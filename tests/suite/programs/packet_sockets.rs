@@ -1,6 +1,6 @@
 //! Packet sockets carry UDP on the simulated network, and nothing else anywhere.
 
-use crate::support::{Workspace, host, output, printed, subject};
+use super::support::{Workspace, host, output, printed, subject};
 use std::process::Command;
 
 /// Opens `link` on `eth0`, and defines the functions that the scripts of the tests use.

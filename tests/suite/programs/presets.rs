@@ -1,13 +1,14 @@
 //! The presets with Debian's programs. `cargo xtask ci` also runs `scenarios/programs`.
 
-use crate::support::{Workspace, load, metric, output, printed};
+use super::support::{Workspace, load, metric, output, printed};
 use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use winstorm::Verdict;
 use winstorm_test_support::digests::on_two_threads;
-use winstorm_test_support::{files_in, generated};
+use winstorm_test_support::files::files_in;
+use winstorm_test_support::generated;
 
 const OFFICE: &str = "
 host.wins = { on = 'lan', wins = true, program = 'nmbd' }
@@ -143,7 +144,7 @@ fn a_missing_package_or_domain_comes_with_the_command_that_provides_it() {
 #[ignore = "needs Samba and a provisioned domain"]
 fn generated_conformance_table_is_current() {
     const PAGE: &str = "docs/programs.md";
-    const MARKER: &str = "<!-- tests/programs/presets.rs generates the rest. -->\n";
+    const MARKER: &str = "<!-- tests/suite/programs/presets.rs generates the rest. -->\n";
     const SERVERS: [(&str, &str); 5] = [
         ("winstorm", "host.wins.wins.software=windows"),
         ("nmbd", "host.wins.program=nmbd"),
@@ -250,7 +251,7 @@ fn smbd_ctdb_and_dhcpd_need_no_privileges() {
 #[ignore = "needs Samba"]
 fn an_incomplete_list_is_not_blamed_on_a_missing_master() {
     let folder = Workspace::new("");
-    folder.write("test.toml", include_str!("../../scenarios/programs/smbd-browse-lists.toml"));
+    folder.write("test.toml", include_str!("../../../scenarios/programs/smbd-browse-lists.toml"));
     let text =
         output(1, &mut folder.command("run test.toml --allow-programs --set host.branch.boot=0s"));
     assert!(!text.contains("has no master browser"), "{text}");

@@ -1,6 +1,6 @@
 //! Programs run only with permission, reach no real network, and do not outlive their run.
 
-use crate::support::{Workspace, host, output, printed, shell, subject};
+use super::support::{Workspace, host, output, printed, shell, subject};
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpStream, UdpSocket};

@@ -27,7 +27,8 @@ impl Workspace {
     /// Builds `subject.c` in this folder.
     pub(crate) fn compile(&self, options: &[&str]) {
         let mut cc = Command::new("cc");
-        cc.args(["tests/programs/subject.c", "-pthread", "-o"]).arg(self.0.path().join("subject"));
+        cc.args(["tests/suite/programs/subject.c", "-pthread", "-o"])
+            .arg(self.0.path().join("subject"));
         assert!(cc.args(options).status().unwrap().success());
     }
 

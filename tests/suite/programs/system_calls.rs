@@ -1,6 +1,6 @@
 //! An unmodified program sees simulated time, randomness, process IDs and sockets.
 
-use crate::support::{Workspace, host, metric, printed, shell, subject};
+use super::support::{Workspace, host, metric, printed, shell, subject};
 
 #[test]
 #[ignore = "needs ptrace"]

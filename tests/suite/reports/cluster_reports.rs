@@ -2,15 +2,14 @@
 //! node gave up and why, what operators and checkpoints did, and when groups and resources differ
 //! from the scenario's setup.
 
-use crate::lab;
+use crate::lab::{self, plan_of, run_default};
 use crate::support::assert_contains;
-use crate::support::runs::{plan_of, run_default};
 use winstorm_cluster::model::plan::ClusterPlanExt;
 use winstorm_scenario::metrics::{EventOrigin, ExpectationResult, RunResult, Verdict};
 
 /// A scenario with two NT 4.0 nodes and one service, whose key `Software\Inventory` has `Limit` =
 /// 1.
-pub(crate) const BASE: &str = include_str!("data/cluster_reports_base.toml");
+pub(crate) const BASE: &str = include_str!("../data/cluster_reports_base.toml");
 
 const KEY: &str = r"key = 'Software\Inventory'";
 

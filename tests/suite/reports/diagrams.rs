@@ -1,11 +1,10 @@
 //! Checks the overview chart, the network diagrams, the lanes of failing clients and diverged
 //! servers, and the Ethernet and IP headers that a capture gives to routed packets.
 
-use crate::lab;
+use crate::lab::{self, plan_of, run_plan, stop_at, time_at};
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
 use crate::support::program::expect_code;
-use crate::support::runs::{plan_of, run_plan, stop_at, time_at};
 use pcap_file::pcapng::{Block, PcapNgReader};
 use std::cell::RefCell;
 use std::rc::Rc;

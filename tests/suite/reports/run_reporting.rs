@@ -1,12 +1,12 @@
 //! Checks that a run reports what it knows: which host a fault hit, what operators did and with
 //! what result, how many packets were dropped, and on which day.
 
-use crate::lab;
+use crate::lab::{self, plan_of, run_default, run_plan, warnings_of};
 use crate::lab::{ONE_SERVER, SITES, run, run_seed};
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir};
 use crate::support::program::expect_code;
-use crate::support::runs::{plan_of, run_default, run_plan, summary_of, warnings_of};
+use crate::support::summary_of;
 use winstorm_explore::{RunOptions, TraceLine};
 use winstorm_scenario::metrics::{EventOrigin, RunResult};
 
@@ -71,7 +71,7 @@ fn a_fault_reports_the_packets_it_stopped_and_warns_if_there_are_none() {
 
 /// A scenario with three sites in a star. The clients at two branches reach the servers at the head
 /// office over one link each.
-const STAR: &str = include_str!("data/run_reporting_star.toml");
+const STAR: &str = include_str!("../data/run_reporting_star.toml");
 
 /// Returns the number of packets that each fault dropped. A fault is its start minute, its duration
 /// in minutes, and its definition.

@@ -1,10 +1,9 @@
 //! Tests the short summaries of runs and sweeps, the titles of metrics, and result folders that
 //! version 0.2 wrote.
 
-use crate::lab::{run, running_scenarios};
+use crate::lab::{plan_of, run, run_default, running_scenarios};
 use crate::support::files::{arg, assert_same_files, contents, files_in, temp_dir};
 use crate::support::program::{CommandExt, expect_code, output_of, winstorm};
-use crate::support::runs::{plan_of, run_default};
 use crate::support::{assert_contains, assert_no_problems};
 use std::fs;
 use std::path::Path;

@@ -7,10 +7,9 @@
 //!
 //! `cargo xtask regenerate` writes `docs/gallery.md` from the files and `gallery.txt`.
 
-use crate::lab;
+use crate::lab::{self, run_default};
 use crate::support::assert_no_problems;
 use crate::support::files::{files_in, read_file};
-use crate::support::runs::run_default;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;

@@ -1,9 +1,8 @@
 //! Checks that the files in `scenarios/regressions` pass, and that with an injected bug they fail
 //! as their comments state.
 
-use crate::lab::REGRESSIONS;
+use crate::lab::{REGRESSIONS, plan_of, run_plan, with_seed};
 use crate::support::files::{files_in, read_file};
-use crate::support::runs::{plan_of, run_plan, with_seed};
 use std::path::Path;
 use std::sync::Arc;
 use winstorm_explore::Fingerprint;

@@ -7,10 +7,9 @@
 //!
 //! Two threads share the scenarios. All failures are listed at the end with their reasons.
 
-use crate::lab;
+use crate::lab::{self, run_default, run_plan};
 use crate::support::assert_no_problems;
 use crate::support::files::arg;
-use crate::support::runs::{run_default, run_plan};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -119,7 +118,7 @@ fn generated_digests_of_all_scenarios_are_reproduced_and_expectations_hold() {
         let plugins = winstorm::plugins();
         let listed =
             plugins.catalogue().metrics().filter(|definition| !recorded.contains(definition.name));
-        // tests/programs checks the metrics of external programs.
+        // tests/suite/programs checks the metrics of external programs.
         let listed = listed.filter(|definition| !definition.name.starts_with("program."));
         wrong.extend(listed.map(|definition| format!("no scenario records {}", definition.name)));
     }

@@ -1,5 +1,5 @@
 //! Repository conventions that neither Cargo nor Clippy can check: portability, line length, file
-//! comments and the index of scenarios. The checks read the files as text.
+//! comments, the layout of tests and the index of scenarios. The checks read the files as text.
 
 use crate::support::assert_no_problems;
 use crate::support::files::{files_in, read_file, relative};
@@ -154,6 +154,38 @@ fn every_file_says_what_it_is_for() {
     assert_no_problems(&problems);
 }
 
+/// Unit tests are in `mod tests`, and a crate has at most one test program, because each program
+/// links the libraries again.
+#[test]
+fn tests_follow_one_layout() {
+    let mut problems = Vec::new();
+    for path in files_in(&["src", "tests", "benches"], &[".rs"]) {
+        let file = relative(&path, "");
+        if file.ends_with("_tests.rs") || file.contains("_tests/") {
+            problems.push(format!("{file}: name the module `tests`"));
+        }
+        if read_file(&path).lines().any(|line| line.trim_start().starts_with("#[path")) {
+            problems.push(format!("{file}: move the file instead of using `#[path]`"));
+        }
+        let is_extra_program = match Vec::from_iter(file.split('/'))[..] {
+            ["tests", _] => true,
+            ["tests", program, "main.rs"] => !["suite", "memory"].contains(&program),
+            ["src", _, "tests", program, "main.rs"] => program != "integration",
+            // Cargo takes each file of a crate root's `mod tests` for a program by default.
+            ["src", name, "tests", _] => fs::read_to_string(format!("src/{name}/Cargo.toml"))
+                .is_ok_and(|manifest| !manifest.contains("autotests = false")),
+            _ => false,
+        };
+        if is_extra_program {
+            problems.push(format!("{file} is a test program of its own; see CONTRIBUTING.md"));
+        }
+        if path.parent() == Some(Path::new("tests/suite")) && !path.ends_with("main.rs") {
+            problems.push(format!("{file}: move it to the folder of its subject"));
+        }
+    }
+    assert_no_problems(&problems);
+}
+
 #[test]
 fn every_scenario_is_listed() {
     let index = read_file("scenarios/README.md");
@@ -197,7 +229,7 @@ fn nothing_points_outside_the_repository() {
     all.extend(top.map(PathBuf::from));
     let mut problems = Vec::new();
     for path in all.iter().filter(|path| path.is_file()) {
-        if path.ends_with("suite/tidy.rs") {
+        if path.ends_with("repository/tidy.rs") {
             continue;
         }
         let Ok(text) = fs::read_to_string(path) else { continue };

@@ -1,8 +1,8 @@
 //! Tests the search for a fix and the checklist that `winstorm retire` writes.
 
-use crate::formats::imported;
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
+use crate::support::program::imported;
 use crate::support::program::{expect_code, output_of};
 use serde_json::{Value, json};
 

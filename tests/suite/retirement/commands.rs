@@ -1,9 +1,9 @@
 //! Tests that the commands of whole checklists can be applied as they are printed.
 
-use crate::formats::imported;
 use crate::support::assert_contains;
 use crate::support::files::{arg, temp_dir, temp_file};
 use crate::support::program::expect_code;
+use crate::support::program::imported;
 use serde_json::Value;
 use std::fs::File;
 use std::process::Command;

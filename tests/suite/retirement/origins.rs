@@ -2,9 +2,9 @@
 //! `tests/dhcp/checklist.py` runs the commands for dhcpd, dnsmasq and Kea on the real servers.
 
 use super::commands::{lines_of, run_with_state};
-use crate::formats::imported;
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_file};
+use crate::support::program::imported;
 use crate::support::program::{expect_code, output_of};
 use serde_json::Value;
 

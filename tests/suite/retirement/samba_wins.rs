@@ -1,13 +1,11 @@
 //! Tests Samba's WINS servers against measurements of the real ones.
 
 mod comparisons;
-mod imports;
 
-use crate::lab;
+use crate::lab::{self, errors_of, run_plan, time_at, try_load, warnings_of};
 use crate::support::assert_contains;
 use crate::support::files::{arg, temp_file};
 use crate::support::program::output_of;
-use crate::support::runs::{errors_of, run_plan, time_at, try_load, warnings_of};
 use std::sync::Arc;
 use winstorm_base::{Machine, Now, Outbox, SimTime};
 use winstorm_explore::RunOptions;

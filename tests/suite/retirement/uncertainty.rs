@@ -1,14 +1,15 @@
 //! Tests how guesses and unread sources appear in a prediction.
 
+use crate::lab::{errors_of, run_default, try_load};
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
 use crate::support::program::{CommandExt, output_of, winstorm};
-use crate::support::runs::{errors_of, run_default, summary_of, try_load};
-use crate::synthetic::SyntheticCapture;
+use crate::support::summary_of;
 use winstorm_explore::{weigh_guesses, weigh_guesses_with};
 use winstorm_import::facts::{AlternativeOptions, Export, OptionFacts};
 use winstorm_import::traffic::TrafficDigest;
 use winstorm_import::{ImportedScenario, formats};
+use winstorm_import_fixtures::synthetic::SyntheticCapture;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::metrics::impact::ImpactKind::{self, NotFound, Unaffected};
 use winstorm_wire::CodePage;

@@ -3,10 +3,10 @@
 use crate::support::assert_contains;
 use crate::support::files::{arg, temp_file};
 use crate::support::program::output_of;
-use crate::synthetic::SyntheticCapture;
 use winstorm_import::facts::Export;
 use winstorm_import::traffic::TrafficDigest;
 use winstorm_import::{ImportedScenario, formats};
+use winstorm_import_fixtures::synthetic::SyntheticCapture;
 use winstorm_wire::CodePage;
 
 /// `archive` is in DNS and WINS, and `old` is only in WINS.

@@ -5,12 +5,11 @@
 //! and tests do not collide, even across concurrent runs. Every wait ends on a condition; no test
 //! depends on how long it takes.
 
-use crate::lab::{ONE_SERVER, plan};
-use crate::loopback_support::{Client, Folder, Server, address};
+use crate::lab::{ONE_SERVER, plan, run_plan};
 use crate::support::assert_contains;
 use crate::support::files::read_file;
+use crate::support::loopback::{Client, Folder, Server, address};
 use crate::support::program::{CommandExt, expect_code, output_of, wait_for, winstorm};
-use crate::support::runs::run_plan;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};

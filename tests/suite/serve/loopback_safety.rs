@@ -1,7 +1,7 @@
 //! End-to-end tests of the server's safe defaults: backups survive the loss or confusion of
 //! databases, seeds are random, and WPAD cannot be registered.
 
-use crate::loopback_support::{Client, Folder, Server, address};
+use crate::support::loopback::{Client, Folder, Server, address};
 use crate::support::program::output_of;
 use std::fs;
 use std::path::PathBuf;

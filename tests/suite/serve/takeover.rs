@@ -1,7 +1,7 @@
 //! Tests `serve wins` as the replacement for another server: `--take-over` and `--metrics`.
 
-use crate::loopback_support::{Client, Folder, Server, address};
 use crate::support::assert_contains;
+use crate::support::loopback::{Client, Folder, Server, address};
 use crate::support::program::{expect_code, output_of, wait_for};
 use serde_json::Value;
 use std::fs;

@@ -3,9 +3,8 @@
 //! Seeds of the main scenario must give the same results in every build, when repeated, and with or
 //! without instrumentation. If they ever diverge, the first differing event must be identified.
 
-use crate::lab::{ONE_SERVER, SITES, plan};
+use crate::lab::{ONE_SERVER, SITES, plan, plan_of, run_plan, stop_at, time_at};
 use crate::support::assert_no_problems;
-use crate::support::runs::{plan_of, run_plan, stop_at, time_at};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,9 +1,8 @@
 //! Tests the host keys `switch` and `power`: the failure domains in the plan, their selectors and
 //! their diagnostics. `fault_effects.rs` tests the effect of `switch_down`.
 
-use crate::lab;
+use crate::lab::{self, errors_of};
 use crate::support::assert_contains;
-use crate::support::runs::errors_of;
 use winstorm_scenario::{FailureDomainKind, explain};
 
 const RACKS: &str = r#"

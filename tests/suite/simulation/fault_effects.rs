@@ -1,11 +1,13 @@
 //! Checks that every kind of fault has its characteristic effect, by comparing each with the same
 //! scenario without it.
 
-use crate::cluster_reports::{BASE as CLUSTER, last_reported};
-use crate::lab::{ONE_SERVER, SITES, count, figure, holds, run, run_seed, running_scenarios};
+use crate::lab::{
+    ONE_SERVER, SITES, count, errors_of, figure, holds, run, run_seed, running_scenarios,
+    warnings_of,
+};
+use crate::reports::cluster_reports::{BASE as CLUSTER, last_reported};
 use crate::support::assert_contains;
 use crate::support::files::read_file;
-use crate::support::runs::{errors_of, warnings_of};
 use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_test_support::sized;
@@ -127,7 +129,7 @@ fn power_cut_sends_clients_to_their_second_server() {
 
 /// A registration on a slow disk. The lazy commit starts half a second later and takes five
 /// seconds. By then the registrant is gone, so the name is not registered again.
-const UNFINISHED_COMMIT: &str = include_str!("data/fault_effects_unfinished_commit.toml");
+const UNFINISHED_COMMIT: &str = include_str!("../data/fault_effects_unfinished_commit.toml");
 
 #[test]
 fn crash_and_power_cut_lose_what_is_not_yet_on_the_disk_and_a_reboot_waits_for_it() {

@@ -9,7 +9,7 @@ use winstorm_sim::{HostId, World};
 use winstorm_test_support::sample;
 
 /// A network in which every target is busy from 3 to 6 minutes.
-const NETWORK: &str = include_str!("data/fault_targets.toml");
+const NETWORK: &str = include_str!("../data/fault_targets.toml");
 const HOST_COUNT: u32 = 15;
 
 const HOSTS: &[&str] =

@@ -1,9 +1,8 @@
 //! Tests what happens on a running host when its address changes, a service crashes or its cable is
 //! faulty, and which DHCP options the host follows.
 
-use crate::lab::{self, figure};
+use crate::lab::{self, errors_of, figure, plan_of, run_default, warnings_of};
 use crate::support::assert_contains;
-use crate::support::runs::{errors_of, plan_of, run_default, warnings_of};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// Runs a one-hour scenario on the subnets `a` and `b`, and requires all its expectations to pass.

@@ -1,7 +1,7 @@
 //! Tests that a plan and its runs depend on nothing else in the process.
 
+use crate::lab::run_plan;
 use crate::support::assert_contains;
-use crate::support::runs::run_plan;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, TraceLine};
 use winstorm_scenario::Plan;

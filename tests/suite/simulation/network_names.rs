@@ -1,6 +1,6 @@
 //! Tests that the network names of clusters register in DNS and appear in browse lists.
 
-use crate::support::runs::{run_default, try_load};
+use crate::lab::{run_default, try_load};
 use winstorm_scenario::metrics::Verdict;
 
 const LISTED: &str = r#"expect=[
@@ -9,7 +9,7 @@ const LISTED: &str = r#"expect=[
 ]"#;
 
 fn verdict(overrides: &[&str]) -> Verdict {
-    let plan = try_load(include_str!("data/network_names.toml"), overrides);
+    let plan = try_load(include_str!("../data/network_names.toml"), overrides);
     run_default(&plan.unwrap_or_else(|errors| panic!("{errors}"))).verdict()
 }
 

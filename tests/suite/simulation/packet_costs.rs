@@ -3,7 +3,7 @@
 
 #![cfg(debug_assertions)]
 
-use crate::support::runs::run_plan;
+use crate::lab::run_plan;
 use winstorm_explore::{RunOptions, TraceLine};
 use winstorm_sim::net::NETWORK_EVENT;
 use winstorm_wire::name_service::DECODED;

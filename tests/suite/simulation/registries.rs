@@ -1,10 +1,10 @@
 //! Tests users' registry files: they are read in any encoding, apply to every kind of host, cause
 //! warnings where they have no effect, and can be exported after a run.
 
+use crate::lab::{plan_of, run_default};
 use crate::support::assert_contains;
 use crate::support::files::{files_in, read_file, temp_dir};
 use crate::support::program::{CommandExt, Finished, winstorm};
-use crate::support::runs::{plan_of, run_default};
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;

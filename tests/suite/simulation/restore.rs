@@ -1,10 +1,9 @@
 //! Tests the fault `restore`: what it takes back, what the invariants allow for, and how `why`
 //! reports it.
 
-use crate::lab::{self, holds};
+use crate::lab::{self, errors_of, holds, run_default};
 use crate::support::assert_contains;
 use crate::support::files::read_file;
-use crate::support::runs::{errors_of, run_default};
 use winstorm_explore::Diagnosis;
 
 const WINS: &str = "scenarios/wins/restored-image.toml";

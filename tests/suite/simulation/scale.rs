@@ -1,8 +1,8 @@
 //! Small-scale tests of what large runs rely on, such as the reporting of overload.
 
-use crate::lab;
+use crate::lab::{self, plan_of, run_plan};
 use crate::support::assert_contains;
-use crate::support::runs::{plan_of, run_plan, summary_of};
+use crate::support::summary_of;
 use winstorm_explore::RunOptions;
 use winstorm_report::Style;
 use winstorm_scenario::SMALL;

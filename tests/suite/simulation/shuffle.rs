@@ -1,7 +1,6 @@
 //! Tests the scenario key `shuffle_events`.
 
-use crate::lab::{self, SITES, holds};
-use crate::support::runs::{run_plan, with_seed};
+use crate::lab::{self, SITES, holds, run_plan, with_seed};
 use winstorm_base::SortedSet;
 use winstorm_explore::RunOptions;
 use winstorm_sim::World;

@@ -1,11 +1,10 @@
 //! Tests that the periodic timers of a server have a random phase exactly if the scenario does not
 //! fix the server's start. `closed_form.rs` tests the resulting distributions.
 
-use crate::lab;
+use crate::lab::{self, run_plan, try_load, warnings_of, with_seed};
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir};
 use crate::support::program::{expect_code, output_of};
-use crate::support::runs::{run_plan, try_load, warnings_of, with_seed};
 use std::collections::BTreeSet;
 
 const PARTNERS: &str = r#"

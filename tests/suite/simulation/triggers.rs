@@ -1,7 +1,7 @@
 //! Tests faults and steps that wait for an event, and the faults on single messages.
 
-use crate::cluster_reports::BASE as CLUSTER;
 use crate::lab::{ONE_SERVER, figure, holds, plan, run, running_scenarios, verdict};
+use crate::reports::cluster_reports::BASE as CLUSTER;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_explore::{RunOptions, TraceLine, describe_packet};
 use winstorm_scenario::metrics::{RunResult, Verdict};

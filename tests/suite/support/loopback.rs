@@ -26,8 +26,13 @@ const TRIES: u32 = 20;
 
 /// Returns a loopback address that is specific to this test process.
 pub(crate) fn address(n: u8) -> Ipv4Addr {
+    address_in_block(0, n)
+}
+
+/// Like [`address`], but from one of two disjoint blocks of addresses: `block` is 0 or 1.
+pub(crate) fn address_in_block(block: u8, n: u8) -> Ipv4Addr {
     let run = std::process::id();
-    Ipv4Addr::new(127, 20 + (run / 250 % 200) as u8, 1 + (run % 250) as u8, n)
+    Ipv4Addr::new(127, 20 + 100 * block + (run / 250 % 100) as u8, 1 + (run % 250) as u8, n)
 }
 
 /// A temporary directory for one store.
@@ -101,7 +106,7 @@ impl Server {
     }
 
     /// Like [`Server::spawn`], but nothing reads the log until [`Server::read_log`] is called.
-    #[allow(dead_code, reason = "only tests/daemon uses this")]
+    #[cfg(target_os = "linux")]
     pub(crate) fn spawn_unread(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
         let child = winstorm(&Server::arguments(address, &folder.store(), options)).start();
         Server { address, child, log: Arc::default() }
@@ -119,7 +124,7 @@ impl Server {
     }
 
     /// Returns the server's process ID.
-    #[allow(dead_code, reason = "used by tests/daemon")]
+    #[cfg(target_os = "linux")]
     pub(crate) fn id(&self) -> u32 {
         self.child.id()
     }
@@ -145,7 +150,7 @@ impl Server {
         self.log.lock().expect("the lock is not poisoned").clone()
     }
 
-    #[allow(dead_code, reason = "used only by tests/daemon")]
+    #[cfg(target_os = "linux")]
     pub(crate) fn pid(&self) -> u32 {
         self.child.id()
     }

@@ -1,28 +1,16 @@
-//! Helpers shared by the tests of this program. Relative paths start at the workspace root, which
-//! is the current directory of the tests.
+//! The helpers that need the `winstorm` program or its reports. The others are in `tests/support`.
 
-pub(crate) mod files;
+pub(crate) mod loopback;
 pub(crate) mod program;
-pub(crate) mod runs;
 pub(crate) mod workspace;
 
-/// Asserts that `text` contains every one of `parts`.
-#[track_caller]
-pub(crate) fn assert_contains(text: &str, parts: &[&str]) {
-    for part in parts {
-        assert!(text.contains(part), "`{part}` is missing from:\n{text}");
-    }
-}
+pub(crate) use winstorm_test_support::{assert_contains, assert_no_problems, bytes_from, files};
 
-/// Fails with a list of `problems`, unless there are none.
-#[track_caller]
-pub(crate) fn assert_no_problems(problems: &[String]) {
-    assert!(problems.is_empty(), "\n{}\n", problems.join("\n"));
-}
+use winstorm_report::{Style, SummaryExtras};
+use winstorm_scenario::metrics::RunResult;
 
-/// Returns the bytes that `encode` appends.
-pub(crate) fn bytes_from(encode: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    encode(&mut bytes);
-    bytes
+/// Returns the full summary of a run, without colors.
+pub(crate) fn summary_of(result: &RunResult, width: usize) -> String {
+    let extras = SummaryExtras { verbose: true, ..SummaryExtras::default() };
+    winstorm_report::text(result, &extras, Style { colour: false, width })
 }

@@ -1,5 +1,6 @@
 //! Starts the `winstorm` binary and other programs, and decodes their output.
 
+use super::files::temp_dir;
 use std::ffi::OsStr;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
@@ -95,4 +96,14 @@ pub(crate) fn wait_for(what: &str, mut happened: impl FnMut() -> bool) {
         std::thread::sleep(Duration::from_millis(10));
     }
     panic!("timed out waiting for {what}");
+}
+
+/// Runs `import` and checks the scenario. Returns the temporary directory that holds the scenario,
+/// and the scenario's path.
+pub(crate) fn imported(arguments: &[&str]) -> (tempfile::TempDir, String) {
+    let folder = temp_dir();
+    let file = folder.path().join("ours.toml").to_str().unwrap().to_string();
+    expect_code(0, &[&["import", "--out", &file], arguments].concat());
+    expect_code(0, &["check", &file]);
+    (folder, file)
 }

@@ -1,6 +1,6 @@
 //! Moving, ending and deleting faults.
 
-use crate::support::*;
+use super::support::*;
 use serde_json::{Value, json};
 use winstorm_test_support::digests::on_two_threads;
 

@@ -1,6 +1,6 @@
 //! Opening, watching and saving files.
 
-use crate::support::*;
+use super::support::*;
 use serde_json::{Value, json};
 use std::fs;
 use std::path::PathBuf;

@@ -1,6 +1,6 @@
 //! The map, tables, histories, messages and explanations of a run.
 
-use crate::support::*;
+use super::support::*;
 use serde_json::{Value, json};
 use winstorm_test_support::digests::on_two_threads;
 use winstorm_view::{Session, SessionOptions};
@@ -10,7 +10,7 @@ fn the_examples_are_the_shipped_scenarios_and_have_their_digests() {
     let listed = Page::new(None).ask("examples", json!({}));
     assert_eq!(
         list(&listed).len(),
-        winstorm_test_support::files_in(&["scenarios"], &[".toml"])
+        winstorm_test_support::files::files_in(&["scenarios"], &[".toml"])
             .iter()
             .filter(|it| !it.starts_with(winstorm_test_support::lab::PROGRAMS))
             .count()

@@ -1,6 +1,6 @@
 //! Sweeps, searches and shrinking of a text that is not saved.
 
-use crate::support::*;
+use super::support::*;
 use serde_json::{Value, json};
 use winstorm_test_support::digests::on_two_threads;
 

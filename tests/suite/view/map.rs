@@ -1,6 +1,6 @@
 //! The layout of the map, and the marks on its hosts.
 
-use crate::support::*;
+use super::support::*;
 use serde_json::{Value, json};
 use winstorm_test_support::digests::on_two_threads;
 

@@ -1,6 +1,6 @@
 //! The moment, period and summary with which the page opens.
 
-use crate::support::*;
+use super::support::*;
 use serde_json::{Value, json};
 use winstorm_test_support::digests::on_two_threads;
 

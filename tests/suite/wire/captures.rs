@@ -1,17 +1,20 @@
 //! Checks captures with an independent dissector: tshark must decode every name service and
 //! replication message, find nothing malformed and accept every checksum.
 
+use crate::support::bytes_from;
 use crate::support::files::temp_dir;
-use crate::wire_golden::{encoded_message, samples};
 use std::io::BufWriter;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::wire::replication;
-use winstorm_netbios::wire::replication::{Message, ReplicaAddresses, ReplicaRecord};
+use winstorm_netbios::wire::replication::{
+    Message, ReplicaAddresses, ReplicaRecord, ReplicationBody,
+};
 use winstorm_report::pcapng::{CaptureInterface, CaptureWriter, CapturedPacket, SEGMENT_LEN_MAX};
 use winstorm_scenario::EPOCH_UNIX_S;
 use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
+use winstorm_test_support::golden;
 use winstorm_wire::name_service::peek;
 use winstorm_wire::{ScopeId, name_service};
 
@@ -62,7 +65,7 @@ impl Capture {
     /// Closes the file and returns the `fields` that tshark reports for each packet.
     fn dissect(self, fields: &[&str]) -> Vec<Vec<String>> {
         self.writer.finish().expect("a finished capture");
-        let text = crate::scenario_captures::tshark(&self.path, &[], fields);
+        let text = crate::wire::scenario_captures::tshark(&self.path, &[], fields);
         text.lines().map(|line| line.split('|').map(str::to_string).collect()).collect()
     }
 }
@@ -145,7 +148,7 @@ fn assert_sound<'a>(what: &str, line: &'a [String], protocols: &str) -> &'a [Str
 #[test]
 #[ignore = "needs tshark"]
 fn tshark_decodes_every_name_service_message() {
-    let samples = samples::name_service();
+    let samples = golden::name_service();
     let mut capture = Capture::new();
     for (_, bytes) in &samples {
         let (_, flags) = peek(bytes).expect("a header");
@@ -188,11 +191,11 @@ fn tshark_decodes_every_name_service_message() {
 #[test]
 #[ignore = "needs tshark"]
 fn tshark_decodes_every_replication_message() {
-    let samples = samples::replication();
+    let samples = golden::replication();
     let mut capture = Capture::new();
     let mut connection = Connection::open(&mut capture);
-    for (i, (_, message)) in samples.iter().enumerate() {
-        connection.data(&mut capture, i % 2 == 0, &encoded_message(message));
+    for (i, (_, bytes)) in samples.iter().enumerate() {
+        connection.data(&mut capture, i % 2 == 0, bytes);
     }
     connection.close(&mut capture);
     let fields = with_checks(&[
@@ -210,8 +213,8 @@ fn tshark_decodes_every_replication_message() {
     for line in &lines[..3] {
         assert_sound("handshake", line, "eth:ethertype:ip:tcp");
     }
-    for ((file, message), line) in samples.iter().zip(lines[3..].iter().step_by(2)) {
-        let bytes = encoded_message(message);
+    for ((file, bytes), line) in samples.iter().zip(lines[3..].iter().step_by(2)) {
+        let message = Message::decode(bytes).expect("a good message");
         let rest = assert_sound(file, line, "eth:ethertype:ip:tcp:winsrepl");
         assert_eq!(rest[0], (bytes.len() - 4).to_string(), "{file}");
         let message_type = u32::from_be_bytes([bytes[12], bytes[13], bytes[14], bytes[15]]);
@@ -220,9 +223,12 @@ fn tshark_decodes_every_replication_message() {
         let opcode = u32::from_be_bytes([bytes[16], bytes[17], bytes[18], bytes[19]]);
         let opcode = if message_type == 3 { format!("0x{opcode:08x}") } else { String::new() };
         assert_eq!(rest[3], opcode, "{file}");
-        match *file {
+        match file.as_str() {
             "winsrepl_records_response" => {
-                let flags = samples::records().into_iter().map(|r| format!("0x{:08x}", r.flags()));
+                let ReplicationBody::RecordsResponse(records) = &message.body else {
+                    panic!("{file} has no records")
+                };
+                let flags = records.iter().map(|r| format!("0x{:08x}", r.flags()));
                 assert_eq!(rest[6], flags.collect::<Vec<_>>().join(","), "{file}");
                 assert_eq!(rest[7], "257,258,259,260,261,262,263", "{file}");
             }
@@ -248,7 +254,7 @@ fn tshark_puts_a_thousand_records_together_again() {
         .collect();
     let mut capture = Capture::new();
     let mut connection = Connection::open(&mut capture);
-    let response = encoded_message(&Message::records_response(1, records));
+    let response = bytes_from(|out| Message::records_response(1, records).encode(out));
     connection.data(&mut capture, false, &response);
     let lines = capture.dissect(&with_checks(&["winsrepl.size", "winsrepl.num_names"]));
     assert_eq!(lines.len(), 3 + response.len().div_ceil(SEGMENT_LEN_MAX) + 1);

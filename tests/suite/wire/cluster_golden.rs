@@ -1,9 +1,9 @@
 //! Hand-written golden bytes of every kind of message between cluster nodes.
 
-use super::samples::parse_hex;
 use crate::support::files::{files_in, read_file};
 use winstorm_base::{SimTime, SortedSet};
 use winstorm_cluster::wire::*;
+use winstorm_test_support::golden::parse_hex;
 
 const HEADER: ClusterHeader = ClusterHeader {
     from: 2,
@@ -293,7 +293,7 @@ fn every_kind_of_message_is_its_golden_bytes() {
 
 #[test]
 fn no_enum_with_a_layout_is_without_samples() {
-    let here = include_str!("cluster.rs");
+    let here = include_str!("cluster_golden.rs");
     let sources = files_in(&["src/cluster/wire"], &[".rs"]);
     let text: String = sources.iter().map(read_file).collect();
     let names =

@@ -1,6 +1,6 @@
 //! Round-trip and robustness properties of the messages between cluster nodes.
 
-use crate::wire_golden::cluster::{all, golden};
+use crate::wire::cluster_golden::{all, golden};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};

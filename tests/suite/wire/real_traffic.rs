@@ -18,6 +18,7 @@ use winstorm_browser::wire::datagram;
 use winstorm_import::traffic::{TcpFlow, read_capture};
 use winstorm_netbios::wire::replication;
 use winstorm_netbios::wire::replication::FrameReader;
+use winstorm_test_support::golden;
 use winstorm_wire::{SniffedPacket, name_service};
 
 const FOLDER: &str = "WINSTORM_CAPTURES";
@@ -152,8 +153,8 @@ fn every_packet_decodes_and_encodes_to_the_same_bytes_needs_captures() {
 #[test]
 #[ignore = "needs tshark"]
 fn tshark_reads_the_golden_frames_as_we_do_and_a_damaged_one_is_found() {
-    let mut payloads = crate::wire_golden::browser::packets();
-    payloads.push(payloads[0][..100].to_vec());
+    let mut payloads = golden::browser_packets();
+    payloads.push(golden::read("browser/nmbd_host_announcement")[..100].to_vec());
     let file = tempfile::NamedTempFile::new().expect("a temporary file");
     let mut writer = pcap_file::pcap::PcapWriter::new(file.as_file()).expect("a header");
     for payload in &payloads {

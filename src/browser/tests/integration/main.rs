@@ -6,6 +6,9 @@ mod browser_reality;
 mod browsers;
 mod datagrams;
 mod packet_fields;
+mod wire_golden;
+mod wire_properties;
+mod wire_sessions;
 
 winstorm_test_support::lab!(
     Plugins::new(&[

@@ -1,7 +1,6 @@
 //! Golden frames for port 138. Given the decoded values, the datagram service must send exactly
 //! these bytes. Also tests damaged versions of the frames.
 
-use super::samples;
 use BrowseFrame::*;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{EnumNames, Machine, Now, Outbox, SimTime, SortedSet, WallTime};
@@ -9,13 +8,12 @@ use winstorm_browser::datagram::*;
 use winstorm_browser::wire::browse::*;
 use winstorm_browser::wire::datagram::*;
 use winstorm_browser::wire::mailslot::*;
+use winstorm_test_support::golden::{self, FRAME_AT};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{ScopeId, Suffix};
 
 /// Offset of the mailslot write in a packet without a scope.
-pub(crate) const WRITE_AT: usize = 82;
-/// Offset of the browser frame in a packet without a scope.
-pub(crate) const FRAME_AT: usize = 168;
+const WRITE_AT: usize = 82;
 
 const MSBROWSE: &str = "\\x01\\x02__MSBROWSE__\\x02<01>";
 
@@ -25,11 +23,11 @@ type Sender = (&'static str, [u8; 4], DatagramFlags, MailslotStyle);
 type Sample = (&'static str, Sender, u16, &'static str, BrowseFrame<'static>);
 
 fn golden(file: &str) -> Vec<u8> {
-    samples::golden(&format!("browser/{file}"))
+    golden::read(&format!("browser/{file}"))
 }
 
 /// Returns the bytes of all golden files.
-pub(crate) fn packets() -> Vec<Vec<u8>> {
+fn packets() -> Vec<Vec<u8>> {
     let files = all().map(|sample| sample.0).chain(["w2k_program", "printer_election"]);
     files.map(golden).collect()
 }
@@ -154,7 +152,7 @@ fn frames_of_every_kind_are_the_golden_bytes() {
         SortedSet::from_iter(all().map(|sample| sample.4.kind())),
         FrameKind::VALUES.iter().copied().collect()
     );
-    let files = std::fs::read_dir(samples::folder().join("browser")).expect("the folder");
+    let files = std::fs::read_dir(golden::folder().join("browser")).expect("the folder");
     assert_eq!(files.count(), packets().len(), "every file is used");
 }
 

@@ -1,8 +1,5 @@
-//! Property tests for port 138: values round-trip through all three layers, and a damaged byte is
-//! never lost and never causes a panic.
+//! Property tests for port 138: values round-trip through all three layers.
 
-use super::{address, name, scope};
-use crate::fuzzing::{Features, browser};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -11,22 +8,10 @@ use winstorm_browser::wire::browse::*;
 use winstorm_browser::wire::datagram::*;
 use winstorm_browser::wire::mailslot::MailslotStyle::*;
 use winstorm_browser::wire::mailslot::MailslotWrite;
+use winstorm_test_support::strategies::{address, name, scope};
 
 fn text() -> impl Strategy<Value = Vec<u8>> {
     vec(1..=u8::MAX, 0..50)
-}
-
-#[test]
-fn any_one_damaged_byte_is_an_error_or_is_kept() {
-    for mut bytes in browser::packets() {
-        for at in 0..bytes.len() {
-            let sound = bytes[at];
-            for byte in [0, 0xFF, sound ^ 1, sound] {
-                bytes[at] = byte;
-                browser::datagram(&bytes, &mut Features::default());
-            }
-        }
-    }
 }
 
 proptest! {

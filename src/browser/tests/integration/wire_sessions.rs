@@ -1,12 +1,11 @@
 //! Replays recorded port 139 sessions with Samba. Given Samba's messages, winstorm must send the
 //! messages that Samba accepted.
 
-use super::samples;
-use crate::support::files::read_file;
-
 use winstorm_base::{Outbox, SimDuration, SimTime};
 use winstorm_browser::fetch::*;
 use winstorm_browser::wire::browse::{PaddedName, ServerType, to_netbios_name};
+use winstorm_test_support::files::read_file;
+use winstorm_test_support::golden;
 use winstorm_wire::Suffix;
 
 /// The lists that winstorm held when smbclient's session was recorded.
@@ -48,8 +47,8 @@ fn replay(
     own: &str,
     server: Option<&str>,
 ) -> Option<Result<Vec<FetchedList>, FetchFailure>> {
-    let text = read_file(samples::folder().join("sessions").join(file));
-    let messages = Vec::from_iter(text.split("\n\n").map(samples::parse_hex));
+    let text = read_file(golden::folder().join("sessions").join(file));
+    let messages = Vec::from_iter(text.split("\n\n").map(golden::parse_hex));
     let side = |is_server: bool| messages.iter().skip(is_server.into()).step_by(2);
     let name = |text: &str| to_netbios_name(text.as_bytes(), Suffix::WORKSTATION);
     let (now, timeout) = (SimTime::ZERO, SimDuration::from_secs(9));

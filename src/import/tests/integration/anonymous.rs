@@ -1,23 +1,11 @@
 //! Tests that `import --anonymous` removes all real identifiers and preserves the network.
 
-use crate::formats::{FACTORY, imported, samples};
-use crate::support::files::read_file;
-use crate::support::program::expect_code;
 use winstorm_base::SortedSet;
 use winstorm_import::anonymous::anonymize;
 use winstorm_import::facts::Export;
 use winstorm_import::formats::read;
+use winstorm_import_fixtures::formats::{SECRETS, samples, secrets_in};
 use winstorm_wire::CodePage;
-
-/// Substrings of which every name, comment and address in the samples contains at least one.
-const SECRETS: &str = "kiln ühle quirk pottery quay glaze slip henrietta bygone earthenware tiny \
-                       yonder pfer showroom orchard pilgrims wheel elder ledger motto vault 10.7. \
-                       aa:bb aa-bb exports/";
-
-fn secrets_in(text: &str) -> Vec<&'static str> {
-    let text = text.to_lowercase();
-    SECRETS.split(' ').filter(|secret| text.contains(secret)).collect()
-}
 
 fn anonymized<const N: usize>(texts: [&str; N]) -> [Export; N] {
     let mut exports = texts.map(|text| read("file", text.as_bytes(), CodePage::DEFAULT).unwrap());
@@ -80,31 +68,4 @@ fn public_addresses_stay_public_and_a_whole_class_a_network_fits() {
     assert!(a.is_private() && !b.is_private() && !c.is_private());
     assert!(b.octets()[0] != c.octets()[0] && c.octets()[0] == d.octets()[0]);
     assert!(e.octets()[0] != 10 && dhcp.dhcp[0].scopes[0].subnet.contains(e));
-}
-
-#[test]
-fn neither_scenario_nor_summary_contains_a_secret() {
-    let files = Vec::from_iter(samples().iter().map(|(name, _)| format!("tests/exports/{name}")));
-    let printed = |command: &[&str]| {
-        let files = files.iter().map(String::as_str);
-        let output = expect_code(0, &Vec::from_iter(command.iter().copied().chain(files)));
-        output.text().replace("10-7-", "10.7.")
-    };
-    assert!(secrets_in(&printed(&["import"])).len() > 15);
-    assert_eq!(secrets_in(&printed(&["import", "--anonymous"])), [""; 0]);
-}
-
-#[test]
-fn the_anonymized_factory_has_the_same_impact() {
-    let answer = |flags: &[&str]| {
-        let (_folder, file) = imported(&[&FACTORY, flags].concat());
-        let text = read_file(&file);
-        let (_, plan) = text.split_once("[vary.plan.switch-off]\n").unwrap();
-        let step = plan.lines().next().unwrap().replacen(" = ", "=", 1);
-        let output = expect_code(0, &["run", &file, "--set", &step]).stdout;
-        let verdict = output.lines().find(|line| line.contains(" hosts lose ")).expect(&output);
-        (verdict.to_string(), output.contains("HISTORIAN"))
-    };
-    let (real, anonymous) = (answer(&[]), answer(&["--anonymous"]));
-    assert_eq!((real.0, real.1, anonymous.1), (anonymous.0, true, false));
 }

@@ -3,8 +3,7 @@
 //!
 //! Names and addresses come from small sets of edge cases, so that they collide in every way.
 
-use super::{databases, scenario, unwrap_comments};
-use crate::support::runs::try_load;
+use crate::lab::try_load;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -13,6 +12,7 @@ use proptest::test_runner::RngSeed;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
 use winstorm_import::facts::*;
+use winstorm_import_fixtures::scenarios::{databases, scenario, unwrap_comments};
 use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};

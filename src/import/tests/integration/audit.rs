@@ -1,25 +1,12 @@
 //! Tests the verdicts of `winstorm net audit` on synthetic captures.
 
-use crate::synthetic::{ALL, DNS, SyntheticCapture, WINS, ip};
 use serde_json::{Value, json};
-use winstorm_dhcp::{DhcpMessage, HardwareAddress, MessageType, OptionCode};
 use winstorm_import::audit::WinsAudit;
-use winstorm_import::traffic::{SeenTraffic, TrafficDigest};
+use winstorm_import_fixtures::audit::{CLIENT, ERP, audit, office, seen, through_dns};
+use winstorm_import_fixtures::synthetic::{ALL, DNS, SyntheticCapture, WINS, ip};
+use winstorm_test_support::golden;
 use winstorm_wire::CodePage;
 use winstorm_wire::name_service::compose;
-
-pub(crate) fn seen(files: &[&[u8]]) -> SeenTraffic {
-    let mut digest = TrafficDigest::default();
-    files.iter().for_each(|file| digest.capture("made-up", &mut &file[..]).expect("a capture"));
-    digest.finish()
-}
-
-pub(crate) fn audit(file: &[u8]) -> Value {
-    let mut text = String::new();
-    WinsAudit::new(&seen(&[file]), false, CodePage::DEFAULT)
-        .json(&mut |piece| text.push_str(piece));
-    serde_json::from_str(&text).expect("JSON")
-}
 
 fn each(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().expect("a list").iter()
@@ -34,9 +21,6 @@ fn verdicts(script: impl FnOnce(&mut SyntheticCapture) -> &mut SyntheticCapture)
     Vec::from_iter(questions.filter_map(|it| it["noise_rule"].as_str().or(it["verdict"].as_str())))
         .join(" ")
 }
-
-const CLIENT: (u8, u16) = (10, 137);
-const ERP: &str = "erp.corp.example";
 
 #[test]
 fn a_name_is_evaluated_by_which_other_services_answer_it() {
@@ -97,12 +81,6 @@ fn dns_counts_at_any_time_but_only_under_a_suffix_of_the_client() {
         net.wins(10, "MAIL#20", &[5])
     });
     assert_eq!(found, "only-wins");
-}
-
-fn through_dns(net: &mut SyntheticCapture, client: u8, port: u16) -> &mut SyntheticCapture {
-    net.dns_message((client, 999), (DNS, 53), ERP, None);
-    net.query((DNS, port), WINS, "ERP#00").answer(WINS, (DNS, port), "ERP#00", &[5]);
-    net.dns_message((DNS, 53), (client, 999), ERP, Some(&[ip(5)]))
 }
 
 #[test]
@@ -190,30 +168,9 @@ fn lookups_are_counted_but_not_retransmissions_or_challenges() {
 #[test]
 fn an_announcement_identifies_samba_despite_its_windows_7_version() {
     let mut net = SyntheticCapture::default();
-    net.udp((10, 138), (ALL, 138), &crate::wire_golden::browser::packets()[0]);
+    net.udp((10, 138), (ALL, 138), &golden::read("browser/nmbd_host_announcement"));
     let client = &audit(&net.pcap())["clients"][0];
     assert_eq!(json!([client["system"], client["system_by"]]), json!(["Samba", "announcement"]));
-}
-
-/// Returns a capture with every kind of traffic.
-pub(crate) fn office() -> SyntheticCapture {
-    let (mut net, mut bytes) = (SyntheticCapture::default(), Vec::new());
-    let mut ack = DhcpMessage::request(MessageType::Inform, 1, HardwareAddress::ethernet([11; 6]))
-        .reply(MessageType::Ack);
-    ack.client = ip(11);
-    ack.options
-        .set_addresses(OptionCode::NetBiosNameServers, &[ip(WINS), ip(3)])
-        .set(OptionCode::NetBiosNodeType, &[2]);
-    ack.encode(312, &mut bytes);
-    net.udp((DNS, 67), (11, 68), &bytes)
-        .register(5, "ERP#20")
-        .register(10, "CLIENT#00")
-        .register(10, "BO KRAFT#03");
-    net.claim(compose::refresh, 10, WINS, "CLIENT#00", false).query(CLIENT, ALL, "WPAD#00");
-    net.dns(10, "press.corp.example", &[]).wins(10, "PRESS#20", &[6]);
-    net.wins(10, "ANNA BERG#03", &[7]);
-    net.wins(10, "CAD_2#20", &[8]).dns(11, "press.plant.example", &[6]).wins(11, "PRESS#20", &[6]);
-    through_dns(&mut net, 12, 53).clone()
 }
 
 #[test]
@@ -224,7 +181,7 @@ fn the_report_matches_the_example_in_the_documentation() {
         100,
         &mut |line| text.push_str(line),
     );
-    let page = include_str!("../../docs/audit.md");
+    let page = include_str!("../../../../docs/audit.md");
     assert!(
         page.contains(&format!("made-up\n{text}```")),
         "docs/audit.md does not show this report:\n{text}END"

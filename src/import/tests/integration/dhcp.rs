@@ -1,13 +1,13 @@
 //! Tests the options that an imported DHCP server gives to each client. `tests/dhcp/precedence.py`
 //! compares generated configurations with the real servers.
 
-use crate::support::assert_contains;
-use crate::support::files::read_file;
-use crate::support::runs::{run_default, try_load};
+use crate::lab::{run_default, try_load};
 use std::net::Ipv4Addr;
 use winstorm_import::anonymous::anonymize;
 use winstorm_import::facts::{Export, ExportWarningKind, OptionFacts};
 use winstorm_import::{ImportedScenario, formats};
+use winstorm_test_support::assert_contains;
+use winstorm_test_support::files::read_file;
 use winstorm_wire::CodePage;
 use winstorm_wire::name_service::NodeType;
 

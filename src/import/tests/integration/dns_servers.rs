@@ -1,11 +1,10 @@
 //! Tests DNS servers that are not Microsoft's, in the simulation and in the import.
 
-use crate::lab;
-use crate::support::assert_contains;
-use crate::support::files::read_file;
-use crate::support::runs::{errors_of, warnings_of};
+use crate::lab::{self, errors_of, warnings_of};
 use winstorm_import::facts::Export;
 use winstorm_import::{ImportedScenario, anonymous, formats};
+use winstorm_test_support::assert_contains;
+use winstorm_test_support::files::read_file;
 use winstorm_wire::CodePage;
 
 const ZONE: &str =
@@ -177,10 +176,10 @@ fn only_well_known_public_resolvers_are_left_out() {
 
 #[test]
 fn a_client_of_a_public_resolver_does_not_get_the_server_of_its_lease() {
-    let mut net = crate::synthetic::SyntheticCapture::default();
+    let mut net = winstorm_import_fixtures::synthetic::SyntheticCapture::default();
     net.dns_message((10, 999), (2, 53), "www.example.org", None);
     net.frames[0].1[30..34].fill(8);
-    let seen = crate::audit::seen(&[&net.wins(10, "ERP#20", &[5]).pcap()]);
+    let seen = winstorm_import_fixtures::audit::seen(&[&net.wins(10, "ERP#20", &[5]).pcap()]);
     let dhcp = "subnet 10.0.0.0 netmask 255.255.255.0 { range 10.0.0.10 10.0.0.99;
                 option domain-name-servers 10.1.0.53; option domain-name \"corp.example\"; }";
     let all = [exports(&[dhcp, ZONE]), Export::from_traffic(&seen, CodePage::DEFAULT)].concat();

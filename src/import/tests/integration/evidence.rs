@@ -1,32 +1,11 @@
 //! Checks that guesses and configurations do not override captured traffic.
 
-use super::{assert_contains_all, captured, file, office, scenario, with_plan};
-use crate::loopback_support::Folder;
-use crate::support::files::read_file;
-use crate::support::program::output_of;
-use crate::synthetic::{SyntheticCapture, WINS};
 use winstorm_import::facts::Export;
-
-fn cut_off(text: &str, plan: &str) -> u64 {
-    with_plan(text, plan).impact.expect("an impact").cut_off
-}
-
-#[test]
-fn importing_the_capture_of_a_scenario_reproduces_its_impact() {
-    for (name, at_once, with_dns) in [("switch-off", 11, 3), ("global-names", 3, 0)] {
-        let folder = Folder::new();
-        let (file, out) =
-            (format!("scenarios/retire/{name}.toml"), folder.path().display().to_string());
-        let pcap = format!("{out}/packets.pcapng");
-        output_of(
-            0,
-            &["run", &file, "--until", "55min", "--set", "expect=[]", "--pcap", "--out", &out],
-        );
-        let text = scenario(&captured(&std::fs::read(pcap).expect("a capture")));
-        assert_eq!(cut_off(&text, "switch-off"), at_once, "{text}");
-        assert!(cut_off(&text, "step-by-step") >= with_dns, "{text}");
-    }
-}
+use winstorm_import_fixtures::scenarios::{
+    assert_contains_all, captured, cut_off, file, office, scenario,
+};
+use winstorm_import_fixtures::synthetic::{SyntheticCapture, WINS};
+use winstorm_test_support::files::read_file;
 
 #[test]
 fn an_unanswered_query_overrides_the_dhcp_node_type() {

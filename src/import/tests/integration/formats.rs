@@ -1,45 +1,17 @@
 //! Tests every `import` format on the synthetic files in `tests/exports`: what is read, what causes
 //! warnings, and that no encoding, truncation or unknown line changes the result silently.
 
-use crate::support::files::{files_in, read_file, relative, temp_dir};
-use crate::support::program::expect_code;
 use std::net::Ipv4Addr;
-use std::path::PathBuf;
 use std::process::Command;
 use winstorm_base::SimDuration;
 use winstorm_import::facts::ExportWarningKind::{Guessed, LeftOut, NotUnderstood, Notice, Warning};
 use winstorm_import::facts::SettingValue::{Flag, Number, Time};
 use winstorm_import::facts::{Export, ExportWarningKind, MachineRef, OptionFacts};
 use winstorm_import::formats::{FormatError, read};
+use winstorm_import_fixtures::formats::{read_text, sample, samples, tdb, text_of};
+use winstorm_test_support::files::temp_dir;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{CodePage, NetbiosName};
-
-/// The exports that the README imports.
-pub(crate) const FACTORY: [&str; 4] = [
-    "docs/retire/records.txt",
-    "docs/retire/wins.txt",
-    "docs/retire/dhcp.txt",
-    "docs/retire/zone.txt",
-];
-
-/// Returns the name and text of every sample.
-pub(crate) fn samples() -> Vec<(String, String)> {
-    let named = |path: &PathBuf| (relative(path, "tests/exports"), read_file(path));
-    files_in(&["tests/exports"], &[""]).iter().map(named).collect()
-}
-
-fn text_of(name: &str) -> String {
-    read_file(format!("tests/exports/{name}"))
-}
-
-/// Reads `text` under a file name that does not reveal its format.
-fn read_text(text: &str) -> Export {
-    read("file", text.as_bytes(), CodePage::DEFAULT).unwrap()
-}
-
-fn sample(name: &str) -> Export {
-    read_text(&text_of(name))
-}
 
 fn ip(third: u8, fourth: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 7, third, fourth)
@@ -204,15 +176,6 @@ fn a_database_that_samba_wrote_is_its_ldif_without_what_was_deleted() {
         warning_lines(&read("file", &bytes[..41_000], CodePage::DEFAULT).unwrap(), Warning),
         [0]
     );
-}
-
-/// Builds a TDB file with one chain of one record, located at offset 176.
-pub(crate) fn tdb(next: u32, key: &[u8], value: &[u8]) -> Vec<u8> {
-    let mut bytes = b"TDB file\n".to_vec();
-    bytes.resize(172, 0);
-    bytes[36] = 1;
-    let numbers = [176, next, 0, key.len() as u32, value.len() as u32, 0, 0x2601_1999];
-    [&bytes, numbers.map(u32::to_le_bytes).as_flattened(), key, value].concat()
 }
 
 #[test]
@@ -446,46 +409,5 @@ fn errors_for_unreadable_files_give_advice() {
     ] {
         assert_eq!(read("file", bytes, CodePage::DEFAULT), Err(why));
         assert!(why.to_string().contains(advice));
-    }
-}
-
-/// Runs `import` and checks the scenario. Returns the temporary directory that holds the scenario,
-/// and the scenario's path.
-pub(crate) fn imported(arguments: &[&str]) -> (tempfile::TempDir, String) {
-    let folder = temp_dir();
-    let file = folder.path().join("ours.toml").to_str().unwrap().to_string();
-    expect_code(0, &[&["import", "--out", &file], arguments].concat());
-    expect_code(0, &["check", &file]);
-    (folder, file)
-}
-
-#[test]
-fn each_format_alone_becomes_a_scenario_that_runs() {
-    for (name, _) in winstorm_test_support::sample(samples()) {
-        let wanted = match name.as_str() {
-            "browse.dat" | "ipconfig.txt" | "lmhosts" | "netsh-show.txt" | "winsdmp.txt" => "kiln4",
-            "console.csv" | "wins.dat" | "wins.ldif" => "10.7.4.45",
-            "dhcp.xml" | "dhcpd.conf" | "dnsmasq.conf" | "netsh-dhcp.txt" => "wheel7",
-            "dhclient.leases" | "kea-dhcp4.conf" | "udhcpd.conf" => "wheel7",
-            "netsh-options.txt" => "netbios = false",
-            "netsh-wins.txt" => "migrate_on = true",
-            "named.conf" => "software = \"bind\"",
-            "samba-dns.txt" => "records.oven",
-            "adapters.csv" | "dns-records.txt" | "nbtstat.txt" => "kiln4",
-            "netsh-interface.txt" => "10.7.3.44",
-            "smb.conf" => "vault",
-            "hosts" => "10.7.3.44 kiln4",
-            "nsswitch.conf" => "dns.order = [\"hosts\", \"netbios\", \"dns\"]",
-            "resolv.conf" => "pottery.example",
-            "cisco-asa.txt" | "cisco-ios.txt" | "fortigate.conf" | "mikrotik.rsc" => "vpn-staff",
-            "openvpn.conf" | "pfsense.xml" => "10.7.20.0/24",
-            "openwrt.txt" | "opnsense.xml" => "wheel7",
-            "zone.dns" => "wins_cache = \"15min\"",
-            _ => panic!("no expected text is listed for {name}"),
-        };
-        let (_folder, file) = imported(&[&format!("tests/exports/{name}")]);
-        let text = read_file(&file).to_lowercase();
-        assert!(text.lines().any(|line| !line.starts_with('#') && line.contains(wanted)), "{text}");
-        expect_code(0, &["run", &file]);
     }
 }

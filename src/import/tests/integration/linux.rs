@@ -1,37 +1,20 @@
 //! Tests the import of Linux hosts, and the recorded rehearsal.
 
-use crate::support::assert_contains;
-use crate::support::files::{arg, files_in, read_file, temp_dir, temp_file};
-use crate::support::program::winstorm;
-use crate::support::runs::{run_default, try_load, warnings_of};
-use crate::synthetic::SyntheticCapture;
+use crate::lab::{run_default, try_load, warnings_of};
+use Outcome::{Fine, Misdirected, NotFound};
 use winstorm_import::anonymous::anonymize;
 use winstorm_import::facts::{Export, ExportWarningKind};
+use winstorm_import::formats;
 use winstorm_import::traffic::TrafficDigest;
-use winstorm_import::{ImportedScenario, formats};
-use winstorm_scenario::metrics::impact::{Impact, ImpactKind};
-use winstorm_wire::CodePage;
-
-const PAGE: CodePage = CodePage::DEFAULT;
-const BENCH: &str =
-    "[global]\nnetbios name = bench\ninterfaces = 10.0.0.20/28\nwins server = 10.0.0.1\n";
-const OTHER: &str = "[global]\nnetbios name = other\ninterfaces = 10.0.0.21/28\n";
-/// A zone in which FILES has the same address as in WINS, ERP has another, and ARCHIVE is missing.
-const ZONE: &str = "$ORIGIN corp.example.\n@ SOA ns admin 1 900 600 86400 300\n@ NS ns\n\
-                    ns A 10.0.0.2\nfiles A 10.0.0.130\nerp A 10.0.0.140\n";
-/// Puts the servers that clients look up in a subnet that the clients' broadcasts do not reach.
-const SUBNETS: &str = "subnet 10.0.0.0 netmask 255.255.255.240 { }\n\
-                       subnet 10.0.0.16 netmask 255.255.255.240 { }\n\
-                       subnet 10.0.0.128 netmask 255.255.255.128 { }\n";
-
-/// The fate of a lookup that worked before WINS was stopped.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Outcome {
-    Fine,
-    Misdirected,
-    NotFound,
-}
-use Outcome::{Fine, Misdirected, NotFound};
+use winstorm_import_fixtures::linux::{
+    BENCH, OTHER, Outcome, PAGE, ZONE, entry, impact, outcomes, predicted, read, site, site_with,
+    with_order,
+};
+use winstorm_import_fixtures::scenarios::scenario;
+use winstorm_import_fixtures::synthetic::SyntheticCapture;
+use winstorm_scenario::metrics::impact::Impact;
+use winstorm_test_support::assert_contains;
+use winstorm_test_support::files::{files_in, read_bytes, read_file};
 
 /// A host and a name for which the prediction differs from the live network.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -41,17 +24,6 @@ pub(super) struct WrongPair {
     pub name: String,
     pub predicted: Outcome,
     pub live: Outcome,
-}
-
-/// Returns the worst outcome that `impact` reports for `name` with any suffix. A lookup that is not
-/// simulated counts as fine, because the report does not warn about it.
-fn predicted(impact: &Impact, host: &str, name: &str) -> Outcome {
-    let pairs = impact.pairs.iter().filter(|((by, asked), _)| by == host && asked.text() == name);
-    match pairs.filter_map(|(_, outcome)| outcome.harm).min() {
-        Some(ImpactKind::NotFound) => NotFound,
-        Some(ImpactKind::Elsewhere) => Misdirected,
-        _ => Fine,
-    }
 }
 
 /// Compares `impact` with a CSV whose columns begin with `host,name,before,after`. Returns the
@@ -81,7 +53,7 @@ pub(super) fn compare_with_live(impact: &Impact, csv: &str) -> (usize, Vec<Wrong
 pub(super) fn recorded_scenario() -> String {
     let (mut exports, mut digest) = (Vec::new(), TrafficDigest::default());
     for path in files_in(&["tests/rehearsal/recorded/sources"], &[""]) {
-        let (name, bytes) = (path.display().to_string(), std::fs::read(&path).unwrap());
+        let (name, bytes) = (path.display().to_string(), read_bytes(&path));
         match name.ends_with(".pcap") {
             true => digest.capture(&name, &mut &bytes[..]).unwrap(),
             false => exports.push(formats::read(&name, &bytes, PAGE).unwrap()),
@@ -89,51 +61,6 @@ pub(super) fn recorded_scenario() -> String {
     }
     exports.extend(Export::from_traffic(&digest.finish(), PAGE));
     scenario(&exports)
-}
-
-fn read(files: &[(&str, &str)]) -> Vec<Export> {
-    files.iter().map(|(name, text)| formats::read(name, text.as_bytes(), PAGE).unwrap()).collect()
-}
-
-fn scenario(exports: &[Export]) -> String {
-    ImportedScenario::from_exports(exports, &[], PAGE).toml
-}
-
-/// Imports `files`, the zone, and `capture` extended by lookups of three names by 10.0.0.20.
-fn site_with(capture: &mut SyntheticCapture, files: &[(&str, &str)]) -> String {
-    for (name, address) in [("FILES#20", 130), ("ERP#20", 131), ("ARCHIVE#20", 132)] {
-        capture.wins(20, name, &[address]).wait(60_000);
-    }
-    let mut digest = TrafficDigest::default();
-    let pcap = capture.dns(20, "www.example.org", &[]).pcap();
-    digest.capture("c.pcap", &mut &pcap[..]).unwrap();
-    let files = read(&[files, &[("corp.zone", ZONE), ("dhcpd.conf", SUBNETS)]].concat());
-    scenario(&[files, Export::from_traffic(&digest.finish(), PAGE)].concat())
-}
-
-fn site(files: &[(&str, &str)]) -> String {
-    site_with(&mut SyntheticCapture::default(), files)
-}
-
-fn impact(text: &str, plan: &str) -> Impact {
-    let plan = try_load(text, &[&format!("vary.plan={plan}")]);
-    run_default(&plan.unwrap_or_else(|errors| panic!("{errors}\n{text}"))).impact.unwrap()
-}
-
-/// Returns what stopping WINS does to the lookups of FILES, ERP and ARCHIVE by `host`.
-fn outcomes(text: &str, host: &str) -> [Outcome; 3] {
-    let impact = impact(text, "switch-off");
-    assert_eq!(impact.pairs.keys().filter(|it| it.0 == host).count(), 3, "{text}");
-    ["FILES", "ERP", "ARCHIVE"].map(|name| predicted(&impact, host, name))
-}
-
-fn entry<'a>(text: &'a str, host: &str) -> &'a str {
-    let (_, rest) = text.split_once(&format!("[host.{host}]")).unwrap_or_else(|| panic!("{text}"));
-    rest.split("\n\n").next().unwrap()
-}
-
-fn with_order(order: &str) -> String {
-    format!("{BENCH}name resolve order = {order}\n")
 }
 
 #[test]
@@ -333,13 +260,6 @@ fn tagged_servers_are_used_together_and_not_assumed_to_replicate() {
     assert_eq!(found, ["bench LEFT", "bench RIGHT", "left BENCH", "right BENCH"], "{text}");
 }
 
-/// Returns the checklist that `winstorm retire` writes for the scenario `text`.
-fn checklist(text: &str) -> String {
-    let ((_folder, file), out) = (temp_file("site.toml", text), temp_dir());
-    winstorm(&["retire", arg(&file), "--out", arg(out.path())]).output().unwrap();
-    read_file(out.path().join("checklist.md"))
-}
-
 #[test]
 fn loopback_traffic_is_ignored() {
     let mut pcap = SyntheticCapture::default().query((1, 137), 77, "PLANT#1B").pcap();
@@ -350,33 +270,6 @@ fn loopback_traffic_is_ignored() {
     let traffic = Export::from_traffic(&digest.finish(), PAGE);
     let text = scenario(&[read(&[("smb.conf", BENCH)]), traffic].concat());
     assert!(!text.contains("127.0.0"), "{text}");
-}
-
-#[test]
-fn a_server_that_never_responded_does_not_stay() {
-    let dead = "[host.dead]\non = 'net-10'\naddress = '10.0.0.9'\nprofile = 'w2019'\n\
-                wins.starts_after = '999d'\n";
-    let steps = checklist(&(site(&[("smb.conf", BENCH)]) + dead));
-    assert!(steps.contains("Remove the manually") && !steps.contains("Use only"), "{steps}");
-}
-
-#[test]
-fn a_file_that_shows_no_suffix_is_believed() {
-    let text = site(&[("smb.conf", BENCH), ("resolv.conf", "nameserver 10.0.0.2\n")]);
-    assert_eq!(outcomes(&text, "bench"), [NotFound; 3]);
-    let steps = checklist(&text);
-    assert_contains(&steps, &["search corp.example", "another address than NetBIOS for ERP"]);
-    assert!(steps.find("Add ERP to the").unwrap() < steps.find("suffix search list").unwrap());
-    assert!(!steps.contains("Set the DNS servers"), "{steps}");
-
-    let ipconfig = "Windows IP Configuration\n\n   Host Name . . . . . : PC\n   \
-        Primary Dns Suffix  . . . :\n   Node Type . . . . . : Hybrid\n\n\
-        Ethernet adapter Ethernet:\n\n   DHCP Enabled. . . . . : No\n   \
-        IPv4 Address. . . . . : 10.0.0.20\n   Subnet Mask . . . . . : 255.255.255.240\n   \
-        DNS Servers . . . . . : 10.0.0.2\n   Primary WINS Server . . . : 10.0.0.1\n";
-    let text = site(&[("pc.txt", ipconfig)]);
-    assert_contains(entry(&text, "pc"), &["servers = [\"ns\"], search = []"]);
-    assert_eq!(warnings_of(&text), "");
 }
 
 #[test]
@@ -402,56 +295,10 @@ fn the_files_in_a_computers_folder_describe_one_linux_host() {
 }
 
 #[test]
-fn placeholders_are_not_named_in_steps() {
-    let dhcp = "option netbios-name-servers 10.9.0.1; option domain-name-servers 10.0.0.2;\n\
-                subnet 10.1.0.0 netmask 255.255.255.0 { range 10.1.0.9 10.1.0.99; }";
-    let files = [("dhcpd.conf", dhcp), ("corp.zone", ZONE), ("hosts", "10.2.0.5 kiln")];
-    let steps = checklist(&scenario(&read(&files)));
-    assert_contains(&steps, &["each server that registers with WINS", "each computer that"]);
-    let (_, steps) = steps.split_once("\n## ").unwrap();
-    assert!(!steps.contains("made-up") && !steps.contains("client-"), "{steps}");
-    let manual = steps.split("\n## ").filter(|it| it.contains("Remove the manually"));
-    assert!(manual.into_iter().all(|it| !it.contains("dhcp-1")), "{steps}");
-}
-
-#[test]
-fn the_fix_holds_for_samba_and_for_socket_programs() {
-    let with = |conf: &str, hosts| site(&[("smb.conf", conf), ("nsswitch.conf", hosts)]);
-    let [in_lmhosts, in_hosts] = ["10.0.0.131 ERP#20", "'10.0.0.131 erp'"];
-    let steps = checklist(&with(BENCH, "hosts: files wins dns"));
-    assert_contains(&steps, &[in_lmhosts, in_hosts]);
-    // A socket program would have found ERP in DNS, so it did not send the query to WINS.
-    let text = with(BENCH, "hosts: files dns wins");
-    assert!(!checklist(&text).contains(in_hosts), "{text}");
-    // Samba would not have asked WINS at all.
-    let steps = checklist(&with(&with_order("lmhosts bcast"), "hosts: files wins dns"));
-    assert!(steps.contains(in_hosts) && !steps.contains(in_lmhosts), "{steps}");
-}
-
-#[test]
 fn an_observed_name_without_an_owner_and_an_imported_hosts_file_cause_no_warnings() {
     let mut capture = SyntheticCapture::default();
     let files = [("smb.conf", BENCH), ("bench.hosts", "10.0.0.99 kiln")];
     let text = site_with(capture.wins(20, "GHOST#20", &[]).wait(60_000), &files);
     assert!(text.contains("GHOST#20") && !text.contains("hosts and LMHOSTS files"), "{text}");
     assert_eq!(warnings_of(&text), "");
-}
-
-#[test]
-fn a_new_record_in_bind_is_no_alias_into_another_zone_and_hides_no_record() {
-    let lab = "$ORIGIN lab.example.\n@ SOA ns.corp.example. admin 1 900 600 86400 300\n\
-               @ NS ns.corp.example.\narchive A 10.0.0.132\n";
-    let with = |lab: &str| {
-        checklist(&site(&[
-            ("named.conf", "zone \"lab.example\" { type primary; file \"db.lab\"; };\n"),
-            ("lab.zone", lab),
-            ("bench.conf", BENCH),
-            ("bench.resolv.conf", "nameserver 10.0.0.2\nsearch corp.example"),
-            ("other.conf", OTHER),
-            ("other.resolv.conf", "nameserver 10.0.0.2\nsearch corp.example lab.example"),
-        ]))
-    };
-    assert_contains(&with(lab), &["archive.corp.example. IN A 10.0.0.132"]);
-    let steps = with(&lab.replace(".132", ".141"));
-    assert!(steps.contains("132 ARCHIVE#20") && !steps.contains("archive.corp"), "{steps}");
 }

@@ -1,17 +1,14 @@
 //! Tests the import of files as they arrive: logged, appended to, concatenated or damaged.
 
-use crate::support::assert_contains;
-use crate::support::files::{arg, read_file, temp_dir};
-use crate::support::program::expect_code;
-use std::fs;
 use winstorm_import::ImportedScenario;
 use winstorm_import::facts::ExportWarningKind::{NotUnderstood, Warning};
 use winstorm_import::facts::{Export, OptionFacts};
 use winstorm_import::formats::read_or_describe;
+use winstorm_import_fixtures::formats::DHCPD;
+use winstorm_test_support::assert_contains;
+use winstorm_test_support::files::{read_bytes, read_file};
 use winstorm_wire::CodePage;
 
-const DHCPD: &str = "option netbios-name-servers 10.7.9.1;\n\
-                     subnet 10.7.3.0 netmask 255.255.255.0 { range 10.7.3.100 10.7.3.200; }\n";
 const IOS: &str = "hostname gw\n!\nip dhcp pool LAN\n network 10.7.3.0 255.255.255.0\n \
                    default-router 10.7.3.1\n netbios-name-server 10.7.9.1\n!\nline vty 0 4\nend\n";
 
@@ -143,7 +140,7 @@ fn lookalikes_are_unknown() {
 #[test]
 fn healthy_files_leave_nothing_unread() {
     for name in ["wins.dat", "named.conf", "zone.dns", "dhcp.xml", "netsh-dhcp.txt"] {
-        let export = parse(name, fs::read(format!("tests/exports/{name}")).unwrap());
+        let export = parse(name, read_bytes(format!("tests/exports/{name}")));
         assert!(unread_lines(&export).is_empty(), "{:#?}", export.warnings);
     }
     let export = parse("file", "default-lease-time 600;\nsubnet6 2001:db8::/64 {\n}\n");
@@ -201,13 +198,4 @@ fn hosts_files_resolve_the_names_in_dhcpd_conf() {
     let conf = DHCPD.replace("10.7.9.1", "quay");
     let text = scenario(&[("dhcpd.conf", &conf), ("hosts", "10.7.9.4 quay\n")]);
     assert_contains(&text, &["address = \"10.7.9.4\""]);
-}
-
-#[test]
-fn a_damaged_capture_does_not_abort_an_import() {
-    let folder = temp_dir();
-    fs::write(folder.path().join("dhcpd.conf"), DHCPD).unwrap();
-    fs::write(folder.path().join("cut.pcap"), b"\xD4\xC3\xB2\xA1\x02\0\x04\0\0\0").unwrap();
-    let output = expect_code(0, &["import", arg(folder.path())]).stdout;
-    assert_contains(&output, &["impact.unread", "cut.pcap"]);
 }

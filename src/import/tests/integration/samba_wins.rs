@@ -1,12 +1,11 @@
 //! Tests the import of Samba's WINS servers.
 
-use crate::lab;
-use crate::support::assert_contains;
-use crate::support::runs::{run_default, try_load};
-use crate::synthetic::{SyntheticCapture, WINS};
+use crate::lab::{self, run_default, try_load};
 use winstorm_import::facts::{Export, ExportWarningKind};
 use winstorm_import::traffic::TrafficDigest;
 use winstorm_import::{ImportedScenario, formats};
+use winstorm_import_fixtures::synthetic::{SyntheticCapture, WINS};
+use winstorm_test_support::assert_contains;
 use winstorm_wire::CodePage;
 
 const CONTROLLER: &str = "[global]\nnetbios name = dc1\ninterfaces = 10.7.9.1/24\n\

@@ -1,110 +1,12 @@
 //! Tests `winstorm import`: the contents of the generated scenario, and the results of running it.
 
-mod any_sources;
-mod command;
-mod evidence;
-mod packaged;
-mod templates;
-mod unread;
-
 use crate::lab;
-use crate::support::assert_contains;
-use crate::support::runs::{run_default, run_plan, try_load};
-use crate::synthetic::{SyntheticCapture, WINS};
 use std::net::Ipv4Addr;
-use winstorm_base::{SortedMap, SortedSet};
-use winstorm_explore::RunOptions;
-use winstorm_import::facts::Export;
-use winstorm_import::traffic::TrafficDigest;
-use winstorm_import::{ImportedScenario, formats};
-use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
-use winstorm_scenario::metrics::RunResult;
-use winstorm_sim::World;
-use winstorm_wire::CodePage;
-
-/// Maps each name to whether it is static, and its addresses.
-type RecordsByName = SortedMap<String, (bool, SortedSet<Ipv4Addr>)>;
-
-const DHCP: &str = "option netbios-name-servers 10.1.0.2, 10.1.0.3; default-lease-time 691200;
-option domain-name-servers 10.1.0.2; option domain-name \"corp.example\";
-subnet 10.2.0.0 netmask 255.255.255.0 { range 10.2.0.100 10.2.0.199; option routers 10.2.0.1; }";
-
-fn file(name: &str, text: &str) -> Export {
-    formats::read(name, text.as_bytes(), CodePage::DEFAULT)
-        .unwrap_or_else(|error| panic!("{name}: {error}"))
-}
-
-/// Builds a WINSDMP export from records written as `OWNER NAME SUFFIX ADDRESS`.
-fn dump(name: &str, records: &str) -> Export {
-    let line = |(version, record): (u32, &str)| {
-        let [owner, name, suffix, address] = Vec::from_iter(record.split_whitespace())[..] else {
-            panic!("{record}")
-        };
-        let kind = if suffix == "28" { 2 } else { 0 };
-        format!("{owner},\"{name:15}\",{suffix},17,{kind},0,0,{version},0,1800000000,1,{address}\n")
-    };
-    file(name, &String::from_iter((1..).zip(records.lines()).map(line)))
-}
-
-fn captured(mut pcap: &[u8]) -> Vec<Export> {
-    let mut digest = TrafficDigest::default();
-    digest.capture("c.pcap", &mut pcap).expect("a capture");
-    Export::from_traffic(&digest.finish(), CodePage::DEFAULT)
-}
-
-fn office() -> Vec<Export> {
-    let records = "10.1.0.2 DC 0 10.1.0.2
-        10.1.0.2 CORP 27 10.1.0.2
-        10.1.0.2 CORP 28 10.1.0.2
-        10.1.0.3 FILES 32 10.1.0.9
-        10.1.0.2 4711 0 10.3.0.7
-        10.1.0.2 PC01 0 10.2.0.150
-        10.1.0.2 PC02 0 10.2.0.151
-        10.1.0.2 PC07 0 10.2.0.120
-        10.1.0.2 ANNA 3 10.2.0.120
-        10.1.0.3 OLD_FILES 32 10.1.0.10";
-    vec![dump("a.txt", records), file("dhcpd.conf", DHCP)]
-}
-
-fn scenario(exports: &[Export]) -> String {
-    ImportedScenario::from_exports(exports, &[], CodePage::DEFAULT).toml
-}
-
-/// Removes the line wrapping from comments.
-fn unwrap_comments(text: &str) -> String {
-    Vec::from_iter(text.split_whitespace().filter(|word| *word != "#")).join(" ")
-}
-
-#[track_caller]
-fn assert_contains_all(text: &str, parts: &[&str]) {
-    for part in parts {
-        assert_contains(&unwrap_comments(text), &[&unwrap_comments(part)]);
-    }
-}
-
-/// Returns each server's records at the time the plans begin.
-fn databases(text: &str) -> SortedMap<Ipv4Addr, RecordsByName> {
-    let (plan, mut all) = (lab::plan(text), SortedMap::new());
-    let mut look = |world: &World| {
-        for host in plan.host_refs().map(|host| world.host(host)) {
-            let Some(wins) = host.wins() else { continue };
-            let records = wins.core().names.iter().map(|it| {
-                let name = format!("{}.{}", it.name, it.scope.text());
-                (name.trim_end_matches('.').to_string(), (it.is_static(), it.addresses().collect()))
-            });
-            all.insert(host.address(), records.collect());
-        }
-    };
-    let options =
-        RunOptions { until: plan.impact_since, at_end: Some(&mut look), ..RunOptions::default() };
-    run_plan(&plan, options);
-    all
-}
-
-fn with_plan(text: &str, name: &str) -> RunResult {
-    let plan = try_load(text, &[&format!("vary.plan={name}")]);
-    run_default(&plan.unwrap_or_else(|errors| panic!("{errors}")))
-}
+use winstorm_import_fixtures::scenarios::{
+    DHCP, RecordsByName, assert_contains_all, captured, databases, dump, file, office, scenario,
+    with_plan,
+};
+use winstorm_import_fixtures::synthetic::{SyntheticCapture, WINS};
 
 #[test]
 fn the_first_screen_has_sites_servers_and_unusual_computers() {

@@ -1,8 +1,7 @@
 //! Tests the keywords with which a host template describes real hosts.
 
-use crate::lab;
-use crate::support::assert_contains;
-use crate::support::runs::errors_of;
+use crate::lab::{self, errors_of};
+use winstorm_test_support::assert_contains;
 
 const THREE: &str = "title = 'three'\nduration = '1h'\nsubnet.lan = '10.1.0.0/24'\n\
                      [host.'pc{1..2,7}']\non = 'lan'\n";

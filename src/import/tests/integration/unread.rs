@@ -1,14 +1,14 @@
 //! Tests that every DHCP or DNS setting is either imported or listed as unread, and that ordinary
 //! settings are not listed.
 
-use super::{assert_contains_all, file, scenario};
-use crate::formats::samples;
-use crate::support::files::read_file;
 use winstorm_base::SortedSet;
 use winstorm_import::anonymous::anonymize;
 use winstorm_import::facts::Export;
 use winstorm_import::facts::ExportWarningKind::{NotUnderstood, Warning};
 use winstorm_import::formats::text_formats;
+use winstorm_import_fixtures::formats::samples;
+use winstorm_import_fixtures::scenarios::{assert_contains_all, file, scenario};
+use winstorm_test_support::files::read_file;
 use winstorm_wire::CodePage;
 
 /// Keywords that no format knows. Some begin like harmless ones.

@@ -1,17 +1,15 @@
 //! Tests the import of the output of Windows commands.
 
-use crate::support::assert_contains;
-use crate::support::files::{arg, contents, read_file, temp_dir};
-use crate::support::program::expect_code;
-use crate::support::runs::try_load;
+use crate::lab::try_load;
 use std::net::Ipv4Addr;
-use std::path::Path;
-use std::process::Command;
 use winstorm_base::SortedSet;
 use winstorm_import::ImportedScenario;
+use winstorm_import::facts::ClientFact;
 use winstorm_import::facts::ExportWarningKind::{Guessed, NotUnderstood};
-use winstorm_import::facts::{ClientFact, Export, ExportWarningKind};
-use winstorm_import::formats::{COLLECTOR, read};
+use winstorm_import::formats::read;
+use winstorm_import_fixtures::windows::{computers, parse, reasons, run_pwsh};
+use winstorm_test_support::assert_contains;
+use winstorm_test_support::files::{read_file, temp_dir};
 use winstorm_wire::CodePage;
 use winstorm_wire::name_service::NodeType;
 
@@ -88,30 +86,8 @@ fn lan(address: &str) -> String {
     )
 }
 
-fn parse(bytes: impl AsRef<[u8]>) -> Export {
-    read("file", bytes.as_ref(), CodePage::DEFAULT).unwrap()
-}
-
 fn sample(name: &str) -> String {
     read_file(format!("tests/exports/{name}"))
-}
-
-/// Summarizes each computer as its name, its addresses, and its WINS servers.
-fn computers(export: &Export) -> Vec<String> {
-    let one = |it: &ClientFact| {
-        let addresses = it.addresses.iter().map(|(address, subnet)| {
-            subnet.map_or(address.to_string(), |it| format!("{address}/{}", it.bits()))
-        });
-        let wins = it.options.wins.as_ref().map_or("unknown".into(), |it| format!("{it:?}"));
-        let name = it.name.as_deref().unwrap_or("?");
-        format!("{name} {} {wins}", Vec::from_iter(addresses).join("+"))
-    };
-    export.clients.iter().map(one).collect()
-}
-
-fn reasons(export: &Export, kind: ExportWarningKind) -> String {
-    let all = export.warnings.iter().filter(|it| it.kind == kind);
-    String::from_iter(all.map(|it| format!("{}: {}\n", it.at.line, it.why)))
 }
 
 /// Returns the scenario of `files`, without and with its comments. The comments are unwrapped.
@@ -304,14 +280,6 @@ fn nbtstat_gives_names_lookups_and_preloaded_entries() {
 }
 
 #[test]
-fn a_cached_name_on_another_subnet_is_lost_without_wins() {
-    let (_folder, file) = crate::formats::imported(&["tests/exports/nbtstat.txt"]);
-    assert_contains(&read_file(&file), &["10.7.5.50 GLAZE #PRE"]);
-    let output = expect_code(5, &["retire", &file, "--out", &format!("{file}.fix")]).stdout;
-    assert_contains(&output, &["LEDGER<20> uncertain (likely not found) for kiln4"]);
-}
-
-#[test]
 fn adapter_lists_are_read_in_every_dialect() {
     let text = sample("adapters.csv");
     let bare = text.split_once('\n').unwrap().1;
@@ -364,25 +332,6 @@ fn windows_dhcp_exports_name_their_software() {
 }
 
 #[test]
-fn the_collector_is_printed_in_ascii_with_its_caveat() {
-    let script = expect_code(0, &["import", "--collector"]).stdout;
-    assert!(script == COLLECTOR && script.is_ascii());
-    assert_contains(&script, &["HAS NOT BEEN RUN ON WINDOWS"]);
-}
-
-/// Saves the collector in `folder`, and passes it to one of the scripts beside this file.
-fn run_pwsh(script: &str, folder: &Path, arguments: &[&str]) -> String {
-    let collector = folder.join("collect.ps1");
-    std::fs::write(&collector, COLLECTOR).unwrap();
-    let script = format!("tests/suite/retirement/windows/{script}");
-    let mut command = Command::new("pwsh");
-    command.args(["-NoProfile", "-File", &script, arg(&collector)]).args(arguments);
-    let output = command.output().expect("pwsh is installed");
-    assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
-    String::from_utf8(output.stdout).unwrap()
-}
-
-#[test]
 #[ignore = "needs pwsh"]
 fn the_collector_calls_only_commands_that_read() {
     let readers = "Get-ADComputer Get-ADDomainController Get-ChildItem Get-CimInstance Get-Content \
@@ -401,43 +350,4 @@ fn the_collector_calls_only_commands_that_read() {
     let allowed = readers.split(' ').chain(local.split(' ')).chain(with_arguments);
     let calls = run_pwsh("calls.ps1", temp_dir().path(), &[]);
     assert_eq!(SortedSet::from_iter(calls.lines()), SortedSet::from_iter(allowed));
-}
-
-#[test]
-#[ignore = "needs pwsh"]
-fn what_the_collector_gathers_is_imported() {
-    let folder = temp_dir();
-    run_pwsh("stand_ins.ps1", folder.path(), &[arg(folder.path())]);
-    let site = folder.path().join("site");
-    let files = contents(&site);
-    assert_eq!(
-        Vec::from_iter(files.keys().map(String::as_str)).join(" "),
-        "KILN4.lmhosts adapters.csv dhcp-failover.csv dhcp-quay1.pottery.test.xml \
-         dns-elder.pottery.test-GlobalNames.csv dns-elder.pottery.test-pottery.test.csv \
-         not-collected.csv wins-10.7.9.1-records.txt wins-10.7.9.1-settings.txt"
-    );
-    for (name, bytes) in &files {
-        let count = reasons(&parse(bytes), NotUnderstood).lines().count();
-        assert_eq!(count, if name == "not-collected.csv" { 7 } else { 0 }, "{name}");
-        assert!(!String::from_utf8_lossy(bytes).contains("hunter2"), "{name}");
-    }
-    let adapters = parse(&files["adapters.csv"]);
-    let wanted = ["KILN4 10.7.3.44/24 [10.7.9.1]", "WHEEL8 10.7.3.111/24 [10.7.9.1]"];
-    assert_eq!(computers(&adapters), wanted);
-    let (_scenario, file) = crate::formats::imported(&[arg(&site)]);
-    assert_contains(
-        &read_file(file),
-        &[
-            "profile = \"xp\"\n",
-            "profile = \"w11\"\n",
-            "nbt.node_type = \"P\"",
-            "search = [\"pottery.test\", \"yonder.test\"]",
-            "showroom",
-            "[host.quay1.dhcp_server]",
-            "the DHCP failover partner DOWN is missing",
-            "10.7.5.20",
-            "10.7.5.50 GLAZE #PRE",
-            "could not read this WINS server",
-        ],
-    );
 }

@@ -11,6 +11,8 @@ mod replication;
 mod several_adapters;
 mod wins_model;
 mod wins_support;
+mod wire_golden;
+mod wire_properties;
 
 winstorm_test_support::lab!(
     Plugins::new(&[

@@ -1,19 +1,16 @@
 //! Golden bytes of every name service and replication message, written by hand from the layouts in
 //! RFC 1002 4.2 and MS-WINSRA 2.2.
 
-pub(crate) mod browser;
-pub(crate) mod cluster;
 pub(crate) mod samples;
-mod sessions;
 
-use crate::support::bytes_from;
-use crate::support::files::contents;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
 use winstorm_netbios::wire::replication::{
     FrameError, FrameReader, Message, PACKET_LEN_MAX, ReplicaAddresses, ReplicaMember,
     ReplicaRecord, ReplicationError,
 };
+use winstorm_test_support::files::contents;
+use winstorm_test_support::{bytes_from, golden};
 use winstorm_wire::name_service::{Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode};
 use winstorm_wire::{NetbiosName, ScopeId, name_service};
 
@@ -37,7 +34,7 @@ fn name_service_bytes(file: &str) -> Vec<u8> {
 #[test]
 fn name_service_messages_are_the_golden_bytes() {
     for (file, bytes) in samples::name_service() {
-        let golden = samples::golden(file);
+        let golden = golden::read(file);
         assert_eq!(bytes, golden, "{file}");
         let packet = NamePacket::decode(&golden).unwrap_or_else(|e| panic!("{file}: {e}"));
         assert_eq!(encoded(&packet), golden, "{file}");
@@ -53,7 +50,7 @@ fn name_service_messages_are_the_golden_bytes() {
 #[test]
 fn replication_messages_are_the_golden_bytes() {
     for (file, message) in samples::replication() {
-        let golden = samples::golden(file);
+        let golden = golden::read(file);
         assert_eq!(encoded_message(&message), golden, "{file}");
         assert_eq!(Message::decode(&golden).as_ref(), Ok(&message), "{file}");
         assert!(message.is_wins(), "{file}");
@@ -68,7 +65,7 @@ fn every_golden_file_is_used() {
         .chain(samples::replication().into_iter().map(|(file, _)| file))
         .map(|file| format!("{file}.hex"))
         .collect();
-    let mut there = contents(&samples::folder());
+    let mut there = contents(&golden::folder());
     there.retain(|file, _| file.ends_with(".hex") && !file.contains('/'));
     assert_eq!(known, there.into_keys().collect());
 }
@@ -111,7 +108,7 @@ fn flags_words_and_frame_sizes_are_those_on_the_wire() {
 
 #[test]
 fn a_decoded_registration_says_what_was_written() {
-    let bytes = samples::golden("group_registration_request");
+    let bytes = golden::read("group_registration_request");
     let packet = NamePacket::decode(&bytes).expect("a good packet");
     assert_eq!(packet.id, 0x1234);
     assert_eq!(packet.opcode(), Opcode::Registration);
@@ -127,7 +124,7 @@ fn a_decoded_registration_says_what_was_written() {
 
 #[test]
 fn a_decoded_group_answer_has_its_25_addresses_in_order() {
-    let bytes = samples::golden("positive_query_response_group");
+    let bytes = golden::read("positive_query_response_group");
     let packet = NamePacket::decode(&bytes).expect("a good packet");
     assert_eq!(packet.flags.rcode(), Rcode::Ok);
     let record = packet.answer.expect("an answer");
@@ -137,7 +134,7 @@ fn a_decoded_group_answer_has_its_25_addresses_in_order() {
 
 #[test]
 fn a_decoded_node_status_has_names_and_statistics() {
-    let bytes = samples::golden("node_status_response");
+    let bytes = golden::read("node_status_response");
     let packet = NamePacket::decode(&bytes).expect("a good packet");
     let status = packet.answer.expect("an answer").node_status().expect("a node status");
     let names: Vec<String> =
@@ -148,17 +145,17 @@ fn a_decoded_node_status_has_names_and_statistics() {
 
 /// Returns a registration whose question contains the given encoded name.
 fn registration_with_name(encoded: &[u8]) -> Vec<u8> {
-    let golden = samples::golden("registration_request");
+    let golden = golden::read("registration_request");
     [&golden[..12], encoded, &golden[46..]].concat()
 }
 
 fn letters() -> Vec<u8> {
-    samples::golden("registration_request")[12..45].to_vec()
+    golden::read("registration_request")[12..45].to_vec()
 }
 
 #[test]
 fn a_name_given_in_full_stays_in_full() {
-    let golden = samples::golden("registration_request");
+    let golden = golden::read("registration_request");
     let full = [&golden[..50], &golden[12..46], &golden[52..]].concat();
     let packet = NamePacket::decode(&full).expect("a good packet");
     assert!(packet.additional.as_ref().is_some_and(|record| record.name.is_some()));
@@ -168,7 +165,7 @@ fn a_name_given_in_full_stays_in_full() {
 // rule: repl-wire/raise-version
 #[test]
 fn trailing_bytes_reserved_bits_and_unknown_codes_are_kept() {
-    let mut bytes = samples::golden("positive_query_response");
+    let mut bytes = golden::read("positive_query_response");
     bytes[2..4].copy_from_slice(&0xE26F_u16.to_be_bytes());
     bytes.extend_from_slice(b"\x00trailing");
     let packet = NamePacket::decode(&bytes).expect("a good packet");
@@ -219,7 +216,7 @@ fn bad_names_are_rejected_with_their_offset() {
 
 #[test]
 fn more_records_than_any_message_has_are_refused() {
-    let mut bytes = samples::golden("registration_request");
+    let mut bytes = golden::read("registration_request");
     bytes[7] = 2;
     let error = NamePacket::decode(&bytes).expect_err("two answers").to_string();
     assert_eq!(
@@ -293,7 +290,7 @@ fn packet_lengths_are_those_of_the_specification() {
         ("winsrepl_notification_9", 24 + 24 * 2),
     ];
     for (file, len) in expected {
-        let golden = samples::golden(file);
+        let golden = golden::read(file);
         assert_eq!(golden[..4], u32::to_be_bytes(len), "{file}");
         assert_eq!(golden.len(), len as usize + 4, "{file}");
     }
@@ -301,7 +298,7 @@ fn packet_lengths_are_those_of_the_specification() {
 
 #[test]
 fn unusual_reserved_bytes_of_a_record_are_kept() {
-    let golden = samples::golden("winsrepl_records_response");
+    let golden = golden::read("winsrepl_records_response");
     let regular = Message::decode(&golden).expect("a good message");
     // Modify the first record's padding, reserved, group and trailer bytes, but not its name.
     for at in [45, 46, 47, 48, 50, 52, 53, 55, 68, 71] {
@@ -315,7 +312,7 @@ fn unusual_reserved_bytes_of_a_record_are_kept() {
 
 #[test]
 fn a_domain_master_name_that_was_not_exchanged_is_kept_so() {
-    let mut bytes = samples::golden("winsrepl_records_response");
+    let mut bytes = golden::read("winsrepl_records_response");
     let at = bytes.iter().position(|&b| b == 0x1B).expect("the record with suffix 1B");
     bytes.swap(at, at + 15);
     let message = Message::decode(&bytes).expect("a good message");
@@ -324,7 +321,7 @@ fn a_domain_master_name_that_was_not_exchanged_is_kept_so() {
 
 #[test]
 fn bad_replication_messages_are_refused() {
-    let golden = samples::golden("winsrepl_records_response");
+    let golden = golden::read("winsrepl_records_response");
     let error = |change: &dyn Fn(&mut Vec<u8>)| {
         let mut bytes = golden.clone();
         change(&mut bytes);

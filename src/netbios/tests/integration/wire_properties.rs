@@ -1,39 +1,22 @@
 //! Property tests of the wire formats: values round-trip through bytes, decodable bytes round-trip
 //! through values, and no input makes a decoder panic.
 
-mod browser;
-mod cluster;
-
 use crate::wire_golden::{encoded, encoded_message, samples};
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
-use std::net::Ipv4Addr;
 use winstorm_netbios::wire::replication::{
     FrameReader, Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaMember,
     ReplicaRecord, ReplicaState, ReplicationBody, Start, StopReason,
 };
+use winstorm_test_support::strategies::{address, name, scope};
 use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{
     CLASS_IN, Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, Question, Rcode,
     ResourceRecord, TYPE_NB, compose, peek,
 };
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
-
-fn name() -> impl Strategy<Value = NetbiosName> {
-    any::<[u8; 16]>().prop_map(NetbiosName::from_bytes)
-}
-
-fn scope() -> impl Strategy<Value = ScopeId> {
-    let byte = any::<u8>().prop_filter("dots part labels", |&b| b != b'.');
-    let labels = vec(vec(byte, 1..=63), 0..5);
-    labels.prop_filter_map("too long", |labels| ScopeId::new(&labels.join(&b'.')).ok())
-}
-
-fn address() -> impl Strategy<Value = Ipv4Addr> {
-    any::<u32>().prop_map(Ipv4Addr::from)
-}
 
 fn entry() -> impl Strategy<Value = NbEntry> {
     (any::<u16>(), address())

@@ -2,13 +2,12 @@
 
 mod sample;
 
-use crate::support::files::{read_file, temp_dir};
-use crate::support::runs::summary_of;
 use std::io::Write;
 use std::path::Path;
 use winstorm_base::SimDuration;
 use winstorm_report::{Folder, Style, SummaryExtras};
 use winstorm_scenario::metrics::{FaultSpan, RunResult, Series, Verdict};
+use winstorm_test_support::files::{read_file, temp_dir};
 use winstorm_test_support::sized;
 
 #[test]
@@ -47,7 +46,9 @@ fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
 #[test]
 fn no_line_of_the_summary_is_wider_than_asked_and_plain_text_has_no_control_characters() {
     for width in [60, 80, 100] {
-        let text = summary_of(&sample::failover(), width);
+        let extras = SummaryExtras { verbose: true, ..SummaryExtras::default() };
+        let text =
+            winstorm_report::text(&sample::failover(), &extras, Style { colour: false, width });
         // Commands are exempt, because a wrapped command cannot be pasted.
         for line in text.lines().filter(|line| !line.starts_with("rerun")) {
             assert!(line.chars().count() <= width, "{width}: {line}");

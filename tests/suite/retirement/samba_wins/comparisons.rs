@@ -2,9 +2,8 @@
 //! of live Samba 4.17. Run with `--nocapture` to print the simulated values.
 
 use super::{ServerProbe, claim, partners, probe_at};
-use crate::lab;
+use crate::lab::{self, time_at};
 use crate::support::assert_no_problems;
-use crate::support::runs::time_at;
 use Live::{At, By, Never};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::wins::RecordState::{Released, Tombstone};

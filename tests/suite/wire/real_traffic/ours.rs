@@ -2,17 +2,17 @@
 
 use super::habits::{ELECTION, Habits, PERIODS, REGISTRATION, RELEASE};
 use super::{NoteCounts, captures, check, habits, packets_of};
-use crate::scenario_captures::{by_interface, dissect, tshark};
 use crate::support::assert_contains;
 use crate::support::files::{arg, temp_dir};
 use crate::support::program::{CommandExt, winstorm};
+use crate::wire::scenario_captures::{by_interface, dissect, tshark};
 use std::path::{Path, PathBuf};
 use winstorm_base::EnumNames;
 use winstorm_browser::wire::browse::FrameKind;
 
 /// Runs a scenario from this directory and returns the path of its capture.
 fn capture_of(scenario: &str, overrides: &[String], folder: &Path) -> PathBuf {
-    let file = format!("tests/suite/real_traffic/{scenario}.toml");
+    let file = format!("tests/suite/wire/real_traffic/{scenario}.toml");
     winstorm(&["run", &file, "--pcap", "--out", arg(folder)])
         .args(overrides)
         .finish()

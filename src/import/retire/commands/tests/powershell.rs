@@ -1,9 +1,9 @@
 //! Runs every PowerShell command of a checklist against the stand-ins in `stand_ins.ps1`.
 
-use crate::retire::commands::dhcp::{DhcpOption, Edit, Place, Value};
-use crate::retire::commands::{Script, Shell, dhcp, dns, hosts};
 use crate::facts::{Origin, OriginLevel};
 use crate::retire::changes::{GLOBAL_NAMES, RecordData};
+use crate::retire::commands::dhcp::{DhcpOption, Edit, Place, Value};
+use crate::retire::commands::{Script, Shell, dhcp, dns, hosts};
 use crate::retire::site::Host;
 use std::io::Write;
 use std::net::Ipv4Addr;

@@ -1,13 +1,11 @@
-//! Sample messages of every kind, shared by the wire format tests and the capture tests.
+//! Sample messages of every kind, shared by the golden tests and the property tests.
 
-use crate::support::bytes_from;
-use crate::support::files::read_file;
 use std::net::Ipv4Addr;
-use std::path::{Path, PathBuf};
 use winstorm_netbios::wire::replication::{
     Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord,
     ReplicaState, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
 };
+use winstorm_test_support::bytes_from;
 use winstorm_wire::name_service::compose::{Claim, Responder};
 use winstorm_wire::name_service::{
     Flags, NameFlags, NbEntry, NbFlags, NodeStatistics, NodeStatusName, NodeType, Rcode, compose,
@@ -18,28 +16,6 @@ const ID: u16 = 0x1234;
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 1, 0, 7);
 /// The time to live in the samples, in seconds.
 const TTL: u32 = 300_000;
-
-/// Returns the directory of the golden files.
-pub(crate) fn folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/suite/wire_golden")
-}
-
-/// Reads a golden file, which consists of hexadecimal digits, whitespace and `#` comments.
-pub(crate) fn golden(file: &str) -> Vec<u8> {
-    parse_hex(&read_file(folder().join(file).with_extension("hex")))
-}
-
-/// Parses text in the format of the golden files.
-pub(crate) fn parse_hex(text: &str) -> Vec<u8> {
-    let digits: Vec<u8> = text
-        .lines()
-        .flat_map(|line| line.split('#').next().unwrap_or("").chars())
-        .filter(|c| !c.is_whitespace())
-        .map(|c| c.to_digit(16).unwrap_or_else(|| panic!("{text}: `{c}` is no digit")) as u8)
-        .collect();
-    assert!(digits.len().is_multiple_of(2), "{text}: half a byte");
-    digits.chunks_exact(2).map(|pair| pair[0] << 4 | pair[1]).collect()
-}
 
 fn name(text: &str) -> NetbiosName {
     text.parse().expect("a good name")

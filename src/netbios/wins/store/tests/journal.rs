@@ -2,8 +2,8 @@
 //! files stay unchanged.
 
 use super::{Memory, put, record, reserve};
-use crate::wins::store::*;
 use crate::wins::NameRecord;
+use crate::wins::store::*;
 use winstorm_base::RngFactory;
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 9);

@@ -2,11 +2,11 @@
 //! intact records are recovered.
 
 use super::journal::{StoreFiles, options, records};
+use super::{Memory, loaded_server, put, record};
+use crate::wins::NameRecord;
 use crate::wins::store::pages::{Pages, Widths, leaf};
 use crate::wins::store::tables::unseal;
-use super::{Memory, loaded_server, put, record};
 use crate::wins::store::*;
-use crate::wins::NameRecord;
 use winstorm_base::{RngFactory, RngStream, SortedMap, SortedSet};
 
 const RECORDS: u32 = 2000;

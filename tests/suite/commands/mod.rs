@@ -1,0 +1,16 @@
+//! Tests of the command line as a user or a script sees it.
+
+mod cli;
+mod command_names;
+mod file_safety;
+mod main_jobs;
+mod old_metric_names;
+mod printed_commands;
+mod show;
+mod starter;
+mod stopping;
+mod stored_runs;
+mod test_runner;
+mod traces;
+mod untrusted_files;
+mod windows;

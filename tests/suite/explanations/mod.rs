@@ -1,0 +1,12 @@
+//! Tests of `why`, `diff` and `when`, and of the causes that they report.
+
+mod causes;
+mod diagnosis;
+mod dns_dhcp_causes;
+mod failure_data;
+mod kb_causes;
+mod measured_models;
+mod name_causes;
+mod plain_statements;
+mod role_causes;
+mod same_cause;

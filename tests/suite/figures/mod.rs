@@ -1,0 +1,17 @@
+//! Tests of metrics, expectations and verdicts.
+
+mod can_fail;
+mod closed_form;
+mod cluster_losses;
+mod expectations;
+mod headline_figures;
+mod idle_hosts;
+mod impact;
+mod interruptions;
+mod invariants;
+mod lookup_rules;
+mod metric_rules;
+mod metrics;
+mod unfinished_intervals;
+mod verdicts;
+mod wins_figures;

@@ -1,0 +1,13 @@
+//! Tests of `winstorm import` and `winstorm net audit` that need the program. The importers
+//! themselves are tested in `src/import/tests/integration`.
+
+mod anonymous;
+mod audit;
+mod captures;
+mod command;
+mod evidence;
+mod folders;
+mod formats;
+mod messy_files;
+mod packaged;
+mod windows;

@@ -1,0 +1,9 @@
+//! Tests of the summaries, charts and tables of real runs.
+
+mod caveats;
+pub(crate) mod cluster_reports;
+mod diagrams;
+mod misleading_results;
+mod run_reporting;
+mod summaries;
+pub(crate) mod tables;

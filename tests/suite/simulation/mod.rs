@@ -1,0 +1,21 @@
+//! Tests of faults, steps and workloads across protocols, and of the determinism and cost of runs.
+
+mod clock_drift;
+mod determinism;
+mod failure_domains;
+mod fault_effects;
+mod fault_targets;
+#[cfg(target_os = "linux")]
+mod growth;
+mod host_changes;
+mod isolation;
+mod network_names;
+mod packet_costs;
+mod random_scenarios;
+mod registries;
+mod restore;
+mod scale;
+mod shuffle;
+mod timer_phases;
+mod triggers;
+mod workloads_and_steps;
