@@ -12,14 +12,14 @@ use winstorm_scenario::{Plan, Plugins, load};
 /// A shipped scenario that must be rejected; `scenario_files.rs` checks the diagnostics.
 pub const REFUSED: &str = "scenarios/cluster/nt40-refuses-wins.toml";
 
-/// The directory of shrunk counterexamples, some of which must fail; `tests/suite/repository/regressions.rs`
-/// runs them.
+/// The directory of shrunk counterexamples, some of which must fail;
+/// `tests/suite/repository/regressions.rs` runs them.
 pub const REGRESSIONS: &str = "scenarios/regressions";
 /// The folder of the scenarios that need external programs, and have no pinned digests.
 pub const PROGRAMS: &str = "scenarios/programs";
 
-/// A scenario too large for an unoptimized build even to load. `tests/suite/simulation/scale.rs` runs it
-/// scaled down, and CI at full size.
+/// A scenario too large for an unoptimized build even to load. `tests/suite/simulation/scale.rs`
+/// runs it scaled down, and CI at full size.
 pub const MILLION: &str = "scenarios/storms/million.toml";
 
 /// Returns the shipped scenarios, sorted, except the regressions and `MILLION`. The paths are

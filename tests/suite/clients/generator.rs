@@ -1,7 +1,8 @@
 //! Generates the scenarios of the check, together with what an outside observer knows about them.
 //!
-//! The generator of `tests/suite/simulation/random_scenarios` yields only text. The probes also need to know
-//! the addresses, the names and the servers of each host, and which faults disturb their packets.
+//! The generator of `tests/suite/simulation/random_scenarios` yields only text. The probes also
+//! need to know the addresses, the names and the servers of each host, and which faults disturb
+//! their packets.
 
 use super::faults::{self, Fault};
 use std::net::Ipv4Addr;
