@@ -206,5 +206,4 @@ fn decode_mapping(bytes: &[u8]) -> Option<StaticMapping> {
 }
 
 #[cfg(test)]
-#[path = "input_tests.rs"]
 mod tests;

@@ -1,9 +1,9 @@
 //! Tests that the commands of whole checklists can be applied as they are printed.
 
-use crate::formats::imported;
 use crate::support::assert_contains;
 use crate::support::files::{arg, temp_dir, temp_file};
 use crate::support::program::expect_code;
+use crate::support::program::imported;
 use serde_json::Value;
 use std::fs::File;
 use std::process::Command;
@@ -127,7 +127,7 @@ pub(super) fn run_with_state(commands: &str) -> String {
     let (_folder, input) = temp_file("commands.ps1", commands);
     let output = Command::new("pwsh")
         .args(["-NoProfile", "-NonInteractive", "-File"])
-        .args(["src/import/retire/commands/stand_ins.ps1", "-KeepState"])
+        .args(["src/import/retire/commands/tests/stand_ins.ps1", "-KeepState"])
         .stdin(File::open(input).unwrap())
         .output()
         .expect("pwsh is installed");

@@ -1,0 +1,103 @@
+//! The steps and faults whose harm the repairs do not undo.
+//!
+//! An exemption applies only if the failure disappears when the exempt entries are removed. Except
+//! for the invariants that it names, it never excuses a violated invariant or a panic.
+
+use super::network::{Demand, Family};
+
+pub(crate) struct Exemption {
+    pub keywords: &'static [&'static str],
+    families: &'static [Family],
+    pub invariants: &'static [&'static str],
+    pub demands: Demands,
+    pub reason: &'static str,
+}
+
+/// The demands that an exemption allows to fail.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) enum Demands {
+    All,
+    Only(Demand),
+    /// Those that fail because of this NetBIOS name.
+    About(&'static str),
+}
+
+const CLUSTERS: &[Family] = &[Family::Disk, Family::Majority];
+
+const ALL: &[Exemption] = &[
+    Exemption {
+        keywords: &["delete_file", "damage_file", "replace_disk", "set_signature"],
+        families: CLUSTERS,
+        invariants: &[
+            "nothing-committed-lost",
+            "nothing-left-behind",
+            "nothing-comes-from-nothing",
+            "one-holder",
+            "newest-is-restored",
+            "saved-is-restored",
+            "restored-was-saved",
+        ],
+        demands: Demands::All,
+        reason: "a step destroyed a file or disk that only a backup brings back",
+    },
+    Exemption {
+        keywords: &["change_password"],
+        families: &[Family::Disk],
+        invariants: &[],
+        demands: Demands::All,
+        reason: "before Server 2003, a new password keeps restarted nodes out (Q317232)",
+    },
+    Exemption {
+        keywords: &["netbios_off", "set_wins_servers", "set_partners", "set_dhcp_options"],
+        families: &[Family::Names],
+        invariants: &[],
+        demands: Demands::All,
+        reason: "a step left hosts with settings that cannot work",
+    },
+    Exemption {
+        keywords: &["add_static", "put_record", "claim", "delete_record", "delete_owner"],
+        families: &[Family::Names],
+        invariants: &[],
+        demands: Demands::All,
+        reason: "a step forged a record, or deleted it on one server only",
+    },
+    Exemption {
+        keywords: &["corrupt_message"],
+        families: &[Family::Names],
+        // One flipped bit turns a WACK (opcode 7) into a positive registration response (15).
+        invariants: &["granted-only"],
+        demands: Demands::All,
+        reason: "NetBIOS, WINS, DHCP and DNS messages have no checksum of their own",
+    },
+    Exemption {
+        keywords: &["promote", "demote"],
+        families: &[Family::Names],
+        invariants: &[],
+        demands: Demands::All,
+        reason: "a promotion during an outage left two primary domain controllers",
+    },
+    Exemption {
+        keywords: &["restore", "wipe"],
+        families: &[Family::Names],
+        invariants: &[],
+        demands: Demands::Only(Demand::DatabasesEqual),
+        reason: "a WINS server lost records or version IDs that its partners still have",
+    },
+    Exemption {
+        keywords: &["roam"],
+        families: &[Family::Names],
+        invariants: &[],
+        demands: Demands::About("CORP<1C>"),
+        reason: "the removal of a controller's old address is not replicated (version/same/member-removed)",
+    },
+];
+
+pub(crate) fn of(family: Family) -> impl Iterator<Item = &'static Exemption> {
+    ALL.iter().filter(move |exemption| exemption.families.contains(&family))
+}
+
+/// Returns `true` if `keyword` has an exemption for all demands.
+pub(crate) fn exist_for(keyword: &str, family: Family) -> bool {
+    of(family)
+        .any(|exemption| exemption.demands == Demands::All && exemption.keywords.contains(&keyword))
+}

@@ -1,0 +1,10 @@
+//! Tests that predictions about retiring WINS are right for real files, or say that they may not be.
+
+mod checklist;
+mod commands;
+mod linux_checklist;
+mod origins;
+mod partner_checklist;
+mod samba_wins;
+mod uncertainty;
+mod verification;
