@@ -29,6 +29,14 @@ fn read_file(name: &str) -> Result<String, String> {
 }
 
 #[test]
+fn a_malformed_group_mask_is_refused() {
+    let text = "title = 't'\nduration = '1h'\nsubnet.a = '10.1.0.0/24'\n\
+                host.b = { on = 'a', wins.special_group_masks = ['41'] }";
+    let errors = load(&winstorm::plugins(), "a.toml", text, &[], &read_file).unwrap_err();
+    assert!(errors.to_string().contains("`41` is not a group mask"), "{errors}");
+}
+
+#[test]
 fn a_list_of_hosts_is_told_to_name_them() {
     let text = "title = 't'\nduration = '1h'\nsubnet.a = '10.1.0.0/24'\n[[host]]\non = 'a'";
     let errors = load(&winstorm::plugins(), "a.toml", text, &[], &read_file).unwrap_err();

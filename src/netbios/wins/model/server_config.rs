@@ -11,6 +11,7 @@ use super::plan::{
 use super::registry::{registry_limit, wins_from_registry};
 use super::samba::{refuse_nmbd, samba_server, without_windows_keys};
 use crate::nameserver::model::scenario::NetbiosKeys;
+use crate::wins::GroupMask;
 use crate::wins::{
     MEMBERS_MAX, PullPartner, PushPartner, StaticMapping, StaticType, UPDATE_COUNT, WinsProfile,
     WinsVersion, lmhosts_warnings, parse_lmhosts,
@@ -231,6 +232,7 @@ pub fn read_wins_server(
         let message = "a clustered WINS server needs a database file that its nodes can share";
         builder.out.refuse(keys.store.span(), message, "remove `store`");
     }
+    check_group_masks(builder, &keys);
     keys.parameters.apply(&mut wins.plain_profile);
     wins.changed.extend(keys.parameters.apply(&mut wins.profile));
     if keys.persona_non_grata.is_present() {
@@ -260,6 +262,19 @@ pub fn read_wins_server(
     for node in keys.lmhosts {
         if let Some(file) = read_lmhosts(builder, node) {
             wins.static_files.push(file);
+        }
+    }
+}
+
+/// Reports malformed masks, which the checker takes for ordinary text.
+fn check_group_masks(builder: &mut PlanBuilder<'_>, keys: &ServerKeys<'_>) {
+    let Some(masks) = keys.parameters.entry(WinsProfile::SPECIAL_GROUP_MASKS) else { return };
+    for item in masks.node.items() {
+        if let Some(text) = item.text()
+            && GroupMask::parse(text).is_none()
+        {
+            let message = format!("`{text}` is not a group mask");
+            builder.out.refuse_literal(item.span, message, "write 32 hexadecimal digits");
         }
     }
 }
