@@ -12,6 +12,7 @@ use winstorm_dhcp::model::{DhcpSoftware, OriginKeys};
 use winstorm_dns::model::plan::DnsPlanExt;
 use winstorm_dns::{DnsName, DnsSoftware, ResolverConfig, Zone, ZoneData};
 use winstorm_language::document::Item;
+use winstorm_language::document::Table;
 use winstorm_language::expand::{expand, matches};
 use winstorm_language::tables::ImpactKeys;
 use winstorm_language::tables::ScenarioKeys;
@@ -442,11 +443,19 @@ fn is_p_node(node_type: Option<&str>) -> bool {
 fn scopes_of(plan: &Plan, host: HostId) -> Vec<Scope> {
     let id = plan.name_of(host);
     let mut scopes = Vec::new();
-    if plan.hosts[host.index()].obtains_address {
+    if plan.hosts[host.index()].obtains_address
+        || plan.source.get(&host_path(id, SERVER_KEY)).is_none()
+    {
         return scopes;
     }
-    let Some(server) = plan.source.get(&host_path(id, SERVER_KEY)) else { return scopes };
-    let server = ServerKeys::read(server.keys());
+    // The host may set some of the keys itself, and inherit others from a template.
+    let mut merged = Table::default();
+    for key in ServerKeys::KEYS {
+        if let Some(item) = plan.source.get(&host_path(id, &server_key(key.name))) {
+            merged.or_insert(key.name, item.span, item.value.clone());
+        }
+    }
+    let server = ServerKeys::read(&merged);
     for (number, item) in (1..).zip(server.scopes) {
         let scope = ScopeKeys::read(item.keys());
         let name = scope.subnet.and_then(Item::text);

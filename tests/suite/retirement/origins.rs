@@ -307,3 +307,27 @@ fn a_dhcp_server_that_is_not_windows_gets_no_powershell_for_its_other_services()
     let (_folder, scenario) = imported(&[arg(&file), "tests/exports/zone.dns"]);
     assert_contains(&read_file(scenario), &["[host.dhcp-1.dns_server]\nsoftware = \"other\""]);
 }
+
+#[test]
+fn a_server_inherits_its_scopes_from_a_template() {
+    let scenario = r#"
+        title = "site"
+        duration = "1d"
+        subnet.office = "10.1.0.0/24"
+        host.wins = { on = "office", wins = true }
+        host.pc = { on = "office", dhcp = true }
+        host.dhcp-1.dhcp_server.software = "windows"
+        step = [{ at = "12:00", stop_wins = "wins" }]
+        impact.since = "12:00"
+        [host."dhcp-{1..1}"]
+        on = "office"
+        profile = "w2019"
+        dhcp_server.wins = ["wins"]
+        dhcp_server.scopes = [{ subnet = "office", range = "10.1.0.100..10.1.0.199" }]
+        [workload.users]
+        estimated = true
+        lookups = { hosts = "pc", names = ["dhcp-1"], every = "1h" }
+    "#;
+    let commands = Steps::of(scenario, &[]).lines("option 44", "commands");
+    assert_contains(&commands, &["Remove-DhcpServerv4OptionValue"]);
+}
