@@ -74,7 +74,7 @@ pub(super) fn ensure_output_apart_from(
         return if option == "--share" {
             Ok(())
         } else {
-            super::stored::StoredInputs::ensure_unedited(out)
+            super::simulate::stored::StoredInputs::ensure_unedited(out)
         };
     };
     let (out, file) = (out.display(), file.display());

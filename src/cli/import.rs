@@ -2,9 +2,9 @@
 
 use super::exit::{Exit, cannot_write, print, print_data, report_invalid_input};
 use super::files::{PathArgument, ensure_distinct};
-use super::pull::PartnerArguments;
-use super::request::report_request_error;
-use super::traffic;
+use super::net::pull::PartnerArguments;
+use super::net::request::report_request_error;
+use super::net::traffic;
 use clap::Args;
 use std::fs::File;
 use std::io::Read;

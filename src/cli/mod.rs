@@ -18,55 +18,18 @@ macro_rules! usage_error {
     ($($text:tt)*) => { $crate::cli::exit::report_invalid_input(format_args!("error: {}", format_args!($($text)*))) };
 }
 
-#[cfg_attr(windows, path = "admin_unsupported.rs")]
-mod admin;
-mod audit;
-mod browse;
-mod capture;
-mod check;
-mod compare;
-mod diff;
+mod diagnose;
 mod exit;
-mod failure_selection;
 mod files;
-mod generate;
-mod help;
 mod import;
-mod junit;
-mod memory;
-mod metrics;
 mod net;
-mod new;
-mod onset;
 mod output;
-mod pull;
-mod query;
-mod register;
-mod release;
+mod reference;
 mod renamed;
-mod replay;
-mod request;
 mod retire;
-mod run;
-mod run_selection;
-mod schema;
-mod search;
-#[cfg_attr(windows, path = "serve_unsupported.rs")]
-mod serve;
-#[cfg(unix)]
-mod serve_config;
-mod share;
-mod show;
-mod shrink;
+mod server;
 mod signals;
-mod status;
-mod stored;
-mod suite;
-mod sweep;
-mod trace;
-mod traffic;
-mod view;
-mod why;
+mod simulate;
 mod wildcards;
 
 use clap::{Arg, ArgAction, CommandFactory, FromArgMatches, Parser, Subcommand};
@@ -107,29 +70,29 @@ struct Arguments {
     command: Command,
 }
 
-// `help::GROUPS` arranges the visible commands for `--help`.
+// `reference::help::GROUPS` arranges the visible commands for `--help`.
 #[derive(Subcommand, Debug)]
 enum Command {
     /// Create a scenario from a template or a shipped example.
-    New(new::NewArguments),
+    New(simulate::new::NewArguments),
     /// Check scenario files for errors, or list what they contain.
-    Check(check::CheckArguments),
+    Check(simulate::check::CheckArguments),
     /// Run scenarios, check their expectations and report their metrics.
-    Run(run::RunArguments),
+    Run(simulate::run::RunArguments),
     /// Run a scenario with many seeds and settings, and chart how the results vary.
-    Sweep(sweep::SweepArguments),
+    Sweep(simulate::sweep::SweepArguments),
     /// Try one added fault after another, to find bugs and single points of failure.
-    Search(search::SearchArguments),
+    Search(simulate::search::SearchArguments),
     /// Show how new results differ from a baseline, or merge the parts of a sweep.
-    Compare(compare::CompareArguments),
+    Compare(simulate::compare::CompareArguments),
     /// Show a run in a web browser, add faults with a click, and see what changes.
-    View(view::ViewArguments),
+    View(simulate::view::ViewArguments),
     /// Explain why a run failed, or why a metric has its value.
-    Why(why::WhyArguments),
+    Why(diagnose::why::WhyArguments),
     /// Show the state of hosts at a given time, or the history of one name.
-    Show(show::ShowArguments),
+    Show(diagnose::show::ShowArguments),
     /// Reduce a failing run to a small scenario that reproduces the failure.
-    Shrink(shrink::ShrinkArguments),
+    Shrink(diagnose::shrink::ShrinkArguments),
     /// Build a scenario from a network's WINS servers, captures and exported files.
     Import(import::ImportArguments),
     /// Show what retiring WINS or NetBIOS breaks, and write a checklist that fixes it.
@@ -138,20 +101,20 @@ enum Command {
     #[command(subcommand)]
     Net(net::NetCommand),
     /// Run a WINS server on a real network (Linux only).
-    Serve(serve::ServeArguments),
+    Serve(server::serve::ServeArguments),
     /// Inspect and change a running WINS server (Linux only), or replay a recording.
-    Admin(admin::AdminArguments),
+    Admin(server::admin::AdminArguments),
     /// Explain a command, or find scenario keys, faults, steps and metrics by a word.
-    Help(help::HelpArguments),
+    Help(reference::help::HelpArguments),
     /// Print the JSON schema of scenario files, for editors.
     #[command(hide = true)]
     Schema,
     /// Print a script that completes commands and options in a shell.
     #[command(hide = true)]
-    Completions(generate::CompletionsArguments),
+    Completions(reference::generate::CompletionsArguments),
     /// Write manual pages for all commands to a folder.
     #[command(hide = true)]
-    Manpages(generate::ManpagesArguments),
+    Manpages(reference::generate::ManpagesArguments),
 }
 
 /// Runs the program with third-party plugins after the built-in ones, and returns its exit code.
@@ -175,7 +138,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Ok(words) => words,
         Err(exit) => return exit.into(),
     };
-    let matches = match help::grouped(Arguments::command()).try_get_matches_from(words) {
+    let matches = match reference::help::grouped(Arguments::command()).try_get_matches_from(words) {
         Ok(matches) => matches,
         Err(error) => {
             // clap also reports `--help` and `--version` as errors, but they exit successfully.
@@ -198,32 +161,36 @@ pub fn main(plugins: &Plugins) -> ExitCode {
     // Inspecting a scenario starts no program, so users can do it before they trust the file.
     let only_inspects = matches!(
         arguments.command,
-        Command::Check(check::CheckArguments { each_entry: false, .. })
+        Command::Check(simulate::check::CheckArguments { each_entry: false, .. })
     );
     let plugins =
         &if is_allowed || only_inspects { plugins.allowing_programs() } else { plugins.clone() };
     let exit = match arguments.command {
-        Command::New(arguments) => new::main(plugins, &arguments),
-        Command::Run(arguments) => suite::main(plugins, &arguments),
-        Command::View(arguments) => view::main(plugins, &arguments),
-        Command::Sweep(arguments) => sweep::main(plugins, &arguments),
-        Command::Search(arguments) => search::main(plugins, arguments),
-        Command::Compare(arguments) => compare::main(plugins, &arguments),
-        Command::Why(arguments) => why::main(plugins, &arguments),
-        Command::Show(arguments) => show::main(plugins, &arguments),
-        Command::Shrink(arguments) => shrink::main(plugins, &arguments),
-        Command::Check(arguments) => check::main(plugins, &arguments),
-        Command::Help(arguments) => help::main(plugins, Arguments::command(), &arguments),
+        Command::New(arguments) => simulate::new::main(plugins, &arguments),
+        Command::Run(arguments) => simulate::suite::main(plugins, &arguments),
+        Command::View(arguments) => simulate::view::main(plugins, &arguments),
+        Command::Sweep(arguments) => simulate::sweep::main(plugins, &arguments),
+        Command::Search(arguments) => simulate::search::main(plugins, arguments),
+        Command::Compare(arguments) => simulate::compare::main(plugins, &arguments),
+        Command::Why(arguments) => diagnose::why::main(plugins, &arguments),
+        Command::Show(arguments) => diagnose::show::main(plugins, &arguments),
+        Command::Shrink(arguments) => diagnose::shrink::main(plugins, &arguments),
+        Command::Check(arguments) => simulate::check::main(plugins, &arguments),
+        Command::Help(arguments) => {
+            reference::help::main(plugins, Arguments::command(), &arguments)
+        }
         Command::Net(command) => net::main(&command),
         Command::Import(arguments) => import::main(plugins, &arguments),
         Command::Retire(arguments) => retire::main(plugins, &arguments),
-        Command::Serve(arguments) => serve::main(&arguments),
-        Command::Admin(arguments) => admin::main(&arguments),
-        Command::Schema => schema::main(plugins),
+        Command::Serve(arguments) => server::serve::main(&arguments),
+        Command::Admin(arguments) => server::admin::main(&arguments),
+        Command::Schema => reference::schema::main(plugins),
         Command::Completions(arguments) => {
-            generate::completions(Arguments::command(), &program_name(), &arguments)
+            reference::generate::completions(Arguments::command(), &program_name(), &arguments)
         }
-        Command::Manpages(arguments) => generate::manpages(Arguments::command(), &arguments),
+        Command::Manpages(arguments) => {
+            reference::generate::manpages(Arguments::command(), &arguments)
+        }
     };
     exit.unwrap_or_else(|early| early).into()
 }

@@ -5,9 +5,9 @@ use super::exit::{
     report_fatal, report_invalid_input, style,
 };
 use super::files::ensure_output_apart_from;
-use super::memory::ensure_fits;
 use super::output::SummaryFormat;
 use super::signals::Signals;
+use super::simulate::memory::ensure_fits;
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

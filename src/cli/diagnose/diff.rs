@@ -1,0 +1,76 @@
+//! `winstorm why --diff`: shows where a failing run diverges from the nearest passing run.
+
+use super::failure_selection::FailedRun;
+use crate::cli::exit::{Exit, print_json, print_styled, report_invalid_input, style};
+use crate::cli::output::SummaryFormat;
+use crate::cli::simulate::run_selection::seed_override;
+use clap::Args;
+use winstorm_base::figures::pluralize;
+use winstorm_report::{diff_json, diff_text, failure_command};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::{ComparisonRun, NoPassingRun};
+
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Options of --diff")]
+pub(crate) struct DiffArguments {
+    /// Compare with the run of this seed, instead of searching for the closest passing run.
+    #[arg(long, value_name = "M", requires = "diff")]
+    with: Option<u64>,
+    /// Compare with the same seed and this changed setting, such as
+    /// `host.spoke.wins.pull_interval=10min`. Can be repeated.
+    #[arg(long, value_name = "PATH=VALUE", conflicts_with = "with", requires = "diff")]
+    with_set: Vec<String>,
+}
+
+pub(crate) fn main(
+    failed: &FailedRun,
+    arguments: &DiffArguments,
+    format: SummaryFormat,
+    verbose: bool,
+) -> Result<Exit, Exit> {
+    let other = match arguments.with {
+        Some(seed) if seed == failed.result.seed => {
+            return Err(usage_error!(
+                "--with {seed}: this is the seed of the failing run; choose another seed"
+            ));
+        }
+        Some(seed) => ComparisonRun::Seed(seed),
+        None if !arguments.with_set.is_empty() => {
+            if let Some(set) = seed_override(&arguments.with_set) {
+                return Err(usage_error!("--with-set {set}: use --with to compare two seeds"));
+            }
+            let other =
+                failed.plan.with_overrides(&arguments.with_set).map_err(report_invalid_input)?;
+            crate::cli::simulate::memory::ensure_fits(other.memory())?;
+            let title = failed.failure.title();
+            let has_it = |plan: &Plan| plan.expects.iter().any(|it| it.title() == title);
+            if has_it(&failed.plan) && !has_it(&other) {
+                return Err(usage_error!("--with-set removes the failed expectation `{title}`"));
+            }
+            ComparisonRun::WithSettings(arguments.with_set.clone())
+        }
+        None => failed.diagnose(|diagnosis| diagnosis.nearest())?.map_err(
+            |NoPassingRun { faults, steps, seeds }| {
+                let removed =
+                    [(faults, "fault"), (steps, "step")].into_iter().filter(|it| it.0 > 0);
+                let removed = String::from_iter(removed.map(|(runs, what)| {
+                    format!(", and {} with one {what} removed", pluralize(runs as u64, "run"))
+                }));
+                noteln!("found no passing run after trying {seeds} other seeds{removed}");
+                let why = failure_command("why", &failed.result, &failed.failure);
+                noteln!(
+                    "the failure does not seem to depend on the seed; to see its cause:  {why}"
+                );
+                Exit::Failed
+            },
+        )?,
+    };
+    let divergence = failed.diagnose(|diagnosis| diagnosis.diff(other))?;
+    match format {
+        SummaryFormat::Text => {
+            print_styled(&diff_text(&failed.result, &divergence, verbose, style()))?
+        }
+        SummaryFormat::Json => print_json(&diff_json(&failed.result, &divergence))?,
+    }
+    Ok(Exit::Success)
+}

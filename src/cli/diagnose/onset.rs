@@ -1,0 +1,55 @@
+//! `winstorm why --onset`: finds the time from which a failure was inevitable.
+
+use super::failure_selection::FailedRun;
+use crate::cli::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
+use crate::cli::files::open_output;
+use crate::cli::output::SummaryFormat;
+use crate::cli::simulate::memory::jobs;
+use clap::{Args, value_parser};
+use std::path::PathBuf;
+use winstorm_report::{when_files, when_json, when_text};
+
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Options of --onset")]
+pub(crate) struct OnsetArguments {
+    /// The number of evenly spaced branch times before the failure. Up to ten more are added to
+    /// narrow down the result.
+    #[arg(long, value_name = "N", requires = "onset")]
+    #[arg(default_value_t = 10, value_parser = value_parser!(u32).range(2..=1000))]
+    moments: u32,
+    /// The number of re-seeded runs from each branch time.
+    #[arg(long, value_name = "N", requires = "onset")]
+    #[arg(default_value_t = 30, value_parser = value_parser!(u32).range(2..=9999))]
+    tries: u32,
+    /// Write the failure rate by branch time to this folder, as a chart and as JSON.
+    #[arg(long, value_name = "DIR", requires = "onset")]
+    out: Option<PathBuf>,
+}
+
+pub(crate) fn main(
+    failed: &FailedRun,
+    arguments: &OnsetArguments,
+    format: SummaryFormat,
+) -> Result<Exit, Exit> {
+    let folder = open_output(arguments.out.as_deref(), &failed.plan)?;
+    let threads = jobs(failed.plan.memory(), None, arguments.tries.into())?;
+    let bar = progress_bar(1, "{wide_bar} {pos} of at most {len} branch times, {eta} remaining");
+    let progress = |done: usize, all: usize| {
+        bar.set_length(all as u64);
+        bar.set_position(done as u64);
+    };
+    let curve = failed.diagnose(|diagnosis| {
+        diagnosis.when((arguments.moments, arguments.tries), threads, progress)
+    });
+    bar.finish_and_clear();
+    let curve = curve?;
+    match format {
+        SummaryFormat::Text => print_styled(&when_text(&failed.result, &curve, style()))?,
+        SummaryFormat::Json => print_json(&when_json(&failed.result, &curve))?,
+    }
+    if let Some(folder) = folder {
+        let files = folder.replace(&when_files(&failed.result, &curve), Vec::new());
+        files.map_err(report_fatal)?.iter().for_each(|file| noteln!("written: {}", file.display()));
+    }
+    Ok(Exit::success_if(curve.step().is_some()))
+}

@@ -1,0 +1,178 @@
+//! Reads captures and recordings for `audit` and `import`.
+
+use crate::cli::exit::{Exit, progress_bar, report_fatal};
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read};
+use std::path::{Path, PathBuf};
+use winstorm_base::{SortedSet, WallTime, sorted_by_key};
+use winstorm_import::traffic::{
+    CaptureReadError, CaptureSummary, SeenRemark, SeenTraffic, TrafficDigest, capture_fingerprint,
+    capture_start, has_capture_magic,
+};
+use winstorm_serve::{Recording, ReplayVerdict, has_recording_magic, replay_tapped};
+use winstorm_wire::CodePage;
+
+/// The number of leading bytes needed to recognize a capture, which may be compressed.
+pub(crate) const MAGIC_LEN: u64 = 4096;
+/// Parts of file names that suggest captured traffic, even if the format is not supported.
+const TRAFFIC_EXTENSIONS: [&str; 11] =
+    [".pcap", ".cap", ".etl", ".erf", ".snoop", ".zip", ".gz", ".zst", ".xz", ".7z", ".cab"];
+
+/// Returns whether `start`, the first [`MAGIC_LEN`] bytes of a file, identifies a format that
+/// [`read`] accepts.
+pub(crate) fn is_traffic_file(start: &[u8]) -> bool {
+    has_capture_magic(start) || has_recording_magic(start)
+}
+
+/// Reads all files and folders as one capture, in time order, and returns a summary of the traffic.
+///
+/// Also returns the code page of the names: `page` if given, or else that of the last recording.
+///
+/// A capture that cannot be read is an error only if it is the only source. `has_other_sources`
+/// is `true` if the command has sources besides `paths`.
+pub(crate) fn read(
+    paths: &[PathBuf],
+    has_other_sources: bool,
+    page: Option<CodePage>,
+) -> Result<(SeenTraffic, CodePage), Exit> {
+    // Check all paths before the slow work begins.
+    for (at, path) in paths.iter().enumerate() {
+        path.metadata().map_err(|error| read_failure(path, &error))?;
+        if paths[..at].contains(path) {
+            return Err(usage_error!("{} is given twice", path.display()));
+        }
+    }
+    let (mut digest, mut recorded) = (TrafficDigest::default(), CodePage::DEFAULT);
+    let mut files = Vec::new();
+    for path in paths {
+        let count = files.len();
+        if !path.is_dir() {
+            files.push(path.clone());
+            continue;
+        }
+        list_captures(path, &mut files, &mut digest).map_err(|error| read_failure(path, &error))?;
+        if files.len() == count {
+            return Err(usage_error!(
+                "the folder {} has no capture in a supported format",
+                path.display()
+            ));
+        }
+    }
+    let files = in_time_order(files, &mut digest);
+    for path in &files {
+        let mut file =
+            BufReader::new(File::open(path).map_err(|error| read_failure(path, &error))?);
+        if has_recording_magic(file.fill_buf().map_err(|error| read_failure(path, &error))?) {
+            recorded = read_recording(path, &mut digest)?;
+            continue;
+        }
+        let len = path.metadata().map_or(0, |it| it.len());
+        let bar = progress_bar(len, "{wide_bar} {bytes} of {total_bytes}");
+        let read = digest.capture(&path.display().to_string(), &mut bar.wrap_read(file));
+        bar.finish_and_clear();
+        match read {
+            Ok(()) => {}
+            // The last file of a ring buffer may have been copied while it was being created.
+            Err(_) if has_other_sources || files.len() > 1 => {
+                digest.unreadable_file(&path.display().to_string())
+            }
+            Err(CaptureReadError::Io(error)) => return Err(read_failure(path, &error)),
+            Err(error) => return Err(usage_error!("{}: {error}", path.display())),
+        }
+    }
+    let (mut seen, page) = (digest.finish(), page.unwrap_or(recorded));
+    seen.notes.iter_mut().for_each(|note| page.decode_escapes(note));
+    seen.remarks.iter_mut().for_each(|remark| page.decode_escapes(&mut remark.subjects));
+    Ok((seen, page))
+}
+
+/// Appends the captures in `folder` and its subfolders to `files`, and reports all other files to
+/// `digest`.
+fn list_captures(
+    folder: &Path,
+    files: &mut Vec<PathBuf>,
+    digest: &mut TrafficDigest,
+) -> io::Result<()> {
+    let entries = fs::read_dir(folder)?.map(|entry| Ok(entry?.path()));
+    for path in entries.collect::<io::Result<SortedSet<_>>>()? {
+        let name = path.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+        if name.starts_with('.') {
+            continue;
+        } else if path.is_dir() && !path.is_symlink() {
+            list_captures(&path, files, digest)?;
+            continue;
+        }
+        let mut start = Vec::new();
+        let read = reopen(&path).and_then(|file| file.take(MAGIC_LEN).read_to_end(&mut start).ok());
+        let is_traffic_name = TRAFFIC_EXTENSIONS.iter().any(|it| name.contains(it));
+        if is_traffic_file(&start) {
+            files.push(path);
+        } else if read.is_none_or(|len| len > 0 && is_traffic_name) {
+            digest.unreadable_file(&path.display().to_string());
+        } else {
+            digest.remark("skipped, because it is not a capture", &path.display().to_string());
+        }
+    }
+    Ok(())
+}
+
+/// Sorts `files` by the time of their first packet, and removes those that repeat another file.
+fn in_time_order(files: Vec<PathBuf>, digest: &mut TrafficDigest) -> Vec<PathBuf> {
+    let start = |path: &Path| capture_start(&mut reopen(path)?);
+    let timed = files.into_iter().map(|path| (start(&path).unwrap_or(WallTime::NEVER), path));
+    let (timed, mut ordered) = (sorted_by_key(timed, |it| it.0), Vec::new());
+    for together in timed.chunk_by(|a, b| a.0 == b.0) {
+        let mut known = Vec::new();
+        for (_, path) in together {
+            let file = reopen(path).filter(|_| together.len() > 1);
+            let fingerprint = file.and_then(|mut file| capture_fingerprint(&mut file));
+            if fingerprint.as_ref().is_some_and(|it| it.1.packets > 0 && known.contains(it)) {
+                digest.remark(SeenRemark::DUPLICATE, &path.display().to_string());
+            } else {
+                known.extend(fingerprint);
+                ordered.push(path.clone());
+            }
+        }
+    }
+    ordered
+}
+
+/// Opens a file for an additional pass. Returns `None` for a pipe, which can be read only once.
+fn reopen(path: &Path) -> Option<File> {
+    path.is_file().then(|| File::open(path).ok())?
+}
+
+/// Adds the traffic of a recording to `digest`. A recording contains only the requests, so it is
+/// replayed to obtain the responses.
+fn read_recording(path: &Path, digest: &mut TrafficDigest) -> Result<CodePage, Exit> {
+    let (name, mut end) = (path.display().to_string(), CaptureSummary::default());
+    let mut page = CodePage::DEFAULT;
+    let replayed = Recording::read(path).and_then(|recording| {
+        page = recording.header.settings.code_page;
+        replay_tapped(recording, &mut |packet| {
+            end.packets += 1;
+            digest.packet(packet);
+        })
+    });
+    match replayed.map_err(|error| usage_error!("{name}: {error}"))?.verdict {
+        ReplayVerdict::Differs(at) => {
+            return Err(usage_error!(
+                "{name}: the replay differs from the recording ({at}); use the version of winstorm \
+                 that made the recording"
+            ));
+        }
+        verdict => end.is_broken = verdict == ReplayVerdict::CutOff,
+    }
+    digest.end_file(&name, &end);
+    Ok(page)
+}
+
+fn read_failure(path: &Path, error: &io::Error) -> Exit {
+    let text = format!("cannot read {}: {error}", path.display());
+    let missing = [ErrorKind::NotFound, ErrorKind::NotADirectory, ErrorKind::InvalidFilename];
+    if missing.contains(&error.kind()) || path.is_dir() {
+        usage_error!("{text}")
+    } else {
+        report_fatal(text)
+    }
+}

@@ -1,0 +1,212 @@
+//! `winstorm help`: explains a command, or finds scenario keys and metrics by a word.
+
+use super::metrics::{self, INDENT, WIDTH, describe_metric, matching_metrics};
+use crate::cli::exit::{Exit, print, print_json};
+use crate::cli::output::SummaryFormat;
+use crate::cli::renamed;
+use clap::{Args, Command};
+use winstorm_base::text::hanging;
+use winstorm_scenario::{KeyHelp, Plugins, key_index, nearest};
+
+/// The headings of `--help`, each with its commands.
+const GROUPS: [(&str, &[&str]); 4] = [
+    ("Simulate", &["new", "check", "run", "sweep", "search", "compare", "view"]),
+    ("Diagnose", &["why", "show", "shrink"]),
+    ("Real networks", &["import", "retire", "net", "serve", "admin"]),
+    ("Reference", &["help"]),
+];
+
+/// The words for the entries of a top-level table that are not just its name with an `s`.
+const ENTRY_WORDS: [(&str, &str); 2] = [("conditions", "expect"), ("expectations", "expect")];
+
+/// The words that ask for the outline of a scenario file.
+const OUTLINE_WORDS: [&str; 3] = ["scenario", "scenarios", "keys"];
+
+const OUTLINE: &str = "\
+A scenario is a TOML file with the keys below. It describes a network (subnet, link, host, cluster),
+what happens in it (workload, step, fault), and what must hold (expect).
+
+  winstorm new failover    Write a commented example
+  winstorm help hosts      List the keys of a table; also faults, steps, clusters and so on
+
+";
+
+/// The number of keys, and of metrics, that a search shows without `--verbose`.
+const MATCHES_MAX: usize = 12;
+
+const TOPICS: &str = "\
+Look things up:
+  winstorm help COMMAND         The options of a command
+  winstorm help scenario        The outline of a scenario file
+  winstorm help WORD            The keys, faults, steps and metrics that mention WORD
+  winstorm help faults          All faults; also hosts, steps, conditions, workloads and metrics
+
+Set up tools:
+  winstorm schema               The JSON schema of scenario files, for editors
+  winstorm completions SHELL    A script that completes commands and options
+  winstorm manpages DIR         The manual pages";
+
+#[derive(Args, Debug)]
+#[command(after_help = TOPICS)]
+pub(crate) struct HelpArguments {
+    /// A command, a key such as `pull_interval`, or any words.
+    #[arg(value_name = "WORD")]
+    words: Vec<String>,
+    /// Show every match.
+    #[arg(long, short)]
+    verbose: bool,
+    /// The output format. JSON has every match among the keys and metrics.
+    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
+    format: SummaryFormat,
+}
+
+/// Makes the help of `program` list its commands under headings, which clap cannot do by itself.
+pub(crate) fn grouped(program: Command) -> Command {
+    let (heading, literal) =
+        (*program.get_styles().get_header(), *program.get_styles().get_literal());
+    let mut template = String::from("{about}\n\n{usage-heading} {usage}\n");
+    for (title, names) in GROUPS {
+        template += &format!("\n{heading}{title}:{heading:#}\n");
+        for name in names {
+            let about = program
+                .find_subcommand(name)
+                .and_then(Command::get_about)
+                .expect("a described command");
+            template += &format!("  {literal}{name:7}{literal:#}  {about}\n");
+        }
+    }
+    program.help_template(format!(
+        "{template}\n{heading}Options:{heading:#}\n{{options}}{{after-help}}"
+    ))
+}
+
+pub(crate) fn main(
+    plugins: &Plugins,
+    program: Command,
+    arguments: &HelpArguments,
+) -> Result<Exit, Exit> {
+    let (mut program, query) = (grouped(program), arguments.words.join(" "));
+    if let [first, rest @ ..] = &arguments.words[..]
+        && first == "metrics"
+    {
+        let name = Some(rest.join(" ")).filter(|name| !name.is_empty());
+        return metrics::list(plugins, name.as_deref(), arguments.format);
+    }
+    if arguments.format == SummaryFormat::Text {
+        if query.is_empty() {
+            return print(&format!("{}\n{TOPICS}\n", program.render_help()))
+                .map(|()| Exit::Success);
+        }
+        program.build();
+        if let Some(command) =
+            arguments.words.iter().try_fold(&mut program, Command::find_subcommand_mut)
+        {
+            return print(&command.render_long_help().to_string()).map(|()| Exit::Success);
+        }
+    }
+    if let Some(new) = renamed::replacement(&query) {
+        noteln!("note: for the command of this name, see `winstorm {new} --help`");
+    }
+    search(plugins, &query, arguments)
+}
+
+/// Returns whether `text` contains every word of `query`, in any letter case.
+pub(crate) fn has_words(text: &str, query: &str) -> bool {
+    let text = text.to_lowercase();
+    query.to_lowercase().split([' ', '_', '-', '.']).all(|word| text.contains(word))
+}
+
+fn search(plugins: &Plugins, query: &str, arguments: &HelpArguments) -> Result<Exit, Exit> {
+    let index = key_index(plugins);
+    let top_level = index.iter().filter(|key| !key.path.contains('.'));
+    let wants_outline = OUTLINE_WORDS.contains(&query);
+    let singular = ENTRY_WORDS.iter().find(|(word, _)| *word == query).map(|&(_, table)| table);
+    let singular = singular.or(query.strip_suffix('s'));
+    let table = top_level.clone().find(|key| Some(key.path.as_str()) == singular);
+    let mut keys = match table {
+        _ if wants_outline => top_level.collect(),
+        Some(table) => keys_named(&index, &table.path),
+        None => keys_named(&index, query),
+    };
+    let (exact, mut metrics) = (keys.len(), Vec::new());
+    if table.is_none() && !wants_outline {
+        let others = index.iter().filter(|key| keys.iter().all(|known| known.path != key.path));
+        let mentioning =
+            others.filter(|key| has_words(&format!("{} {}", key.path, key.description), query));
+        let mentioning = winstorm_base::sorted_by_key(mentioning, |key| {
+            (!has_words(own_name(key), query), !has_words(&key.path, query))
+        });
+        keys.extend(mentioning);
+        metrics = matching_metrics(plugins, query);
+        for metric in plugins.catalogue().metrics() {
+            if !metrics.contains(&metric)
+                && has_words(&format!("{} {}", metric.title, metric.what), query)
+            {
+                metrics.push(metric);
+            }
+        }
+    }
+    if keys.is_empty() && metrics.is_empty() {
+        let commands = GROUPS.iter().flat_map(|(_, names)| names.iter().copied());
+        let near = nearest(query, index.iter().map(own_name).chain(commands));
+        let near = near.map(|word| format!("; did you mean `{word}`?")).unwrap_or_default();
+        return Err(usage_error!("no command, key or metric mentions `{query}`{near}"));
+    }
+    if arguments.format == SummaryFormat::Json {
+        return print_json(
+            &serde_json::json!({ "keys": keys, "metrics": metrics::json(&metrics) }),
+        )
+        .map(|()| Exit::Success);
+    }
+    if wants_outline {
+        print(OUTLINE)?;
+    }
+    let most = if arguments.verbose { usize::MAX } else { MATCHES_MAX };
+    let sections = [
+        section(
+            "Scenario keys",
+            &Vec::from_iter(keys.into_iter().map(describe_key)),
+            most.max(exact),
+        ),
+        section("Metrics", &Vec::from_iter(metrics.into_iter().map(describe_metric)), most),
+    ];
+    print(&Vec::from_iter(sections.into_iter().flatten()).join("\n")).map(|()| Exit::Success)
+}
+
+/// Returns the keys whose path is `name` or, if there is none, ends with it. The keys of its table follow
+/// each of them.
+fn keys_named<'a>(index: &'a [KeyHelp], name: &str) -> Vec<&'a KeyHelp> {
+    let (is_whole, ending) = (index.iter().any(|key| key.path == name), format!(".{name}"));
+    let mut found = Vec::new();
+    for table in index
+        .iter()
+        .filter(|key| if is_whole { key.path == name } else { key.path.ends_with(&ending) })
+    {
+        found.push(table);
+        found.extend(index.iter().filter(|key| {
+            key.path
+                .rsplit_once('.')
+                .is_some_and(|(parent, _)| parent.trim_end_matches(".NAME") == table.path)
+        }));
+    }
+    found
+}
+
+fn own_name(key: &KeyHelp) -> &str {
+    key.path.rsplit('.').next().unwrap_or_default()
+}
+
+fn describe_key(KeyHelp { path, value, description }: &KeyHelp) -> String {
+    let heading = hanging(&format!("{path} ({value})"), INDENT, WIDTH);
+    format!("{heading}\n{:INDENT$}{}\n", "", hanging(description, INDENT, WIDTH))
+}
+
+fn section(title: &str, entries: &[String], most: usize) -> Option<String> {
+    let (shown, rest) = entries.split_at(entries.len().min(most));
+    let more = if rest.is_empty() {
+        String::new()
+    } else {
+        format!("and {} more (use --verbose)\n", rest.len())
+    };
+    (!shown.is_empty()).then(|| format!("{title}:\n\n{}{more}", shown.concat()))
+}

@@ -1,0 +1,8 @@
+//! `winstorm schema`: prints the JSON schema of the scenario language.
+
+use crate::cli::exit::{Exit, print_json_text};
+use winstorm_scenario::{Plugins, schema};
+
+pub(crate) fn main(plugins: &Plugins) -> Result<Exit, Exit> {
+    print_json_text(&schema(plugins.vocabulary())).map(|()| Exit::Success)
+}

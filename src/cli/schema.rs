@@ -1,8 +1,0 @@
-//! `winstorm schema`: prints the JSON schema of the scenario language.
-
-use super::exit::{Exit, print_json_text};
-use winstorm_scenario::{Plugins, schema};
-
-pub(super) fn main(plugins: &Plugins) -> Result<Exit, Exit> {
-    print_json_text(&schema(plugins.vocabulary())).map(|()| Exit::Success)
-}

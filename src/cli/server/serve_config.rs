@@ -1,0 +1,334 @@
+//! The configuration file of `winstorm serve wins`.
+//!
+//! Every key is the long name of an option. The file's entries are converted to command-line
+//! arguments and parsed together with the real ones, so a new option needs no code here.
+
+use clap::builder::Resettable;
+use clap::error::ErrorKind;
+use clap::parser::ValueSource;
+use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches, value_parser};
+use std::any::TypeId;
+use std::error::Error;
+use std::ffi::{OsStr, OsString};
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+use winstorm_base::read_bytes;
+use winstorm_language::document::{self, Entry, Item, Table, Toml};
+use winstorm_scenario::{Diagnostic, Diagnostics, Span, nearest};
+use winstorm_serve::LiveOptions;
+use winstorm_serve::control::default_socket_path;
+
+/// The maximum size of a configuration file, in bytes. A reload reads it in the event loop.
+const FILE_BYTES_MAX: u64 = 64 << 10;
+/// Options for a single run, which would be harmful at every start of a service.
+const COMMAND_LINE_ONLY: [&str; 2] = ["restored", "salvage"];
+
+/// The command line of `winstorm serve wins`, before it is merged with the configuration file.
+#[derive(Clone, Debug)]
+pub(crate) struct WinsArguments {
+    config: Option<PathBuf>,
+    pub(crate) check_config: bool,
+    flags: Vec<GivenOption>,
+}
+
+/// An option from the command line or from the file.
+#[derive(Clone, Debug)]
+struct GivenOption {
+    long: String,
+    /// The equivalent command-line arguments.
+    words: Vec<OsString>,
+    /// The location of the key, if the option comes from the file.
+    span: Option<Span>,
+}
+
+impl WinsArguments {
+    /// Reads the configuration file, if there is one, and overrides it with the command line.
+    ///
+    /// # Errors
+    ///
+    /// Returns the text of all errors, ready to be printed.
+    pub(crate) fn load(&self) -> Result<LiveOptions, String> {
+        let Some(path) = &self.config else {
+            return parse(&self.flags).map_err(|why| format!("error: {why}"));
+        };
+        let (table, mut errors) = read_file(path)?;
+        if !errors.is_empty() {
+            return Err(errors.to_string());
+        }
+        let (command, folder) = (options_command(), path.parent().unwrap_or(Path::new("")));
+        let read = |entry| read_entry(entry, &command, folder, &mut errors);
+        let mut given = Vec::from_iter(table.entries.iter().filter_map(read));
+        given.retain(|entry| !self.flags.iter().any(|flag| overrides(flag, entry, &command)));
+        given.extend(self.flags.iter().cloned());
+        if !given.iter().any(|it| it.long == "store") {
+            if !table.entries.iter().any(|it| nearest(&it.key, ["store"].into_iter()).is_some()) {
+                let hint = "add `store = \"FILE\"`, the path of the database";
+                errors.refuse(document::span_of(0, 0..0), "`store` is missing", hint);
+            }
+            // Use a placeholder, so that the remaining options can still be checked.
+            let words = vec!["--store=missing".into()];
+            given.push(GivenOption { long: "store".into(), words, span: None });
+        }
+        validate(given, errors)
+    }
+}
+
+/// Returns the control socket of the server that the file at `path` configures.
+///
+/// Errors in other keys are ignored, so that they cannot prevent access to a running server.
+///
+/// # Errors
+///
+/// Returns the text of the error if the file is unreadable, or has neither `control` nor `store`.
+pub(crate) fn control_socket(path: &Path) -> Result<PathBuf, String> {
+    let (table, errors) = read_file(path)?;
+    let file = |key| Some(path.parent().unwrap_or(Path::new("")).join(table.text(key)?));
+    let socket = file("control").or_else(|| Some(default_socket_path(&file("store")?)));
+    socket.ok_or_else(|| match errors.is_empty() {
+        true => format!("error: --config {}: `store` is missing", path.display()),
+        false => errors.to_string(),
+    })
+}
+
+/// Reads a configuration file, and returns its entries and its syntax errors.
+fn read_file(path: &Path) -> Result<(Table, Diagnostics), String> {
+    let text = read_bytes(path, FILE_BYTES_MAX)
+        .and_then(|bytes| String::from_utf8(bytes).map_err(|_| "the file is not UTF-8".into()))
+        .map_err(|why| format!("error: --config {}: {why}", path.display()))?;
+    let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+    let mut errors = Diagnostics::new(&path.to_string_lossy(), &text, &[], &[]);
+    Ok((document::parse(&text, &mut errors), errors))
+}
+
+impl Args for WinsArguments {
+    fn augment_args(command: Command) -> Command {
+        let config = Arg::new("config").long("config").value_name("FILE").display_order(0).help(
+            "Read options from this TOML file, which SIGHUP reloads. Its keys are the names of the \
+             options. Options on the command line override the file",
+        );
+        let check = Arg::new("check_config")
+            .long("check-config")
+            .display_order(0)
+            .help("Check the options, the configuration file and the static mappings, then exit");
+        // The file may supply an option that another one requires, so `parse` checks that later.
+        add_options(command)
+            .mut_args(|arg| arg.requires(Resettable::Reset))
+            .mut_arg("store", |arg| arg.required(false).required_unless_present("config"))
+            .arg(config.value_parser(value_parser!(PathBuf)))
+            .arg(check.action(ArgAction::SetTrue))
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        WinsArguments::augment_args(command)
+    }
+}
+
+impl FromArgMatches for WinsArguments {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let flag = |arg: &Arg| {
+            let (id, long) = (arg.get_id().as_str(), arg.get_long()?);
+            matches.value_source(id).filter(|&source| source == ValueSource::CommandLine)?;
+            let words = match is_switch(arg) {
+                true => vec![format!("--{long}").into()],
+                false => matches.get_raw(id)?.map(|value| word(long, value)).collect(),
+            };
+            Some(GivenOption { long: long.into(), words, span: None })
+        };
+        Ok(WinsArguments {
+            check_config: matches.get_flag("check_config"),
+            flags: options_command().get_arguments().filter_map(flag).collect(),
+            config: matches.get_one("config").cloned(),
+        })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        WinsArguments::from_arg_matches(matches).map(|new| *self = new)
+    }
+}
+
+/// Adds the server's options to `command`. The settings hold only the first `--listen` address.
+fn add_options(command: Command) -> Command {
+    LiveOptions::augment_args(command).mut_arg("listen", |arg| arg.action(ArgAction::Append))
+}
+
+fn options_command() -> Command {
+    add_options(Command::new("wins").no_binary_name(true))
+}
+
+/// Parses the merged options and checks their values. Fails if `errors` is not empty afterward.
+fn validate(mut given: Vec<GivenOption>, mut errors: Diagnostics) -> Result<LiveOptions, String> {
+    let parsed = loop {
+        let why = match parse(&given) {
+            Err(why) => why,
+            parsed => break parsed,
+        };
+        // An entry causes a conflict or an unmet requirement if the error disappears without it.
+        let culprit = given.iter().enumerate().rev().find_map(|(at, entry)| {
+            let span = entry.span.filter(|_| entry.long != "store")?;
+            let rest = [&given[..at], &given[at + 1..]].concat();
+            (parse(&rest).err().as_ref() != Some(&why)).then_some((at, span))
+        });
+        let Some((at, span)) = culprit else { break Err(why) };
+        errors.add(Diagnostic::new(span, why));
+        given.remove(at);
+    };
+    let messages = match &parsed {
+        Ok(options) => options.clone().effective().config().err().unwrap_or_default(),
+        Err(why) => vec![why.clone()],
+    };
+    let mut lines = Vec::new();
+    for message in messages {
+        match subject_of(&message, &given) {
+            Some(span) => errors.add(Diagnostic::new(span, message)),
+            None => lines.push(format!("error: {message}")),
+        }
+    }
+    lines.extend((!errors.is_empty()).then(|| errors.to_string()));
+    if lines.is_empty() { parsed } else { Err(lines.join("\n")) }
+}
+
+/// Returns the location of the entry that an error from [`LiveOptions::config`] is about. Such a
+/// message starts with the name of the option or quotes its value.
+fn subject_of(message: &str, given: &[GivenOption]) -> Option<Span> {
+    let start = message.trim_start_matches('-').replace('_', "-");
+    let named = given.iter().filter(|it| start.starts_with(&it.long));
+    let quoted = message.split('`').nth(1).map(OsStr::new);
+    let is_quoted =
+        |it: &&GivenOption| quoted.is_some_and(|text| it.words == [word(&it.long, text)]);
+    named.max_by_key(|it| it.long.len()).or_else(|| given.iter().find(is_quoted))?.span
+}
+
+fn parse(given: &[GivenOption]) -> Result<LiveOptions, String> {
+    let mut command = options_command();
+    let words = given.iter().flat_map(|it| &it.words);
+    let matches = command.try_get_matches_from_mut(words).map_err(|error| summary(&error))?;
+    let mut options = LiveOptions::from_arg_matches(&matches).map_err(|error| summary(&error))?;
+    let addresses = matches.get_many::<Ipv4Addr>("listen").into_iter().flatten();
+    options.other_addresses = addresses.skip(1).copied().collect();
+    let values = |arg: &Arg| {
+        let id = arg.get_id().as_str();
+        // A hidden default depends on the computer or is random.
+        if arg.is_hide_default_value_set() && matches.value_source(id)? != ValueSource::CommandLine
+        {
+            return None;
+        }
+        Some((arg.get_long()?.to_string(), matches.get_raw(id)?.map(OsString::from).collect()))
+    };
+    options.values = options_command().get_arguments().filter_map(values).collect();
+    Ok(options)
+}
+
+/// Returns the first paragraph of a clap error as one line.
+fn summary(error: &clap::Error) -> String {
+    let text = error.to_string();
+    let lines = text.trim_start_matches("error: ").lines().take_while(|line| !line.is_empty());
+    Vec::from_iter(lines.map(str::trim)).join(" ")
+}
+
+/// Returns `true` if `flag` on the command line replaces `entry` in the file: if both are the same
+/// option, or if `flag` selects another mode, as `--verbose` does for `quiet`.
+fn overrides(flag: &GivenOption, entry: &GivenOption, command: &Command) -> bool {
+    let Some((one, other)) = find(command, &flag.long).zip(find(command, &entry.long)) else {
+        return false;
+    };
+    let excludes = |a: &Arg, b: &Arg| command.get_arg_conflicts_with(a).contains(&b);
+    let is_mode = is_switch(one) || COMMAND_LINE_ONLY.contains(&flag.long.as_str());
+    one == other || (is_mode && (excludes(one, other) || excludes(other, one)))
+}
+
+/// Converts an entry of the file to arguments. Adds every error in the entry to `errors`.
+fn read_entry(
+    entry: &Entry,
+    command: &Command,
+    folder: &Path,
+    errors: &mut Diagnostics,
+) -> Option<GivenOption> {
+    let Entry { key, key_span, node } = entry;
+    if COMMAND_LINE_ONLY.contains(&key.as_str()) {
+        let hint = format!("pass --{key} on the command line, for one run only");
+        errors.refuse(*key_span, format!("`{key}` cannot be set in a file"), hint);
+        return None;
+    }
+    let Some(arg) = find(command, key) else {
+        let known = command.get_arguments().filter_map(Arg::get_long);
+        let unknown = Diagnostic::new(*key_span, format!("unknown key `{key}`"))
+            .suggest(nearest(&key.replace('_', "-"), known))
+            .note("the keys are the long options of `winstorm serve wins`, without any tables");
+        errors.add(unknown);
+        return None;
+    };
+    let is_list = matches!(arg.get_action(), ArgAction::Append);
+    let items = if is_list { node.items() } else { std::slice::from_ref(node) };
+    // No arguments would select the default, which is not what an empty list asks for.
+    let has_default = !arg.get_default_values().is_empty() || arg.get_value_delimiter().is_some();
+    if items.is_empty() && has_default {
+        let hint = "list at least one value, or remove the key to use the default";
+        errors.refuse(node.span, format!("`{key}` is empty"), hint);
+    }
+    let (before, mut words) = (errors.len(), Vec::new());
+    for item in items {
+        match read_value(item, arg, key, folder) {
+            Ok(word) => words.extend(word),
+            Err(error) => errors.add(*error),
+        }
+    }
+    (errors.len() == before).then(|| GivenOption {
+        long: key.clone(),
+        words,
+        span: Some(*key_span),
+    })
+}
+
+/// Converts one value to an argument. A switch that is `false` has no argument.
+fn read_value(
+    item: &Item,
+    arg: &Arg,
+    key: &str,
+    folder: &Path,
+) -> Result<Option<OsString>, Box<Diagnostic>> {
+    let bad = |why: &str| Diagnostic::new(item.span, format!("bad value for `{key}`: {why}"));
+    let is_path = arg.get_value_parser().type_id() == TypeId::of::<PathBuf>();
+    let text = match (&item.value, is_switch(arg)) {
+        (Toml::Switch(on), true) => return Ok(on.then(|| format!("--{key}").into())),
+        (Toml::Text(text), false) => text.clone(),
+        (Toml::Integer(Some(number)), false) if !is_path => number.to_string(),
+        (Toml::Integer(None), false) => return Err(bad("the number is too large").into()),
+        (_, is_switch) => {
+            let expected = if is_switch { "true or false" } else { "a string or an integer" };
+            let expected = if is_path { "a string" } else { expected };
+            return Err(bad(&format!("expected {expected}, found {}", item.type_name())).into());
+        }
+    };
+    let alone = Arg::new("value").long("value").value_parser(arg.get_value_parser().clone());
+    let alone = alone.value_delimiter(arg.get_value_delimiter()).action(ArgAction::Append);
+    let command = Command::new("wins").no_binary_name(true).arg(alone);
+    let Err(error) = command.try_get_matches_from([word("value", text.as_ref())]) else {
+        let value = if is_path { folder.join(text).into_os_string() } else { text.into() };
+        return Ok(Some(word(key, &value)));
+    };
+    let choices = arg.get_possible_values();
+    let choices = Vec::from_iter(choices.iter().map(|choice| choice.get_name()));
+    Err(Box::new(match error.source() {
+        Some(why) => bad(&why.to_string()),
+        None if !choices.is_empty() => {
+            bad(&format!("`{text}` is not a choice")).suggest_among(&text, "choices", &choices)
+        }
+        None if error.kind() == ErrorKind::InvalidValue => bad("the value is empty"),
+        None => bad(&summary(&error)),
+    }))
+}
+
+fn find<'a>(command: &'a Command, long: &str) -> Option<&'a Arg> {
+    command.get_arguments().find(|arg| arg.get_long() == Some(long))
+}
+
+fn is_switch(arg: &Arg) -> bool {
+    !arg.get_action().takes_values()
+}
+
+/// Returns the argument `--long=value`.
+fn word(long: &str, value: &OsStr) -> OsString {
+    let mut word = OsString::from(format!("--{long}="));
+    word.push(value);
+    word
+}

@@ -1,0 +1,77 @@
+//! The JUnit XML of `winstorm run --junit`: a test suite for each scenario, and a test case for each of
+//! its expectations.
+
+use crate::cli::exit::{Exit, cannot_write};
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use std::fs;
+use std::path::{Path, PathBuf, absolute};
+use std::time::Duration;
+use winstorm_report::{Style, SuiteCase, SummaryExtras};
+use winstorm_scenario::metrics::sweep::distinct;
+use winstorm_scenario::metrics::{ExpectationResult, Verdict};
+use winstorm_serve::folder_of;
+
+/// Fails if `file` is something other than earlier XML, or lies in the output folder `out`.
+pub(crate) fn check_destination(file: &Path, output_folders: &[PathBuf]) -> Result<(), Exit> {
+    // `run --junit *.toml` would otherwise overwrite the first scenario.
+    let is_foreign = || {
+        fs::read(file).is_ok_and(|bytes| {
+            !bytes.is_empty() && !String::from_utf8_lossy(&bytes).contains("<testsuites")
+        })
+    };
+    let is_inside =
+        |out| absolute(file).is_ok_and(|file| absolute(out).is_ok_and(|out| file.starts_with(out)));
+    let why = if file.is_dir() || file.is_file() && is_foreign() {
+        "exists and is not a JUnit file"
+    } else if output_folders.iter().any(is_inside) {
+        "is inside the output folder, which winstorm replaces as a whole"
+    } else {
+        return Ok(());
+    };
+    Err(usage_error!("--junit {} {why}; choose another name", file.display()))
+}
+
+pub(crate) fn write(file: &Path, cases: &[SuiteCase]) -> Result<(), Exit> {
+    let mut report = Report::new("winstorm");
+    report.add_test_suites(cases.iter().map(test_suite));
+    let xml = report.to_string().expect("writing to memory cannot fail");
+    fs::create_dir_all(folder_of(file))
+        .and_then(|()| fs::write(file, xml))
+        .map_err(cannot_write(file))
+}
+
+fn test_suite(case: &SuiteCase) -> TestSuite {
+    let mut suite = TestSuite::new(&case.name);
+    suite.set_time(Duration::from_secs_f64(case.wall_s));
+    let mut status = TestCaseStatus::success();
+    if let Some(error) = &case.error {
+        status = TestCaseStatus::non_success(NonSuccessKind::Error);
+        status.set_message(error);
+    }
+    let mut tests = vec![TestCase::new("the scenario runs", status)];
+    tests[0].set_time(Duration::from_secs_f64(case.wall_s));
+    if let Some(result) = &case.result {
+        suite.add_properties([
+            ("seed", &*result.seed.to_string()),
+            ("digest", &*format!("{:016x}", result.digest)),
+        ]);
+        let summary = winstorm_report::text(result, &SummaryExtras::default(), Style::PLAIN);
+        let titles = Vec::from_iter(result.expectations.iter().map(ExpectationResult::title));
+        for (title, expectation) in
+            distinct(titles.iter().map(String::as_str)).into_iter().zip(&result.expectations)
+        {
+            let mut status = match expectation.verdict {
+                Verdict::Pass => TestCaseStatus::success(),
+                Verdict::Fail => TestCaseStatus::non_success(NonSuccessKind::Failure),
+                Verdict::Inconclusive => TestCaseStatus::skipped(),
+            };
+            status.set_message(expectation.describe()).set_description(&summary);
+            tests.push(TestCase::new(title, status));
+        }
+    }
+    for mut test in tests {
+        test.set_classname(&case.name);
+        suite.add_test_case(test);
+    }
+    suite
+}

@@ -1,0 +1,17 @@
+//! The commands that write, check and run scenarios.
+
+pub(crate) mod capture;
+pub(crate) mod check;
+pub(crate) mod compare;
+pub(crate) mod junit;
+pub(crate) mod memory;
+pub(crate) mod new;
+pub(crate) mod run;
+pub(crate) mod run_selection;
+pub(crate) mod search;
+pub(crate) mod share;
+pub(crate) mod stored;
+pub(crate) mod suite;
+pub(crate) mod sweep;
+pub(crate) mod trace;
+pub(crate) mod view;

@@ -1,0 +1,282 @@
+//! `winstorm new`: writes a commented starter scenario or a shipped example, and the schema that its first
+//! line names. Both are embedded in the program, so the command needs no other file.
+
+use super::stored::Files;
+use crate::cli::exit::{Exit, cannot_write, print};
+use clap::Args;
+use serde_json::Value;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use winstorm_language::document;
+use winstorm_language::tables::ScenarioKeys;
+use winstorm_report::{command_line, path_argument};
+use winstorm_scenario::{Diagnostics, FileSource, Loader, Plugins, SCHEMA_TITLE, nearest, schema};
+use winstorm_view::SHIPPED_FILES;
+
+/// The name of the schema file, which is written to the scenario's folder.
+const SCHEMA_FILE: &str = "winstorm.schema.json";
+
+struct Template {
+    name: &'static str,
+    description: &'static str,
+    text: &'static str,
+    /// A `--vary` option on which the template's headline figure depends.
+    vary: Option<&'static str>,
+}
+
+const TEMPLATES: [Template; 8] = [
+    Template {
+        name: "failover",
+        description: "How long do clients wait when the primary WINS server loses power?",
+        text: include_str!("../templates/failover.toml"),
+        vary: None,
+    },
+    Template {
+        name: "convergence",
+        description: "How long do WINS servers disagree after a partition has healed?",
+        text: include_str!("../templates/convergence.toml"),
+        vary: Some("host.wins-*.wins.pull_interval=5min..60min step 5min"),
+    },
+    Template {
+        name: "storm",
+        description: "How long until every host can be found when hundreds start at once?",
+        text: include_str!("../templates/storm.toml"),
+        vary: Some("workload.monday.boot_storm.within=5s,15s,30s,1min"),
+    },
+    Template {
+        name: "checkpoint",
+        description: "How long is a clustered service down, and which registry changes does it lose?",
+        text: include_str!("../templates/checkpoint.toml"),
+        vary: None,
+    },
+    Template {
+        name: "cluster",
+        description: "A two-node cluster with a data disk, an address and a name; one node loses power.",
+        text: include_str!("../templates/cluster.toml"),
+        vary: None,
+    },
+    Template {
+        name: "browsers",
+        description: "A workgroup whose master browser loses power and is replaced by an election.",
+        text: include_str!("../templates/browsers.toml"),
+        vary: None,
+    },
+    Template {
+        name: "dhcp",
+        description: "Two DHCP servers with a split scope; one server loses power.",
+        text: include_str!("../templates/dhcp.toml"),
+        vary: None,
+    },
+    Template {
+        name: "retire",
+        description: "WINS is switched off; shows which clients can no longer resolve which names.",
+        text: include_str!("../templates/retire.toml"),
+        vary: None,
+    },
+];
+
+#[derive(Args, Debug)]
+#[command(after_help = format!(
+    "{}\nThe command also writes {SCHEMA_FILE} to the scenario's folder. Editors with TOML support \
+     use that file to complete and check keys. An existing scenario is never overwritten.",
+    list_templates()
+))]
+pub(crate) struct NewArguments {
+    /// The template to start from, or a shipped example such as `wins/primary-failover` or `Q174070`.
+    #[arg(default_value = TEMPLATES[0].name)]
+    template: String,
+    /// The scenario file to create [default: TEMPLATE.toml].
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    /// List the shipped examples and the templates, and write nothing.
+    #[arg(long, conflicts_with_all = ["template", "out"])]
+    list: bool,
+}
+
+/// A shipped scenario.
+struct Example {
+    /// The path below `scenarios/`, without `.toml`.
+    name: &'static str,
+    text: &'static str,
+}
+
+pub(crate) fn main(plugins: &Plugins, arguments: &NewArguments) -> Result<Exit, Exit> {
+    if arguments.list {
+        return print(&format!("{}\n{}", list_examples(), list_templates()))
+            .map(|()| Exit::Success);
+    }
+    let template = TEMPLATES.iter().find(|template| template.name == arguments.template);
+    let (name, text, companions) = match template {
+        Some(template) => (template.name, template.text, Vec::new()),
+        None => {
+            let example = find_example(&arguments.template)?;
+            (example.short_name(), example.text, example.companions(plugins))
+        }
+    };
+    let file = arguments.out.clone().unwrap_or_else(|| format!("{name}.toml").into());
+    let schema_file = file.with_file_name(SCHEMA_FILE);
+    check_destination(&file, &schema_file)?;
+    let lines = text.split_inclusive('\n').filter(|line| !line.starts_with("#:schema"));
+    let text = format!("#:schema ./{SCHEMA_FILE}\n{}", String::from_iter(lines));
+    let mut files = vec![(file.clone(), text.into_bytes())];
+    for (name, bytes) in companions {
+        let path = file.with_file_name(name);
+        if path.symlink_metadata().is_err() {
+            files.push((path, bytes));
+        } else if !fs::read(&path).is_ok_and(|old| old == bytes) {
+            return Err(usage_error!(
+                "the example needs its own {}; choose another folder with --out",
+                path.display()
+            ));
+        }
+    }
+    let created =
+        Vec::from_iter(files.iter().map(|(path, _)| path.display().to_string())).join(", ");
+    // Replace an old schema instead of writing into it, because it may be a link.
+    let _ = fs::remove_file(&schema_file);
+    files.push((schema_file.clone(), schema(plugins.vocabulary()).into_bytes()));
+    create_all(&files)?;
+    let advice = next_steps(&file, template.and_then(|template| template.vary));
+    print(&format!("Created {created}, and {} for editors.\n\n{advice}", schema_file.display()))?;
+    Ok(Exit::Success)
+}
+
+fn next_steps(file: &Path, vary: Option<&str>) -> String {
+    let stem = file.file_stem().unwrap_or_default().to_string_lossy();
+    let command = |verb, options: &[&str]| {
+        let options = options.iter().map(|word| word.to_string());
+        command_line(verb, &Vec::from_iter([path_argument(file)].into_iter().chain(options)))
+    };
+    let sweep = match vary {
+        Some(vary) => format!(
+            "Chart how the result depends on a value:\n  {}",
+            command("sweep", &["--vary", vary])
+        ),
+        None => format!("Run it with 20 random seeds:\n  {}", command("sweep", &[])),
+    };
+    format!(
+        "Run the scenario and write a report with charts:\n  {}\n{sweep}\nLook up keys while you edit it:\n  {}\n  {}\n",
+        command("run", &["--out", &format!("out/{stem}-run")]),
+        command_line("help", &["scenario".into()]),
+        command_line("help", &["faults".into()]),
+    )
+}
+
+fn list_templates() -> String {
+    let lines = TEMPLATES
+        .iter()
+        .map(|Template { name, description, .. }| format!("  {name:13}{description}\n"));
+    format!("Templates:\n{}", String::from_iter(lines))
+}
+
+fn list_examples() -> String {
+    let mut out = String::from("Examples:\n");
+    for Example { name, text } in examples() {
+        let root = document::parse(text, &mut Diagnostics::default());
+        if let Some(title) = root.text(ScenarioKeys::TITLE) {
+            out += &format!("  {name:30}  {title}\n");
+        }
+    }
+    out
+}
+
+fn examples() -> impl Iterator<Item = Example> {
+    SHIPPED_FILES.iter().filter_map(|(path, bytes)| {
+        Some(Example { name: path.strip_suffix(".toml")?, text: str::from_utf8(bytes).ok()? })
+    })
+}
+
+/// Finds an example by its path, or by its file name if no other has the same.
+fn find_example(given: &str) -> Result<Example, Exit> {
+    let path = given.replace('\\', "/");
+    let wanted = path.trim_start_matches("scenarios/").trim_end_matches(".toml");
+    let is_wanted = |name: &str| name.eq_ignore_ascii_case(wanted);
+    let mut found = Vec::from_iter(
+        examples().filter(|example| is_wanted(example.name) || is_wanted(example.short_name())),
+    );
+    if found.len() > 1 {
+        let names = Vec::from_iter(found.iter().map(|example| example.name)).join(", ");
+        return Err(usage_error!("several examples are called `{given}`; choose one of {names}"));
+    }
+    if let Some(example) = found.pop() {
+        return Ok(example);
+    }
+    let mut names = Vec::from_iter(TEMPLATES.iter().map(|template| template.name));
+    names.extend(examples().flat_map(|example| [example.name, example.short_name()]));
+    let near = nearest(wanted, names.into_iter()).map(|name| format!("; did you mean `{name}`?"));
+    Err(usage_error!(
+        "there is no template or example `{given}`{}\n\n{}\n\
+         --list shows the examples. To choose the name of the new file, use `--out FILE`.",
+        near.unwrap_or_default(),
+        list_templates()
+    ))
+}
+
+impl Example {
+    fn short_name(&self) -> &'static str {
+        self.name.rsplit('/').next().unwrap_or_default()
+    }
+
+    /// Returns the files that the example refers to, by their paths relative to it.
+    fn companions(&self, plugins: &Plugins) -> Files {
+        let path = PathBuf::from(format!("{}.toml", self.name));
+        let loader = Loader {
+            plugins: plugins.allowing_programs(),
+            path,
+            files: FileSource::Embedded(SHIPPED_FILES),
+        };
+        // An example can be copied even if a program that it needs is not installed.
+        let (_, read) = loader.load_listing_files(self.text, &[], &[]);
+        let folder = &self.name[..self.name.len() - self.short_name().len()];
+        let used = SHIPPED_FILES.iter().filter(|(name, _)| read[1..].contains(&name.into()));
+        used.filter_map(|(name, bytes)| Some((name.strip_prefix(folder)?.into(), bytes.to_vec())))
+            .collect()
+    }
+}
+
+/// Refuses to continue if writing either file would destroy something other than an old schema.
+fn check_destination(file: &Path, schema_file: &Path) -> Result<(), Exit> {
+    let exists = |path: &Path| path.symlink_metadata().is_ok();
+    if exists(file) {
+        return Err(usage_error!(
+            "{} already exists; choose another name with --out",
+            file.display()
+        ));
+    }
+    let is_folder = file.to_string_lossy().trim_end_matches('.').ends_with(std::path::is_separator);
+    if is_folder || file.file_name().is_none_or(|name| name.eq_ignore_ascii_case(SCHEMA_FILE)) {
+        return Err(usage_error!("--out {}: choose a name such as office.toml", file.display()));
+    }
+    let is_schema = |bytes: Vec<u8>| {
+        serde_json::from_slice::<Value>(&bytes).is_ok_and(|json| json["title"] == SCHEMA_TITLE)
+    };
+    if exists(schema_file) && !fs::read(schema_file).is_ok_and(is_schema) {
+        return Err(usage_error!(
+            "{} already exists and is not a winstorm schema; move that file, or choose another \
+             folder with --out",
+            schema_file.display()
+        ));
+    }
+    Ok(())
+}
+
+/// Creates all of `files` or none, so that the same command can be tried again.
+fn create_all(files: &[(PathBuf, Vec<u8>)]) -> Result<(), Exit> {
+    for (index, (path, bytes)) in files.iter().enumerate() {
+        if let Err(error) = create(path, bytes) {
+            for (earlier, _) in &files[..index] {
+                let _ = fs::remove_file(earlier);
+            }
+            return Err(cannot_write(path)(error));
+        }
+    }
+    Ok(())
+}
+
+/// Writes a new file, creating its folder if necessary. Leaves no partial file behind.
+fn create(file: &Path, bytes: &[u8]) -> io::Result<()> {
+    fs::create_dir_all(file.parent().ok_or(ErrorKind::InvalidInput)?)?;
+    let written = File::create_new(file)?.write_all(bytes);
+    written.inspect_err(|_| drop(fs::remove_file(file)))
+}

@@ -1,0 +1,508 @@
+//! `winstorm search`: adds single faults, and pairs of faults, to a scenario, one run at a time.
+//!
+//! Finished jobs are saved in blocks, both with `--out` and with `--share`, and the report is always
+//! made from the saved blocks. The report therefore does not depend on threads or interruptions.
+
+use super::memory::{ensure_fits, jobs};
+use super::run_selection::RunSelection;
+use super::share::{ROUNDS_MAX, faulty_disk, remove_damaged, run_blocks, share_failure};
+use super::stored::keep_modes;
+use super::sweep::abandon_runs;
+use crate::cli::exit::{
+    Exit, output_failure, print_json, print_styled, print_warnings, progress_bar, report_fatal,
+    report_invalid_input, style,
+};
+use crate::cli::files::{ensure_output_apart_from, path_below};
+use crate::cli::output::SummaryFormat;
+use crate::cli::signals::Signals;
+use clap::builder::RangedU64ValueParser;
+use clap::{Args, value_parser};
+use std::path::{Component, Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+use winstorm_base::figures::{duration, grouped, pluralize};
+use winstorm_base::{SimDuration, SortedMap};
+use winstorm_explore::{Search, SearchError, SearchOptions};
+use winstorm_report::{
+    EarlyFailure, Folder, MergeGuard, OutputError, SavedSearch, SearchExtras, SearchReport,
+    SummaryExtras, command_line, path_argument, search_files, search_json, search_text,
+};
+use winstorm_scenario::metrics::search::{Reproduction, SearchOutline};
+use winstorm_scenario::{Plugins, load_sweep, parse_interval};
+use winstorm_serve::folder_of;
+
+/// The name of the scenario file that shows a failure without an added fault.
+const BASELINE_FILE: &str = "findings/no-added-fault.toml";
+
+#[derive(Args, Debug)]
+#[command(after_help = "Exit codes: 0 nothing was found, or only impact and documented behavior; \
+                        1 a failure was found that the added faults do not excuse, an \
+                        expectation was never reached, or the scenario already fails; 2 usage or \
+                        scenario error; 3 not deterministic; 4 internal or system error; 5 nothing \
+                        was found, but planned runs are missing; 130 or 143 interrupted.")]
+pub(crate) struct SearchArguments {
+    #[command(flatten)]
+    run: RunSelection,
+    /// The largest number of added faults in one run. With 2, pairs are derived from what the runs
+    /// with a single fault depended on.
+    #[arg(long, value_name = "1|2", default_value_t = 1, value_parser = value_parser!(u8).range(1..=2))]
+    depth: u8,
+    /// Try every point at which a fault can occur, instead of a few of each class of similar points.
+    #[arg(long)]
+    exhaustive: bool,
+    /// Only try the permanent failure of each server, router, link, switch, power supply, shared
+    /// disk, disk cable and cluster network, and rank them by what the clients lose.
+    #[arg(long, conflicts_with_all = ["depth", "outage"])]
+    single_points: bool,
+    /// How long a short outage lasts, in simulated time [default: 30s].
+    #[arg(long, value_name = "TIME", value_parser = parse_interval)]
+    outage: Option<SimDuration>,
+    /// Stop after trying faults for this much real time, such as `10min`. The same command continues
+    /// the search.
+    #[arg(long, value_name = "TIME", value_parser = parse_interval)]
+    budget: Option<SimDuration>,
+    /// Stop at the first finding.
+    #[arg(long)]
+    until_failure: bool,
+    /// The number of runs to execute in parallel [default: the number of processors, or fewer if
+    /// the memory is too small for that many runs].
+    #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
+    jobs: Option<usize>,
+    /// The folder for the findings, tables and report. If the search is interrupted, the same command
+    /// resumes it [default: `out/NAME-search`, where NAME is the name of the scenario file].
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// Run as one of several workers that share DIR, on this computer or any other that mounts DIR.
+    /// The last worker writes the results to DIR. Exits with code 0 when no runs are left, whatever
+    /// they found; `winstorm compare DIR` exits with the code of the verdict.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["budget", "until_failure", "out", "exit_zero"])]
+    share: Option<PathBuf>,
+    /// Exit with code 0 instead of 1 or 5. Use this with job schedulers that retry a task after any
+    /// other exit code.
+    #[arg(long)]
+    exit_zero: bool,
+    /// Print the full summary instead of the short one. JSON output is always complete.
+    #[arg(long, short)]
+    verbose: bool,
+    /// The output format.
+    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
+    format: SummaryFormat,
+}
+
+/// This process's part in a prepared search.
+struct SearchWorker<'a> {
+    arguments: &'a SearchArguments,
+    plugins: &'a Plugins,
+    search: &'a Search,
+    saved: &'a SavedSearch,
+    signals: &'a Signals,
+    threads: usize,
+    /// Returns the wall time since the command started.
+    elapsed: &'a (dyn Fn() -> Duration + Sync),
+    /// The value of `elapsed` at which the budget runs out.
+    deadline: Option<Duration>,
+}
+
+pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<Exit, Exit> {
+    arguments.run = arguments.run.resolve(plugins)?;
+    let arguments = &arguments;
+    #[expect(clippy::disallowed_types, reason = "the budget limits only the number of runs")]
+    let started = std::time::Instant::now();
+    let (run, dir, is_shared) = (&arguments.run, arguments.folder(), arguments.share.is_some());
+    run.ensure_one_seed()?;
+    let plan =
+        load_sweep(plugins, &run.file, &run.overrides(), &[]).map_err(report_invalid_input)?;
+    print_warnings(&plan.plan.notes);
+    ensure_fits(plan.plan.memory())?;
+    ensure_output_apart_from(if is_shared { "--share" } else { "--out" }, &dir, &plan.plan.files)?;
+    let options = SearchOptions {
+        seed: run.seed,
+        tries_pairs: arguments.depth > 1,
+        is_exhaustive: arguments.exhaustive,
+        only_single_points: arguments.single_points,
+        outage: arguments.outage.unwrap_or(SearchOptions::OUTAGE),
+    };
+    let (signals, bar) = (Signals::listen(), progress_bar(1, "running the scenario, {elapsed}"));
+    bar.enable_steady_tick(Duration::from_millis(200));
+    let stopped = || signals.received().is_some();
+    let prepared = signals.interruptible(|| Search::prepare(&plan, options, &stopped));
+    bar.finish_and_clear();
+    let search = match prepared {
+        Ok(search) => search,
+        Err(SearchError::FailsAlready { reproduction, baseline, text }) => {
+            return fails_already(arguments, &reproduction, &baseline, text, &plan.plan.files);
+        }
+        Err(
+            error @ (SearchError::NoPoints(_)
+            | SearchError::SeedTooLarge
+            | SearchError::TooManyTriggers),
+        ) => {
+            return Err(usage_error!("{error}"));
+        }
+        Err(error) => return Err(signals.received().unwrap_or_else(|| report_fatal(error))),
+    };
+    let (preparation, outline) = (started.elapsed(), search.outline().clone());
+    let empty =
+        SearchReport::new(run.name(), arguments.words(), outline, search.baseline_results());
+    let threads = jobs(plan.plan.memory(), arguments.jobs, empty.jobs())?;
+    let saved = SavedSearch::join(&dir, &empty, is_shared).map_err(share_failure)?;
+    noteln!("{}", estimate(&empty.outline, preparation, threads));
+    let worker = SearchWorker {
+        arguments,
+        plugins,
+        search: &search,
+        saved: &saved,
+        signals: &signals,
+        threads,
+        elapsed: &|| started.elapsed(),
+        deadline: arguments.budget.map(|it| started.elapsed() + Duration::from_nanos(it.nanos())),
+    };
+    if is_shared { worker.cooperate() } else { worker.work_alone() }
+}
+
+/// Prints the result of the search in `dir`, and returns the exit code of its verdict.
+pub(crate) fn show_folder(
+    plugins: &Plugins,
+    dir: &Path,
+    format: SummaryFormat,
+    verbose: bool,
+) -> Result<Exit, Exit> {
+    let (saved, mut gathered) = (SavedSearch::find(dir).map_err(share_failure)?, None);
+    if let Some(saved) = &saved {
+        let list = saved.store.list().map_err(report_fatal)?;
+        if !saved.store.is_merged(&SavedSearch::stamp(&list)) {
+            let (report, damaged) = saved.gather(&list, false).map_err(share_failure)?;
+            for path in damaged {
+                noteln!("warning: `{}` is damaged and was skipped", path.display());
+            }
+            gathered = Some(report);
+        }
+    }
+    let folder = gathered.is_none().then_some(dir);
+    let mut report =
+        gathered.map_or_else(|| SavedSearch::written_report(dir), Ok).map_err(share_failure)?;
+    report.catalogue = plugins.catalogue().clone();
+    let option = if saved.is_some_and(|it| it.is_shared()) { "--share" } else { "--out" };
+    let again = report.command(&[option.into(), path_argument(dir)]);
+    if folder.is_none() && (report.missing_jobs() == 0 || !report.results.findings.is_empty()) {
+        noteln!("note: the files in this folder are not up to date; `{again}` writes them");
+    }
+    let summary =
+        SummaryExtras { resume_commands: vec![again], verbose, ..SummaryExtras::default() };
+    show(&report, &SearchExtras { summary, folder, stop_reason: None }, format)?;
+    Ok(exit_code(&report))
+}
+
+impl SearchArguments {
+    fn folder(&self) -> PathBuf {
+        let mut name = self.run.file.file_stem().unwrap_or_default().to_os_string();
+        name.push("-search");
+        self.share.clone().or(self.out.clone()).unwrap_or_else(|| Path::new("out").join(name))
+    }
+
+    /// Returns the options that select the run without added faults.
+    fn run_words(&self) -> Vec<String> {
+        let seed = self.run.seed.map(|seed| ["--seed".to_string(), seed.to_string()]);
+        let sets = self.run.overrides().into_iter().map(|set| ["--set".to_string(), set]);
+        seed.into_iter().chain(sets).flatten().collect()
+    }
+
+    /// Returns the options that determine the jobs.
+    fn words(&self) -> Vec<String> {
+        let mut words = self.run_words();
+        words.extend((self.depth > 1).then(|| format!("--depth={}", self.depth)));
+        words.extend(self.exhaustive.then(|| "--exhaustive".into()));
+        words.extend(self.single_points.then(|| "--single-points".into()));
+        words.extend(self.outage.map(|time| time_option("--outage", time)));
+        words
+    }
+
+    /// Returns `exit`, as changed by `--exit-zero`.
+    fn exit(&self, exit: Exit) -> Exit {
+        match exit {
+            Exit::Failed | Exit::Inconclusive if self.exit_zero => Exit::Success,
+            exit => exit,
+        }
+    }
+}
+
+impl SearchWorker<'_> {
+    /// Runs or resumes the search in an output folder, and reports on the jobs that are finished.
+    fn work_alone(&self) -> Result<Exit, Exit> {
+        let guard = self.saved.store.lock_or_refuse().map_err(output_failure)?;
+        let (mut report, mut stamp, _) = self.gather()?;
+        if report.results.jobs > 0 {
+            let (done, all) = (grouped(report.results.jobs), report.outline.planned_jobs());
+            noteln!("resuming after {done} of {all}");
+        }
+        let (mut is_intact, mut done) = (false, 0);
+        for _ in 0..ROUNDS_MAX {
+            let findings = report.results.findings.values().map(|it| it.job);
+            done += self.work(findings.min().filter(|_| self.arguments.until_failure))?;
+            (report, stamp, is_intact) = self.gather()?;
+            if is_intact {
+                break;
+            }
+        }
+        if !is_intact {
+            return Err(faulty_disk(&self.arguments.folder()));
+        }
+        if done == 0 && self.is_spent() && report.missing_jobs() > 0 {
+            noteln!("warning: the budget was too short for any progress; use a larger one");
+        }
+        let interrupted = self.signals.received().filter(|_| report.missing_jobs() > 0);
+        self.write_and_show(&report, &guard)?;
+        // Without the stamp, an interrupted search keeps other searches out of the folder.
+        interrupted.map_or(Ok(()), Err)?;
+        let is_complete = report.missing_jobs() == 0;
+        if is_complete { guard.remove_blocks() } else { guard.mark_merged(&stamp) }
+            .map_err(report_fatal)?;
+        Ok(self.arguments.exit(exit_code(&report)))
+    }
+
+    /// Runs blocks in a shared folder until none is left, then ensures that the results are written.
+    fn cooperate(&self) -> Result<Exit, Exit> {
+        let (store, dir) = (&self.saved.store, self.arguments.folder());
+        for _ in 0..ROUNDS_MAX {
+            let done = self.work(None)?;
+            noteln!("this process completed {} of {}", done, self.search.outline().planned_jobs());
+            if let Some(exit) = self.signals.received() {
+                noteln!("completed runs are saved; run the same command again to resume");
+                return Err(exit);
+            }
+            let guard = self.signals.interruptible_with(|| store.lock_for_merge(), abandon_runs);
+            let guard = guard.map_err(report_fatal)?;
+            let stamp = SavedSearch::stamp(&store.list().map_err(report_fatal)?);
+            if self.arguments.format == SummaryFormat::Text && store.is_merged(&stamp) {
+                let chart = command_line("compare", &[path_argument(&dir)]);
+                noteln!(
+                    "all runs are complete and the results are written; to view them, run `{chart}`"
+                );
+                return Ok(Exit::Success);
+            }
+            let (report, stamp, is_intact) = self.gather()?;
+            if is_intact && report.missing_jobs() == 0 {
+                self.write_and_show(&report, &guard)?;
+                guard.mark_merged(&stamp).map_err(report_fatal)?;
+                return Ok(Exit::Success);
+            }
+        }
+        Err(faulty_disk(&dir))
+    }
+
+    fn is_spent(&self) -> bool {
+        self.deadline.is_some_and(|deadline| (self.elapsed)() >= deadline)
+    }
+
+    fn jobs(&self) -> u64 {
+        self.search.outline().single_jobs + self.search.outline().pair_jobs
+    }
+
+    /// Runs unfinished jobs, up to `last_job` if it is given, until the budget runs out or a signal
+    /// arrives. Returns the number of jobs that this call has finished.
+    fn work(&self, last_job: Option<u64>) -> Result<u64, Exit> {
+        let Some(last) = last_job.or(self.jobs().checked_sub(1)) else { return Ok(0) };
+        // With `--until-failure`, a finding lowers `last`. The earlier jobs are still finished, so
+        // that the first finding is the same with any number of threads.
+        let (last, done) = (AtomicU64::new(last), AtomicU64::new(0));
+        let bar = progress_bar(self.jobs(), "{wide_bar} {pos} of {len}, {msg}{eta} left");
+        let next = |stopped: &(dyn Fn() -> bool + Sync)| {
+            let wanted = 0..=last.load(Ordering::Relaxed);
+            let claim = self.saved.store.claim(&wanted).map_err(report_fatal)?;
+            let Some((claim, left)) = claim else { return Ok(false) };
+            bar.set_position(bar.position().max(wanted.end() + 1 - left));
+            let (mut rows, mut outcome) = (Vec::new(), Ok(()));
+            for job in claim.block.from..=claim.block.until {
+                let stopped = || stopped() || self.is_spent() || job > last.load(Ordering::Relaxed);
+                if stopped() || claim.is_superseded() {
+                    break;
+                }
+                let results = match self.search.run_job(job, &stopped) {
+                    Ok(results) => results,
+                    Err(SearchError::Stopped) => break,
+                    Err(error) => {
+                        outcome = Err(report_fatal(error));
+                        break;
+                    }
+                };
+                if !results.findings.is_empty() {
+                    bar.set_message("with findings, ");
+                    last.fetch_min(
+                        if self.arguments.until_failure { job } else { u64::MAX },
+                        Ordering::Relaxed,
+                    );
+                }
+                rows.push(SavedSearch::row(&results));
+                bar.inc(1);
+            }
+            claim.finish(&rows).map_err(report_fatal)?;
+            done.fetch_add(rows.len() as u64, Ordering::Relaxed);
+            outcome.map(|()| !self.is_spent())
+        };
+        let outcome = run_blocks(self.threads, self.signals, &next);
+        bar.finish_and_clear();
+        outcome.map(|()| done.into_inner())
+    }
+
+    /// Returns the report of the saved jobs, its stamp, and whether all blocks were intact. Damaged
+    /// blocks are deleted.
+    fn gather(&self) -> Result<(SearchReport, String, bool), Exit> {
+        let list = self.saved.store.list().map_err(report_fatal)?;
+        let gather = || self.saved.gather(&list, self.arguments.until_failure);
+        let (mut report, damaged) =
+            self.signals.interruptible_with(gather, abandon_runs).map_err(share_failure)?;
+        remove_damaged(&damaged)?;
+        report.catalogue = self.plugins.catalogue().clone();
+        Ok((report, SavedSearch::stamp(&list), damaged.is_empty()))
+    }
+
+    /// Writes the output files and prints the summary, even if the files could not be written.
+    fn write_and_show(&self, report: &SearchReport, guard: &MergeGuard<'_>) -> Result<(), Exit> {
+        let (arguments, dir) = (self.arguments, self.arguments.folder());
+        let written = self.signals.finishing(|| {
+            let home = folder_of(&arguments.run.file);
+            let scenarios = report.reproductions().into_iter().map(|file| {
+                let rename = &mut |path: &Path| name_beside(home, path);
+                (file.name, self.search.scenario_text(file.reproduction, rename))
+            });
+            let mut files = search_files(report);
+            files.extend(with_inputs(scenarios.collect(), home, self.search.files())?);
+            let written = guard.folder()?.replace(&files, Vec::new());
+            written.inspect(|written| keep_modes(self.search.files(), written))
+        });
+        let has_stopped = arguments.until_failure && !report.results.findings.is_empty();
+        let stop_reason = match self.signals.received() {
+            Some(_) => "interrupted",
+            None if has_stopped => "stopped at the first finding",
+            None => "the time budget ran out",
+        };
+        let mut words = Vec::from_iter(arguments.budget.map(|time| time_option("--budget", time)));
+        words.extend((arguments.until_failure && !has_stopped).then(|| "--until-failure".into()));
+        words.extend(arguments.jobs.map(|jobs| format!("--jobs={jobs}")));
+        words.extend(["--out".into(), path_argument(&dir)]);
+        let summary = SummaryExtras {
+            wall_s: arguments.share.is_none().then(|| (self.elapsed)().as_secs_f64()),
+            files: written.as_ref().cloned().unwrap_or_default(),
+            resume_commands: vec![report.command(&words)],
+            verbose: arguments.verbose,
+            ..SummaryExtras::default()
+        };
+        let folder = written.is_ok().then_some(dir.as_path());
+        show(
+            report,
+            &SearchExtras { summary, folder, stop_reason: Some(stop_reason) },
+            arguments.format,
+        )?;
+        written.map(drop).map_err(output_failure)
+    }
+}
+
+fn show(
+    report: &SearchReport,
+    extras: &SearchExtras<'_>,
+    format: SummaryFormat,
+) -> Result<(), Exit> {
+    match format {
+        SummaryFormat::Json => {
+            print_json(&search_json(report, extras.folder, extras.summary.wall_s))
+        }
+        SummaryFormat::Text => print_styled(&search_text(report, extras, style())),
+    }
+}
+
+fn exit_code(report: &SearchReport) -> Exit {
+    if report.has_internal_error() { Exit::Fault } else { report.verdict().into() }
+}
+
+/// Reports a failure without an added fault. `text` is the failing scenario, which may check more
+/// invariants than the original, and `files` are the original and the files that it reads.
+fn fails_already(
+    arguments: &SearchArguments,
+    reproduction: &Reproduction,
+    baseline: &str,
+    text: String,
+    files: &[PathBuf],
+) -> Result<Exit, Exit> {
+    let (dir, home) = (arguments.folder(), folder_of(&arguments.run.file));
+    let written = SavedSearch::discard(&dir).and_then(|()| {
+        let files = with_inputs(vec![(BASELINE_FILE.into(), text)], home, &files[1..])?;
+        Ok(Folder::open_finished(&dir)?.replace(&files, Vec::new())?)
+    });
+    let written = written.inspect(|written| keep_modes(files, written));
+    // The failure matters more than a folder that cannot be used.
+    let (file, options) = match written {
+        Ok(_) => (dir.join(BASELINE_FILE).components().collect(), Vec::new()),
+        Err(error) => {
+            noteln!("warning: the failing scenario was not saved: {error}");
+            (arguments.run.file.clone(), arguments.run_words())
+        }
+    };
+    let failure = EarlyFailure::new(reproduction, baseline, &file, &options);
+    match arguments.format {
+        SummaryFormat::Json => print_json(&failure.json())?,
+        SummaryFormat::Text => print_styled(&failure.text(style()))?,
+    }
+    Ok(arguments.exit(Exit::Failed))
+}
+
+/// Returns the `scenarios`, given as (relative name, text), together with a copy of each of `inputs`
+/// beside them, because a scenario can read only files in its own folder. `home` is the folder of the
+/// original scenario.
+fn with_inputs(
+    scenarios: Vec<(String, String)>,
+    home: &Path,
+    inputs: &[PathBuf],
+) -> Result<Vec<(String, Vec<u8>)>, OutputError> {
+    let mut files = SortedMap::new();
+    for (name, text) in scenarios {
+        let (folder, _) = name.split_once('/').expect("a scenario is written to a subfolder");
+        // An LMHOSTS file may include a file that does not exist.
+        for input in inputs.iter().filter(|it| it.is_file()) {
+            let beside = name_beside(home, input);
+            // The contents of an included scenario are already part of the text.
+            let is_needed = !beside.ends_with(".toml") || text.contains(&format!("{beside}\""));
+            let copy = format!("{folder}/{beside}");
+            if is_needed && !files.contains_key(&copy) {
+                let bytes =
+                    std::fs::read(input).map_err(|e| OutputError::other("read", input, &e))?;
+                files.insert(copy, bytes);
+            }
+        }
+        files.insert(name, text.into_bytes());
+    }
+    Ok(files.into_iter().collect())
+}
+
+/// Returns the path of `file` relative to the scenario's folder `home`, with `/` as the separator and
+/// without any `..`.
+fn name_beside(home: &Path, file: &Path) -> String {
+    let written = file.strip_prefix(home).unwrap_or(file);
+    let is_plain =
+        written.components().all(|it| matches!(it, Component::Normal(_) | Component::CurDir));
+    let path = if is_plain { None } else { path_below(home, file) };
+    let parts = path
+        .as_deref()
+        .unwrap_or(written)
+        .components()
+        .filter(|it| matches!(it, Component::Normal(_)));
+    Vec::from_iter(parts.map(|it| it.as_os_str().to_string_lossy())).join("/")
+}
+
+/// Returns the size of a search, and its duration as extrapolated from that of the `preparation`,
+/// whose runs are slower because they record the points.
+fn estimate(outline: &SearchOutline, preparation: Duration, threads: usize) -> String {
+    let points = pluralize(outline.classes.iter().map(|it| it.points).sum(), "single fault");
+    let classes = pluralize(outline.classes.len() as u64, "class");
+    let runs = outline.single_jobs + outline.pair_jobs.saturating_mul(outline.runs_per_pair_job);
+    let each = preparation.as_secs_f64() / outline.preparation_runs.max(1) as f64;
+    let time = duration((each * runs as f64 / threads as f64).ceil());
+    let (runs, threads) = (pluralize(runs, "run"), pluralize(threads as u64, "thread"));
+    format!(
+        "{points} in {classes}; planned: about {runs}, which probably take less than {time} on {threads}"
+    )
+}
+
+/// Returns `option` with the value `time`, in a form that needs no quotes.
+fn time_option(option: &str, time: SimDuration) -> String {
+    format!("{option}={}", time.to_exact_string().replace(' ', ""))
+}

@@ -1,0 +1,285 @@
+//! The inputs that an output folder keeps, with which it can repeat its runs on another computer.
+
+use crate::cli::exit::Exit;
+use crate::cli::files::path_below;
+use serde::{Deserialize, Serialize};
+use std::fs;
+use std::path::{Component, Path, PathBuf};
+use winstorm_base::{NAMED_BYTES_MAX, file_mode, hash_bytes, read_bytes};
+use winstorm_report::is_results_folder;
+use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::metrics::sweep::VERSION;
+use winstorm_scenario::{Plan, is_replaced};
+
+/// The subfolder with the copies of the scenario and of the files that it refers to.
+const INPUTS: &str = "inputs";
+/// The file that holds [`StoredInputs`]. Every version must be able to read it.
+const RECORD: &str = "inputs.json";
+
+/// The files of an output folder, as (relative name, contents).
+pub(crate) type Files = Vec<(String, Vec<u8>)>;
+
+/// The scenario that a path on the command line stands for: a file, or the one that an output folder holds.
+pub(crate) struct ScenarioInput {
+    pub file: PathBuf,
+    /// The stored overrides that still apply, followed by those of the command line.
+    pub overrides: Vec<String>,
+    /// `None` unless the path is an output folder.
+    pub origin: Option<Origin>,
+}
+
+/// How a [`ScenarioInput`] relates to the output folder that it comes from.
+pub(crate) struct Origin {
+    /// The stored run, or `None` for a sweep.
+    pub run: Option<StoredRun>,
+    /// The `--vary` options of a sweep.
+    pub varied: Vec<String>,
+    /// Whether the version and the files are the same as when the folder was written.
+    pub is_intact: bool,
+    /// Whether the command line changes a value.
+    pub is_overridden: bool,
+}
+
+/// What an output folder records of its inputs.
+#[derive(Serialize, Deserialize, Debug)]
+pub(crate) struct StoredInputs {
+    /// The version of winstorm that wrote the folder.
+    version: String,
+    /// The name of the scenario file in [`INPUTS`].
+    scenario: String,
+    /// The `--set` options of the command.
+    overrides: Vec<String>,
+    /// The `--vary` options of a sweep.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    varied: Vec<String>,
+    /// `None` for a sweep, whose runs are in its rows.
+    run: Option<StoredRun>,
+    files: Vec<StoredFile>,
+}
+
+/// A file in [`INPUTS`].
+#[derive(Serialize, Deserialize, Debug)]
+struct StoredFile {
+    name: String,
+    /// Shows whether the file has been edited.
+    checksum: String,
+}
+
+/// A run whose digest is known.
+#[derive(Serialize, Deserialize, Clone, Debug)]
+pub(crate) struct StoredRun {
+    pub seed: u64,
+    /// The time at which the run was stopped, if that was before the end of the scenario.
+    pub until_ns: Option<u64>,
+    /// Whether `--deny-warnings` was given.
+    pub denies_warnings: bool,
+    /// Sixteen hex digits.
+    pub digest: String,
+}
+
+impl ScenarioInput {
+    /// Finds the scenario at `path`, and adds the overrides `given` on the command line. Warns if a stored
+    /// scenario may not repeat its runs.
+    pub(crate) fn at(path: &Path, given: &[String]) -> Result<ScenarioInput, Exit> {
+        let mut given = given.to_vec();
+        if !StoredInputs::is_in(path) {
+            if is_results_folder(path) {
+                return Err(usage_error!(
+                    "{} holds no inputs, because it is from a search, a comparison or an earlier version; give \
+                     a scenario file instead",
+                    path.display()
+                ));
+            }
+            return Ok(ScenarioInput { file: path.into(), overrides: given, origin: None });
+        }
+        let inputs = StoredInputs::read(path)?;
+        // Repeating a stored option changes nothing, unless it overrides another that is not repeated.
+        let others = Vec::from_iter(inputs.overrides.iter().filter(|old| !given.contains(old)));
+        given.retain(|new| {
+            !inputs.overrides.contains(new)
+                || others.iter().any(|old| is_replaced(old, std::slice::from_ref(new)))
+        });
+        let (file, is_intact) = (path.join(INPUTS).join(&inputs.scenario), inputs.check(path));
+        let origin = Origin {
+            run: inputs.run,
+            varied: inputs.varied,
+            is_intact,
+            is_overridden: !given.is_empty(),
+        };
+        let mut overrides = inputs.overrides;
+        overrides.retain(|old| !is_replaced(old, &given));
+        overrides.extend(given);
+        Ok(ScenarioInput { file, overrides, origin: Some(origin) })
+    }
+}
+
+impl StoredRun {
+    pub(crate) fn of(result: &RunResult) -> StoredRun {
+        let until_ns = result.ends_early.then_some(result.sim_time.nanos());
+        StoredRun {
+            seed: result.seed,
+            until_ns,
+            denies_warnings: result.denies_warnings,
+            digest: format!("{:016x}", result.digest),
+        }
+    }
+}
+
+/// The files that store the inputs in an output folder.
+#[derive(Default)]
+pub(crate) struct InputCopies {
+    pub files: Files,
+    /// The files of which they are copies.
+    pub originals: Vec<PathBuf>,
+}
+
+/// Returns the files that store the inputs of `plan` in an output folder.
+pub(crate) fn input_files(
+    plan: &Plan,
+    overrides: &[String],
+    varied: &[String],
+    run: Option<StoredRun>,
+) -> InputCopies {
+    let inputs = plan.input_files();
+    let (scenario, _) = inputs.first().expect("the scenario comes first");
+    let record = StoredInputs {
+        version: VERSION.into(),
+        scenario: scenario.clone(),
+        overrides: overrides.to_vec(),
+        varied: varied.to_vec(),
+        run,
+        files: inputs
+            .iter()
+            .map(|(name, bytes)| StoredFile { name: name.clone(), checksum: checksum(bytes) })
+            .collect(),
+    };
+    InputCopies { files: record.with_files(inputs), originals: plan.files.clone() }
+}
+
+/// Gives each of the `written` files that is a copy of one of `originals` the mode of that file.
+/// External programs see the modes, so a run would not repeat without them.
+pub(crate) fn keep_modes(originals: &[PathBuf], written: &[PathBuf]) {
+    for original in originals {
+        let Some(mode) = file_mode(original) else { continue };
+        for copy in written.iter().filter(|copy| copy.file_name() == original.file_name()) {
+            if fs::read(copy).ok() == fs::read(original).ok() {
+                set_mode(copy, mode);
+            }
+        }
+    }
+}
+
+impl StoredInputs {
+    /// Returns whether `path` is an output folder that has its inputs.
+    pub(crate) fn is_in(path: &Path) -> bool {
+        path.join(RECORD).is_file()
+    }
+
+    /// Returns whether `path` is the output folder of a single run.
+    pub(crate) fn has_run(path: &Path) -> bool {
+        StoredInputs::is_in(path)
+            && StoredInputs::read(path).is_ok_and(|inputs| inputs.run.is_some())
+    }
+
+    pub(crate) fn read(folder: &Path) -> Result<StoredInputs, Exit> {
+        let path = folder.join(RECORD);
+        let invalid =
+            |why: &dyn std::fmt::Display| usage_error!("cannot read {}: {why}", path.display());
+        let bytes = read_bytes(&path, NAMED_BYTES_MAX).map_err(|why| invalid(&why))?;
+        let record: StoredInputs = serde_json::from_slice(&bytes).map_err(|why| invalid(&why))?;
+        // The folder may come from a stranger, and must not make us read or copy other files.
+        for name in record.files.iter().map(|file| &file.name).chain([&record.scenario]) {
+            let file = folder.join(INPUTS).join(name);
+            let is_plain =
+                Path::new(name).components().all(|part| matches!(part, Component::Normal(_)));
+            if !is_plain
+                || file.exists() && (!file.is_file() || path_below(folder, &file).is_none())
+            {
+                return Err(invalid(&format!("`{name}` is not a file in this folder")));
+            }
+        }
+        Ok(record)
+    }
+
+    /// Warns of everything that may keep the runs in `folder` from repeating, and returns `true` if there
+    /// is nothing.
+    fn check(&self, folder: &Path) -> bool {
+        let mut is_intact = self.version == VERSION;
+        if !is_intact {
+            noteln!(
+                "warning: {} was written by winstorm {}, and this is {VERSION}; the same seed may give another run",
+                folder.display(),
+                self.version
+            );
+        }
+        for file in self.changed_files(folder) {
+            let change = if file.exists() { "edited" } else { "removed" };
+            noteln!("warning: {} has been {change} since the results were written", file.display());
+            is_intact = false;
+        }
+        is_intact
+    }
+
+    /// Returns the stored files in `folder` that have been edited or removed.
+    fn changed_files(&self, folder: &Path) -> Vec<PathBuf> {
+        let mut changed = Vec::new();
+        for StoredFile { name, checksum: expected } in &self.files {
+            let file = folder.join(INPUTS).join(name);
+            if !fs::read(&file).is_ok_and(|bytes| checksum(&bytes) == *expected) {
+                changed.push(file);
+            }
+        }
+        changed
+    }
+
+    /// Fails if new results in `folder` would overwrite a user's edit of a stored file.
+    pub(crate) fn ensure_unedited(folder: &Path) -> Result<(), Exit> {
+        if StoredInputs::is_in(folder)
+            && let Some(file) =
+                StoredInputs::read(folder)?.changed_files(folder).iter().find(|file| file.exists())
+        {
+            return Err(usage_error!(
+                "{} has been edited and would be replaced; move it, or choose another folder",
+                file.display()
+            ));
+        }
+        Ok(())
+    }
+
+    /// Returns the stored inputs of `folder`, if it has any, as the files of another output folder.
+    pub(crate) fn copy(folder: &Path) -> Result<InputCopies, Exit> {
+        if !StoredInputs::is_in(folder) {
+            return Ok(InputCopies::default());
+        }
+        let record = StoredInputs::read(folder)?;
+        let (mut inputs, mut originals) = (Vec::new(), Vec::new());
+        for StoredFile { name, .. } in &record.files {
+            let path = folder.join(INPUTS).join(name);
+            // A file that is gone keeps its checksum, so that its loss is reported when it is needed.
+            if let Ok(bytes) = fs::read(&path) {
+                inputs.push((name.clone(), bytes));
+                originals.push(path);
+            }
+        }
+        Ok(InputCopies { files: record.with_files(inputs), originals })
+    }
+
+    fn with_files(&self, inputs: Files) -> Files {
+        let record = serde_json::to_string_pretty(self).expect("plain data") + "\n";
+        let copies = inputs.into_iter().map(|(name, bytes)| (format!("{INPUTS}/{name}"), bytes));
+        copies.chain([(RECORD.into(), record.into_bytes())]).collect()
+    }
+}
+
+fn checksum(bytes: &[u8]) -> String {
+    format!("{:016x}", hash_bytes(bytes))
+}
+
+#[cfg(unix)]
+fn set_mode(path: &Path, mode: u32) {
+    // Some file systems have no modes, which must not cost the results.
+    _ = fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(mode));
+}
+
+#[cfg(not(unix))]
+fn set_mode(_: &Path, _: u32) {}

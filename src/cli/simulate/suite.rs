@@ -1,0 +1,239 @@
+//! `winstorm run` as a test runner: finds the scenarios, runs each of them, and reports on all.
+
+use super::junit;
+use super::run::{Job, RunArguments, execute};
+use super::run_selection::RunSelection;
+use super::stored::StoredInputs;
+use crate::cli::exit::{Exit, cannot_write, print_json, print_styled, style};
+use crate::cli::files::entries_below;
+use crate::cli::output::ReportFormat;
+use crate::cli::signals::Signals;
+use serde::{Deserialize, Serialize};
+use std::fs;
+use std::path::{Path, PathBuf};
+use winstorm_explore::catch_panic;
+use winstorm_report::{SuiteCase, SummaryExtras, is_results_folder, suite_text};
+use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::{Plugins, load_file};
+
+/// The exit codes of single scenarios, from the least to the most serious.
+const SEVERITY: [Exit; 6] = [
+    Exit::Success,
+    Exit::Inconclusive,
+    Exit::Failed,
+    Exit::InvalidInput,
+    Exit::NotDeterministic,
+    Exit::Fault,
+];
+
+/// A scenario file, or an output folder whose run is repeated.
+struct Entry {
+    path: PathBuf,
+    /// The folder for its results below `--out`.
+    subfolder: String,
+}
+
+/// The file in `--out` that lists the scenarios of the latest command. Other subfolders are outdated.
+const INDEX: &str = "winstorm-runs.json";
+
+/// An entry of the [`INDEX`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ListedRun {
+    pub subfolder: String,
+    /// Why the scenario has no results.
+    pub error: Option<String>,
+}
+
+pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, Exit> {
+    let is_alone = arguments.more.is_empty() && !is_scenario_folder(&arguments.chosen.file);
+    let entries = find_entries(plugins, arguments)?;
+    let output_folder = |entry: &Entry| {
+        let out = arguments.out.as_ref()?;
+        Some(if is_alone { out.clone() } else { out.join(&entry.subfolder) })
+    };
+    if let Some(file) = &arguments.junit {
+        junit::check_destination(file, &Vec::from_iter(entries.iter().filter_map(output_folder)))?;
+    }
+    if let Some(out) = arguments.out.as_ref().filter(|out| !is_alone && is_results_folder(out)) {
+        return Err(usage_error!(
+            "--out {} holds the results of a single scenario; choose another folder",
+            out.display()
+        ));
+    }
+    let (signals, mut cases, mut exits) = (Signals::listen(), Vec::new(), Vec::new());
+    for entry in &entries {
+        #[expect(
+            clippy::disallowed_types,
+            reason = "how long the run took here, shown and never used"
+        )]
+        let started = std::time::Instant::now();
+        let mut error = None;
+        let mut attempt = || {
+            signals.received().map_or(Ok(()), Err)?;
+            let chosen = &RunSelection { file: entry.path.clone(), ..arguments.chosen.clone() }
+                .resolve(plugins)?;
+            let loaded =
+                signals.interruptible(|| load_file(plugins, &chosen.file, &chosen.overrides()));
+            if let Err(diagnostics) = &loaded {
+                error = diagnostics
+                    .errors()
+                    .first()
+                    .map(|first| format!("{} ({}:{})", first.message, first.file, first.line));
+            }
+            let out = output_folder(entry);
+            execute(Job {
+                arguments,
+                chosen,
+                plan: chosen.accept(loaded)?,
+                out: out.as_deref(),
+                is_alone,
+                signals: &signals,
+            })
+        };
+        let outcome = if is_alone { Ok(attempt()) } else { catch_panic(attempt) };
+        let outcome = outcome.unwrap_or_else(|panic| {
+            error = Some(format!("internal error in winstorm: {panic}"));
+            Err(Exit::Fault)
+        });
+        exits.push(outcome.as_ref().map_or_else(|exit| *exit, |result| result.verdict().into()));
+        cases.push(SuiteCase {
+            name: entry.path.display().to_string(),
+            error: error.or(outcome.as_ref().err().map(|exit| describe(*exit).into())),
+            result: outcome.ok().map(without_pictures),
+            wall_s: started.elapsed().as_secs_f64(),
+        });
+    }
+    if !is_alone {
+        show(&cases, arguments)?;
+        if let Some(out) = &arguments.out {
+            write_index(out, &entries, &cases)?;
+        }
+    }
+    if let Some(file) = &arguments.junit {
+        junit::write(file, &cases)?;
+    }
+    let worst = SEVERITY.into_iter().rfind(|exit| exits.contains(exit));
+    Ok(signals.received().or(worst).expect("every scenario has ended with a code or a signal"))
+}
+
+fn write_index(out: &Path, entries: &[Entry], cases: &[SuiteCase]) -> Result<(), Exit> {
+    let mut runs = Vec::new();
+    for (entry, case) in entries.iter().zip(cases) {
+        runs.push(ListedRun { subfolder: entry.subfolder.clone(), error: case.error.clone() });
+    }
+    let (file, json) = (out.join(INDEX), serde_json::to_string_pretty(&runs).expect("plain data"));
+    fs::create_dir_all(out)
+        .and_then(|()| fs::write(&file, json + "\n"))
+        .map_err(cannot_write(&file))
+}
+
+/// Returns the runs in `folder`: those that its index lists, or else all output folders below it.
+pub(crate) fn runs_in(folder: &Path) -> Result<Vec<ListedRun>, Exit> {
+    let file = folder.join(INDEX);
+    if file.is_file() {
+        let runs = fs::read(&file).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
+        return runs.map_err(|error| usage_error!("cannot read {}: {error}", file.display()));
+    }
+    let mut runs = Vec::new();
+    for inner in entries_below(folder)?.iter().filter(|entry| is_results_folder(entry)) {
+        let subfolder = inner.strip_prefix(folder).unwrap_or(inner).display().to_string();
+        runs.push(ListedRun { subfolder, error: None });
+    }
+    Ok(runs)
+}
+
+fn is_scenario_folder(path: &Path) -> bool {
+    path.is_dir() && !is_results_folder(path) && !StoredInputs::is_in(path)
+}
+
+/// Returns the scenarios in `given` if that is a folder of scenarios, and otherwise `given` itself.
+pub(crate) fn scenarios_at(plugins: &Plugins, given: &Path) -> Result<Vec<PathBuf>, Exit> {
+    if is_scenario_folder(given) { scenarios_in(plugins, given) } else { Ok(vec![given.into()]) }
+}
+
+fn find_entries(plugins: &Plugins, arguments: &RunArguments) -> Result<Vec<Entry>, Exit> {
+    let mut entries: Vec<Entry> = Vec::new();
+    for given in [&arguments.chosen.file].into_iter().chain(&arguments.more) {
+        let root = if is_scenario_folder(given) { given } else { given.parent().unwrap_or(given) };
+        for path in scenarios_at(plugins, given)? {
+            if entries.iter().any(|entry| entry.path == path) {
+                continue;
+            }
+            // One level of subfolders, so that no output folder lies inside another.
+            let below = path.strip_prefix(root).unwrap_or(&path).with_extension("");
+            let name = below.to_string_lossy().replace(std::path::is_separator, "-");
+            let name = name.trim_start_matches('.');
+            let mut names =
+                [name.to_string()].into_iter().chain((2..).map(|n: u32| format!("{name}-{n}")));
+            let free = names.find(|name| {
+                !name.is_empty() && entries.iter().all(|entry| entry.subfolder != *name)
+            });
+            entries.push(Entry { path, subfolder: free.expect("a number is free") });
+        }
+    }
+    Ok(entries)
+}
+
+/// Returns the scenario files in and below `folder`, without the incomplete ones that others include.
+fn scenarios_in(plugins: &Plugins, folder: &Path) -> Result<Vec<PathBuf>, Exit> {
+    let mut files = entries_below(folder)?;
+    for link in files.iter().filter(|file| file.is_symlink() && is_scenario_folder(file)) {
+        noteln!("warning: {} is a link, and is only searched if it is named", link.display());
+    }
+    files.retain(|file| {
+        !file.is_dir() && file.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("toml"))
+    });
+    let (mut included, mut incomplete) = (Vec::new(), Vec::new());
+    for file in &files {
+        match load_file(&plugins.allowing_programs(), file, &[]) {
+            Ok(plan) => included.extend_from_slice(&plan.files[1..]),
+            Err(_) => incomplete.push(file.clone()),
+        }
+    }
+    files.retain(|file| !(incomplete.contains(file) && included.contains(file)));
+    if files.is_empty() {
+        let hint =
+            if folder.join(INDEX).exists() { "; to repeat a run, name its subfolder" } else { "" };
+        return Err(usage_error!("{} contains no scenario (*.toml){hint}", folder.display()));
+    }
+    Ok(files)
+}
+
+/// Drops what only the page of a run needs, because the results of all scenarios are kept.
+fn without_pictures(mut result: RunResult) -> RunResult {
+    (
+        result.series,
+        result.histograms,
+        result.lanes,
+        result.activity,
+        result.excerpts,
+        result.host_digests,
+    ) = Default::default();
+    result
+}
+
+/// Says why a scenario has no result. The details have been printed to standard error.
+fn describe(exit: Exit) -> &'static str {
+    match exit {
+        Exit::Interrupted | Exit::Terminated => "not finished, because the command was interrupted",
+        Exit::NotDeterministic => "the run is not deterministic",
+        Exit::InvalidInput => "the scenario cannot be run with these options; see the error output",
+        _ => "an internal error or an operating system error occurred; see the error output",
+    }
+}
+
+fn show(cases: &[SuiteCase], arguments: &RunArguments) -> Result<(), Exit> {
+    if arguments.report.format == ReportFormat::Json {
+        let runs = cases.iter().map(|case| match &case.result {
+            Some(result) => winstorm_report::json(result, Some(case.wall_s)),
+            None => serde_json::json!({ "scenario": case.name, "error": case.error }).to_string(),
+        });
+        return print_json(&format!("{{\"runs\":[{}]}}", Vec::from_iter(runs).join(",")));
+    }
+    let wall_s = Some(cases.iter().map(|case| case.wall_s).sum());
+    print_styled(&suite_text(
+        cases,
+        &SummaryExtras { wall_s, ..arguments.report.extras() },
+        style(),
+    ))
+}

@@ -1,0 +1,412 @@
+//! `winstorm sweep`: runs every combination of the varied values with every seed.
+
+use super::memory::jobs;
+use super::run::SEED_HELP;
+use super::run_selection::seed_override;
+use super::share::SharedSweepWorker;
+use super::stored::{InputCopies, ScenarioInput, StoredInputs, input_files, keep_modes};
+use crate::cli::exit::{
+    Exit, not_deterministic, output_failure, print_json, print_styled, print_warnings,
+    progress_bar, report_fatal, report_invalid_input, style, sweep_exit_code,
+};
+use crate::cli::files::ensure_output_apart_from;
+use crate::cli::output::{ReportFormat, ReportOptions};
+use crate::cli::reference::metrics::MetricSelection;
+use crate::cli::signals::Signals;
+use clap::Args;
+use clap::builder::RangedU64ValueParser;
+use std::fs::File;
+use std::io::Write;
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use winstorm_base::figures::pluralize;
+use winstorm_base::{SimDuration, SortedMap, sort_by_key};
+use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep};
+use winstorm_report::{Folder, OutputError, RowWriter, SummaryExtras, resume_rows};
+use winstorm_scenario::metrics::FaultSpan;
+use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::{Plugins, SweepPlan, is_replaced, load_sweep, parse_interval};
+
+/// Maximum number of runs in a sweep. More rows would not fit in memory and would take too long to
+/// produce.
+pub(crate) const RUNS_MAX: u64 = 10_000_000;
+/// The last of the default seeds, which are enough for a useful confidence interval of a median.
+const DEFAULT_SEEDS: u64 = 20;
+/// Maximum number of shards.
+const SHARDS_MAX: u32 = 100_000;
+
+#[derive(Args, Debug)]
+#[command(after_help = SEED_HELP)]
+pub(crate) struct SweepArguments {
+    /// The scenario file, or an output folder, whose stored scenario, --set and --vary are then used.
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// The seeds to run: an inclusive range such as `1..1000`, or a single seed [default: 1..20, or from 1
+    /// on with --budget].
+    #[arg(long, value_name = "A..B", value_parser = parse_seeds)]
+    seeds: Option<RangeInclusive<u64>>,
+    /// Stop after this much real time, such as `10min`. The seed in progress is finished first.
+    #[arg(long, value_name = "TIME", conflicts_with = "shard", value_parser = parse_interval)]
+    budget: Option<SimDuration>,
+    /// Stop after the first seed that fails.
+    #[arg(long, conflicts_with = "shard")]
+    until_failure: bool,
+    /// Try these values instead of those in the file, as in `link.wan.delay=5ms,50ms` or
+    /// `"host.wins-*.wins.pull_interval=5min..60min step 5min"`, or select some of the file's named
+    /// alternatives, as in `design=pair,both`. Numbers give a curve, and a second --vary several curves.
+    #[arg(long, value_name = "PATH=V1,V2")]
+    vary: Vec<String>,
+    /// Override a value of the file in every run, as in `host.wins-a.wins.pull_interval=15min`.
+    #[arg(long, value_name = "PATH=VALUE")]
+    set: Vec<String>,
+    /// The number of runs to execute in parallel. Default: the number of processors, or fewer if
+    /// the memory is too small for that many runs.
+    #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
+    jobs: Option<usize>,
+    /// Run only part I of N equal parts. `winstorm compare` merges the output folders of the parts.
+    #[arg(long, value_name = "I/N", requires = "out", value_parser = parse_shard)]
+    shard: Option<(u32, u32)>,
+    /// Run as one of several workers that share DIR, on this computer or any other that mounts DIR.
+    /// Workers can join later and can add seeds. The last worker writes the tables, report and charts
+    /// to DIR. Exits with code 0 when no runs are left, whatever their verdicts; `winstorm compare DIR`
+    /// exits with the code of the verdict.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["shard", "budget", "until_failure", "out", "exit_zero"])]
+    share: Option<PathBuf>,
+    #[command(flatten)]
+    metrics: MetricSelection,
+    /// Count which messages and timers each protocol handles in which state. The summary gets a line
+    /// for each state machine, or its matrix with --verbose, and the folder gets `coverage.html` and
+    /// `coverage.csv`.
+    #[arg(long)]
+    coverage: bool,
+    /// Exit with code 0 if all runs were executed, whatever their verdicts. Use this with job
+    /// schedulers that retry a task after any other exit code.
+    #[arg(long)]
+    exit_zero: bool,
+    /// The folder for the tables, report and charts. If the sweep is interrupted, the same command
+    /// resumes it. Default: `out/NAME`, where NAME is the name of the scenario file, or
+    /// `out/NAME-sweep` if that folder holds a single run or is FILE.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    report: ReportOptions,
+}
+
+impl SweepArguments {
+    /// Returns the range of seeds to run. Fails if running each seed with all `settings`
+    /// combinations would exceed [`RUNS_MAX`] runs.
+    fn seed_range(&self, settings: usize) -> Result<RangeInclusive<u64>, Exit> {
+        let last = if self.budget.is_some() { RUNS_MAX / settings as u64 } else { DEFAULT_SEEDS };
+        let seeds = self.seeds.clone().unwrap_or(1..=last);
+        let (first, last) = (seeds.start(), seeds.end());
+        if (last - first).saturating_add(1).saturating_mul(settings as u64) <= RUNS_MAX {
+            return Ok(seeds);
+        }
+        let each = if settings == 1 { String::new() } else { format!(" with {settings} settings") };
+        Err(usage_error!(
+            "--seeds {first}..{last}: the sweep would have more than {RUNS_MAX} runs{each}"
+        ))
+    }
+}
+
+pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit, Exit> {
+    let (budget, shard) = (arguments.budget, arguments.shard);
+    let (metrics, report) = (&arguments.metrics.resolve(plugins)?, arguments.report);
+    if let Some(set) = seed_override(&arguments.set) {
+        return Err(usage_error!("--set {set}: use --seeds to choose the seeds of a sweep"));
+    }
+    let ScenarioInput { file, mut overrides, origin } =
+        ScenarioInput::at(&arguments.file, &arguments.set)?;
+    let varied = match origin {
+        Some(mut origin) if arguments.vary.is_empty() => {
+            origin.varied.retain(|axis| !is_replaced(axis, &arguments.set));
+            origin.varied
+        }
+        _ => arguments.vary.clone(),
+    };
+    // The options of the sweep replace the seed and the values with which a stored run was made.
+    let stored_seed = seed_override(&overrides).cloned();
+    overrides.retain(|set| {
+        arguments.set.contains(set)
+            || Some(set) != stored_seed.as_ref() && !is_replaced(set, &varied)
+    });
+    let plan = load_sweep(plugins, &file, &overrides, &varied).map_err(report_invalid_input)?;
+    print_warnings(&plan.plan.notes);
+    let seeds = arguments.seed_range(plan.combinations.len())?;
+    let name = file.display().to_string();
+    let (signals, unwritable) = (Signals::listen(), AtomicBool::new(false));
+    let stopped = || signals.received().is_some() || unwritable.load(Ordering::Relaxed);
+    #[expect(clippy::disallowed_types, reason = "the budget limits only the number of runs")]
+    let started = std::time::Instant::now();
+    let is_spent =
+        || budget.is_some_and(|budget| started.elapsed().as_nanos() >= budget.nanos().into());
+    let enough = |sweep: &Sweep| is_spent() || arguments.until_failure && has_just_failed(sweep);
+    let may_end_early = budget.is_some() || arguments.until_failure;
+    let mut options = SweepOptions {
+        enough: may_end_early.then_some(&enough),
+        scenario: &name,
+        overrides: &overrides,
+        varied: &varied,
+        seeds,
+        shard,
+        threads: 1,
+        coverage: arguments.coverage,
+        stopped: &stopped,
+    };
+    let mut needs = Vec::new();
+    let begin = || begin_sweep(&plan, &options, &mut |plan| needs.push(plan.memory()));
+    let mut begun = signals.interruptible(begin).map_err(sweep_failure)?;
+    let need = needs.into_iter().max_by_key(|it| it.bytes).expect("a sweep has a combination");
+    options.threads = jobs(need, arguments.jobs, begun.planned())?;
+    if let Some(dir) = &arguments.share {
+        ensure_output_apart_from("--share", dir, &plan.plan.files)?;
+        let empty_sweep = &begun;
+
+        let (plan, options, signals) = (&plan, &options, &signals);
+        let worker =
+            SharedSweepWorker { dir, plan, options, empty_sweep, signals, metrics, report };
+        return worker.main();
+    }
+    let out = arguments.out.clone().unwrap_or_else(|| default_folder(&file));
+    ensure_output_apart_from("--out", &out, &plan.plan.files)?;
+    let folder = Folder::open(&out).map_err(output_failure)?;
+    let mut rows = RowLog::resume(&folder, &mut begun)?;
+    let template = match budget {
+        None => "{wide_bar} {pos} of {len} runs, {msg}{eta} left",
+        Some(_) => "{pos} runs, {msg}{elapsed}",
+    };
+    let runs = || run_logged(&plan, &options, begun, &mut rows, template, &unwritable);
+    let swept = signals.interruptible_with(runs, abandon_runs)?;
+    if is_spent() && swept.missing() == 0 && swept.seeds != options.seeds {
+        noteln!("the time budget ran out after seed {}", swept.seeds.end());
+    }
+    print_identical_settings(&swept);
+    let again = || winstorm_report::sweep_command(&swept, shard, metrics, &out);
+    let extras = SummaryExtras {
+        wall_s: Some(started.elapsed().as_secs_f64()),
+        resume_commands: (swept.missing() > 0).then(again).into_iter().collect(),
+        metrics: metrics.clone(),
+        ..report.extras()
+    };
+    let inputs = input_files(&plan.plan, &overrides, &varied, None);
+    signals.finishing(|| write_and_show(&swept, inputs, &folder, report, extras))?;
+    if report.format == ReportFormat::Text {
+        crate::cli::retire::print_hint(&file, &plan.plan)?;
+    }
+    let interrupted = signals.received().filter(|_| may_end_early || swept.missing() > 0);
+    if interrupted.is_none() || may_end_early {
+        rows.remove(&folder)?;
+    }
+    interrupted.map_or(Ok(()), Err)?;
+    Ok(match sweep_exit_code(&swept) {
+        Exit::Failed | Exit::Inconclusive if arguments.exit_zero => Exit::Success,
+        exit => exit,
+    })
+}
+
+/// Returns `out/NAME` for the scenario `file`, unless that folder holds a run or the scenario itself.
+fn default_folder(file: &Path) -> PathBuf {
+    let mut folder = Path::new("out").join(file.file_stem().unwrap_or_default());
+    if StoredInputs::has_run(&folder) || file.starts_with(&folder) {
+        folder.as_mut_os_string().push("-sweep");
+    }
+    folder
+}
+
+/// Executes the runs that the sweep `begun` still lacks, while showing a progress bar. Each result
+/// is appended to `rows`. Sets `unwritable` if a row cannot be written.
+fn run_logged(
+    plan: &SweepPlan,
+    options: &SweepOptions<'_>,
+    begun: Sweep,
+    rows: &mut RowLog,
+    template: &str,
+    unwritable: &AtomicBool,
+) -> Result<Sweep, Exit> {
+    let bar = progress_bar(begun.planned(), template).with_position(begun.rows.len() as u64);
+    let (mut failed, mut kept) = (0u64, Ok(()));
+    let swept = sweep(plan, options, begun, |sweep, faults| {
+        bar.inc(1);
+        failed += u64::from(has_just_failed(sweep));
+        if failed > 0 {
+            bar.set_message(format!("{failed} failed, "));
+        }
+        if kept.is_ok() {
+            kept = rows.write(sweep, faults);
+            unwritable.store(kept.is_err(), Ordering::Relaxed);
+        }
+    });
+    bar.finish_and_clear();
+    let swept = swept.map_err(sweep_failure)?;
+    if let Err(error) = kept {
+        noteln!("the finished runs are saved; run the same command again to resume");
+        return Err(report_fatal(error));
+    }
+    Ok(swept)
+}
+
+/// Reports that the runs in progress were too large to wait for, and returns `true` to end the
+/// process.
+pub(crate) fn abandon_runs() -> bool {
+    noteln!("interrupted; the finished runs are saved; run the same command again to resume");
+    true
+}
+
+fn has_just_failed(sweep: &Sweep) -> bool {
+    sweep.rows.last().is_some_and(|row| !row.failures.is_empty())
+}
+
+pub(crate) fn sweep_failure(error: SweepError) -> Exit {
+    match error {
+        SweepError::Changed(errors) => report_invalid_input(errors),
+        SweepError::Build(why) => report_fatal(why),
+    }
+}
+
+/// The file to which the rows of a sweep are appended as runs finish.
+struct RowLog {
+    path: PathBuf,
+    file: File,
+    writer: RowWriter,
+}
+
+impl RowLog {
+    /// Loads the rows left by an earlier invocation of the same command, and creates a file for new
+    /// rows.
+    fn resume(folder: &Folder, sweep: &mut Sweep) -> Result<RowLog, Exit> {
+        let head = RowWriter::header(sweep);
+        for path in folder.unfinished() {
+            let text = std::fs::read_to_string(path);
+            let text = text.map_err(|e| report_fatal(OutputError::other("read", path, &e)))?;
+            resume_rows(sweep, &head, &text, folder.path())
+                .map_err(|why| output_failure(folder.refused(&why)))?;
+        }
+        sort_by_key(&mut sweep.rows, |row| (row.combination, row.seed));
+        sweep.dedup_runs().map_err(|error| not_deterministic(&error))?;
+        if !sweep.rows.is_empty() {
+            let planned = pluralize(sweep.planned(), "run");
+            noteln!("resuming after {} of {planned}", sweep.rows.len());
+        }
+        let (path, file) = folder.create_rows().map_err(report_fatal)?;
+        let mut rows = RowLog { path, file, writer: RowWriter::default() };
+        rows.append(&head).map(|()| rows).map_err(report_fatal)
+    }
+
+    /// Appends the latest row of `sweep`.
+    fn write(&mut self, sweep: &Sweep, faults: &[FaultSpan]) -> Result<(), OutputError> {
+        let line = self.writer.row(sweep, faults);
+        self.append(&line)
+    }
+
+    fn append(&mut self, line: &str) -> Result<(), OutputError> {
+        let written = self.file.write_all(line.as_bytes());
+        written.map_err(|e| OutputError::other("write", &self.path, &e))
+    }
+
+    /// Removes the row files once the sweep's tables have been written.
+    fn remove(self, folder: &Folder) -> Result<(), Exit> {
+        for path in folder.unfinished().iter().chain([&self.path]) {
+            winstorm_report::remove(path).map_err(report_fatal)?;
+        }
+        Ok(())
+    }
+}
+
+/// Writes a sweep's output files and its `inputs`, and prints its summary.
+pub(crate) fn write_and_show(
+    sweep: &Sweep,
+    inputs: InputCopies,
+    folder: &Folder,
+    options: ReportOptions,
+    extras: SummaryExtras,
+) -> Result<(), Exit> {
+    for wanted in
+        extras.metrics.iter().filter(|wanted| !winstorm_report::is_measured(sweep, wanted))
+    {
+        noteln!(
+            "warning: --metric {wanted}: no run recorded this metric; runs.csv lists the recorded metrics"
+        );
+    }
+    let mut files = winstorm_report::sweep_files(sweep, &extras, options.file_set());
+    files.extend(inputs.files);
+    // Print the summary even if the files could not be written.
+    let written = folder
+        .replace(&files, Vec::new())
+        .inspect(|written| keep_modes(&inputs.originals, written));
+    let extras = SummaryExtras { files: written.as_ref().cloned().unwrap_or_default(), ..extras };
+    match options.format {
+        ReportFormat::Json => print_json(&winstorm_report::sweep_json(sweep, extras.wall_s))?,
+        ReportFormat::Text | ReportFormat::Markdown => {
+            print_styled(&winstorm_report::sweep_text(sweep, &extras, style()))?
+        }
+    }
+    written.map(drop).map_err(report_fatal)
+}
+
+/// Prints a note for each setting whose runs had exactly the same history as those of another
+/// setting, which means that the varied value had no effect.
+pub(crate) fn print_identical_settings(sweep: &Sweep) {
+    let mut known = SortedMap::new();
+    for (place, combination) in sweep.combinations.iter().enumerate() {
+        let runs = sweep.rows_of(place).iter();
+        let histories: Vec<_> = runs.map(|run| (run.seed, run.digest, run.verdict)).collect();
+        let name = combination.label(&sweep.axes);
+        if let Some(twin) = known.get(&histories).filter(|_| !histories.is_empty()) {
+            noteln!("note: the settings `{name}` and `{twin}` produced the same events");
+        } else {
+            known.insert(histories, name);
+        }
+    }
+}
+
+fn parse_seeds(text: &str) -> Result<RangeInclusive<u64>, String> {
+    let number = |text: &str| {
+        let number = text.trim().parse::<u64>();
+        number.map_err(|_| {
+            format!(
+                "`{}` is not a seed; expected a range such as 1..1000, or one number",
+                text.trim()
+            )
+        })
+    };
+    let (from, until) = text.split_once("..").unwrap_or((text, text));
+    let (from, until) = (number(from)?, number(until.strip_prefix('=').unwrap_or(until))?);
+    if from > until {
+        return Err(format!("the range ends before it starts; did you mean {until}..{from}?"));
+    }
+    Ok(from..=until)
+}
+
+fn parse_shard(text: &str) -> Result<(u32, u32), String> {
+    let parts = text.split_once('/').map(|(i, n)| (i.trim().parse(), n.trim().parse()));
+    match parts {
+        Some((Ok(i), Ok(n))) if (1..=n).contains(&i) && n <= SHARDS_MAX => Ok((i, n)),
+        Some((Ok(_), Ok(n))) if n > SHARDS_MAX => {
+            Err(format!("a sweep can have at most {SHARDS_MAX} parts"))
+        }
+        Some((Ok::<u32, _>(_), Ok::<u32, _>(n))) => {
+            Err(format!("the part must be from 1/{n} to {n}/{n}"))
+        }
+        _ => Err("expected I/N, such as 2/5 for the second of five parts".to_string()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn seed_ranges_and_shards_include_both_ends() {
+        assert_eq!(parse_seeds("3..7"), Ok(3..=7));
+        assert_eq!(parse_seeds("9"), Ok(9..=9));
+        assert!(parse_seeds("7..3").unwrap_err().contains("3..7"));
+        for bad in ["1..many", "..", "-1..4"] {
+            assert!(parse_seeds(bad).is_err(), "{bad} passed");
+        }
+        assert_eq!(parse_shard("2/5"), Ok((2, 5)));
+        for bad in ["0/5", "6/5", "2", "a/b", "1/0", "1/999999"] {
+            assert!(parse_shard(bad).is_err(), "{bad} passed");
+        }
+    }
+}
