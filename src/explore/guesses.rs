@@ -4,9 +4,9 @@
 //! Each alternative takes one run. One more run combines the first alternatives of all guesses, to
 //! find lookups that fail only if several guesses are wrong. Other combinations are not tried.
 
-use crate::impact::NAMED_MAX;
+use crate::execution::world_builder::RunError;
+use crate::results::impact::NAMED_MAX;
 use crate::run::{RunOptions, run};
-use crate::world_builder::RunError;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::RunResult;

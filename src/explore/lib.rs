@@ -10,69 +10,38 @@
 //! This crate is internal to winstorm and promises no stability.
 
 mod ablation;
-mod active_intervals;
-mod activity;
-mod affected_lookups;
-mod caveats;
 mod diagnosis;
-mod driver;
-mod episodes;
-mod evaluator;
-mod exports;
-mod fault_metrics;
-mod faults;
+mod execution;
 mod fingerprint;
-mod firing;
-mod formatting;
 mod guesses;
-mod histories;
-mod impact;
-mod investigation;
-mod lanes;
-mod lookup_history;
-mod name_history;
-mod observers;
 mod pool;
-mod probes;
-mod rehearsal;
+mod recording;
+mod results;
 mod run;
-mod run_metrics;
 mod search;
 mod shrink;
-mod signal;
-mod stall;
-mod state;
-mod subscribers;
-mod suspects;
-mod swarm;
 mod sweep;
-mod tallies;
-mod timeline;
-mod tracer;
-mod tracked_value;
-mod tracking;
-mod wire_watch;
-mod world_builder;
+mod verdicts;
 
 pub use ablation::{AblationResult, EntryDependents, without_each_entry};
 pub use diagnosis::{
     Diagnosis, DiagnosisError, ExcerptRecorder, RowFilter, excerpt_around, explain_impact,
 };
-pub use exports::exports;
+pub use execution::stall::Stall;
+pub use execution::world_builder::RunError;
 pub use fingerprint::{FaultPhase, Fingerprint};
-pub use formatting::{describe_packet, packet_fields};
 pub use guesses::{weigh_guesses, weigh_guesses_with};
-pub use investigation::Investigation;
-pub use name_history::NameHistory;
 pub use pool::{catch_panic, in_order, on_threads, threads};
+pub use recording::formatting::{describe_packet, packet_fields};
+pub use recording::name_history::NameHistory;
+pub use recording::tracer::{TraceLine, Tracer};
+pub use recording::tracked_value::read_tracked_value;
+pub use results::exports::exports;
+pub use results::investigation::Investigation;
+pub use results::state::state;
 pub use run::{RunOptions, first_difference, run, run_keeping_world};
 pub use search::{Search, SearchError, SearchOptions, is_documented};
 pub use shrink::{
     ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, flattened, shrink,
 };
-pub use stall::Stall;
-pub use state::state;
 pub use sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep, sweep_block};
-pub use tracer::{TraceLine, Tracer};
-pub use tracked_value::read_tracked_value;
-pub use world_builder::RunError;

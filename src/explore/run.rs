@@ -1,18 +1,18 @@
 //! Runs a plan with one seed and returns the result.
 
-use super::caveats::{assumptions, mark_assumed_metrics};
-use super::driver::Driver;
-use super::evaluator::Evaluator;
-use super::faults::{Moments, occurrences};
-use super::firing::{self, Firings};
-use super::investigation::Investigation;
-use super::lanes::LaneRecorder;
-use super::name_history::NameHistory;
-use super::observers::{EventMonitor, RunObservers};
-use super::rehearsal::Rehearsal;
-use super::stall::StallDetector;
-use super::tracer::{TraceLine, Tracer};
-use super::world_builder::{BuiltWorld, RunError, build};
+use crate::execution::driver::Driver;
+use crate::execution::faults::{Moments, occurrences};
+use crate::execution::firing::{self, Firings};
+use crate::execution::rehearsal::Rehearsal;
+use crate::execution::stall::StallDetector;
+use crate::execution::world_builder::{BuiltWorld, RunError, build};
+use crate::recording::lanes::LaneRecorder;
+use crate::recording::name_history::NameHistory;
+use crate::recording::observers::{EventMonitor, RunObservers};
+use crate::recording::tracer::{TraceLine, Tracer};
+use crate::results::investigation::Investigation;
+use crate::verdicts::caveats::{assumptions, mark_assumed_metrics};
+use crate::verdicts::evaluator::Evaluator;
 use std::sync::Arc;
 use winstorm_base::{
     ActorId, CoverageRecorder, Event, Fork, RngFactory, Scheduler, SimDuration, SimTime,

@@ -3,10 +3,10 @@
 
 use super::diagnosis::{Diagnosis, DiagnosisError, explain_impact};
 use super::guesses::weigh_guesses;
-use super::investigation::Investigation;
 use super::pool::{catch_panic, in_order};
 use super::run::{RunOptions, run};
-use super::world_builder::RunError;
+use crate::execution::world_builder::RunError;
+use crate::results::investigation::Investigation;
 use std::fmt;
 use std::fmt::Write;
 use std::ops::RangeInclusive;

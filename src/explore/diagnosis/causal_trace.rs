@@ -1,7 +1,7 @@
 //! A causal trace of a run: every action as text, linked to the message that triggered it.
 
-use crate::formatting::describe_packet;
-use crate::tracer::{TraceLine, Tracer};
+use crate::recording::formatting::describe_packet;
+use crate::recording::tracer::{TraceLine, Tracer};
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{

@@ -3,7 +3,7 @@
 //! between.
 
 use super::causal_trace::CausalTrace;
-use crate::tracer::{TraceLine, Tracer};
+use crate::recording::tracer::{TraceLine, Tracer};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::Plan;

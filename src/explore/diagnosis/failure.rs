@@ -1,8 +1,8 @@
 //! A failed run, and the means to replay it with changes.
 
 use super::causal_trace::{CausalTrace, Suspect};
+use crate::execution::world_builder::RunError;
 use crate::run::{RunOptions, run};
-use crate::world_builder::RunError;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};

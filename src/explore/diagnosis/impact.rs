@@ -1,10 +1,10 @@
 //! Finds the cause of each row of an impact table.
 
 use super::investigate::tidy;
-use crate::affected_lookups::{AffectedLookups, ROWS_MAX};
-use crate::investigation::Investigation;
+use crate::execution::world_builder::RunError;
+use crate::results::affected_lookups::{AffectedLookups, ROWS_MAX};
+use crate::results::investigation::Investigation;
 use crate::run::{RunOptions, run};
-use crate::world_builder::RunError;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::metrics::impact::{Impact, ImpactCause};

@@ -1,7 +1,7 @@
 //! Asks the plugins' investigators for the cause of a failure.
 
 use super::failure::{Diagnosis, DiagnosisError};
-use crate::investigation::{Investigation, LookupSelector};
+use crate::results::investigation::{Investigation, LookupSelector};
 use crate::run::RunOptions;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SortedSet, sort_by_key};

@@ -1,9 +1,9 @@
 //! Replays a run to list the messages and events around one moment, without keeping the whole trace.
 
 use super::causal_trace::{CausalTrace, TracedAction};
+use crate::execution::world_builder::RunError;
+use crate::recording::tracer::{TraceLine, Tracer};
 use crate::run::{RunOptions, run};
-use crate::tracer::{TraceLine, Tracer};
-use crate::world_builder::RunError;
 use std::cell::Cell;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};

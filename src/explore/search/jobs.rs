@@ -7,7 +7,7 @@ use super::point::{Part, Point, PointFault};
 use super::recorder::{Recorder, Scope};
 use super::verdict::{has_changed_course, is_bug, is_documented};
 use crate::diagnosis::{Diagnosis, DiagnosisError};
-use crate::firing::{Firings, NEVER_OCCURRED};
+use crate::execution::firing::{Firings, NEVER_OCCURRED};
 use crate::pool::catch_panic;
 use crate::run::run_watched;
 use crate::shrink::{comment, pretty_toml_of};

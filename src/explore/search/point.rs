@@ -1,7 +1,7 @@
 //! A point: one fault at one moment of a run, and its form as a scenario entry.
 
 use super::baseline::Document;
-use crate::firing::Firing;
+use crate::execution::firing::Firing;
 use crate::shrink::exactly;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::quoted;

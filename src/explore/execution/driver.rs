@@ -1,0 +1,368 @@
+//! The driver, which schedules faults, workloads and steps as events of the run. Their effects are
+//! defined with their keywords.
+//!
+//! Each fault, each workload and the operator is an actor with its own lane and random number
+//! stream. A host's own activity (its next lookup or outage) is an event of that host, drawn from
+//! the host's stream.
+
+use super::swarm::Budgets;
+use crate::recording::formatting::describe_packet;
+use crate::recording::timeline::Timeline;
+use std::sync::Arc;
+use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime, prefetch};
+use winstorm_scenario::adapters::update_adapters;
+use winstorm_scenario::metrics::IncidentKind;
+use winstorm_scenario::serving::{BootAborted, Reachability, endpoint, update_isolation};
+use winstorm_scenario::{
+    ActionContext, ActionState, Boot, DrawnFault, EntryRef, Occurrence, Plan, PlanActors,
+    ProbeSource, ServiceRole, StepRef, WorkloadPlan, WorkloadRef,
+};
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::{HostId, HostState, World, kind};
+
+/// Schedules and executes the boots, faults, steps, workloads and probes of a plan.
+pub(crate) struct Driver {
+    pub(crate) plan: Arc<Plan>,
+    pub(crate) action_state: ActionState,
+    /// All fault occurrences, in order of start time.
+    pub(crate) occurrences: Vec<Occurrence>,
+    /// The indices of the occurrences that have stopped hosts and may not have ended, ascending.
+    stopping: Vec<usize>,
+    pub(crate) budgets: Budgets,
+    /// For each workload, the random number stream of each of its hosts, in the workload's order.
+    workload_rngs: Vec<RngStreamPool>,
+    /// The scenario entry that is disabled in this run, if any.
+    pub(crate) without: Option<EntryRef>,
+    /// The indices of the fault occurrences that are disabled in this run, in ascending order.
+    pub(crate) skipped: Vec<usize>,
+    reachability: Reachability,
+    /// The hosts whose isolation on their subnet is tracked.
+    peers: Vec<HostId>,
+    /// The name servers, if the run has any faults.
+    pub(crate) name_servers: Vec<HostId>,
+}
+
+impl Driver {
+    pub(crate) fn new(
+        plan: Arc<Plan>,
+        streams: &RngFactory,
+        actors: PlanActors,
+        occurrences: Vec<Occurrence>,
+    ) -> Driver {
+        let workload_rngs = plan.workloads.iter().map(|WorkloadPlan { name, workload, .. }| {
+            let path = |&host: &HostId| format!("workload/{name}/{}", plan.name_of(host));
+            streams.pool(workload.hosts.iter().map(path))
+        });
+        let is_peer = |&host: &HostId| plan.has_role(host, ServiceRole::SubnetPeer);
+        let serves_names = |&host: &HostId| {
+            plan.hosts[host.index()].has_server && plan.has_role(host, ServiceRole::NameServer)
+        };
+        let hosts = || plan.host_refs().take_while(|_| !occurrences.is_empty());
+        let described = plan.clone();
+        let kind =
+            move |header: &_, payload: &[u8]| describe_packet(&described, header, payload).label;
+        Driver {
+            peers: hosts().filter(is_peer).collect(),
+            name_servers: hosts().filter(serves_names).collect(),
+            action_state: ActionState::new(actors, streams.clone(), Arc::new(kind)),
+            occurrences,
+            stopping: Vec::new(),
+            workload_rngs: workload_rngs.collect(),
+            without: None,
+            budgets: Budgets::new(&plan, streams),
+            skipped: Vec::new(),
+            reachability: Reachability::new(&plan),
+            plan,
+        }
+    }
+
+    /// Schedules the events that are known before the run starts: boots, faults, steps and each
+    /// host's first lookup. Each event is scheduled on behalf of the actor that causes it.
+    pub(crate) fn schedule(&mut self, step_times: &[Option<SimTime>], sched: &mut Kernel) {
+        let (plan, ActionState { actors, rng_factory, .. }) = (&self.plan, &self.action_state);
+        // A message that is sent at time zero can be intercepted only by the very first event.
+        let is_first = |it: &Occurrence| {
+            it.from == SimTime::ZERO && plan.faults[it.fault.index()].what.trigger.is_some()
+        };
+        for it in self.occurrences.iter().filter(|it| is_first(it)) {
+            sched.set_lane(ActorId(0));
+            sched.schedule(
+                it.from,
+                actors.fault_actors[it.fault.index()],
+                kind::BEGIN | it.index as u32,
+            );
+        }
+        for (index, host) in plan.hosts.iter().enumerate() {
+            let actor = ActorId(index as u32);
+            let at = match host.boot {
+                Boot::Unspecified => SimTime::ZERO,
+                Boot::Between { low, high } => rng_factory
+                    .stream(&format!("host/{}/first-boot", host.name))
+                    .draw_future_time(|stream| SimTime(stream.between(low.0, high.0))),
+                Boot::ByWorkload(_) | Boot::Off => continue,
+            };
+            sched.set_lane(actor);
+            sched.schedule(at, actor, kind::BOOT);
+        }
+        for (index, occurrence) in self.occurrences.iter().enumerate().filter(|it| !is_first(it.1))
+        {
+            let actor = actors.fault_actors[occurrence.fault.index()];
+            sched.set_lane(actor);
+            sched.schedule(occurrence.from, actor, kind::BEGIN | index as u32);
+        }
+        for (index, at) in step_times.iter().enumerate() {
+            let Some(at) = *at else { continue };
+            sched.set_lane(actors.operator);
+            sched.schedule(at, actors.operator, kind::STEP | index as u32);
+        }
+        for (index, probe) in plan.probes.iter().enumerate() {
+            if let ProbeSource::Lookup(..) = probe.probe.source {
+                sched.set_lane(actors.operator);
+                let at = SimTime::ZERO + probe.every;
+                sched.schedule(at, actors.operator, kind::PROBE | index as u32);
+            }
+        }
+        for (index, workload) in plan.workloads.iter().enumerate() {
+            sched.set_lane(actors.workload_actors[index]);
+            for (place, host) in workload.workload.hosts.iter().enumerate() {
+                let at = self.workload_rngs[index]
+                    .draw(place, |stream| stream.draw_future_time(&workload.workload.first));
+                let works = workload.workload.work.is_some();
+                let payload = if works { kind::WORK | index as u32 } else { kind::BOOT };
+                sched.schedule(at, ActorId(host.0), payload);
+            }
+        }
+    }
+
+    /// Schedules the images that the plan's faults restore.
+    pub(crate) fn schedule_images(&mut self, world: &mut World, sched: &mut Kernel) {
+        let (plan, state) = (&self.plan, &mut self.action_state);
+        for (index, fault) in plan.faults.iter().enumerate() {
+            sched.set_lane(state.actors.fault_actors[index]);
+            fault.schedule_images(&mut ActionContext { plan, world, sched, state });
+        }
+    }
+
+    /// Prefetches the part of the plan that an upcoming action of a workload will read.
+    #[inline]
+    pub(crate) fn prefetch(&self, upcoming: &Event) {
+        if upcoming.payload & !kind::INDEX == kind::WORK {
+            prefetch(&self.plan.hosts[upcoming.target.0 as usize].group);
+        }
+    }
+
+    /// Handles one of the driver's events and records it in the timeline.
+    pub(crate) fn on_event(
+        &mut self,
+        event: Event,
+        world: &mut World,
+        sched: &mut Kernel,
+        timeline: &mut Timeline,
+    ) {
+        let (now, actor, host) = (event.time, event.target, HostId(event.target.0));
+        let index = (event.payload & kind::INDEX) as usize;
+        if matches!(event.payload & !kind::INDEX, kind::BOOT | kind::BACK) {
+            timeline.trace_text(now, actor, IncidentKind::Lifecycle, "is powered on");
+        }
+        let mut context =
+            ActionContext { plan: &self.plan, world, sched, state: &mut self.action_state };
+        match event.payload & !kind::INDEX {
+            kind::BOOT => {
+                if let Some(drawn) = &mut context.state.drawn {
+                    drawn.boots.push((host, now));
+                }
+                context.boot(host);
+                if let Some(phase) = self.plan.timer_phase(host, context.world.rng_factory()) {
+                    context.world.set_timer_phase(host, phase);
+                }
+            }
+            kind::BACK => context.boot(host),
+            kind::BEGIN => {
+                let occurrence = &mut self.occurrences[index];
+                let fault = &self.plan.faults[occurrence.fault.index()];
+                let victims = fault.victims(occurrence, &context);
+                let mut booting = victims.clone();
+                booting.retain(|it| context.world.host(*it).state() == HostState::Booting);
+                if !self.budgets.admits(occurrence, &self.plan, victims) {
+                    return;
+                }
+                fault.begin(occurrence, &mut context);
+                if occurrence.acts_on_network() && self.name_servers.len() > 1 {
+                    let servers =
+                        self.name_servers.iter().map(|&server| endpoint(server, context.world));
+                    occurrence.note_servers(&Vec::from_iter(servers), now, context.world);
+                }
+                if occurrence.stops_hosts {
+                    self.stopping.insert(self.stopping.partition_point(|&it| it < index), index);
+                }
+                for host in booting {
+                    if context.world.host(host).state() == HostState::Off {
+                        context.world.events.emit(now, host, BootAborted);
+                    }
+                }
+                timeline.trace_fault(now, actor, occurrence, IncidentKind::Fault);
+                if let Some(drawn) = &mut context.state.drawn {
+                    let Occurrence { fault, from, until, ref hosts, .. } = *occurrence;
+                    drawn.faults.push(DrawnFault { fault, from, until, hosts: hosts.clone() });
+                }
+                if let Some(until) = occurrence.until {
+                    context.sched.schedule(until, actor, kind::END | index as u32);
+                }
+            }
+            kind::END => {
+                self.occurrences[index].end(&mut context);
+                timeline.trace_fault(now, actor, &self.occurrences[index], IncidentKind::Heal);
+            }
+            kind::STEP => {
+                let step = StepRef(index as u32);
+                timeline.record_step(now, step, self.plan.steps[index].execute(step, &mut context));
+            }
+            kind::WORK => {
+                let workload = &self.plan.workloads[index].workload;
+                let place = host.index_in(&workload.hosts).expect("a workload's hosts are sorted");
+                let work = workload.work.as_ref().expect("only workloads with work are scheduled");
+                if let Some(drawn) = &mut context.state.drawn {
+                    drawn.set_current_workload(WorkloadRef(index as u32));
+                }
+                let next = self.workload_rngs[index]
+                    .draw(place, |stream| work(host, &mut context, stream));
+                if let Some(back) = next.returns_at {
+                    context.sched.schedule(back, actor, kind::BACK | index as u32);
+                }
+                if let Some(after) = next.after {
+                    context.sched.schedule(now + after, actor, event.payload);
+                }
+            }
+            kind::PROBE => {
+                let probe = &self.plan.probes[index];
+                if let ProbeSource::Lookup(.., ask) = &probe.probe.source {
+                    ask(&mut context);
+                }
+                context.sched.schedule(now + probe.every, actor, event.payload);
+            }
+            kind::LATER => context.run_deferred(host),
+            other => unreachable!("no handler for events of kind {other:#x}"),
+        }
+        if matches!(event.payload & !kind::INDEX, kind::BEGIN | kind::END | kind::STEP) {
+            let cut_off = self.update_reachability(now, world);
+            if event.payload & !kind::INDEX == kind::BEGIN {
+                self.occurrences[index].cut_off = cut_off;
+            }
+            self.note_repairs(now, event.payload & !kind::INDEX == kind::STEP, world);
+        } else if event.payload == kind::BOOT
+            && self.reachability.add_booted(host)
+            && self.reachability.is_improved_by(host, &self.plan, world, now)
+        {
+            self.update_reachability(now, world);
+        }
+        while let Some(host) = self.action_state.delayed_boots.pop() {
+            self.attribute_delayed_effect(host, true, now, world);
+        }
+    }
+
+    /// Records that `host` has finished booting.
+    pub(crate) fn host_came_up(&mut self, host: HostId) {
+        self.action_state.host_came_up(host);
+        // A host that a step has powered on has had no `BOOT` event.
+        self.reachability.add_booted(host);
+    }
+
+    /// Determines which hosts can be reached, and returns those that have been cut off.
+    fn update_reachability(&mut self, now: SimTime, world: &mut World) -> Vec<HostId> {
+        let mut cut_off = self.reachability.update(&self.plan, world, now);
+        cut_off.extend(update_isolation(&self.peers, &self.plan, world, now));
+        cut_off.extend(update_adapters(&self.reachability, &self.plan, world, now));
+        cut_off
+    }
+
+    /// Pauses the hosts that have just come up during a pause that began while they were down.
+    #[cold]
+    pub(crate) fn apply_delayed_pauses(&mut self, world: &mut World, sched: &mut Kernel) {
+        while let Some(host) = self.action_state.delayed_pauses.pop() {
+            world.pause(host, sched);
+            self.attribute_delayed_effect(host, false, sched.now(), world);
+        }
+    }
+
+    /// Records the end of each outage without `lasts` whose hosts a step has powered on again, and
+    /// of each pause whose hosts have been stopped or restarted.
+    fn note_repairs(&mut self, now: SimTime, is_step: bool, world: &World) {
+        self.forget_ended_stops(now);
+        for &index in &self.stopping {
+            let it = &mut self.occurrences[index];
+            let is_held = |&host: &HostId| match it.prevents_boot {
+                true => {
+                    it.until.is_some() || !is_step || self.action_state.is_down_indefinitely(host)
+                }
+                false => self.action_state.is_paused_or_will_be(host, world),
+            };
+            if !it.hosts.iter().any(is_held) {
+                it.repaired_at = Some(now);
+            }
+        }
+    }
+
+    fn forget_ended_stops(&mut self, now: SimTime) {
+        self.stopping.retain(|&index| {
+            let it = &self.occurrences[index];
+            it.repaired_at.or(it.until).is_none_or(|end| now < end)
+        });
+    }
+
+    /// Ensures that one of the faults that keep `host` from booting (if `is_boot`) or pause it counts
+    /// as having had an effect, even if the host was already off when that fault began.
+    fn attribute_delayed_effect(
+        &mut self,
+        host: HostId,
+        is_boot: bool,
+        now: SimTime,
+        world: &World,
+    ) {
+        self.forget_ended_stops(now);
+        let stopping = self.stopping.iter().map(|&index| &self.occurrences[index]);
+        let active = stopping.filter(|it| it.prevents_boot == is_boot);
+        let holds = |it: &&Occurrence| it.hosts.contains(&host);
+        // The first test avoids searching the hosts of a large fault for each of them.
+        if active.clone().any(|it| !it.took_effect())
+            && !active.clone().any(|it| it.took_effect() && holds(&it))
+            && let Some(index) = active.clone().find(holds).map(|it| it.index)
+        {
+            let first = &mut self.occurrences[index];
+            (first.no_effect_reason, first.effective_from) = (None, Some(now));
+            if is_boot {
+                first.silences_hosts(world);
+            }
+        }
+    }
+
+    /// Returns whether `event` is suppressed in this run.
+    #[inline]
+    pub(crate) fn suppresses(&self, event: Event) -> bool {
+        let index = (event.payload & kind::INDEX) as usize;
+        if event.payload & !kind::INDEX == kind::BEGIN && self.skipped.binary_search(&index).is_ok()
+        {
+            return true;
+        }
+        let Some(without) = self.without else { return false };
+        self.entry_of(event)
+            .is_some_and(|entry| [entry, self.plan.enclosing_entry(entry)].contains(&without))
+    }
+
+    /// Returns the scenario entry (fault, step or workload) that `event` executes.
+    ///
+    /// Returns `None` for a host's ordinary boot, for a probe's event, and for an event that only
+    /// ends a fault or an outage.
+    fn entry_of(&self, event: Event) -> Option<EntryRef> {
+        let index = event.payload & kind::INDEX;
+        match event.payload & !kind::INDEX {
+            kind::BEGIN => Some(EntryRef::Fault(self.occurrences[index as usize].fault)),
+            kind::STEP => Some(EntryRef::Step(StepRef(index))),
+            kind::WORK => Some(EntryRef::Workload(WorkloadRef(index))),
+            kind::BOOT => match self.plan.hosts[event.target.0 as usize].boot {
+                Boot::ByWorkload(storm) => Some(EntryRef::Workload(storm)),
+                Boot::Unspecified | Boot::Between { .. } | Boot::Off => None,
+            },
+            _ => None,
+        }
+    }
+}

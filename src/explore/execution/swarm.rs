@@ -1,0 +1,149 @@
+//! Applies a swarm to a run: which faults the seed enables, whether each stays within the budgets,
+//! and how that affects the verdicts.
+
+use winstorm_base::{RngFactory, SimTime, SortedSet};
+use winstorm_scenario::metrics::{
+    ExpectationKind, ExpectationResult, Metric, SwarmResult, Verdict, faults,
+};
+use winstorm_scenario::{FaultBudget, Occurrence, Plan};
+use winstorm_sim::HostId;
+
+/// Applies the scenario's swarm settings to the fault occurrences in `all`.
+///
+/// Removes occurrences whose family this seed does not enable, and occurrences that would begin at
+/// or after `heal_at`. The remaining occurrences are shortened so that they end by `heal_at`.
+/// Manual faults are left unchanged.
+pub(crate) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: &RngFactory) {
+    let Some(swarm) = &plan.swarm else { return };
+    let on = swarm.families_of(streams);
+    all.retain_mut(|one| {
+        let fault = &plan.faults[one.fault.index()];
+        if fault.is_manual() {
+            return true;
+        }
+        if one.until.is_some() || !fault.what.is_instantaneous {
+            one.until = Some(one.until.unwrap_or(SimTime::MAX).min(swarm.heal_at));
+        }
+        one.from < swarm.heal_at && fault.is_enabled_by(&on)
+    });
+}
+
+/// Enforces a swarm's fault budgets, which limit the number and duration of faults.
+///
+/// Each fault is checked just before it begins, because targets such as `owner-of GROUP` are not
+/// known earlier.
+#[derive(Default)]
+pub(crate) struct Budgets {
+    /// The fault families that this seed enables.
+    families: Vec<String>,
+    active: Vec<ActiveFault>,
+    withheld: u64,
+    /// The time at which a budget was first exceeded, and that budget's description.
+    first_exceeded: Option<(SimTime, String)>,
+}
+
+/// A fault occurrence that has begun.
+struct ActiveFault {
+    /// The start of the occurrence, or of the earlier outage of the same hosts that it extends.
+    since: SimTime,
+    until: SimTime,
+    hosts: Vec<HostId>,
+}
+
+impl Budgets {
+    pub(crate) fn new(plan: &Plan, streams: &RngFactory) -> Budgets {
+        let families = plan.swarm.iter().flat_map(|swarm| swarm.families_of(streams));
+        Budgets { families: families.map(String::from).collect(), ..Budgets::default() }
+    }
+
+    /// Returns `true` if the fault budgets allow the fault occurrence `next` to begin. Otherwise,
+    /// ends `next` immediately and records in it why it was not allowed.
+    pub(crate) fn admits(
+        &mut self,
+        next: &mut Occurrence,
+        plan: &Plan,
+        victims: Vec<HostId>,
+    ) -> bool {
+        let Some(swarm) = plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty()) else {
+            return true;
+        };
+        if plan.faults[next.fault.index()].is_manual() {
+            return true;
+        }
+        let until = next.until.unwrap_or(next.from);
+        let shares_host = |it: &ActiveFault| it.hosts.iter().any(|host| victims.contains(host));
+        let prolonged = self.active.iter().filter(|it| it.until >= next.from && shares_host(it));
+        let since = prolonged.map(|it| it.since).min().unwrap_or(next.from);
+        self.active.retain(|it| it.until > next.from);
+        let is_exceeded = |budget: &&FaultBudget| {
+            let count = match &budget.hosts {
+                None => self.active.len() + 1,
+                Some(hosts) if victims.iter().all(|victim| !hosts.contains(victim)) => {
+                    return false;
+                }
+                Some(hosts) => {
+                    let all = self.active.iter().flat_map(|it| &it.hosts).chain(&victims);
+                    all.filter(|hit| hosts.contains(hit)).collect::<SortedSet<_>>().len()
+                }
+            };
+            budget.at_once.is_some_and(|most| count as u64 > most)
+                || budget.lasts.is_some_and(|most| until.since(since) > most)
+        };
+        match swarm.budgets.iter().find(is_exceeded) {
+            Some(_) if swarm.withholds => {
+                self.withheld += 1;
+                (next.hosts, next.until, next.no_effect_reason) =
+                    (victims, Some(next.from), Some("skipped to stay within the fault budget"));
+                return false;
+            }
+            Some(budget) => {
+                _ = self.first_exceeded.get_or_insert((next.from, budget.description.clone()))
+            }
+            None => {}
+        }
+        self.active.push(ActiveFault { since, until, hosts: victims });
+        true
+    }
+
+    /// Returns metrics about the faults that a swarm scenario injected. The metrics count the
+    /// faults in each family, and show whether the fault budgets withheld any faults or were
+    /// exceeded.
+    pub(crate) fn metrics(&self, plan: &Plan, occurrences: &[Occurrence]) -> Vec<Metric> {
+        let Some(swarm) = &plan.swarm else { return Vec::new() };
+        let struck = || occurrences.iter().filter(|one| one.took_effect());
+        let families = swarm.families.iter().map(|family| {
+            let count = struck()
+                .filter(|one| plan.faults[one.fault.index()].family.as_ref() == Some(&family.name))
+                .count();
+            faults::FAMILY.count(&[&family.name], count as f64)
+        });
+        let budget = (!swarm.budgets.is_empty()).then(|| match swarm.withholds {
+            true => faults::WITHHELD.count(&[], self.withheld as f64),
+            false => faults::BEYOND.count(&[], f64::from(self.first_exceeded.is_some())),
+        });
+        families.chain(budget).collect()
+    }
+
+    /// Changes each failure that occurred after a fault budget was exceeded to an inconclusive
+    /// result.
+    ///
+    /// Failed invariants and failed `never` expectations remain failures. They express safety
+    /// properties, which must hold even when the faults exceed the budget.
+    pub(crate) fn excuse(&self, expectations: &mut [ExpectationResult]) {
+        let Some((since, _)) = self.first_exceeded else { return };
+        for one in expectations.iter_mut().filter(|one| one.kind != ExpectationKind::Never) {
+            if one.violation.take_if(|it| it.invariant.is_none() && it.at >= since).is_some() {
+                one.verdict = Verdict::Inconclusive;
+                one.detail = format!("the fault budget was exceeded at {since:#}; {}", one.detail);
+            }
+        }
+    }
+
+    pub(crate) fn result(&self, plan: &Plan) -> Option<SwarmResult> {
+        let swarm = plan.swarm.as_ref()?;
+        let names = swarm.families.iter().map(|it| it.name.clone());
+        let (on, off) = names.partition(|it| self.families.contains(it));
+        let beyond = self.first_exceeded.as_ref().map(|(at, budget)| format!("at {at} ({budget})"));
+        Some(SwarmResult { on, off, withheld: self.withheld, beyond })
+    }
+}

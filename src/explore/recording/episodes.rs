@@ -1,0 +1,376 @@
+//! The episodes in which lookups went wrong, and the faults that are charged with them.
+//!
+//! Consecutive lookups of one name by one client that go wrong in the same way form an *episode*.
+//! An episode is charged to the [suspects](super::suspects) of its first lookup until the client
+//! recovers, or until other faults that are directly involved take it over. An episode that began
+//! without a suspect, such as a misconfiguration, is never charged to a fault.
+
+use super::suspects::{FaultView, Involvement, Suspects};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use winstorm_base::{SimTime, SortedMap};
+use winstorm_scenario::metrics::LostName;
+use winstorm_scenario::metrics::lookups::{Harm, Lookup, LookupResult};
+use winstorm_scenario::{CompletedLookup, HostHistory, Occurrence, Plan};
+use winstorm_sim::HostId;
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::LookupOutcome;
+
+/// The harm to lookups that is charged to one fault occurrence.
+#[derive(Copy, Clone, Default, Debug)]
+pub(crate) struct Damage {
+    /// The number of lookups that were slow or failed.
+    pub(crate) harmed: u64,
+    /// The number of lookups without an answer.
+    pub(crate) failed: u64,
+    /// The number of answers that did not lead to a running owner of the name.
+    pub(crate) stale: u64,
+    /// The number of lookups that clients missed because they were down.
+    pub(crate) missed: u64,
+    /// The end of the last episode of slow or failed lookups, if there was one.
+    pub(crate) recovered: Option<SimTime>,
+    /// The number of episodes of failed lookups that had not ended when the run did.
+    pub(crate) not_recovered: u64,
+    /// Whether another fault may have caused some of the damage.
+    pub(crate) is_shared: bool,
+    /// Whether the fault is charged with some lookups only because of its timing.
+    pub(crate) is_inferred: bool,
+}
+
+/// The current episodes of a run, and the damage of all episodes so far.
+#[derive(Clone)]
+pub(crate) struct Episodes {
+    /// The current episodes, by name, of each client up to the last that has had one.
+    current: Vec<SortedMap<NetbiosName, Episode>>,
+    /// The names that are slow without any fault, so that no later fault is charged with them.
+    /// They are kept out of `current`, because every correct answer visits its client's episodes.
+    always_slow: BTreeSet<ClientName>,
+    /// The damage of each fault occurrence.
+    damage: Vec<Damage>,
+    suspects: Suspects,
+}
+
+/// A name that a client looks up.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct ClientName {
+    client: u32,
+    name: NetbiosName,
+}
+
+impl ClientName {
+    fn of(completed: &CompletedLookup<'_>) -> ClientName {
+        ClientName { client: completed.lookup.client, name: completed.name }
+    }
+}
+
+#[derive(Clone)]
+struct Episode {
+    /// The harm of the latest lookup. Failures and wrong addresses continue each other.
+    harm: Harm,
+    /// The indices of the fault occurrences that are charged with the episode.
+    causes: Vec<usize>,
+    /// A fault that was charged with the first lookup. Others may have taken the episode over since.
+    first_cause: Option<usize>,
+    /// The start of the first lookup.
+    first: SimTime,
+    /// The end of the latest lookup.
+    last: SimTime,
+    /// The time at which the client first resolved another name after that lookup, if it has.
+    other_name_resolved: Option<SimTime>,
+    /// Whether the name has kept failing even after the client resolved another name. If so, the
+    /// episode is specific to this name, and lookups of other names say nothing about its end.
+    fails_independently: bool,
+    repair: Repair,
+}
+
+/// The evidence on whether an episode was repaired by the end of its causes.
+#[derive(Copy, Clone)]
+enum Repair {
+    Unknown,
+    /// The causes had ended, and the client got a correct answer for another name at this time.
+    Presumed(SimTime),
+    /// The name failed again after a repair had been presumed.
+    Disproved,
+}
+
+impl Episode {
+    /// Returns the period in which `client` lacked `name`, unless the episode has no failures. `ended`
+    /// is the time at which the episode ended, if it has.
+    fn into_loss(self, client: u32, name: NetbiosName, ended: Option<SimTime>) -> Option<LostName> {
+        if !self.harm.is_failure() {
+            return None;
+        }
+        let until = match self.repair {
+            Repair::Presumed(at) => Some(at),
+            Repair::Unknown | Repair::Disproved => ended,
+        };
+        // Reusing the list saves an allocation for every episode, also in runs that record no lanes.
+        let mut faults = self.causes;
+        if let Some(first) = self.first_cause.filter(|first| !faults.contains(first)) {
+            faults.insert(0, first);
+        }
+        Some(LostName {
+            client: HostId(client),
+            name,
+            harm: self.harm,
+            faults,
+            from: self.first,
+            until,
+        })
+    }
+}
+
+impl Episodes {
+    pub(crate) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Episodes {
+        Episodes {
+            current: Vec::new(),
+            always_slow: BTreeSet::new(),
+            damage: vec![Damage::default(); occurrences.len()],
+            suspects: Suspects::new(plan, occurrences),
+        }
+    }
+
+    /// Returns the damage of the fault occurrence `index`.
+    pub(crate) fn damage(&self, index: usize) -> &Damage {
+        &self.damage[index]
+    }
+
+    /// Returns the number of pairs of a client and a name whose latest lookup has failed.
+    pub(crate) fn failing_count(&self) -> usize {
+        let all = self.current.iter().flat_map(SortedMap::values);
+        all.filter(|episode| episode.harm.is_failure()).count()
+    }
+
+    /// Returns the periods of the episodes of failures that no lookup has ended.
+    pub(crate) fn remaining_losses(&self, hosts: &HostHistory) -> Vec<LostName> {
+        let mut losses = Vec::new();
+        for (client, episodes) in (0..).zip(&self.current) {
+            for (&name, episode) in episodes {
+                let ended = (!hosts.is_up(HostId(client))).then_some(episode.last);
+                losses.extend(episode.clone().into_loss(client, name, ended));
+            }
+        }
+        losses
+    }
+
+    /// Records a completed lookup. If the lookup ends an episode of failures, returns the period in
+    /// which the client lacked the name.
+    #[inline]
+    pub(crate) fn record(
+        &mut self,
+        completed: &CompletedLookup<'_>,
+        faults: FaultView<'_>,
+    ) -> Option<LostName> {
+        let lookup = &completed.lookup;
+        // An answer that the client already had says nothing about the network.
+        let is_local = matches!(completed.method, LookupOutcome::Cache | LookupOutcome::Own);
+        let has_episodes =
+            self.current.get(lookup.client as usize).is_some_and(|own| !own.is_empty());
+        if lookup.answer == LookupResult::Right && has_episodes {
+            self.note_success(lookup, is_local, faults.occurrences);
+        }
+        let ended = match lookup.harm() {
+            Some(Harm::ClientDown) => {
+                self.charge_missed(lookup, faults);
+                None
+            }
+            // A name that is not found while its owner is down is not charged to any fault.
+            Some(harm) if lookup.answer != LookupResult::RightlyAbsent => {
+                self.record_harm(completed, harm, faults)
+            }
+            _ => {
+                if lookup.answer == LookupResult::Right && !is_local {
+                    self.suspects.answered(lookup);
+                }
+                if !is_local {
+                    self.always_slow.remove(&ClientName::of(completed));
+                }
+                if has_episodes { self.end_episode(completed, is_local) } else { None }
+            }
+        };
+        ended?.into_loss(lookup.client, completed.name, Some(lookup.ended))
+    }
+
+    /// Charges the episodes of failed lookups that are still open when the run ends at `end`.
+    ///
+    /// If the client has since resolved another name without retrying the failed one, the episode
+    /// is assumed to have ended then. Otherwise it lasts until `end`, if the client is still up.
+    pub(crate) fn end(&mut self, end: SimTime, hosts: &HostHistory) {
+        for (client, episodes) in (0..).map(HostId).zip(&self.current) {
+            for episode in episodes.values().filter(|episode| episode.harm.is_failure()) {
+                let recovery = episode.other_name_resolved.filter(|_| !episode.fails_independently);
+                let open_until = if hosts.is_up(client) { end } else { episode.last };
+                for &index in &episode.causes {
+                    self.damage[index].extend_to(recovery.unwrap_or(open_until));
+                    self.damage[index].not_recovered += u64::from(recovery.is_none());
+                }
+            }
+        }
+    }
+
+    /// Returns the current episodes of the client of `lookup`.
+    fn of_client(&mut self, lookup: &Lookup) -> &mut SortedMap<NetbiosName, Episode> {
+        let client = lookup.client as usize;
+        if self.current.len() <= client {
+            self.current.resize_with(client + 1, SortedMap::new);
+        }
+        &mut self.current[client]
+    }
+
+    /// Notes a correct answer in the client's episodes.
+    fn note_success(&mut self, lookup: &Lookup, is_local: bool, occurrences: &[Occurrence]) {
+        let has_ended = |&index: &usize| {
+            let fault = &occurrences[index];
+            fault.repaired_at.or(fault.until).is_some_and(|until| until <= lookup.started)
+        };
+        for episode in self.of_client(lookup).values_mut() {
+            episode.other_name_resolved.get_or_insert(lookup.ended);
+            let may_be_repaired = matches!(episode.repair, Repair::Unknown)
+                && !is_local
+                && !episode.causes.is_empty()
+                && episode.causes.iter().all(has_ended);
+            if may_be_repaired {
+                episode.repair = Repair::Presumed(lookup.ended);
+            }
+        }
+    }
+
+    /// Ends and returns the episode, if any, that the harmless lookup `completed` interrupts.
+    fn end_episode(&mut self, completed: &CompletedLookup<'_>, is_local: bool) -> Option<Episode> {
+        let CompletedLookup { lookup, name, .. } = completed;
+        if is_local && !self.of_client(lookup).get(name)?.harm.is_failure() {
+            return None;
+        }
+        let episode = self.of_client(lookup).remove(name)?;
+        self.charge_recovery(&episode, lookup);
+        Some(episode)
+    }
+
+    /// Charges the end of `episode`, if it consists of failures. `lookup` is the first that differs.
+    fn charge_recovery(&mut self, episode: &Episode, lookup: &Lookup) {
+        if episode.harm.is_failure() {
+            // If the owner has gone down, the client's recovery can no longer be seen.
+            let is_answered = lookup.answer == LookupResult::Right;
+            let until = if is_answered { lookup.ended } else { episode.last };
+            for &index in &episode.causes {
+                self.damage[index].extend_to(until);
+            }
+        }
+    }
+
+    /// Begins or continues an episode. Returns the previous episode if that had another kind of harm.
+    fn record_harm(
+        &mut self,
+        completed: &CompletedLookup<'_>,
+        harm: Harm,
+        faults: FaultView<'_>,
+    ) -> Option<Episode> {
+        let CompletedLookup { lookup, name, .. } = completed;
+        let client_name = ClientName::of(completed);
+        if harm != Harm::Slow {
+            self.always_slow.remove(&client_name);
+        } else if self.always_slow.contains(&client_name) {
+            return None;
+        }
+        let (mut continued, mut ended) = (None, None);
+        if let Some(episode) = self.of_client(lookup).remove(name) {
+            if episode.harm == harm || episode.harm.is_failure() && harm.is_failure() {
+                continued = Some(episode);
+            } else {
+                self.charge_recovery(&episode, lookup);
+                ended = Some(episode);
+            }
+        }
+        let ends_failures = ended.as_ref().is_some_and(|episode| episode.harm.is_failure());
+        let first = continued.as_ref().map_or(lookup.started, |episode| episode.first);
+        let first_cause = continued.as_ref().and_then(|episode| episode.first_cause);
+        let repair = match continued.as_ref().map(|episode| episode.repair) {
+            None | Some(Repair::Unknown) => Repair::Unknown,
+            Some(Repair::Presumed(_) | Repair::Disproved) => Repair::Disproved,
+        };
+        let fails_independently = continued.as_ref().is_some_and(|episode| {
+            episode.fails_independently || episode.other_name_resolved.is_some()
+        });
+        let causes = self.causes_of(lookup, harm, continued.map(|episode| episode.causes), faults);
+        for &index in &causes {
+            let damage = &mut self.damage[index];
+            damage.harmed += u64::from(harm != Harm::OwnerDown);
+            damage.is_shared |= causes.len() > 1;
+            match harm {
+                Harm::Failed => damage.failed += 1,
+                Harm::WrongAddress | Harm::OwnerDown => damage.stale += 1,
+                // The wait belongs to the faults that caused the failures before it.
+                Harm::Slow if ends_failures => {}
+                Harm::Slow => damage.extend_to(lookup.ended),
+                Harm::ClientDown => unreachable!("missed lookups form no episodes"),
+            }
+        }
+        // A slow lookup is a complete episode.
+        if harm != Harm::Slow {
+            let episode = Episode {
+                harm,
+                first_cause: first_cause.or(causes.first().copied()),
+                causes,
+                first,
+                last: lookup.ended,
+                other_name_resolved: None,
+                fails_independently,
+                repair,
+            };
+            self.of_client(lookup).insert(*name, episode);
+        } else if causes.is_empty() {
+            self.always_slow.insert(client_name);
+        }
+        ended
+    }
+
+    /// Returns the fault occurrences that are charged with `lookup`. `previous` has the causes of the
+    /// episode that the lookup continues, if any.
+    fn causes_of(
+        &mut self,
+        lookup: &Lookup,
+        harm: Harm,
+        previous: Option<Vec<usize>>,
+        faults: FaultView<'_>,
+    ) -> Vec<usize> {
+        if self.damage.is_empty() || previous.as_ref().is_some_and(Vec::is_empty) {
+            return Vec::new();
+        }
+        let (suspects, involvement) = self.suspects.of(lookup, harm, faults);
+        let takes_over = involvement == Some((Involvement::Direct, true));
+        let previous = match previous {
+            Some(causes) if !takes_over => return causes,
+            previous => previous.unwrap_or_default(),
+        };
+        for &index in &suspects {
+            self.damage[index].is_inferred |=
+                matches!(involvement, Some((Involvement::Indirect, _)));
+        }
+        for &replaced in previous.iter().filter(|index| !suspects.contains(index)) {
+            // The client never recovered in between, so it is unknown when each cause ceased.
+            for &index in suspects.iter().chain([&replaced]) {
+                self.damage[index].is_shared = true;
+            }
+            if harm.is_failure() {
+                self.damage[replaced].extend_to(lookup.started);
+            }
+        }
+        suspects
+    }
+
+    /// Charges a lookup that its client missed because it was down.
+    fn charge_missed(&mut self, lookup: &Lookup, faults: FaultView<'_>) {
+        let causes = self.suspects.of_missed(lookup, faults);
+        for &index in &causes {
+            self.damage[index].is_shared |= causes.len() > 1;
+            self.damage[index].missed += 1;
+        }
+    }
+}
+
+impl Damage {
+    /// Records that an episode of slow or failed lookups lasted until `until`.
+    fn extend_to(&mut self, until: SimTime) {
+        self.recovered = self.recovered.max(Some(until));
+    }
+}

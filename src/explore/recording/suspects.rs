@@ -1,0 +1,211 @@
+//! Finds the faults that may have harmed a lookup.
+//!
+//! The result is an inference from what each fault hit and when, not a proof. A fault is a suspect
+//! while it lasts, and afterward until the client has received a prompt, correct answer.
+
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_scenario::metrics::lookups::{Harm, Lookup};
+use winstorm_scenario::serving::endpoint;
+use winstorm_scenario::{ActionState, Occurrence, Plan, ServiceRole};
+use winstorm_sim::{HostId, World};
+
+/// The longest time for which a fault that has ended stays a suspect for a client that has received
+/// no answer since.
+const AFTERMATH_MAX: SimDuration = SimDuration::from_hours(1);
+/// The maximum number of suspects. Beyond it, the oldest one is dropped.
+const SUSPECTS_MAX: usize = 256;
+
+/// The state of a run at the moment when a lookup completes.
+#[derive(Copy, Clone)]
+pub(crate) struct FaultView<'a> {
+    pub occurrences: &'a [Occurrence],
+    pub actions: &'a ActionState,
+    pub world: &'a World,
+}
+
+/// How closely a fault is involved in a lookup.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Involvement {
+    /// The fault hit something that the lookup may depend on, such as replication or a shared disk.
+    Indirect,
+    /// The fault hit the client, the name's owner, a server, or the path from the client to them.
+    Direct,
+}
+
+/// A fault occurrence that took effect, or still may.
+#[derive(Clone)]
+struct Suspect {
+    index: usize,
+    /// The end of the occurrence, or `SimTime::MAX` if it never ends.
+    end: SimTime,
+    hosts: SortedSet<HostId>,
+    hits_server: bool,
+    /// Whether the fault hit a cluster node or another host that runs programs.
+    hits_node: bool,
+}
+
+/// The fault occurrences that can currently harm lookups.
+#[derive(Clone)]
+pub(crate) struct Suspects {
+    plan: Arc<Plan>,
+    /// The hosts on which the lookups of other hosts may depend, in order.
+    servers: Vec<HostId>,
+    /// The number of occurrences that have been considered for `recent`.
+    begun: usize,
+    recent: Vec<Suspect>,
+    /// The earliest time at which any occurrence ends.
+    first_end: SimTime,
+    /// For each client, the start of its last prompt and correct lookup, in seconds and rounded up.
+    /// Empty until a fault has ended.
+    answered: Vec<u32>,
+}
+
+impl Suspects {
+    pub(crate) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Suspects {
+        let serves = |&host: &HostId| {
+            plan.hosts[host.index()].has_server || plan.has_role(host, ServiceRole::Resolver)
+        };
+        let hosts = plan.host_refs().take_while(|_| !occurrences.is_empty());
+        let servers = hosts.filter(serves).collect();
+        let first_end = occurrences.iter().map(|it| end_of(it, &plan)).fold(SimTime::MAX, Ord::min);
+        Suspects { plan, servers, begun: 0, recent: Vec::new(), first_end, answered: Vec::new() }
+    }
+
+    /// Records that the network gave a prompt and correct answer to `lookup`.
+    pub(crate) fn answered(&mut self, lookup: &Lookup) {
+        if lookup.started >= self.first_end {
+            if self.answered.is_empty() {
+                self.answered = vec![0; self.plan.hosts.len()];
+            }
+            self.answered[lookup.client as usize] = seconds(lookup.started).saturating_add(1);
+        }
+    }
+
+    /// Returns the indices of the occurrences that are most likely to have harmed `lookup`. If there
+    /// are any, also returns their involvement and whether they are still active.
+    pub(crate) fn of(
+        &mut self,
+        lookup: &Lookup,
+        harm: Harm,
+        run: FaultView<'_>,
+    ) -> (Vec<usize>, Option<(Involvement, bool)>) {
+        self.advance(lookup, run.occurrences);
+        let answered = self.answered.get(lookup.client as usize).copied().unwrap_or(0);
+        let rank = |suspect: &Suspect| {
+            let is_active = lookup.started < suspect.end;
+            if !is_active && answered > seconds(suspect.end)
+                || !run.occurrences[suspect.index].took_effect()
+            {
+                return None;
+            }
+            let involvement = self.involvement(suspect, lookup, harm, run)?;
+            Some(((involvement, if is_active { SimTime::MAX } else { suspect.end }), suspect.index))
+        };
+        let ranked = Vec::from_iter(self.recent.iter().filter_map(rank));
+        let best = ranked.iter().map(|it| it.0).max();
+        let indices = ranked.iter().filter(|it| Some(it.0) == best).map(|it| it.1).collect();
+        (indices, best.map(|(involvement, end)| (involvement, end == SimTime::MAX)))
+    }
+
+    /// Returns the indices of the occurrences that keep the client of the missed `lookup` down, or
+    /// else of those that stopped it last.
+    pub(crate) fn of_missed(&mut self, lookup: &Lookup, run: FaultView<'_>) -> Vec<usize> {
+        self.advance(lookup, run.occurrences);
+        let stopping = self.recent.iter().filter(|it| {
+            let occurrence = &run.occurrences[it.index];
+            occurrence.stops_hosts
+                && occurrence.took_effect()
+                && it.hosts.contains(&HostId(lookup.client))
+        });
+        let end = |it: &Suspect| {
+            run.occurrences[it.index].repaired_at.unwrap_or(it.end).min(lookup.ended)
+        };
+        let last = stopping.clone().map(end).max();
+        stopping.filter(|it| Some(end(it)) == last).map(|it| it.index).collect()
+    }
+
+    /// Adds the occurrences that have begun, and drops those that ended long ago or have recurred.
+    fn advance(&mut self, lookup: &Lookup, occurrences: &[Occurrence]) {
+        self.recent.retain(|it| lookup.started.since(it.end.min(lookup.started)) <= AFTERMATH_MAX);
+        let has_begun = |it: &&Occurrence| it.from < lookup.ended || it.took_effect();
+        while let Some(new) = occurrences.get(self.begun).filter(has_begun) {
+            self.begun += 1;
+            let end = end_of(new, &self.plan);
+            if !(new.took_effect() || new.stops_hosts)
+                || lookup.started.since(end.min(lookup.started)) > AFTERMATH_MAX
+            {
+                continue;
+            }
+            self.recent.retain(|it| {
+                let old = &occurrences[it.index];
+                old.fault != new.fault
+                    || it.end > new.from
+                    || old.took_effect() && !new.took_effect()
+            });
+            if self.recent.len() == SUSPECTS_MAX {
+                self.recent.remove(0);
+            }
+            let plan = &self.plan;
+            self.recent.push(Suspect {
+                index: new.index,
+                end,
+                hosts: new.hosts.iter().copied().collect(),
+                hits_server: new.hosts.iter().any(|host| self.servers.binary_search(host).is_ok()),
+                hits_node: new.hosts.iter().any(|host| plan.hosts[host.index()].needs_registry),
+            });
+        }
+    }
+
+    /// Returns how closely `suspect` is involved in `lookup`, or `None` if it cannot be the cause.
+    fn involvement(
+        &self,
+        suspect: &Suspect,
+        lookup: &Lookup,
+        harm: Harm,
+        FaultView { occurrences, actions, world }: FaultView<'_>,
+    ) -> Option<Involvement> {
+        let (occurrence, client) = (&occurrences[suspect.index], HostId(lookup.client));
+        // Group names and cluster names have no fixed owner.
+        let owner = Some(HostId(lookup.target)).filter(|it| it.index() < self.plan.hosts.len());
+        let hits_owner = owner.map_or(suspect.hits_node, |owner| suspect.hosts.contains(&owner));
+        let is_direct = if occurrence.acts_on_network() {
+            let packets = occurrence.packets_hit(actions, world).filter(|it| it.count > 0)?;
+            let here = endpoint(client, world);
+            let is_behind = |&host: &_| {
+                occurrence.lies_between(here, endpoint(host, world), lookup.ended, world)
+            };
+            let can_harm = match harm {
+                Harm::Slow => true,
+                Harm::Failed | Harm::WrongAddress => {
+                    ["dropped", "corrupted"].contains(&packets.how)
+                }
+                Harm::OwnerDown | Harm::ClientDown => false,
+            };
+            can_harm && self.servers.iter().chain(&owner).any(is_behind)
+        } else if hits_owner
+            || harm != Harm::OwnerDown && (suspect.hits_server || suspect.hosts.contains(&client))
+        {
+            true
+        } else if !lookup.may_have_any_owner() && !suspect.hits_node && !suspect.hosts.is_empty() {
+            return None;
+        } else {
+            false
+        };
+        match is_direct {
+            true => Some(Involvement::Direct),
+            // Only a fault on a host itself takes that host down.
+            false => (harm != Harm::OwnerDown || owner.is_none()).then_some(Involvement::Indirect),
+        }
+    }
+}
+
+/// Returns the end of `occurrence`, or `SimTime::MAX` if it never ends.
+pub(crate) fn end_of(occurrence: &Occurrence, plan: &Plan) -> SimTime {
+    let is_instantaneous = plan.faults[occurrence.fault.index()].what.is_instantaneous;
+    occurrence.until.unwrap_or(if is_instantaneous { occurrence.from } else { SimTime::MAX })
+}
+
+fn seconds(at: SimTime) -> u32 {
+    u32::try_from(at.since(SimTime::ZERO).secs()).unwrap_or(u32::MAX)
+}

@@ -1,0 +1,498 @@
+//! Compares lookups before and after a change, to compute an [`Impact`].
+
+use std::net::Ipv4Addr;
+use winstorm_base::{HashIndex, SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
+use winstorm_scenario::metrics::impact::ImpactKind::{
+    Elsewhere, FailedBefore, Interrupted, NotAsked, NotFound, Slower, Unaffected,
+};
+use winstorm_scenario::metrics::impact::{
+    AdverseEffect, Evidence, Health, Impact, ImpactKind, LookupPeriod, NameNeed, PairEffect,
+    PairOutcome, ProgramOutcome,
+};
+use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, Lookup, LookupResult, NOTICEABLE};
+use winstorm_scenario::{
+    CompletedLookup, GroupRef, NamesWanted, PerformsLookups, Plan, PropagationDelay, WorkloadPlan,
+};
+use winstorm_sim::HostId;
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::{CallerKind, LookupOutcome};
+
+/// The maximum number of affected hosts that an impact report lists by name. If more hosts are
+/// affected, the report names only their scenario entry.
+pub(crate) const NAMED_MAX: usize = 3;
+
+/// The time for which cached answers can hide the effect of a change. This is the typical lifetime
+/// of an entry in a server's cache plus its lifetime in a client's cache.
+const CACHE_MASKING_TIME: SimDuration = SimDuration::from_mins(30);
+
+/// Follows the lookups of each name by each group of hosts, before and after the change.
+#[derive(Clone)]
+pub(crate) struct ImpactHistory {
+    /// The time at which the change begins.
+    since: SimTime,
+    /// The time by which the last step has taken effect on every host.
+    settled: SimTime,
+    needs: SortedMap<(GroupRef, NetbiosName), TrackedName>,
+    /// The hosts that had no address when they last took part in a lookup before the change.
+    without_address: SortedSet<HostId>,
+}
+
+/// The lookups of one name by one group of hosts.
+#[derive(Clone, Default)]
+struct TrackedName {
+    /// The strongest evidence among the workloads that look up the name.
+    evidence: Option<Evidence>,
+    /// The lookups of each kind of program. The kinds consult different sources, so the success of
+    /// one says nothing about another.
+    programs: SortedMap<u8, TrackedNeed>,
+}
+
+/// The lookups of one name by one kind of program in one group of hosts.
+#[derive(Clone, Default)]
+struct TrackedNeed {
+    before: LookupPeriod,
+    after: LookupPeriod,
+    is_evaluated: bool,
+    /// Whether a lookup began so late that even a cached answer dates from after the change.
+    has_late_lookup: bool,
+    hosts: TrackedHosts,
+    /// The addresses that the name resolved to before the change.
+    known_addresses: SortedSet<Ipv4Addr>,
+    /// The time of the most recent recovery, at which a host resolved the name again after failing
+    /// to.
+    healed: SimTime,
+    /// Whether an uncached lookup has succeeded since the most recent failure of any host.
+    is_resolving: bool,
+}
+
+/// The hosts that have looked up a name.
+#[derive(Clone, Default)]
+struct TrackedHosts {
+    all: Vec<TrackedHost>,
+    /// The index of each host in `all`, until that is sorted at the end of the run.
+    index: HashIndex,
+}
+
+/// The lookups of one name by one kind of program on one host.
+#[derive(Clone)]
+struct TrackedHost {
+    host: HostId,
+    baseline: HostBaseline,
+    harm: Option<HostHarm>,
+    outcome: ProgramOutcome,
+    /// `None` until a lookup after the change fails or is slow.
+    times: Option<Box<HarmTimes>>,
+}
+
+/// The time that one host has lost in its lookups of one name since the change.
+#[derive(Clone, Default)]
+struct HarmTimes {
+    /// The end of the latest lookup, if that lookup failed.
+    failing_until: Option<SimTime>,
+    /// The total length of the series of failed lookups, each from its first start to its last end.
+    failed_ns: u64,
+    slowest_ns: u64,
+}
+
+/// The lookup history of one host before the change. Hosts of the same entry may differ.
+#[derive(Clone, Default)]
+struct HostBaseline {
+    asked: u64,
+    has_found: bool,
+    /// Whether the latest lookup found no address.
+    is_failing: bool,
+    took_ns: Option<u64>,
+    /// The addresses of the latest lookup, if the host has only ever found addresses that the name's
+    /// owner does not have. These may still be the ones that the host needs.
+    other_addresses: Vec<Ipv4Addr>,
+    /// The source of `other_addresses`, unless they are former addresses of the owner.
+    other_source: Option<LookupOutcome>,
+}
+
+/// The effect of the change on one host's lookups of one name.
+#[derive(Copy, Clone)]
+struct HostHarm {
+    harm: ImpactKind,
+    first: SimTime,
+    last: SimTime,
+    method: LookupOutcome,
+}
+
+impl ImpactHistory {
+    pub(crate) fn new(plan: &Plan) -> Option<ImpactHistory> {
+        let (since, mut needs) = (plan.impact_since?, SortedMap::<_, TrackedName>::new());
+        // Register every wanted name up front, so that a name that is never looked up is not
+        // reported as healthy.
+        for WorkloadPlan { workload, is_estimated, observed_in, .. } in &plan.workloads {
+            let evidence = match observed_in {
+                Some(source) => Evidence::Observed(source.clone()),
+                None if *is_estimated => Evidence::Guessed,
+                None => Evidence::Configuration,
+            };
+            let host = |host: &HostId| &plan.hosts[host.index()];
+            for hosts in workload.hosts.chunk_by(|a, b| host(a).group == host(b).group) {
+                let names = workload.facts.of::<NamesWanted>().flat_map(|wanted| &wanted.0);
+                let others = names.filter(|name| {
+                    hosts.iter().any(|it| host(it).computer != name.text_in(plan.code_page))
+                });
+                let group = host(&hosts[0]).group;
+                for &name in others {
+                    let known = &mut needs.entry((group, name)).or_default().evidence;
+                    *known = known.take().into_iter().chain([evidence.clone()]).min();
+                }
+            }
+        }
+        let steps = plan.steps.iter();
+        let changes = steps.filter(|step| !step.action.facts.has::<PerformsLookups>());
+        let slow = plan.facts().map(|(at, PropagationDelay(time))| at + *time);
+        let settled = changes.map(|step| step.at).chain(slow).fold(since, SimTime::max);
+        Some(ImpactHistory { since, settled, needs, without_address: SortedSet::new() })
+    }
+
+    /// Records whether the client and the target of a lookup before the change have an address.
+    pub(crate) fn check_addresses(
+        &mut self,
+        ended: &CompletedLookup<'_>,
+        lacks_address: impl Fn(HostId) -> bool,
+    ) {
+        if ended.lookup.ended < self.since {
+            for host in [ended.lookup.client, ended.lookup.target].map(HostId) {
+                match lacks_address(host) {
+                    true => self.without_address.insert(host),
+                    false => self.without_address.remove(&host),
+                };
+            }
+        }
+    }
+
+    pub(crate) fn looked_up(&mut self, plan: &Plan, ended: &CompletedLookup<'_>) {
+        if plan.impact_includes_owners
+            && ended.lookup.started >= self.since
+            && matches!(ended.lookup.answer, LookupResult::Ghost | LookupResult::RightlyAbsent)
+        {
+            let lookup = Lookup { answer: LookupResult::Failed, ..ended.lookup };
+            return self.looked_up(plan, &CompletedLookup { lookup, found: &[], ..*ended });
+        }
+        let (lookup, name) = (&ended.lookup, ended.name);
+        let need = self.needs.entry((plan.hosts[lookup.client as usize].group, name)).or_default();
+        if !EVALUATED_RESULTS.contains(&lookup.answer) {
+            need.programs.values_mut().for_each(|it| it.is_evaluated = false);
+            return;
+        }
+        let need = need.of_program(ended.program, lookup.started >= self.since);
+        need.has_late_lookup |= lookup.started >= self.settled + CACHE_MASKING_TIME;
+        need.is_evaluated |= lookup.started >= self.settled && ended.method != LookupOutcome::Cache;
+        // A host's address may change, and any member of a domain is a correct answer. For other
+        // names, only the address identifies the target.
+        let is_by_address =
+            lookup.target as usize >= plan.hosts.len() && !name.suffix().is_domain_suffix();
+        match lookup.started < self.since {
+            true => need.record_before(ended, is_by_address),
+            false => need.record_after(ended),
+        }
+    }
+
+    pub(crate) fn end(self, plan: &Plan, end: SimTime) -> Impact {
+        let entries =
+            SortedMap::from_iter(plan.by_group().map(|(_, hosts)| (hosts[0].group, hosts)));
+        let (since_ns, caveats) = (self.since.0, plan.impact_caveats.clone());
+        let is_estimated = crate::verdicts::caveats::has_estimated_workload(plan);
+        let hosts_without_address = self.without_address.len() as u64;
+        let mut impact = Impact {
+            since_ns,
+            caveats,
+            is_estimated,
+            unread: plan.impact_unread.clone(),
+            has_unweighed_guesses: !plan.impact_guesses.is_empty(),
+            health: Health { hosts_without_address, ..Health::default() },
+            ..Impact::default()
+        };
+        let visible = self.settled + CACHE_MASKING_TIME;
+        if end < visible {
+            let caveat = "the run is too short: caches or leases may hide failures until";
+            impact.caveats.push(format!("{caveat} {visible}"));
+        }
+        let (mut cut_off, mut touched) = (SortedSet::new(), SortedSet::new());
+        for ((group, name), TrackedName { evidence, programs }) in self.needs {
+            let mut programs = Vec::from_iter(programs.into_values());
+            for tracked in &mut programs {
+                sort_by_key(&mut tracked.hosts.all, |it| it.host);
+                tracked.assume_recoveries();
+            }
+            sort_by_key(&mut programs, |it| it.harm().unwrap_or(Unaffected));
+            // Programs share caches, so one may always find the answer that another has fetched.
+            let is_judged = programs.iter().any(|it| it.is_evaluated)
+                && programs.iter().all(|it| it.is_evaluated || it.has_late_lookup);
+            let need = NameNeed {
+                who: plan.groups[group.index()].name.clone(),
+                of: entries[&group].len() as u64,
+                name: name.to_string(),
+                is_of_domain: name.suffix().is_domain_suffix(),
+                before: programs.first().map(|it| it.before.clone()).unwrap_or_default(),
+                after: programs.first().map(|it| it.after.clone()).unwrap_or_default(),
+                is_judged,
+                worst: worst_effect(plan, &programs),
+                evidence: evidence.unwrap_or_default(),
+                uncertain: Vec::new(),
+            };
+            let mut outcomes = Vec::new();
+            for tracked in programs {
+                let is_uninformative = need.harm() == Some(NotAsked) && !tracked.is_evaluated
+                    || tracked.harm() == Some(FailedBefore) && tracked.before.always_failed();
+                impact.lookups += if is_uninformative { 0 } else { tracked.after.asked };
+                let is_resolving = tracked.is_resolving;
+                outcomes.extend(
+                    tracked
+                        .hosts
+                        .all
+                        .into_iter()
+                        .map(|own| (own.effect(impact.needs.len(), is_resolving, end), own)),
+                );
+            }
+            sort_by_key(&mut outcomes, |(_, own)| {
+                (own.host, own.harm.map_or(Unaffected, |it| it.harm), own.outcome.after.is_none())
+            });
+            let mut outcomes = outcomes.into_iter().peekable();
+            while let Some(&(effect, TrackedHost { host, .. })) = outcomes.peek() {
+                let (mut programs, mut has_asked, mut is_failing) = (Vec::new(), false, false);
+                while let Some((_, own)) = outcomes.next_if(|it| it.1.host == host) {
+                    has_asked |= own.baseline.asked > 0;
+                    is_failing |= own.baseline.is_failing;
+                    programs
+                        .push(ProgramOutcome { harm: own.harm.map(|it| it.harm), ..own.outcome });
+                }
+                impact.health.pairs += u64::from(has_asked);
+                impact.health.failing_pairs += u64::from(is_failing);
+                let ProgramOutcome { before, after, harm, .. } = programs[0].clone();
+                touched.extend(harm.filter(|it| *it <= Slower).map(|_| host));
+                cut_off.extend(harm.filter(|it| *it <= Elsewhere).map(|_| host));
+                let uncertain = Vec::new();
+                let outcome =
+                    PairOutcome { before, after, harm, uncertain, is_judged, programs, effect };
+                impact.pairs.insert((plan.name_of(host).into(), name), outcome);
+            }
+            impact.needs.extend(need.harm().map(|_| need));
+        }
+        let slowed = (touched.len() - cut_off.len()) as u64;
+        Impact { cut_off: cut_off.len() as u64, slowed, ..impact }
+    }
+}
+
+fn uncached_latency_ns(ended: &CompletedLookup<'_>) -> Option<u64> {
+    (ended.method != LookupOutcome::Cache).then(|| ended.lookup.duration().nanos())
+}
+
+impl TrackedName {
+    /// Returns the lookups of `program`. A program that first asks after the change is compared with
+    /// another one that resolved the name before the change.
+    fn of_program(&mut self, program: CallerKind, is_after: bool) -> &mut TrackedNeed {
+        let key = program as u8;
+        if is_after && !self.programs.contains_key(&key) {
+            let other = self.programs.values().find(|it| it.before.missed < it.before.asked);
+            let (before, known_addresses) =
+                other.map(|it| (it.before.clone(), it.known_addresses.clone())).unwrap_or_default();
+            self.programs
+                .insert(key, TrackedNeed { before, known_addresses, ..Default::default() });
+        }
+        self.programs.entry(key).or_default()
+    }
+}
+
+impl TrackedNeed {
+    fn record_before(&mut self, ended: &CompletedLookup<'_>, is_by_address: bool) {
+        let (before, is_right) = (&mut self.before, ended.lookup.answer == LookupResult::Right);
+        let took = uncached_latency_ns(ended);
+        before.asked += 1;
+        before.missed += u64::from(!is_right);
+        // Keep the latest lookup, because the first ones run while the network is still starting.
+        if took.is_some() && (is_right || before.missed == before.asked) {
+            before.took_ns = took;
+            ended.method.description().clone_into(&mut before.way);
+            before.is_misdirected = !is_right && !ended.found.is_empty();
+        }
+        let TrackedHost { baseline: past, outcome, .. } = self.hosts.client_of(ended);
+        if !ended.found.is_empty() {
+            ended.found.clone_into(&mut outcome.before);
+        }
+        past.asked += 1;
+        past.has_found |= is_right;
+        past.is_failing = ended.lookup.answer == LookupResult::Failed;
+        past.took_ns = took.or(past.took_ns);
+        past.other_addresses = if past.has_found { Vec::new() } else { ended.found.to_vec() };
+        if took.is_some() {
+            past.other_source =
+                (ended.lookup.answer == LookupResult::Wrong).then_some(ended.method);
+        }
+        self.known_addresses.extend(ended.found.iter().filter(|_| is_right && is_by_address));
+    }
+
+    fn record_after(&mut self, ended: &CompletedLookup<'_>) {
+        let (at, took) = (ended.lookup.started, uncached_latency_ns(ended));
+        // A correct answer with a new address, obtained by the same method as before, means that
+        // the target has moved.
+        if ended.lookup.answer == LookupResult::Right
+            && !self.known_addresses.is_empty()
+            && ended.method.description() == self.before.way
+        {
+            self.known_addresses.extend(ended.found);
+        }
+        let is_same = self.known_addresses.is_empty()
+            || ended.found.iter().any(|it| self.known_addresses.contains(it));
+        let missed = match ended.lookup.answer {
+            LookupResult::Right if is_same => None,
+            LookupResult::Failed => Some(NotFound),
+            _ => Some(Elsewhere),
+        };
+        self.after.asked += 1;
+        self.after.missed += u64::from(missed.is_some());
+        if took > self.after.took_ns {
+            (self.after.took_ns, self.after.way) = (took, ended.method.description().into());
+        }
+        let host = self.hosts.client_of(ended);
+        ended.found.clone_into(host.outcome.after.get_or_insert_default());
+        let past = &mut host.baseline;
+        let slower = (took
+            >= Some(past.took_ns.or(self.before.took_ns).unwrap_or(0) + NOTICEABLE.nanos()))
+        .then_some(Slower);
+        let (lost, harm) = if !past.other_addresses.is_empty() {
+            let lost = past.compare_with_other_addresses(ended);
+            (lost, lost.or(slower).or(missed.and(Some(FailedBefore))))
+        } else if self.before.always_failed() || past.asked > 1 && !past.has_found {
+            (missed, slower.or(missed.and(Some(FailedBefore))))
+        } else {
+            (missed, missed.or(slower))
+        };
+        let has_failed = harm.is_some_and(|it| it <= Elsewhere);
+        self.is_resolving =
+            !has_failed && (self.is_resolving || missed.is_none() && took.is_some());
+        if has_failed || slower.is_some() || host.times.is_some() {
+            host.times.get_or_insert_default().record(ended, has_failed);
+        }
+        match (&mut host.harm, harm) {
+            (Some(own), _) if lost.is_none() && own.harm <= Elsewhere => {
+                (own.harm, self.healed) = (Interrupted, at)
+            }
+            (Some(own), None) if own.harm == FailedBefore => host.harm = None,
+            (Some(own), Some(harm))
+                if harm == own.harm || harm < Interrupted && own.harm <= Interrupted =>
+            {
+                let is_repeated =
+                    ended.method == LookupOutcome::Cache && [harm, Interrupted].contains(&own.harm);
+                let method = if is_repeated { own.method } else { ended.method };
+                *own = HostHarm { harm, last: at, method, ..*own };
+            }
+            (Some(own), Some(harm)) if harm > own.harm => {}
+            (_, Some(harm)) => {
+                host.harm = Some(HostHarm { harm, first: at, last: at, method: ended.method });
+            }
+            (_, None) => {}
+        }
+    }
+
+    /// Assumes that a host that has not retried has recovered like most of its peers, if no lookup
+    /// has failed since they recovered.
+    fn assume_recoveries(&mut self) {
+        let healed = self.harmed().filter(|(_, own)| own.harm == Interrupted).count();
+        let harms = self.hosts.all.iter_mut().filter_map(|it| it.harm.as_mut());
+        let mut missing = Vec::from_iter(harms.filter(|it| it.harm <= Elsewhere));
+        if missing.len() < healed && missing.iter().all(|own| own.last < self.healed) {
+            missing.iter_mut().for_each(|own| own.harm = Interrupted);
+        }
+    }
+
+    fn harm(&self) -> Option<ImpactKind> {
+        self.harmed().map(|(_, own)| own.harm).min()
+    }
+
+    fn harmed(&self) -> impl Iterator<Item = (HostId, HostHarm)> {
+        self.hosts.all.iter().filter_map(|own| Some((own.host, own.harm?)))
+    }
+}
+
+impl TrackedHosts {
+    /// Returns the entry of the client of `ended`, and creates it if necessary.
+    fn client_of(&mut self, ended: &CompletedLookup<'_>) -> &mut TrackedHost {
+        let (TrackedHosts { all, index }, host) = (self, HostId(ended.lookup.client));
+        let hash = index.hash(&u128::from(host.0).to_le_bytes(), &[]);
+        let place =
+            index.find(hash, |place| all[place as usize].host == host).unwrap_or_else(|| {
+                let (program, place) = (ended.program, all.len() as u32);
+                let outcome =
+                    ProgramOutcome { program, before: Vec::new(), after: None, harm: None };
+                all.push(TrackedHost {
+                    host,
+                    baseline: HostBaseline::default(),
+                    harm: None,
+                    outcome,
+                    times: None,
+                });
+                index.insert(hash, place);
+                place
+            });
+        &mut all[place as usize]
+    }
+}
+
+impl TrackedHost {
+    /// Returns the effect on this host in a run that ends at `end`; see [`PairEffect`].
+    fn effect(&self, need: usize, is_resolving: bool, end: SimTime) -> Option<PairEffect> {
+        let (harm, times) = (self.harm?.harm, self.times.as_ref()?);
+        let silent_ns = times.failing_until.map(|last| end.0.saturating_sub(last.0));
+        let (harm, duration_ns) = match (harm, silent_ns) {
+            (NotFound | Elsewhere, Some(silent)) if !is_resolving || silent <= times.failed_ns => {
+                (harm, times.failed_ns + silent)
+            }
+            (NotFound | Elsewhere | Interrupted, _) => (Interrupted, times.failed_ns),
+            (Slower, _) => (Slower, times.slowest_ns),
+            _ => return None,
+        };
+        Some(PairEffect { need, harm, duration_ns })
+    }
+}
+
+impl HarmTimes {
+    fn record(&mut self, ended: &CompletedLookup<'_>, has_failed: bool) {
+        let (started, ended) = (ended.lookup.started, ended.lookup.ended);
+        self.slowest_ns = self.slowest_ns.max(ended.since(started).nanos());
+        if has_failed {
+            self.failed_ns += ended.0.saturating_sub(self.failing_until.unwrap_or(started).0);
+        }
+        self.failing_until = has_failed.then_some(ended);
+    }
+}
+
+impl HostBaseline {
+    /// Returns the effect on a host that found `other_addresses` before the change.
+    fn compare_with_other_addresses(&mut self, ended: &CompletedLookup<'_>) -> Option<ImpactKind> {
+        // If the same source now gives the owner's address, its record has been corrected.
+        if ended.lookup.answer == LookupResult::Right
+            && self.other_source.is_none_or(|it| it == ended.method)
+        {
+            self.other_addresses = ended.found.to_vec();
+        }
+        match ended.found {
+            [] => Some(NotFound),
+            found if found.iter().any(|it| self.other_addresses.contains(it)) => None,
+            _ => Some(Elsewhere),
+        }
+    }
+}
+
+/// Returns the worst effect on any of `programs`.
+fn worst_effect(plan: &Plan, programs: &[TrackedNeed]) -> Option<AdverseEffect> {
+    let harm = programs.iter().filter_map(TrackedNeed::harm).min()?;
+    let harmed =
+        || programs.iter().flat_map(TrackedNeed::harmed).filter(|(_, own)| own.harm == harm);
+    let (_, latest) = harmed().max_by_key(|(_, own)| own.last)?;
+    let hosts = SortedSet::from_iter(harmed().map(|(host, _)| host));
+    let few = hosts.iter().filter(|_| hosts.len() <= NAMED_MAX);
+    Some(AdverseEffect {
+        harm,
+        hosts: hosts.len() as u64,
+        named: few.map(|host| plan.name_of(*host).into()).collect(),
+        first_ns: harmed().map(|(_, own)| own.first.0).fold(u64::MAX, u64::min),
+        last_ns: latest.last.0,
+        way: latest.method.description().into(),
+        cause: None,
+    })
+}

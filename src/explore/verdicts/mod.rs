@@ -1,0 +1,7 @@
+//! Decides whether the expectations of a run hold.
+
+pub(crate) mod caveats;
+pub(crate) mod evaluator;
+pub(crate) mod signal;
+pub(crate) mod tallies;
+pub(crate) mod tracking;

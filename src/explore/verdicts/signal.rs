@@ -1,0 +1,776 @@
+//! Evaluates a condition over time, by comparing when it was true with when it had to be.
+//!
+//! A condition is either a *level*, which is true or false at every moment ("the databases agree"),
+//! or a series of *pulses* (each lookup is correct or not). Both are recorded during the run and
+//! evaluated at its end.
+
+use crate::recording::active_intervals::ActiveIntervals;
+use winstorm_base::figures::pluralize;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::Verdict::{self, Fail, Inconclusive, Pass};
+use winstorm_scenario::{Offenders, amounts};
+use winstorm_sim::HostId;
+
+/// When a condition must hold.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Mode {
+    Never,
+    Always,
+    /// The condition must become true by the end of the interval, and then remain true for the
+    /// duration `stays`.
+    Goal {
+        stays: SimDuration,
+    },
+    Reach,
+}
+
+impl Mode {
+    /// Returns the time for which the condition must remain true after the end of an interval.
+    fn stays(self) -> SimDuration {
+        if let Mode::Goal { stays } = self { stays } else { SimDuration::ZERO }
+    }
+}
+
+/// The recorded values of a condition over time.
+#[derive(Clone, Debug)]
+pub(crate) enum Truth {
+    /// The history of a condition that is true or false at every instant. Each item is the time of
+    /// a change and the new value. The initial value is `false`.
+    Level(Vec<(SimTime, bool)>),
+    /// The history of a condition that is tested only on individual events, such as lookups. Holds
+    /// a summary of the results for each interval of [`Signal::intervals`].
+    Pulses(Vec<Pulses>),
+}
+
+/// A summary of the pulses within one time interval. A pulse is a single event, such as a lookup,
+/// that either satisfies a condition (good) or does not (bad).
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+pub(crate) struct Pulses {
+    pub good: u64,
+    pub bad: u64,
+    pub first_good: Option<SimTime>,
+    pub first_bad: Option<SimTime>,
+    pub last_bad: Option<SimTime>,
+    /// The time of the first event that satisfied the condition after the last event that did not.
+    pub good_since: Option<SimTime>,
+    pub last: Option<SimTime>,
+}
+
+impl Pulses {
+    /// Returns the time of the event to report if an expectation with `mode` fails, or `None` if
+    /// there is no such event.
+    ///
+    /// For `Always`, this is the first event that contradicts the condition. For `Never`, it is the
+    /// first event that satisfies the condition. For the other modes, it is the last event that
+    /// contradicts the condition.
+    fn violating_pulse(&self, mode: Mode) -> Option<SimTime> {
+        match mode {
+            Mode::Always => self.first_bad,
+            Mode::Never => self.first_good,
+            Mode::Reach | Mode::Goal { .. } => self.last_bad,
+        }
+    }
+}
+
+/// The state at a time when a condition had the value that it must not have.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct Observation {
+    /// A description of the state, unless that of the condition is enough.
+    pub description: Option<String>,
+    /// The hosts and objects that were to blame, if the condition can tell.
+    pub offenders: Option<Offenders>,
+    /// The host whose event had just given the condition that value, if one had.
+    pub changed_by: Option<HostId>,
+}
+
+/// The first period in which a signal violated its expectation.
+pub(crate) struct FailedPeriod {
+    /// The time since which the condition has had the wrong value, or else the start of the interval.
+    pub since: SimTime,
+    /// The time of the violation.
+    pub at: SimTime,
+    /// The state at `at`, with the host that changed the condition at `since`.
+    pub observation: Observation,
+}
+
+/// The recorded history of a condition, with the intervals in which it must hold.
+#[derive(Clone, Debug)]
+pub(crate) struct Signal {
+    pub mode: Mode,
+    pub intervals: Vec<(SimTime, SimTime)>,
+    pub truth: Truth,
+    /// The intervals in which a pulse currently counts. Unused for a level.
+    active: ActiveIntervals,
+    /// The time intervals during which the condition applied to no host, such as while a cluster
+    /// group had no owner. The condition keeps its previous value during these intervals.
+    no_subject: Vec<(SimTime, SimTime)>,
+    /// A description of the event that caused each change in the condition's value, with the time
+    /// of the change.
+    causes: Vec<(SimTime, String)>,
+    /// The observations made when the condition had an unexpected value, each with its time.
+    found: Vec<(SimTime, Observation)>,
+    /// Whether the condition counts as not met during an interval in which nothing was observed.
+    ///
+    /// This is `true` for conditions on event log entries, where a missing entry is a definite
+    /// result. It is `false` for conditions on lookups, where making no lookup proves nothing.
+    pub silence_counts: bool,
+    /// See [`Condition::must_last`](winstorm_scenario::Condition::must_last).
+    pub must_last: SimDuration,
+    /// The start and end of the latest period of truth that was discarded as too short.
+    discarded: Option<(SimTime, SimTime)>,
+}
+
+/// The maximum number of causes kept per condition. Later changes are reported without a cause.
+const CAUSES_MAX: usize = 1000;
+/// The explanation given with a verdict when the condition's target, such as `owner-of GROUP`,
+/// matches no host.
+const NO_SUBJECT: &str = "the condition applied to no host";
+/// The explanation given with a verdict when a goal's condition already held at the start of the
+/// allowed time. The start time is appended to this text.
+const HELD_ALREADY: &str = "already true at";
+
+/// A verdict with its reason.
+pub(crate) type VerdictWithDetail = (Verdict, String);
+
+impl Signal {
+    pub(crate) fn level(mode: Mode, intervals: Vec<(SimTime, SimTime)>) -> Signal {
+        Signal::new(mode, intervals, Truth::Level(Vec::new()))
+    }
+
+    pub(crate) fn pulses(mode: Mode, intervals: Vec<(SimTime, SimTime)>) -> Signal {
+        let truth = Truth::Pulses(vec![Pulses::default(); intervals.len()]);
+        let active = ActiveIntervals::new(&intervals, mode.stays());
+        Signal { active, ..Signal::new(mode, intervals, truth) }
+    }
+
+    fn new(mode: Mode, intervals: Vec<(SimTime, SimTime)>, truth: Truth) -> Signal {
+        let (active, no_subject, causes, found, discarded) = Default::default();
+        let (silence_counts, must_last) = (false, SimDuration::ZERO);
+        Signal {
+            mode,
+            intervals,
+            truth,
+            active,
+            no_subject,
+            causes,
+            found,
+            silence_counts,
+            must_last,
+            discarded,
+        }
+    }
+
+    /// Creates a signal that tracks a condition on discrete events, such as event log entries.
+    ///
+    /// If no event occurs in an interval, the condition counts as false for that interval, not as
+    /// inconclusive.
+    pub(crate) fn events(mode: Mode, intervals: Vec<(SimTime, SimTime)>) -> Signal {
+        Signal { silence_counts: true, ..Signal::pulses(mode, intervals) }
+    }
+
+    /// Sets the condition's value at the start of the run. `None` means that the condition does not
+    /// apply to any host yet.
+    pub(crate) fn set_first(&mut self, value: Option<bool>) {
+        match value {
+            Some(value) => self.set(SimTime::ZERO, value),
+            None => self.set_no_subject(SimTime::ZERO),
+        }
+    }
+
+    /// Records that the condition applies to no host from `now` until the next call to `set`.
+    pub(crate) fn set_no_subject(&mut self, now: SimTime) {
+        if matches!(self.truth, Truth::Level(_))
+            && self.no_subject.last().is_none_or(|&(_, until)| until != SimTime::MAX)
+        {
+            self.no_subject.push((now, SimTime::MAX));
+        }
+    }
+
+    /// Sets the condition's value from `now` on. If the value changed, calls `cause` and records
+    /// its description of the change.
+    pub(crate) fn set_by(&mut self, now: SimTime, value: bool, cause: impl FnOnce() -> String) {
+        self.set(now, value);
+        if let Truth::Level(changes) = &self.truth
+            && changes.last().is_some_and(|&(at, _)| at == now)
+            && self.causes.last().is_none_or(|&(at, _)| at != now)
+            && self.causes.len() < CAUSES_MAX
+        {
+            self.causes.push((now, cause()));
+        }
+    }
+
+    /// Returns the cause of the change at `at` as a suffix for a message, or an empty string.
+    fn cause(&self, at: SimTime) -> String {
+        let found = self.causes.binary_search_by_key(&at, |&(time, _)| time);
+        found.map_or(String::new(), |place| format!(" ({})", self.causes[place].1))
+    }
+
+    /// Records the state at time `at`, which `observe` returns, if the condition does not have the
+    /// expected value.
+    pub(crate) fn note(&mut self, at: SimTime, observe: impl FnOnce() -> Observation) {
+        let is_broken = match &self.truth {
+            Truth::Level(changes) => {
+                changes.last().is_some_and(|&(_, last)| last) == (self.mode == Mode::Never)
+            }
+            Truth::Pulses(_) => self.may_cite(at),
+        };
+        // The state at an instant is its last one, but the first event has made the change.
+        let earlier = self.found.pop_if(|(time, _)| *time == at);
+        if is_broken && self.found.len() < CAUSES_MAX {
+            let mut observation = observe();
+            observation.changed_by =
+                earlier.and_then(|(_, first)| first.changed_by).or(observation.changed_by);
+            self.found.push((at, observation));
+        }
+    }
+
+    /// Like [`Signal::note`], but only if the condition has changed at time `now`.
+    pub(crate) fn note_change(&mut self, now: SimTime, observe: impl FnOnce() -> Observation) {
+        if let Truth::Level(changes) = &self.truth
+            && changes.last().is_some_and(|&(at, _)| at == now)
+        {
+            self.note(now, observe);
+        }
+    }
+
+    fn observation(&self, at: SimTime) -> Option<&Observation> {
+        self.found.iter().rfind(|(time, _)| *time == at).map(|(_, observation)| observation)
+    }
+
+    /// Returns `lead` and a description of the state observed at time `at`, to be appended to a
+    /// message. Returns an empty string if there is no such description.
+    fn found(&self, lead: &str, at: SimTime) -> String {
+        let found = self.observation(at).and_then(|seen| seen.description.as_ref());
+        found.map_or(String::new(), |found| format!("{lead}{found}"))
+    }
+
+    /// Sets the condition's value from `now` until the next call.
+    pub(crate) fn set(&mut self, now: SimTime, value: bool) {
+        if let Some((_, until @ SimTime::MAX)) = self.no_subject.last_mut() {
+            *until = now;
+        }
+        if let Truth::Level(changes) = &mut self.truth
+            && changes.last().is_some_and(|&(_, last)| last) != value
+        {
+            // Merge changes at the same instant: only the final value counts.
+            match (changes.last(), self.discarded.take()) {
+                (_, Some((from, until))) if until == now => changes.push((from, true)),
+                (Some(&(at, _)), _) if at == now => _ = changes.pop(),
+                (Some(&(from, true)), _) if now.since(from) < self.must_last => {
+                    changes.pop();
+                    self.discarded = Some((from, now));
+                }
+                _ => changes.push((now, value)),
+            }
+        }
+    }
+
+    /// Makes `interval` the only interval in which the condition is evaluated, and discards the
+    /// individual events counted so far.
+    pub(crate) fn restart(&mut self, interval: (SimTime, SimTime)) {
+        if let Truth::Pulses(pulses) = &mut self.truth {
+            *pulses = vec![Pulses::default()];
+            self.active = ActiveIntervals::new(&[interval], self.mode.stays());
+        }
+        self.intervals = vec![interval];
+    }
+
+    /// Returns `true` if the event recorded at time `now` is the one that would be reported if the
+    /// expectation fails.
+    pub(crate) fn may_cite(&self, now: SimTime) -> bool {
+        let Truth::Pulses(pulses) = &self.truth else { unreachable!("a level has no pulses") };
+        self.active.current().any(|index| pulses[index].violating_pulse(self.mode) == Some(now))
+    }
+
+    /// Counts an event, such as a lookup, in every interval that contains `now`. `good` is whether
+    /// the event satisfies the condition.
+    pub(crate) fn pulse(&mut self, now: SimTime, good: bool) {
+        let Truth::Pulses(pulses) = &mut self.truth else { unreachable!("a level has no pulses") };
+        for index in self.active.advance_to(now) {
+            let pulses = &mut pulses[index];
+            pulses.last = Some(now);
+            if good {
+                pulses.good += 1;
+                pulses.first_good.get_or_insert(now);
+                pulses.good_since.get_or_insert(now);
+            } else {
+                pulses.bad += 1;
+                pulses.first_bad.get_or_insert(now);
+                pulses.last_bad = Some(now);
+                pulses.good_since = None;
+            }
+        }
+    }
+
+    /// Returns an explanation if too few lookups were made to confirm that a goal kept holding, and
+    /// `None` otherwise.
+    ///
+    /// A goal may be required to hold for some time after it is reached. The goal is unconfirmed if
+    /// a final stretch without lookups makes up more than half of that time.
+    fn silence(&self, pulses: &Pulses, end: SimTime) -> Option<String> {
+        let Mode::Goal { stays } = self.mode else { return None };
+        if self.silence_counts {
+            return None;
+        }
+        let (since, last) = pulses.good_since.zip(pulses.last)?;
+        let shown = (since + stays).min(end);
+        let text = || {
+            format!(
+                "reached at {since:#} and must hold for {stays}, but there were no lookups after \
+                 {last:#}"
+            )
+        };
+        (last < shown && shown.since(last) > SimDuration(stays.0 / 2)).then(text)
+    }
+
+    fn evaluate_interval(&self, i: usize, end: SimTime) -> VerdictWithDetail {
+        let (from, until) = self.intervals[i];
+        if from > end {
+            return (Inconclusive, format!("the run ended before {from:#}"));
+        }
+        let evaluated = match &self.truth {
+            Truth::Level(changes) => self.evaluate_level(changes, from, until, end),
+            Truth::Pulses(pulses) if self.silence_counts && pulses[i] == Pulses::default() => {
+                match self.mode {
+                    Mode::Never => (Pass, "never occurred".into()),
+                    _ if until > end => (Inconclusive, format!("the run ended before {until:#}")),
+                    _ => (Fail, "never occurred".into()),
+                }
+            }
+            Truth::Pulses(pulses) => {
+                let evaluated =
+                    evaluate_pulses(self.mode, &pulses[i], self.silence_counts, until, end);
+                match self.silence(&pulses[i], end).filter(|_| evaluated.0 == Pass) {
+                    Some(silent) => (Inconclusive, silent),
+                    None => evaluated,
+                }
+            }
+        };
+        let open = match self.mode {
+            Mode::Always | Mode::Never => evaluated.0 == Pass,
+            Mode::Reach => evaluated.0 == Fail,
+            Mode::Goal { .. } => false,
+        };
+        match open && until > end {
+            true => (Inconclusive, format!("the run ended at {end:#}, before {until:#}")),
+            false => evaluated,
+        }
+    }
+
+    /// Returns the first violation, or `None` if the condition did not fail.
+    pub(crate) fn first_violation(&self, end: SimTime) -> Option<FailedPeriod> {
+        let i = (0..self.intervals.len()).find(|&i| self.evaluate_interval(i, end).0 == Fail)?;
+        let (from, until) = self.intervals[i];
+        let from = self.without_subject_at(from).map_or(from, |(_, back)| back);
+        let at = match (&self.truth, self.mode) {
+            (Truth::Level(changes), Mode::Always | Mode::Never) => {
+                held(changes, self.mode == Mode::Never, from, until).next().map(|run| run.0)
+            }
+            // The goal was reached in time, but did not hold long enough.
+            (Truth::Level(changes), _) => {
+                held(changes, true, from, end).next().filter(|run| run.0 <= until).map(|run| run.1)
+            }
+            (Truth::Pulses(pulses), mode) => pulses[i].violating_pulse(mode),
+        };
+        // A `reach` fails over its whole interval, of which the last lookup is only an example.
+        let is_of_event = at.is_some() && self.mode != Mode::Reach;
+        let at = at.unwrap_or(until).min(end);
+        let since = match &self.truth {
+            Truth::Level(changes) => {
+                let latest = changes.iter().rfind(|&&(time, _)| time <= at);
+                match latest {
+                    Some(&(time, value)) if value == (self.mode == Mode::Never) => time,
+                    // The value is right, so the condition failed because it had lost its subject.
+                    Some(_) => self.without_subject_at(at).map_or(at, |(gone, _)| gone),
+                    None => SimTime::ZERO,
+                }
+            }
+            Truth::Pulses(_) if is_of_event => at,
+            Truth::Pulses(_) => from.min(at),
+        };
+        let mut observation = self.observation(at).cloned().unwrap_or_default();
+        observation.changed_by = self.observation(since).and_then(|seen| seen.changed_by);
+        Some(FailedPeriod { since, at, observation })
+    }
+
+    /// Returns how often the condition has become true between the start of its first interval and
+    /// `now`, and when it last did. A level that is true at that start counts once.
+    pub(crate) fn times_true(&self, now: SimTime) -> (u64, SimTime) {
+        let since = self.intervals[0].0;
+        match &self.truth {
+            Truth::Level(_) if now < since => (0, now),
+            Truth::Level(changes) => {
+                held(changes, true, since, now).fold((0, now), |(count, _), run| (count + 1, run.0))
+            }
+            Truth::Pulses(pulses) => (pulses[0].good, now),
+        }
+    }
+
+    /// Returns the verdict at the end of the run: the worst verdict among the conclusive intervals.
+    pub(crate) fn evaluate(&self, end: SimTime) -> VerdictWithDetail {
+        if self.intervals.is_empty() {
+            return (
+                Inconclusive,
+                "the event that the expectation refers to never occurred".into(),
+            );
+        }
+        let each = (0..self.intervals.len()).map(|i| self.evaluate_interval(i, end));
+        let (open, evaluated): (Vec<VerdictWithDetail>, Vec<VerdictWithDetail>) =
+            each.partition(|(verdict, _)| *verdict == Inconclusive);
+        let worst = evaluated.into_iter().reduce(|a, b| if b.0 > a.0 { b } else { a });
+        match (worst, open.len()) {
+            (Some(worst), 0) => worst,
+            (Some((verdict, seen)), n) => {
+                let all = self.intervals.len();
+                (verdict, format!("{seen}; inconclusive in {n} of {all} intervals"))
+            }
+            (None, _) => open.into_iter().next().expect("there is an interval"),
+        }
+    }
+}
+
+/// Returns the time intervals during which a condition had the given `value`, clipped to
+/// `from..=until`. `changes` lists the condition's changes of value, starting from `false`.
+fn held(
+    changes: &[(SimTime, bool)],
+    value: bool,
+    from: SimTime,
+    until: SimTime,
+) -> impl Iterator<Item = (SimTime, SimTime)> {
+    let (earlier, changes) = changes.split_at(changes.partition_point(|&(at, _)| at < from));
+    let first = earlier.last().copied().unwrap_or((SimTime::ZERO, false));
+    let edges = std::iter::once(first).chain(changes.iter().copied());
+    let nexts = changes.iter().map(|&(at, _)| at).chain(std::iter::once(SimTime::MAX));
+    edges
+        .zip(nexts)
+        .take_while(move |&((at, _), _)| at <= until)
+        .filter(move |((_, v), _)| *v == value)
+        .map(move |((at, _), next)| (at.max(from), next.min(until)))
+        // A span that ends where the interval begins does not overlap it.
+        .filter(move |&(a, b)| a < b || (a == b && a == until && from <= a))
+}
+
+impl Signal {
+    /// Returns the interval around `at` during which the condition applied to no host, if any.
+    fn without_subject_at(&self, at: SimTime) -> Option<(SimTime, SimTime)> {
+        let next = self.no_subject.partition_point(|&(_, back)| back <= at);
+        self.no_subject.get(next).copied().filter(|&(since, _)| since <= at)
+    }
+
+    fn evaluate_level(
+        &self,
+        changes: &[(SimTime, bool)],
+        from: SimTime,
+        until: SimTime,
+        end: SimTime,
+    ) -> VerdictWithDetail {
+        let mut changes = changes;
+        let ended;
+        let mut start = from;
+        if let Some((since, back)) = self.without_subject_at(from) {
+            if back > until.min(end) {
+                return match self.mode {
+                    Mode::Always | Mode::Never => (Inconclusive, NO_SUBJECT.into()),
+                    _ if until > end => (Inconclusive, NO_SUBJECT.into()),
+                    _ => (Fail, format!("{NO_SUBJECT} after {since:#}")),
+                };
+            }
+            start = back;
+        }
+        if let (Some(&(since, SimTime::MAX)), Mode::Goal { .. }) =
+            (self.no_subject.last(), self.mode)
+        {
+            // The subject never returned, so nothing shows that the goal kept holding.
+            ended = [changes, &[(since, false)]].concat();
+            changes = &ended;
+        }
+        match self.mode {
+            Mode::Always | Mode::Never => {
+                let wanted = self.mode == Mode::Always;
+                let state = if wanted { "held" } else { "never true" };
+                match held(changes, !wanted, start, until.min(end)).next() {
+                    None => (Pass, format!("{state}{}", amounts::during((from, until), end))),
+                    Some((at, back)) => {
+                        let (lasted, cause) = (back.since(at), self.cause(at));
+                        let found = self.found(": ", at);
+                        (Fail, format!("violated at {at:#} for {lasted}{cause}{found}"))
+                    }
+                }
+            }
+            Mode::Reach => match held(changes, true, start, until.min(end)).next() {
+                Some((at, _)) => (Pass, format!("reached at {at:#}")),
+                None => {
+                    let found = self.found(": ", until);
+                    (Fail, format!("not reached between {from:#} and {until:#}{found}"))
+                }
+            },
+            Mode::Goal { stays } => {
+                let reached = held(changes, true, start, SimTime::MAX)
+                    .take_while(|&(at, _)| at <= until)
+                    .find(|&(at, back)| back.since(at) >= stays);
+                match reached {
+                    Some((at, _)) if at + stays <= end => {
+                        let took = at.since(from);
+                        let before = changes.partition_point(|&(change, _)| change < from);
+                        match at == from && before > 0 && changes[before - 1].1 {
+                            true => (Pass, format!("{HELD_ALREADY} {from:#}")),
+                            false => (Pass, format!("reached at {at:#}, {took} after {from:#}")),
+                        }
+                    }
+                    Some((at, _)) => (
+                        Inconclusive,
+                        format!(
+                            "reached at {at:#}, but the run ended too soon to confirm that it holds"
+                        ),
+                    ),
+                    None if until > end => {
+                        (Inconclusive, format!("the run ended before the deadline ({until:#})"))
+                    }
+                    None => (Fail, self.not_reached(changes, (start, until), stays, end)),
+                }
+            }
+        }
+    }
+
+    /// Describes why a goal failed: it was not reached in time, or did not hold long enough.
+    fn not_reached(
+        &self,
+        changes: &[(SimTime, bool)],
+        (from, until): (SimTime, SimTime),
+        stays: SimDuration,
+        end: SimTime,
+    ) -> String {
+        let mut runs = held(changes, true, from, end);
+        match runs.next() {
+            None => {
+                format!(
+                    "not reached by the deadline ({until:#}) or afterward{}",
+                    self.found(": ", until)
+                )
+            }
+            Some((at, _)) if at > until => {
+                let (cause, found) = (self.cause(at), self.found("; at the deadline, ", until));
+                format!("missed the deadline ({until:#}); reached at {at:#}{cause}{found}")
+            }
+            Some((at, broken)) => {
+                let (after, cause) = (broken.since(at), self.cause(broken));
+                let found = self.found(": ", broken);
+                let lasted = match runs.next() {
+                    Some((back, _)) => format!("for {}", back.since(broken)),
+                    None => "until the end".to_string(),
+                };
+                format!(
+                    "reached at {at:#}, but false from {broken:#} ({after} later) {lasted}{cause}{found}; \
+                     must hold for {stays}"
+                )
+            }
+        }
+    }
+}
+
+/// Evaluates the pulses of one interval, which are logged events if `are_events` is set and lookups
+/// otherwise.
+fn evaluate_pulses(
+    mode: Mode,
+    p: &Pulses,
+    are_events: bool,
+    until: SimTime,
+    end: SimTime,
+) -> VerdictWithDetail {
+    let all = p.good + p.bad;
+    if all == 0 && mode != Mode::Reach {
+        return (Inconclusive, "no lookups occurred in the checked period".into());
+    }
+    let logged = || format!("logged {}", pluralize(all, "time"));
+    match mode {
+        Mode::Always => match p.first_bad {
+            None if are_events => (Pass, logged()),
+            None => (Pass, format!("{all} of {all} lookups passed")),
+            Some(at) => (
+                Fail,
+                format!("{} of {all} lookups violated the condition, first at {at:#}", p.bad),
+            ),
+        },
+        Mode::Never => match p.first_good {
+            None => (Pass, format!("0 of {all} lookups matched")),
+            Some(at) if are_events => (Fail, format!("{}, first at {at:#}", logged())),
+            Some(at) => (Fail, format!("{} of {all} lookups matched, first at {at:#}", p.good)),
+        },
+        Mode::Reach => match p.first_good {
+            Some(at) => (Pass, format!("reached at {at:#}")),
+            None => (Fail, format!("0 of {} lookups matched", p.bad)),
+        },
+        Mode::Goal { .. } => match (p.good_since, p.last_bad) {
+            (Some(at), _) if at <= until => (Pass, format!("reached at {at:#}")),
+            _ if until > end => {
+                (Inconclusive, format!("the run ended before the deadline ({until:#})"))
+            }
+            (_, Some(at)) => match p.first_good.filter(|first| *first < at) {
+                Some(first) => {
+                    let relapse = format!("true at {first:#}, but false again at {at:#}");
+                    (Fail, format!("{relapse}; it had to stay true from {until:#} at the latest"))
+                }
+                None => (Fail, format!("still false at {at:#}")),
+            },
+            (Some(at), None) => {
+                (Fail, format!("missed the deadline ({until:#}); reached at {at:#}"))
+            }
+            (None, None) => unreachable!("every pulse is good or bad"),
+        },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(secs: u64) -> SimTime {
+        SimTime::ZERO + SimDuration::from_secs(secs)
+    }
+
+    fn goal(stays: u64) -> Mode {
+        Mode::Goal { stays: SimDuration::from_secs(stays) }
+    }
+
+    /// Evaluates a level that changes at the given seconds, in a run of 1000 seconds.
+    fn evaluate(mode: Mode, from: u64, until: u64, changes: &[(u64, bool)]) -> VerdictWithDetail {
+        let mut signal = Signal::level(mode, vec![(at(from), at(until))]);
+        changes.iter().for_each(|&(t, value)| signal.set_by(at(t), value, || format!("event {t}")));
+        signal.evaluate(at(1000))
+    }
+
+    #[test]
+    fn levels_count_between_their_changes() {
+        let level = |mode, from, until, changes| evaluate(mode, from, until, changes).0;
+        let up = [(10, true), (50, false), (60, true)];
+        assert_eq!(level(Mode::Always, 20, 40, &up), Pass);
+        assert_eq!(level(Mode::Always, 20, 55, &up), Fail);
+        assert_eq!(level(Mode::Always, 0, 20, &up), Fail, "false before the first change");
+        assert_eq!(level(Mode::Always, 60, 900, &up), Pass);
+        assert_eq!(level(Mode::Never, 50, 59, &up), Pass);
+        assert_eq!(level(Mode::Never, 0, 11, &up), Fail);
+        assert_eq!(level(Mode::Reach, 0, 9, &up), Fail);
+        assert_eq!(level(Mode::Reach, 0, 10, &up), Pass, "both ends count");
+        assert_eq!(level(goal(0), 0, 30, &up), Pass);
+        assert_eq!(level(goal(100), 0, 30, &up), Fail, "it broke at 50");
+        assert_eq!(level(goal(100), 0, 60, &up), Pass);
+        assert_eq!(level(goal(0), 0, 5, &up), Fail);
+        assert_eq!(level(goal(0), 0, 2000, &[]), Inconclusive);
+        assert_eq!(level(goal(990), 0, 60, &up), Inconclusive, "the run ended meanwhile");
+    }
+
+    #[test]
+    fn a_condition_without_a_subject_is_neither_violated_nor_reached() {
+        // No subject from 0 to 10, from 50 to 60, and from 90 on.
+        let run = |mode, from, until| {
+            let mut signal = Signal::level(mode, vec![(at(from), at(until))]);
+            signal.set(at(0), false);
+            for (time, there) in [(0, false), (10, true), (50, false), (60, true), (90, false)] {
+                match there {
+                    true => signal.set(at(time), true),
+                    false => signal.set_no_subject(at(time)),
+                }
+            }
+            signal.evaluate(at(1000)).0
+        };
+        assert_eq!(run(Mode::Always, 0, 1000), Pass);
+        assert_eq!(run(Mode::Always, 0, 9), Inconclusive);
+        assert_eq!(run(goal(0), 0, 9), Fail, "the condition applied to no host");
+        assert_eq!(run(goal(60), 0, 20), Pass, "a gap between two owners breaks nothing");
+        assert_eq!(run(goal(0), 52, 58), Fail, "what was true of the last owner says nothing");
+        assert_eq!(run(goal(0), 52, 70), Pass);
+        assert_eq!(run(goal(100), 60, 70), Fail, "no owner returned to confirm the goal");
+    }
+
+    #[test]
+    fn a_goal_that_did_not_last_reports_the_time_and_cause() {
+        let text = |changes: &[(u64, bool)]| evaluate(goal(500), 100, 160, changes);
+        let broken = "reached at 00:01:50, but false from 00:03:20 (1 min 30 s later)";
+        let broken = |lasted| format!("{broken} {lasted} (event 200); must hold for 8 min 20 s");
+        assert_eq!(text(&[(110, true)]).0, Pass);
+        assert_eq!(text(&[(110, true), (200, false), (202, true)]).1, broken("for 2 s"));
+        assert_eq!(text(&[(110, true), (200, false)]).1, broken("until the end"));
+        let late = "missed the deadline (00:02:40); reached at 00:05:00 (event 300)";
+        assert_eq!(text(&[(300, true)]).1, late);
+        assert_eq!(text(&[]).1, "not reached by the deadline (00:02:40) or afterward");
+    }
+
+    #[test]
+    fn a_goal_that_held_before_its_clock_started_is_reported_as_such() {
+        let text = |since| evaluate(goal(0), 20, 100, &[(0, false), (since, true)]).1;
+        assert!(text(10).starts_with(HELD_ALREADY));
+        assert!(text(20).starts_with("reached at"));
+        assert!(text(30).starts_with("reached at"));
+    }
+
+    #[test]
+    fn a_repeating_expectation_is_evaluated_on_its_conclusive_intervals() {
+        let evaluated = |changes: &[(u64, bool)], end| {
+            let intervals = [100, 900].map(|from| (at(from), at(from + 50))).to_vec();
+            let mut signal = Signal::level(goal(0), intervals);
+            changes.iter().for_each(|&(t, v)| signal.set(at(t), v));
+            signal.evaluate(at(end))
+        };
+        let (verdict, seen) = evaluated(&[(0, false), (110, true), (200, false)], 920);
+        assert_eq!(verdict, Pass);
+        assert!(seen.ends_with("inconclusive in 1 of 2 intervals"), "{seen}");
+        assert_eq!(evaluated(&[(0, false)], 920).0, Fail);
+        assert_eq!(evaluated(&[(0, false)], 120).0, Inconclusive);
+    }
+
+    #[test]
+    fn a_change_reverted_at_the_same_instant_is_ignored() {
+        assert_eq!(evaluate(Mode::Never, 0, 100, &[(5, true), (5, false)]).0, Pass);
+    }
+
+    #[test]
+    fn the_failed_period_begins_when_the_condition_became_false() {
+        let period = |mode, changes: &[(u64, bool)]| {
+            let mut signal = Signal::level(mode, vec![(at(100), at(200))]);
+            changes.iter().for_each(|&(time, value)| signal.set(at(time), value));
+            signal.first_violation(at(1000)).map(|failed| (failed.since, failed.at))
+        };
+        let broken = [(10, true), (20, false), (30, true), (90, false), (300, true)];
+        assert_eq!(period(goal(0), &broken), Some((at(90), at(200))));
+        assert_eq!(period(Mode::Always, &broken), Some((at(90), at(100))));
+        assert_eq!(period(Mode::Never, &[(150, true)]), Some((at(150), at(150))));
+        assert_eq!(period(Mode::Reach, &[]), Some((at(0), at(200))));
+    }
+
+    #[test]
+    fn a_missing_event_is_conclusive() {
+        let run = |mode, pulses: &[u64]| {
+            let mut signal = Signal::events(mode, vec![(at(10), at(20))]);
+            pulses.iter().for_each(|&t| signal.pulse(at(t), true));
+            signal.evaluate(at(1000)).0
+        };
+        let goal = goal(0);
+        assert_eq!(run(Mode::Never, &[5, 25]), Pass);
+        assert_eq!(run(Mode::Never, &[15]), Fail);
+        assert_eq!(run(Mode::Reach, &[]), Fail);
+        assert_eq!(run(goal, &[25]), Fail);
+        assert_eq!(run(goal, &[15]), Pass);
+    }
+
+    #[test]
+    fn pulses_count_only_within_their_interval() {
+        let run = |mode, pulses: &[(u64, bool)]| {
+            let mut signal = Signal::pulses(mode, vec![(at(10), at(20))]);
+            pulses.iter().for_each(|&(t, v)| signal.pulse(at(t), v));
+            signal.evaluate(at(1000)).0
+        };
+        let goal = goal(10);
+        assert_eq!(run(Mode::Always, &[(5, false), (15, true), (21, false)]), Pass);
+        assert_eq!(run(Mode::Always, &[(15, true), (16, false)]), Fail);
+        assert_eq!(run(Mode::Always, &[(5, false)]), Inconclusive);
+        assert_eq!(run(Mode::Reach, &[(5, true)]), Fail);
+        assert_eq!(run(goal, &[(12, false), (18, true), (25, true)]), Pass);
+        assert_eq!(run(goal, &[(18, true), (25, false)]), Fail);
+        assert_eq!(
+            run(goal, &[(18, true), (19, true)]),
+            Inconclusive,
+            "there were no further lookups"
+        );
+        assert_eq!(run(goal, &[(12, false), (25, true)]), Fail);
+    }
+}
