@@ -1,7 +1,7 @@
 //! The PowerShell script that collects exports from a Windows domain, and the parser for its list
 //! of the computers and servers that it could not read.
 
-use super::table::rows;
+use super::text::table::rows;
 use crate::facts::{Export, ExportWarning, ExportWarningKind};
 
 /// The source of the collector, in ASCII, for Windows PowerShell 5.1 or later.

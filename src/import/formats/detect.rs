@@ -1,14 +1,16 @@
 //! Detects the format and encoding of a file.
 
+use super::clients::{adapter_csv, host_files, ipconfig, lmhosts, nbtstat};
+use super::dhcp::{dhcpd, dnsmasq, failover, kea, udhcpd, windows_xml};
+use super::dns::{dns_records, named_conf, samba_dns, zone};
 use super::evidence::Sample;
-use super::lines::{ExportLine, LineIssue, lines};
 use super::routers::{cisco, fortigate, mikrotik, openvpn, openwrt, pfsense};
-use super::terminal::{plain_text, unify_encoding};
-use super::{
-    adapter_csv, browse_dat, collector, console, dhcp_failover, dhcp_xml, dhcpd, dns_records,
-    dnsmasq, host_files, ipconfig, kea, ldb, lmhosts, named_conf, nbtstat, netsh, samba_dns,
-    smb_conf, tdb, translations, udhcpd, wins_dat, winsdmp, zone,
-};
+use super::samba::{browse_dat, ldb, smb_conf, tdb, wins_dat};
+use super::text::lines::{ExportLine, LineIssue, lines};
+use super::text::terminal::{plain_text, unify_encoding};
+use super::text::translations;
+use super::wins::{console, winsdmp};
+use super::{collector, netsh};
 use crate::facts::Export;
 use flate2::read::MultiGzDecoder;
 use std::borrow::Cow;
@@ -141,7 +143,7 @@ const FORMATS: &[TextFormat] = &[
     ("browse.dat", Writer::Command, browse_dat::is_typical, browse_dat::read),
     ("wins.dat", Writer::Hand, wins_dat::is_typical, wins_dat::read),
     ("Samba LDIF", Writer::Command, ldb::is_typical, ldb::read),
-    ("Export-DhcpServer file", Writer::Hand, dhcp_xml::is_typical, dhcp_xml::read),
+    ("Export-DhcpServer file", Writer::Hand, windows_xml::is_typical, windows_xml::read),
     (
         "netsh interface output",
         Writer::Command,
@@ -151,7 +153,7 @@ const FORMATS: &[TextFormat] = &[
     ("nbtstat output", Writer::Command, nbtstat::is_typical, nbtstat::read),
     ("adapter list", Writer::Command, adapter_csv::is_typical, adapter_csv::read),
     ("DNS record list", Writer::Command, dns_records::is_typical, dns_records::read),
-    ("DHCP failover list", Writer::Command, dhcp_failover::is_typical, dhcp_failover::read),
+    ("DHCP failover list", Writer::Command, failover::is_typical, failover::read),
     (collector::FORMAT, Writer::Command, collector::is_typical, collector::read),
 ];
 

@@ -3,9 +3,9 @@
 //! A script, a log or a manual may contain a few lines of a known format. Importing such a file
 //! would invent hosts, and would hide that the rest of the file was not read.
 
-use super::fields::{contains_any, is_among, starts_with_any};
-use super::kea;
-use super::lines::{UNSUPPORTED, lines};
+use super::dhcp::kea;
+use super::text::fields::{contains_any, is_among, starts_with_any};
+use super::text::lines::{UNSUPPORTED, lines};
 use crate::facts::{DhcpServerFact, Export, ExportWarningKind, OptionFacts};
 
 /// The number of non-comment lines sampled to detect the format.

@@ -7,12 +7,13 @@
 //!
 //! Any context that a line omits is inherited from the previous line.
 
-use super::fields::{at_bracket, contains_any, is_among, starts_with_any};
-use super::lines::{ExportLine, LineIssue, LineResult};
-use super::netsh_dhcp::OptionOutputParser;
-use super::netsh_show::WinsOutputParser;
-use super::netsh_wins::WinsScript;
-use super::{fields, netsh_dhcp};
+use super::dhcp::netsh_dhcp;
+use super::dhcp::netsh_dhcp::OptionOutputParser;
+use super::text::fields;
+use super::text::fields::{at_bracket, contains_any, is_among, starts_with_any};
+use super::text::lines::{ExportLine, LineIssue, LineResult};
+use super::wins::netsh_show::WinsOutputParser;
+use super::wins::netsh_wins::WinsScript;
 use crate::facts::{Export, MachineRef};
 use std::net::Ipv4Addr;
 

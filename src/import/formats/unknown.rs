@@ -1,9 +1,9 @@
 //! Describes files that cannot be imported, without quoting them.
 
 use super::detect::{FormatError, decompressed, read};
-use super::lines::lines;
-use super::mentions::mentions_wins;
-use super::terminal::unify_encoding;
+use super::text::lines::lines;
+use super::text::mentions::mentions_wins;
+use super::text::terminal::unify_encoding;
 use crate::facts::{Export, ExportWarning, ExportWarningKind};
 use crate::model::comma_list;
 use std::net::Ipv4Addr;

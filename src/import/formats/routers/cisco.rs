@@ -8,10 +8,10 @@ use super::router::{
 use super::sections::{Section, by_name, of_kind};
 use super::unread::{Harmless, has_dhcp_or_dns_keyword};
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
-use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, NODE_TYPE, ROUTERS, WINS_SERVERS};
-use crate::formats::fields::{address, is_among, number, starts_with_any};
-use crate::formats::keywords::is_listed;
-use crate::formats::lines::{ExportLine, LineIssue, lines};
+use crate::formats::dhcp::options::{DNS_SERVERS, DOMAIN, LEASE, NODE_TYPE, ROUTERS, WINS_SERVERS};
+use crate::formats::text::fields::{address, is_among, number, starts_with_any};
+use crate::formats::text::keywords::is_listed;
+use crate::formats::text::lines::{ExportLine, LineIssue, lines};
 use crate::model::merge_ranges;
 use winstorm_base::{Prefix, SortedMap, SortedSet};
 

@@ -9,12 +9,12 @@ use super::router::{
 use super::sections::{Section, of_kind, shell_words};
 use super::unread::Harmless;
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
-use crate::formats::dhcp_options::{
+use crate::formats::dhcp::options::{
     DNS_SERVERS, DOMAIN, LEASE, ROUTERS, UNSIMULATED_SEARCH_LIST, WINS_SERVERS,
 };
-use crate::formats::fields::{address, number, starts_with_any};
-use crate::formats::lines::{LineIssue, lines};
-use crate::formats::zone::UNUSED_TYPE;
+use crate::formats::dns::zone::UNUSED_TYPE;
+use crate::formats::text::fields::{address, number, starts_with_any};
+use crate::formats::text::lines::{LineIssue, lines};
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
 
 /// A section, and the name of the virtual domain that contains it.

@@ -6,9 +6,9 @@ use super::router::{Pool, RANGES_MAX, Range, Router, TRUNCATED, each_device, net
 use super::sections::{Section, by_name, of_kind, shell_words};
 use super::unread::Harmless;
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
-use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, ROUTERS, WINS_SERVERS};
-use crate::formats::fields::{is_among, number, starts_with_any};
-use crate::formats::lines::{LineIssue, lines};
+use crate::formats::dhcp::options::{DNS_SERVERS, DOMAIN, LEASE, ROUTERS, WINS_SERVERS};
+use crate::formats::text::fields::{is_among, number, starts_with_any};
+use crate::formats::text::lines::{LineIssue, lines};
 use winstorm_base::SortedMap;
 
 const OPTIONS: [(&str, u16); 4] = [

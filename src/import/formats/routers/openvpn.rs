@@ -4,10 +4,10 @@ use super::router::{Pool, Router, TRUNCATED, network};
 use super::sections::{Section, shell_words};
 use super::unread::Harmless;
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, VpnKind};
-use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, NETBIOS_SCOPE, NODE_TYPE, WINS_SERVERS};
-use crate::formats::fields::starts_with_any;
-use crate::formats::keywords::mentions_dhcp_or_dns;
-use crate::formats::lines::{ExportLine, LineIssue, lines};
+use crate::formats::dhcp::options::{DNS_SERVERS, DOMAIN, NETBIOS_SCOPE, NODE_TYPE, WINS_SERVERS};
+use crate::formats::text::fields::starts_with_any;
+use crate::formats::text::keywords::mentions_dhcp_or_dns;
+use crate::formats::text::lines::{ExportLine, LineIssue, lines};
 
 pub(super) const HARMLESS: Harmless = &[(
     "*",

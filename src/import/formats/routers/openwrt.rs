@@ -10,10 +10,10 @@ use super::router::{Pool, RANGES_MAX, Router, own_options, qualified, unplaced_s
 use super::sections::{Section, by_name, of_kind, shell_words};
 use super::unread::Harmless;
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, ScopeKind};
-use crate::formats::dhcp_options::{DOMAIN, LEASE, by_dnsmasq_name, other_option};
-use crate::formats::fields::{contains_any, is_among, number, starts_with_any};
-use crate::formats::keywords::is_listed;
-use crate::formats::lines::{LineIssue, lines};
+use crate::formats::dhcp::options::{DOMAIN, LEASE, by_dnsmasq_name, other_option};
+use crate::formats::text::fields::{contains_any, is_among, number, starts_with_any};
+use crate::formats::text::keywords::is_listed;
+use crate::formats::text::lines::{LineIssue, lines};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
 

@@ -6,9 +6,9 @@ use super::pfsense_dns::items_of;
 use super::router::{Interface, Pool, Router, network, own_options};
 use super::sections::Section;
 use crate::facts::{OptionFacts, OptionSyntax, Origin, OriginLevel};
-use crate::formats::dhcp_options::{DOMAIN, LEASE};
-use crate::formats::fields::{address, dns_name, number};
-use crate::formats::lines::LineIssue;
+use crate::formats::dhcp::options::{DOMAIN, LEASE};
+use crate::formats::text::fields::{address, dns_name, number};
+use crate::formats::text::lines::LineIssue;
 use winstorm_base::{SimDuration, SortedMap, SortedSet, sorted_by_key};
 
 /// The default lease time in hours.

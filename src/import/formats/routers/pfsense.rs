@@ -6,12 +6,12 @@ use super::sections::Section;
 use super::unread::{self, Harmless};
 use super::{openvpn, opnsense_dnsmasq, pfsense_dns};
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
-use crate::formats::dhcp_options::{
+use crate::formats::dhcp::options::{
     DNS_SERVERS, DOMAIN, LEASE, NETBIOS_SCOPE, NODE_TYPE, ROUTERS, WINS_SERVERS,
 };
-use crate::formats::dhcp_xml::close_open_tags;
-use crate::formats::fields::{is_among, number};
-use crate::formats::lines::{ExportLine, LineIssue};
+use crate::formats::dhcp::windows_xml::close_open_tags;
+use crate::formats::text::fields::{is_among, number};
+use crate::formats::text::lines::{ExportLine, LineIssue};
 use data_encoding::BASE64;
 use roxmltree::{Document, Node};
 use winstorm_base::SortedMap;

@@ -3,8 +3,8 @@
 use super::pfsense::is_on;
 use super::router::{RANGES_MAX, Router, qualified};
 use super::sections::{Section, by_name};
-use crate::formats::fields::is_among;
-use crate::formats::lines::LineIssue;
+use crate::formats::text::fields::is_among;
+use crate::formats::text::lines::LineIssue;
 
 /// The paths of the sections that hold the general settings of a DNS server.
 const SERVERS: &str = "unbound dnsmasq OPNsense/unboundplus/general";

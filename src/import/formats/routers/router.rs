@@ -6,10 +6,10 @@ use crate::facts::{
     DhcpServerFact, Export, MachineRef, OptionFacts, OptionSyntax, Origin, ScopeFact, ScopeKind,
     ZoneFact,
 };
-use crate::formats::dhcp_options::values_of_hex;
-use crate::formats::fields::{self, address};
-use crate::formats::keywords::is_listed;
-use crate::formats::lines::{ExportLine, LineIssue, LineResult};
+use crate::formats::dhcp::options::values_of_hex;
+use crate::formats::text::fields::{self, address};
+use crate::formats::text::keywords::is_listed;
+use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use std::net::{IpAddr, Ipv4Addr};
 use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet};
 use winstorm_wire::is_host_address;

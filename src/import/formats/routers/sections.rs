@@ -1,6 +1,6 @@
 //! The structure that all router configurations share: sections that contain settings.
 
-use crate::formats::lines::ExportLine;
+use crate::formats::text::lines::ExportLine;
 use std::cell::Cell;
 use winstorm_base::SortedMap;
 

@@ -6,14 +6,14 @@
 
 use super::sections::Section;
 use crate::facts::Export;
-use crate::formats::fields::is_among;
-use crate::formats::keywords::{is_listed, mentions_dhcp_or_dns};
-use crate::formats::lines::{LineIssue, lines};
-use crate::formats::mentions::mentions_wins;
+use crate::formats::text::fields::is_among;
+use crate::formats::text::keywords::{is_listed, mentions_dhcp_or_dns};
+use crate::formats::text::lines::{LineIssue, lines};
+use crate::formats::text::mentions::mentions_wins;
 use winstorm_base::SortedSet;
 
 /// The harmless DHCP and DNS settings of a format, as `(paths of sections, settings)`. Both are
-/// [keyword lists](crate::formats::keywords).
+/// [keyword lists](crate::formats::text::keywords).
 pub(super) type Harmless = &'static [(&'static str, &'static str)];
 
 /// The paths of the DHCP and DNS sections that are named after their program.

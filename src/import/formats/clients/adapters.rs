@@ -1,0 +1,202 @@
+//! Combines the network adapters of a Windows computer into one [`ClientFact`].
+//!
+//! The computer is placed on the network of its default gateway. Networks that exist only inside
+//! the computer are left out, and WINS servers count only on adapters that have NetBIOS enabled.
+
+use crate::facts::{ClientFact, Export, OptionFacts};
+use crate::formats::text::fields::contains_any;
+use crate::formats::text::lines::{ExportLine, LineIssue};
+use std::net::Ipv4Addr;
+use winstorm_base::{Prefix, sorted_by_key, unique_in_order};
+use winstorm_wire::is_host_address;
+
+/// Fragments of the names and descriptions of adapters that lead to a network inside the computer.
+const VIRTUAL: [&str; 9] = [
+    "vmnet",
+    "virtualbox",
+    "vethernet",
+    "hyper-v virtual",
+    "(wsl",
+    "docker",
+    "loopback",
+    "wi-fi direct",
+    "hosted network",
+];
+
+/// A network adapter as a listing shows it.
+#[derive(Default)]
+pub(crate) struct Adapter<'a> {
+    /// The line that introduces the adapter.
+    pub line: ExportLine<'a>,
+    /// The name of the connection, in lower case.
+    pub name: String,
+    /// The name of the device, in lower case.
+    pub description: Option<String>,
+    pub addresses: Vec<(Ipv4Addr, Option<Prefix>)>,
+    /// Whether the adapter is in use although the listing does not show its addresses.
+    pub hides_addresses: bool,
+    /// Whether the adapter has a default gateway although the listing does not show its address.
+    pub hides_gateway: bool,
+    /// Whether an address has the mask 255.255.255.255.
+    pub has_host_mask: bool,
+    pub by_dhcp: Option<bool>,
+    pub dhcp_server: Option<Ipv4Addr>,
+    /// The adapter's settings. `router` is the default gateway as listed, which can be 0.0.0.0.
+    pub options: OptionFacts,
+}
+
+impl Adapter<'_> {
+    fn address(&self) -> Option<Ipv4Addr> {
+        self.addresses.first().map(|it| it.0)
+    }
+
+    /// Returns `true` for a PPP or VPN adapter.
+    fn is_tunnel(&self) -> bool {
+        let is_own = |it: Ipv4Addr| it.is_unspecified() || Some(it) == self.address();
+        self.has_host_mask || self.options.router.is_some_and(is_own)
+    }
+
+    fn has_gateway(&self) -> bool {
+        self.options.router.is_some() || self.hides_gateway
+    }
+
+    fn has_netbios(&self) -> bool {
+        self.options.netbios != Some(false)
+    }
+
+    /// Returns `true` if the adapter belongs to a known virtualization product. An adapter with a
+    /// gateway, such as that of an external Hyper-V switch, leads to a real network.
+    fn is_virtual(&self) -> bool {
+        let mut names = self.description.iter().chain([&self.name]);
+        !self.has_gateway() && names.any(|it| contains_any(it, &VIRTUAL))
+    }
+
+    /// Returns `true` if an unidentified adapter has the kind of address that virtualization
+    /// products give to their host: the first one of a private network without a gateway.
+    fn looks_virtual(&self) -> bool {
+        let is_first = |it: Ipv4Addr| it.is_private() && matches!(it.octets(), [172 | 192, .., 1]);
+        self.description.is_none() && !self.has_gateway() && self.address().is_some_and(is_first)
+    }
+
+    /// Returns `true` for a guest behind VMware's NAT device, which has the address x.x.x.2 and
+    /// names itself as the WINS server.
+    fn is_behind_vmware_nat(&self) -> bool {
+        let OptionFacts { wins, router, domain, .. } = &self.options;
+        router.is_some_and(|it| it.octets()[3] == 2 && wins.as_deref() == Some(&[it]))
+            && (domain.as_deref() == Some("localdomain")
+                || self.dhcp_server.is_some_and(|it| it.octets()[3] == 254))
+    }
+}
+
+impl Export {
+    /// Adds `client`, which holds the settings of the computer as a whole, with the addresses and
+    /// settings of its `adapters`. `line` is the line that introduces the computer.
+    pub(crate) fn add_computer(
+        &mut self,
+        line: ExportLine,
+        mut client: ClientFact,
+        adapters: Vec<Adapter>,
+    ) {
+        let adapters = self.real_adapters(adapters);
+        if client.name.iter().flat_map(|it| it.chars()).any(|c| self.code_page.encode(c).is_none())
+        {
+            let why = "the computer's name is not in the OEM code page; select it with --code-page";
+            self.warn(line, why.into());
+        }
+        let Some(main) = adapters.first() else {
+            let why = "the computer has no connected adapter, so its settings are unknown";
+            self.warn(line, why.into());
+            self.clients.extend(client.name.is_some().then_some(client));
+            return;
+        };
+        let bound = Vec::from_iter(adapters.iter().filter(|it| it.has_netbios()));
+        client.addresses.clone_from(&main.addresses);
+        for adapter in &adapters[1..] {
+            if adapter.is_tunnel() {
+                let why = "a PPP or VPN adapter; its servers are imported, but not its address";
+                self.warn(adapter.line, LineIssue::left_out(why));
+            } else if !adapter.has_netbios() && !bound.is_empty() {
+                let why = "an additional adapter on which NetBIOS is disabled";
+                self.warn(adapter.line, LineIssue::left_out(why));
+            } else {
+                client.addresses.extend(&adapter.addresses);
+            }
+        }
+        if !main.has_netbios() && !bound.is_empty() {
+            let why = "NetBIOS is disabled on this adapter only, but is simulated on all adapters";
+            self.warn(main.line, LineIssue::warning(why));
+        }
+        // A connected VPN's DNS servers are queried first.
+        let for_dns = sorted_by_key(&adapters, |it| !it.is_tunnel());
+        let dns = [&client.options.dns].into_iter().chain(for_dns.iter().map(|it| &it.options.dns));
+        let wins = merge_servers(bound.iter().map(|it| &it.options.wins), main);
+        let suffixes = adapters.iter().map(|it| &it.options.domain);
+        let suffixes = [&client.options.domain].into_iter().chain(suffixes).flatten();
+        let suffixes = unique_in_order(suffixes.cloned());
+        let is_enabled = bound.iter().any(|it| it.options.netbios == Some(true));
+        let options = OptionFacts {
+            wins: if bound.is_empty() { Some(Vec::new()) } else { wins },
+            netbios: (is_enabled || bound.is_empty()).then_some(is_enabled),
+            netbios_scope: bound.iter().find_map(|it| it.options.netbios_scope.clone()),
+            router: main.options.router.filter(|_| !main.is_tunnel()),
+            dns: merge_servers(dns, main),
+            domain: suffixes.first().cloned(),
+            alternatives: bound.iter().flat_map(|it| it.options.alternatives.clone()).collect(),
+            ..OptionFacts::default()
+        };
+        if client.search.is_empty() && suffixes.len() > 1 {
+            client.search = suffixes;
+        }
+        let options = options.or(&client.options);
+        self.clients.push(ClientFact { options, by_dhcp: main.by_dhcp, ..client });
+    }
+
+    /// Returns the adapters that connect a computer to a real network, beginning with the one that
+    /// has the default gateway. All other adapters are reported.
+    fn real_adapters<'a>(&mut self, all: Vec<Adapter<'a>>) -> Vec<Adapter<'a>> {
+        let mut real = Vec::new();
+        for mut adapter in all {
+            let has_no_lease = adapter.address().is_some_and(|it| it.is_link_local());
+            let is_usable = |it: Ipv4Addr| !it.is_loopback() && !it.is_link_local();
+            adapter.addresses.retain(|it| is_host_address(it.0) && is_usable(it.0));
+            let why = match adapter.addresses.is_empty() && !adapter.hides_addresses {
+                true if has_no_lease => "an adapter with an automatic private address (APIPA)",
+                true => "a disconnected or loopback adapter, or one without IPv4",
+                false if adapter.is_virtual() => "a virtual network inside the computer",
+                false => {
+                    real.push(adapter);
+                    continue;
+                }
+            };
+            self.warn(adapter.line, LineIssue::left_out(why));
+        }
+        if !real.iter().all(Adapter::looks_virtual) {
+            for adapter in real.extract_if(.., |it| it.looks_virtual()) {
+                let why = "assumed to be a virtual network inside the computer, and left out";
+                self.warn(adapter.line, LineIssue::guessed(why));
+            }
+        }
+        for adapter in real.iter_mut().filter(|it| it.is_behind_vmware_nat()) {
+            adapter.options.wins = Some(Vec::new());
+            let why = "the WINS server is VMware's NAT device and is left out; this guest resolves \
+                       names through its host";
+            self.warn(adapter.line, LineIssue::warning(why));
+        }
+        sorted_by_key(real, |it| (it.is_tunnel(), !it.has_gateway(), !it.has_netbios()))
+    }
+}
+
+/// Joins lists of servers, replacing 127.0.0.1 with the address of `main`. Returns `None` if no
+/// list is known.
+fn merge_servers<'a>(
+    lists: impl Iterator<Item = &'a Option<Vec<Ipv4Addr>>>,
+    main: &Adapter,
+) -> Option<Vec<Ipv4Addr>> {
+    let mut known = lists.flatten().peekable();
+    known.peek()?;
+    let all = known.flatten().filter_map(|&it| match it {
+        Ipv4Addr::LOCALHOST => main.address(),
+        _ => Some(it).filter(|&it| is_host_address(it) && !it.is_loopback()),
+    });
+    Some(unique_in_order(all))
+}

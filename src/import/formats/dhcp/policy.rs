@@ -1,0 +1,431 @@
+//! Works out which options a DHCP server sends, for the servers whose options depend on the client.
+//!
+//! A parser translates its file into [rules](Rule) and lists them in the server's order of
+//! precedence. This module evaluates the rules for a typical client: a Windows computer for which
+//! every condition that the file does not settle is false. It then evaluates them for the other
+//! plausible clients, and records each different result as an alternative.
+
+use super::options as code;
+use crate::facts::{AlternativeOptions, DhcpServerFact, Export, OptionFacts};
+use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
+use std::collections::VecDeque;
+use winstorm_base::{SortedMap, SortedSet};
+use winstorm_wire::name_service::NodeType;
+
+/// The vendor classes of plausible clients: Windows 2000 and later, Windows 98, dhclient (which
+/// sends none), dhcpcd and BusyBox.
+const VENDORS: [&str; 5] = ["MSFT 5.0", "MSFT 98", "", "dhcpcd-9.4.1:Linux", "udhcp 1.35.0"];
+/// The maximum nesting depth of a condition. A deeper condition is treated as unknown.
+const DEPTH_MAX: usize = 100;
+/// The maximum number of combinations of unknown conditions per pool and vendor class.
+const CASES_MAX: usize = 64;
+/// The maximum number of alternatives per scope or reservation.
+const ALTERNATIVES_MAX: usize = 16;
+/// The maximum number of conditions evaluated per file, which bounds the time for any input.
+const STEPS_MAX: u64 = 100_000_000;
+/// The key of the setting that selects a vendor option space. The keys after it belong to the
+/// NetBIOS option of each space.
+const SPACE_KEY: usize = 1 << 16;
+/// The tag of a client that has a reserved address.
+const RESERVED: &str = " reserved";
+
+/// The index of a condition in a [`Policy`].
+pub(crate) type ConditionId = usize;
+/// The condition that holds for every client.
+pub(crate) const ALWAYS: ConditionId = 0;
+
+/// A condition on a DHCP client.
+pub(crate) enum Condition {
+    /// The part of the vendor class with the given offset and maximum length equals the text.
+    VendorPart(usize, usize, String),
+    /// The client sends a vendor class that contains the text.
+    VendorContains(String),
+    /// [`Pool::tags`] contains the tag.
+    Tag(String),
+    /// The file does not show for which clients the condition holds.
+    Unknown,
+    Not(ConditionId),
+    All(Vec<ConditionId>),
+    Any(Vec<ConditionId>),
+}
+
+/// The effect of a statement in a configuration.
+pub(crate) enum Setting {
+    /// Sets the option with this code. Empty facts mean that clients receive no value.
+    Option(u16, OptionFacts),
+    /// Suppresses the option with this code, whatever its precedence.
+    Withheld(u16),
+    /// Replaces the list of options that the client requested.
+    Requested(Vec<u16>),
+    /// Selects the vendor option space with this number for option 43.
+    Space(usize),
+    /// Sets Microsoft's NetBIOS option in the vendor option space with this number.
+    InSpace(usize, OptionFacts),
+}
+
+/// A setting, and the condition under which it applies.
+#[derive(Copy, Clone)]
+pub(crate) struct Rule {
+    pub when: ConditionId,
+    setting: usize,
+}
+
+/// An address pool or a reservation, with the rules for its clients.
+#[derive(Clone, Default)]
+pub(crate) struct Pool<'r> {
+    /// The condition for receiving an address from the pool.
+    pub admits: ConditionId,
+    /// The tags that all clients of the pool have.
+    pub tags: Vec<&'r str>,
+    /// Lists of rules, each with a condition for the whole list. Later rules override earlier ones.
+    pub layers: Vec<(ConditionId, &'r [Rule])>,
+}
+
+/// The conditions and settings of one DHCP server.
+pub(crate) struct Policy<'a> {
+    /// The conditions, each with its nesting depth.
+    conditions: Vec<(Condition, usize)>,
+    unknowns: SortedMap<String, ConditionId>,
+    settings: Vec<(ExportLine<'a>, Setting, Reach)>,
+    steps: u64,
+    /// Whether a limit prevented the evaluation for some client.
+    is_incomplete: bool,
+}
+
+/// The clients to which a setting was found to apply.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Reach {
+    Unused,
+    Others,
+    Typical,
+}
+
+/// A plausible client of a pool, and the result of evaluating the rules for it.
+#[derive(Default)]
+struct Case {
+    pool: usize,
+    /// The index into [`VENDORS`].
+    vendor: usize,
+    /// The unknown conditions that are taken to be true.
+    assumed: Vec<ConditionId>,
+    /// The unknown conditions that the evaluation depended on.
+    consulted: SortedSet<ConditionId>,
+    reads_vendor: bool,
+    is_admitted: bool,
+    /// The settings that apply, weakest first.
+    applied: Vec<usize>,
+}
+
+impl Default for Policy<'_> {
+    fn default() -> Self {
+        let (unknowns, settings) = Default::default();
+        let conditions = vec![(Condition::All(Vec::new()), 0)];
+        Policy { conditions, unknowns, settings, steps: 0, is_incomplete: false }
+    }
+}
+
+impl Setting {
+    /// Parses an option as [`OptionFacts::set`] does.
+    pub(crate) fn option(code: u16, values: &[&str]) -> LineResult<Setting> {
+        let mut options = OptionFacts::default();
+        options.set("", code, values)?;
+        Ok(Setting::Option(code, options))
+    }
+
+    /// Parses option 1 of a vendor option space, if its value is one that Microsoft defines.
+    pub(crate) fn in_space(space: usize, values: &[&str]) -> LineResult<Setting> {
+        let value =
+            values.first().and_then(|it| crate::formats::text::fields::number::<u32>(it).ok());
+        value.filter(|it| *it <= 2).ok_or(LineIssue::IRRELEVANT)?;
+        let mut options = OptionFacts::default();
+        options.set("MSFT", code::NETBIOS, values)?;
+        Ok(Setting::InSpace(space, options))
+    }
+}
+
+impl<'a> Policy<'a> {
+    pub(crate) fn add(&mut self, condition: Condition) -> ConditionId {
+        let parts = match &condition {
+            Condition::Not(part) => std::slice::from_ref(part),
+            Condition::All(parts) | Condition::Any(parts) => parts,
+            _ => &[],
+        };
+        let depth = parts.iter().map(|&it| self.conditions[it].1 + 1).max().unwrap_or(0);
+        self.conditions.push(match depth > DEPTH_MAX {
+            true => (Condition::Unknown, 0),
+            false => (condition, depth),
+        });
+        self.conditions.len() - 1
+    }
+
+    /// Returns an unknown condition. Conditions with the same `key` hold for the same clients.
+    pub(crate) fn unknown(&mut self, key: &str) -> ConditionId {
+        let id = self.unknowns.get(key).copied().unwrap_or_else(|| self.add(Condition::Unknown));
+        self.unknowns.insert(key.to_string(), id);
+        id
+    }
+
+    /// Returns an unknown condition that never holds for a client with a reserved address.
+    pub(crate) fn unknown_if_dynamic(&mut self, key: &str) -> ConditionId {
+        let reserved = self.add(Condition::Tag(RESERVED.into()));
+        let parts = vec![self.add(Condition::Not(reserved)), self.unknown(key)];
+        self.add(Condition::All(parts))
+    }
+
+    /// Returns the condition that the configuration has an entry for the client.
+    pub(crate) fn known(&mut self) -> ConditionId {
+        let parts = vec![self.add(Condition::Tag(RESERVED.into())), self.unknown(" known")];
+        self.add(Condition::Any(parts))
+    }
+
+    pub(crate) fn rule(&mut self, line: ExportLine<'a>, when: ConditionId, what: Setting) -> Rule {
+        self.settings.push((line, what, Reach::Unused));
+        Rule { when, setting: self.settings.len() - 1 }
+    }
+
+    /// Returns the options of the typical client of `pools`, with their alternatives. Of the pools
+    /// that admit the client, the first is used.
+    ///
+    /// Returns `None` if `pools` is empty or the file has used up [`STEPS_MAX`].
+    pub(crate) fn options<'r>(
+        &mut self,
+        pools: impl IntoIterator<Item = Pool<'r>>,
+        export: &Export,
+    ) -> Option<OptionFacts> {
+        let mut cases = Vec::new();
+        for (index, pool) in pools.into_iter().enumerate() {
+            for vendor in 0..VENDORS.len() {
+                let found = self.explore(&pool, Case { pool: index, vendor, ..Case::default() })?;
+                let reads_vendor = found.iter().any(|it| it.reads_vendor);
+                cases.extend(found);
+                if !reads_vendor {
+                    break;
+                }
+            }
+        }
+        let rank = |it: &Case| (!it.is_admitted, it.vendor, it.assumed.len(), it.pool);
+        let cases = winstorm_base::sorted_by_key(cases, rank);
+        let (typical, others) = cases.split_first()?;
+        let (mut options, chosen) = self.received(typical, Reach::Typical);
+        for case in others.iter().filter(|it| it.is_admitted) {
+            let (other, settings) = self.received(case, Reach::Others);
+            let mut changed = difference(&other, &options);
+            // Without a DNS domain, DNS resolves no short names.
+            if changed.domain.take_if(|it| it.is_empty()).is_some() {
+                changed.dns = Some(Vec::new());
+            }
+            // Only Windows 2000 and later obey the option that disables NetBIOS.
+            changed.netbios.take_if(|_| case.vendor > 0);
+            let known = &mut options.alternatives;
+            if changed == OptionFacts::default() || known.iter().any(|it| it.options == changed) {
+                continue;
+            } else if known.len() == ALTERNATIVES_MAX {
+                self.is_incomplete = true;
+                continue;
+            }
+            let mut both = settings.iter().chain(&chosen);
+            let cause = both.find(|&it| settings.contains(it) != chosen.contains(it));
+            let at = export.cite(cause.map(|&it| self.settings[it].0).unwrap_or_default());
+            let unknown = match case {
+                _ if case.vendor != typical.vendor => "which vendor class the DHCP clients send",
+                _ if case.pool != typical.pool => "which DHCP pool the clients use",
+                _ => "which clients meet a condition in the DHCP configuration",
+            };
+            let settled_by = "`ipconfig /all` on the clients, or their DHCP lease files";
+            known.push(AlternativeOptions { at, unknown, settled_by, options: changed });
+        }
+        Some(options)
+    }
+
+    /// Returns the options in which a reserved host differs from the `scope` that contains it. The
+    /// host uses only the first of `pools` that admits it.
+    pub(crate) fn reserved_options(
+        &mut self,
+        mut pools: Vec<Pool>,
+        scope: Option<&OptionFacts>,
+        export: &Export,
+    ) -> Option<OptionFacts> {
+        let mut is_open = ALWAYS;
+        for pool in &mut pools {
+            let is_refused = self.add(Condition::Not(pool.admits));
+            pool.admits = self.add(Condition::All(vec![is_open, pool.admits]));
+            is_open = self.add(Condition::All(vec![is_open, is_refused]));
+            pool.tags.push(RESERVED);
+        }
+        let own = self.options(pools, export)?;
+        let Some(scope) = scope else { return Some(own) };
+        let changed = difference(&own, scope);
+        let lease = own.lease.filter(|_| own.lease != scope.lease);
+        let is_inherited = changed == OptionFacts::default();
+        let mut alternatives = own.alternatives;
+        alternatives.retain(|it| !(is_inherited && scope.alternatives.contains(it)));
+        Some(OptionFacts { lease, alternatives, ..changed })
+    }
+
+    /// Reports the settings that the typical client does not receive, and any limit that was hit.
+    /// Adds the lease durations among those settings to `server`.
+    pub(crate) fn report(self, server: &mut DhcpServerFact, export: &mut Export) {
+        for (_, setting, reach) in &self.settings {
+            if let (Setting::Option(_, options), Reach::Others) = (setting, reach) {
+                server.other_leases.extend(options.lease);
+            }
+        }
+        if self.is_incomplete {
+            let why = "the DHCP configuration has too many conditions; some were not evaluated";
+            export.warn_on_file(why.into());
+        }
+        for (line, _, reach) in self.settings.into_iter().filter(|it| it.0.number > 0) {
+            let issue = match reach {
+                Reach::Typical => continue,
+                Reach::Others => LineIssue::notice(super::options::OF_UNKNOWN_CLASS),
+                Reach::Unused if server.scopes.is_empty() => LineIssue::warning(
+                    "the setting is not imported, because this file has no subnet; concatenate \
+                     the files of the server",
+                ),
+                Reach::Unused => LineIssue::notice(
+                    "the setting applies to no computer in the subnets of this file",
+                ),
+            };
+            export.warn(line, issue);
+        }
+    }
+
+    /// Evaluates `first`, and then each case in which one more unknown condition is true.
+    fn explore(&mut self, pool: &Pool, first: Case) -> Option<Vec<Case>> {
+        let (mut done, mut open) = (Vec::<Case>::new(), VecDeque::from([(first, None::<usize>)]));
+        while let Some((mut case, parent)) = open.pop_front() {
+            case.is_admitted = self.holds(pool.admits, pool, &mut case);
+            let for_admission = (!case.is_admitted).then(|| case.consulted.clone());
+            for &(guard, rules) in &pool.layers {
+                if rules.is_empty() || !self.holds(guard, pool, &mut case) {
+                    self.steps += 1;
+                    continue;
+                }
+                for rule in rules {
+                    if self.holds(rule.when, pool, &mut case) {
+                        case.applied.push(rule.setting);
+                        self.steps += 10;
+                    }
+                }
+            }
+            if self.steps > STEPS_MAX {
+                self.is_incomplete = true;
+                return None;
+            }
+            case.consulted = for_admission.unwrap_or(case.consulted);
+            let is_new =
+                |id: &&ConditionId| parent.is_none_or(|it| !done[it].consulted.contains(*id));
+            for &id in case.consulted.iter().filter(is_new) {
+                if done.len() + open.len() >= CASES_MAX {
+                    self.is_incomplete = true;
+                    break;
+                }
+                let assumed = [&case.assumed[..], &[id]].concat();
+                let next =
+                    Case { pool: case.pool, vendor: case.vendor, assumed, ..Case::default() };
+                open.push_back((next, Some(done.len())));
+            }
+            done.push(case);
+        }
+        Some(done)
+    }
+
+    fn holds(&mut self, id: ConditionId, pool: &Pool, case: &mut Case) -> bool {
+        case.holds(id, &self.conditions, &pool.tags, &mut self.steps)
+    }
+
+    /// Returns the options that the client of `case` receives, and the settings that decide them.
+    fn received(&mut self, case: &Case, reach: Reach) -> (OptionFacts, SortedSet<usize>) {
+        let (mut strongest, mut requested, mut space) = (SortedMap::new(), None, None);
+        let mut withheld = SortedSet::new();
+        for &index in &case.applied {
+            self.settings[index].2 = reach.max(self.settings[index].2);
+        }
+        for &index in &case.applied {
+            let key = match &self.settings[index].1 {
+                Setting::Option(code, _) => usize::from(*code),
+                Setting::Withheld(code) => {
+                    withheld.insert(*code);
+                    usize::from(*code)
+                }
+                Setting::InSpace(space, _) => SPACE_KEY + 1 + space,
+                Setting::Requested(codes) => {
+                    requested = Some(codes);
+                    usize::from(code::REQUEST_LIST)
+                }
+                Setting::Space(selected) => {
+                    space = Some(*selected);
+                    SPACE_KEY
+                }
+            };
+            strongest.insert(key, index);
+        }
+        let is_sent = |code: u16| {
+            !withheld.contains(&code)
+                && (code == code::LEASE || requested.is_none_or(|it| it.contains(&code)))
+        };
+        let mut options = OptionFacts::default();
+        for &index in strongest.values() {
+            match &self.settings[index].1 {
+                Setting::Option(code, value) if is_sent(*code) => options = options.or(value),
+                Setting::InSpace(own, value)
+                    if space == Some(*own) && is_sent(code::VENDOR_OPTIONS) =>
+                {
+                    options = options.or(value);
+                }
+                _ => {}
+            }
+        }
+        (options, strongest.into_values().collect())
+    }
+}
+
+impl Case {
+    fn holds(
+        &mut self,
+        id: ConditionId,
+        all: &[(Condition, usize)],
+        tags: &[&str],
+        steps: &mut u64,
+    ) -> bool {
+        *steps += 1;
+        let vendor = VENDORS[self.vendor];
+        match &all[id].0 {
+            _ if *steps > STEPS_MAX => false,
+            Condition::VendorPart(start, length, text) => {
+                self.reads_vendor = true;
+                !vendor.is_empty() && vendor.bytes().skip(*start).take(*length).eq(text.bytes())
+            }
+            Condition::VendorContains(text) => {
+                self.reads_vendor = true;
+                !vendor.is_empty() && vendor.contains(text)
+            }
+            Condition::Tag(tag) => tags.contains(&tag.as_str()),
+            Condition::Unknown => {
+                self.consulted.insert(id);
+                self.assumed.contains(&id)
+            }
+            Condition::Not(part) => !self.holds(*part, all, tags, steps),
+            Condition::All(parts) => parts.iter().all(|&it| self.holds(it, all, tags, steps)),
+            Condition::Any(parts) => parts.iter().any(|&it| self.holds(it, all, tags, steps)),
+        }
+    }
+}
+
+/// Returns the name resolution options in which `own` differs from `base`. An option that only
+/// `base` has is set to the value that a client uses without the option.
+fn difference(own: &OptionFacts, base: &OptionFacts) -> OptionFacts {
+    fn of<T: Clone + PartialEq>(own: &Option<T>, base: &Option<T>, absent: T) -> Option<T> {
+        let [own, base] = [own, base].map(|it| it.as_ref().unwrap_or(&absent));
+        (own != base).then(|| own.clone())
+    }
+    OptionFacts {
+        wins: of(&own.wins, &base.wins, Vec::new()),
+        node_type: of(&own.node_type, &base.node_type, NodeType::H),
+        netbios_scope: of(&own.netbios_scope, &base.netbios_scope, Default::default()),
+        netbios: of(&own.netbios, &base.netbios, true),
+        dns: of(&own.dns, &base.dns, Vec::new()),
+        domain: of(&own.domain, &base.domain, String::new()),
+        ..OptionFacts::default()
+    }
+}

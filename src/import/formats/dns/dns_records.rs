@@ -1,0 +1,172 @@
+//! Parses the output of `Get-DnsServerResourceRecord`, as a table or as a CSV file.
+//!
+//! The [collector](crate::formats::COLLECTOR) adds the columns `ZoneName` and `DnsServer`.
+
+use super::zone::{UNUSED_TYPE, ZoneParser, guess_zone_name, is_reverse};
+use crate::facts::{Export, ZoneFact};
+use crate::formats::text::fields::{address, contains_any, dns_name, is_among, is_prompt};
+use crate::formats::text::lines::{ExportLine, LineIssue, LineResult, lines};
+use crate::formats::text::table::rows;
+use winstorm_base::SortedMap;
+use winstorm_dns::CONTROLLERS;
+
+/// The marks with which Windows PowerShell and PowerShell 7 end a cell that is too long.
+const ELLIPSES: [&str; 2] = ["...", "…"];
+
+/// A row of either layout. All text is in lower case.
+#[derive(Default)]
+struct Record<'a> {
+    line: ExportLine<'a>,
+    /// The zone's name, if the file states it.
+    zone: Option<String>,
+    /// The server that the record was read from.
+    server: Option<String>,
+    /// The number of the table, in a file that has several.
+    listing: u32,
+    name: String,
+    kind: String,
+    data: String,
+    has_timestamp: bool,
+}
+
+pub(crate) fn is_typical(line: &str) -> bool {
+    let mut words = line.split_whitespace().skip(1);
+    let has_type = words.next().is_some_and(|it| is_among(it, "a aaaa cname ns soa srv wins"));
+    is_heading(line) || has_type && words.any(is_time) || line.contains("dnsserverresourcerecord")
+}
+
+fn is_heading(line: &str) -> bool {
+    line.contains("hostname") && line.contains("recordtype") && !line.contains('|')
+}
+
+/// Returns `true` for a time such as `01:00:00` or `1.00:00:00`.
+fn is_time(word: &str) -> bool {
+    word.matches(':').count() == 2
+        && !word.contains("::")
+        && word.bytes().all(|it| it.is_ascii_digit() || b".:".contains(&it))
+}
+
+pub(crate) fn read(text: &str, export: &mut Export) {
+    let heading = lines(text).find(|it| is_heading(&it.text.to_lowercase()));
+    let records = match heading.is_some_and(|it| it.text.contains([',', ';', '"'])) {
+        true => read_csv(text, export),
+        false => read_table(text, export),
+    };
+    let mut zones = SortedMap::new();
+    for part in records.chunk_by(|a, b| a.zone == b.zone && a.listing == b.listing) {
+        let name = part[0].zone.clone().unwrap_or_else(|| {
+            let why = "the output does not name its zone, so the name of the file or the domain \
+                       of the zone's server is used";
+            export.warn(part[0].line, LineIssue::guessed(why));
+            let server = part.iter().find(|it| it.kind == "ns" && !it.data.ends_with(".."));
+            let file = export.base_name();
+            guess_zone_name(file.trim_end_matches(".csv"), server.map(|it| it.data.as_str()))
+        });
+        let zone = zones.entry(name.clone()).or_insert_with(|| ZoneFact {
+            at: export.cite(part[0].line),
+            name,
+            servers: Vec::from_iter(part[0].server.clone()),
+            software: Some("windows"),
+            ..ZoneFact::default()
+        });
+        for record in part {
+            let outcome = add_record(record, zone, export);
+            export.ok_or_warn(record.line, outcome);
+        }
+    }
+    export.zones.extend(zones.into_values().filter(|zone| !is_reverse(&zone.name)));
+}
+
+fn read_csv<'a>(text: &'a str, export: &mut Export) -> Vec<Record<'a>> {
+    let records = rows(text, is_heading, export).into_iter().map(|row| {
+        let cell = |columns: &[&str]| row.first_of(columns).unwrap_or_default().to_lowercase();
+        // For example, `DC=files,DC=corp.example,cn=MicrosoftDNS,DC=DomainDnsZones,...`.
+        let path = cell(&["distinguishedname"]);
+        let in_path = path.split_once(",cn=microsoftdns").and_then(|it| it.0.rsplit("dc=").next());
+        let data = cell(&["recorddata", "data", "ipv4address", "ipaddress"]);
+        Record {
+            line: row.line,
+            zone: row.first_of(&["zonename", "zone"]).or(in_path).and_then(|it| dns_name(it).ok()),
+            server: dns_name(&cell(&["dnsserver", "pscomputername"])).ok(),
+            listing: 0,
+            name: cell(&["hostname"]),
+            kind: cell(&["recordtype"]),
+            // Export-Csv writes the name of the data's class in place of the data.
+            data: if data.starts_with("dnsserverresourcerecord") { String::new() } else { data },
+            has_timestamp: cell(&["timestamp"]).len() > 1,
+        }
+    });
+    records.collect()
+}
+
+fn read_table<'a>(text: &'a str, export: &mut Export) -> Vec<Record<'a>> {
+    let (mut records, mut zone, mut next_zone, mut listing) = (Vec::new(), None, None, 0);
+    export.each_line(text, &['#'], |line, _| {
+        let lower = line.text.to_lowercase();
+        let words = Vec::from_iter(lower.split_whitespace());
+        if is_prompt(line.text) || lower.contains("get-dnsserverresourcerecord") {
+            let option = words.iter().position(|it| it.starts_with("-zone"));
+            let place = option.or(words.iter().position(|it| it.ends_with("resourcerecord")));
+            let name = place.and_then(|it| words.get(it + 1)).filter(|it| !it.starts_with('-'));
+            next_zone = name.and_then(|it| dns_name(it.trim_matches(['"', '\''])).ok());
+        } else if is_heading(&lower) {
+            (zone, listing) = (next_zone.take(), listing + 1);
+        } else if lower.contains(char::is_alphanumeric) {
+            // The data follows the time to live. A timestamp before that also contains a time.
+            let last_time = words.iter().rposition(|it| is_time(it));
+            let has_data = |it: &&str| {
+                let is_name = it.ends_with('.') && it.contains(char::is_alphabetic) && it.len() > 5;
+                is_name || it.starts_with(['[', '{']) || address(it).is_ok()
+            };
+            let first_data = words.iter().skip(2).position(has_data).map(|it| it + 2);
+            let start = first_data.or(last_time.map(|it| it + 1));
+            let is_row = words.len() > 1 && (start.is_some() || is_among(words[1], "a cname wins"));
+            let start = start.unwrap_or(words.len()).max(2);
+            if !is_row {
+                return Err("not a row of the table".into());
+            }
+            records.push(Record {
+                line,
+                zone: zone.clone(),
+                listing,
+                name: words[0].into(),
+                kind: words[1].into(),
+                data: words[start..].join(" "),
+                has_timestamp: words.iter().filter(|it| is_time(it)).count() > 1,
+                ..Record::default()
+            });
+        }
+        Ok(())
+    });
+    records
+}
+
+fn add_record(record: &Record, zone: &mut ZoneFact, export: &Export) -> LineResult {
+    let Record { name, kind, data, .. } = record;
+    let is_cut = |text: &str| contains_any(text, &ELLIPSES);
+    let is_needed =
+        is_among(kind, "a cname wins") || kind == "srv" && name.starts_with(CONTROLLERS);
+    if !is_needed && (kind != "ns" || data.is_empty() || is_cut(data) || is_cut(name)) {
+        return Err(UNUSED_TYPE);
+    }
+    let owner = match name.trim_end_matches('.') {
+        "@" => zone.name.clone(),
+        full if full == zone.name || full.ends_with(&format!(".{}", zone.name)) => full.into(),
+        label => format!("{label}.{}", zone.name),
+    };
+    let words = data.split(['[', ']', '{', '}', ',', ';', ' ']);
+    let words = words.filter(|it| !it.is_empty() && !is_cut(it));
+    let words = Vec::from_iter(words.filter(|it| kind != "wins" || address(it).is_ok()));
+    zone.dynamic_update |= record.has_timestamp;
+    let at = export.cite(record.line);
+    if kind == "wins" && (words.is_empty() || is_cut(data)) {
+        _ = ZoneParser::default().read_record(at, &owner, kind, &words, zone);
+        Err("this zone looks up missing names in WINS, but not all servers are shown".into())
+    } else if is_cut(name) || is_cut(data) {
+        Err("PowerShell shortened this record; use `winstorm import --collector`".into())
+    } else if words.is_empty() {
+        Err("the record's data is missing; use `winstorm import --collector`".into())
+    } else {
+        ZoneParser::default().read_record(at, &owner, kind, &words, zone)
+    }
+}

@@ -1,0 +1,104 @@
+//! Parses the DNS settings of `dnsmasq.conf` (dnsmasq(8)) into zones.
+
+use crate::facts::{Export, ZoneFact};
+use crate::formats::text::fields::{address, dns_name};
+use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
+use std::net::Ipv4Addr;
+use winstorm_base::{SortedMap, SortedSet};
+
+/// The data of a record.
+#[derive(Clone)]
+enum Data {
+    Address(Ipv4Addr),
+    Alias(String),
+}
+
+/// The names for which dnsmasq answers.
+#[derive(Default)]
+pub(crate) struct LocalNames<'a> {
+    /// The DNS domains of the DHCP clients, each with the line that names it.
+    pub domains: SortedMap<String, ExportLine<'a>>,
+    records: Vec<(ExportLine<'a>, String, Data)>,
+}
+
+impl<'a> LocalNames<'a> {
+    /// Parses the comma-separated `parts` of an `address`, `host-record` or `cname` setting.
+    pub(crate) fn setting(
+        &mut self,
+        line: ExportLine<'a>,
+        key: &str,
+        parts: &[&str],
+    ) -> LineResult {
+        let parts = match key {
+            "address" => Vec::from_iter(parts.iter().flat_map(|it| it.split('/'))),
+            _ => parts.to_vec(),
+        };
+        let is_name = |it: &&str| it.contains(char::is_alphabetic) && !it.contains(':');
+        let mut names = Vec::from_iter(parts.iter().copied().filter(is_name));
+        let data = match key {
+            "cname" => Data::Alias(dns_name(names.pop().unwrap_or_default())?),
+            _ => {
+                let found = parts.iter().find_map(|it| address(it).ok());
+                let found = found.filter(|it| !it.is_unspecified() && !it.is_loopback());
+                Data::Address(found.ok_or(LineIssue::left_out("the name has no host address"))?)
+            }
+        };
+        let wildcard = LineIssue::warning("wildcard DNS names are not simulated");
+        if names.is_empty() || names.iter().any(|it| it.starts_with(['*', '.'])) {
+            return Err(wildcard);
+        }
+        for name in names {
+            self.records.push((line, dns_name(name)?, data.clone()));
+        }
+        Ok(())
+    }
+
+    /// Adds the name of a reserved host, for which dnsmasq answers while the host has its lease.
+    pub(crate) fn add_host(&mut self, line: ExportLine<'a>, name: String, address: Ipv4Addr) {
+        self.records.push((line, name, Data::Address(address)));
+    }
+
+    /// Adds the zones to `export` if clients query this server, and otherwise reports the records.
+    pub(crate) fn finish(self, is_queried: bool, export: &mut Export) {
+        let (mut zones, mut reported) = (SortedMap::new(), SortedSet::new());
+        let new = |export: &Export, line, name: &str| ZoneFact {
+            at: export.cite(line),
+            name: name.to_string(),
+            software: Some("dnsmasq"),
+            dynamic_update: self.domains.contains_key(name),
+            ..ZoneFact::default()
+        };
+        for (domain, &line) in self.domains.iter().filter(|_| is_queried) {
+            zones.insert(domain.as_str(), new(export, line, domain));
+            let why = "dnsmasq also answers for its dynamic DHCP clients and for the names in its \
+                       /etc/hosts; the scenario's zone lacks these names";
+            export.warn(line, LineIssue::warning(why));
+        }
+        for (line, name, data) in &self.records {
+            let splits = || name.match_indices('.').map(|(at, _)| (&name[..at], &name[at + 1..]));
+            let split = splits().find(|it| self.domains.contains_key(it.1)).or(splits().next());
+            let why = match split {
+                _ if !is_queried => {
+                    "the name is not imported, because no scope uses this DNS server"
+                }
+                _ if self.domains.contains_key(name) => "wildcard DNS names are not simulated",
+                None => {
+                    "the name is not imported, because Windows does not query DNS for a bare name"
+                }
+                Some((own, zone)) => {
+                    let zone = zones.entry(zone).or_insert_with(|| new(export, *line, zone));
+                    let (at, own) = (export.cite(*line), own.to_string());
+                    match data {
+                        Data::Address(address) => zone.addresses.push((at, own, *address)),
+                        Data::Alias(target) => zone.aliases.push((at, own, target.clone())),
+                    }
+                    continue;
+                }
+            };
+            if reported.insert(line.number) {
+                export.warn(*line, LineIssue::warning(why));
+            }
+        }
+        export.zones.extend(zones.into_values());
+    }
+}

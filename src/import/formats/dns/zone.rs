@@ -1,0 +1,278 @@
+//! Reads zone files (RFC 1035 5.1), including the Windows extensions: `WINS` and `WINSR` records
+//! (Q164176) and `[AGE:n]`.
+//!
+//! Existing libraries reject a whole file that contains these extensions, and do not report a
+//! record's line number.
+
+use crate::facts::{Citation, Export, WinsLookupFact, ZoneFact};
+use crate::formats::text::fields::{address, before_comment, dns_name, duration, is_among};
+use crate::formats::text::lines::{ExportLine, LineIssue, LineResult, lines};
+use winstorm_base::{BigEndian, SimDuration};
+use winstorm_dns::CONTROLLERS;
+
+const OTHER_TYPES: &str = "AAAA MX TXT SRV PTR HINFO SPF CAA DHCID DNAME DS DNSKEY RRSIG NSEC \
+                           NSEC3 NSEC3PARAM SSHFP TLSA NAPTR RP LOC WKS AFSDB HTTPS SVCB";
+/// Zone name used when none can be determined (RFC 2606).
+const FALLBACK_ZONE_NAME: &str = "zone.example";
+
+/// The issue for a record that does not affect the resolution of short names.
+pub(crate) const UNUSED_TYPE: LineIssue =
+    LineIssue::left_out("only A, CNAME, WINS and domain controller SRV records are imported");
+
+/// Parser state carried from one line of a zone file to the next.
+#[derive(Default)]
+pub(crate) struct ZoneParser {
+    origin: Option<String>,
+    /// Fully qualified owner name of the previous record.
+    owner: Option<String>,
+    /// The DNS server that wrote the file, if its header shows that.
+    software: Option<&'static str>,
+}
+
+pub(crate) fn is_typical(line: &str) -> bool {
+    let words: Vec<&str> = before_comment(line, ';').split_whitespace().take(7).collect();
+    let is_record = |pair: &[&str]| match pair[0] {
+        "a" => address(pair[1]).is_ok(),
+        "soa" | "cname" | "ns" | "ptr" => pair[1].contains('.') || words.contains(&"in"),
+        "wins" | "winsr" => line.starts_with('@') || words.contains(&"in"),
+        "$origin" | "$ttl" => true,
+        _ => false,
+    };
+    words.windows(2).any(is_record)
+}
+
+pub(crate) fn read(text: &str, export: &mut Export) {
+    let (mut file, mut all) = (ZoneParser::default(), lines(text));
+    let mut exporter = None;
+    while let Some(line) = all.next() {
+        let mut entry = before_comment(line.text, ';').to_string();
+        file.software = file.software.or(file.software_shown_by(line.text));
+        if entry.is_empty() {
+            file.origin = zone_name_from_comment(line.text).or(file.origin);
+            if let [";", "Server:", name] = line.text.split_whitespace().collect::<Vec<_>>()[..] {
+                exporter = dns_name(name).ok();
+            }
+            continue;
+        }
+        let has = |text: &str, bracket| before_comment(text, bracket).len() < text.len();
+        let mut is_open = has(&entry, '(') && !has(&entry, ')');
+        while is_open && let Some(more) = all.next() {
+            let more = before_comment(more.text, ';');
+            is_open = !has(more, ')');
+            entry.extend([" ", more]);
+        }
+        if is_open {
+            export.warn(
+                line,
+                LineIssue::warning("the parenthesis is not closed; the file may be truncated"),
+            );
+        }
+        let entry = entry.replace(['(', ')'], " ").to_lowercase();
+        let outcome = file.read_entry(line, &entry.split_whitespace().collect::<Vec<_>>(), export);
+        export.ok_or_warn(line, outcome);
+    }
+    export.zones.retain(|zone| !is_reverse(&zone.name));
+    for zone in &mut export.zones {
+        zone.servers.extend(exporter.clone().filter(|it| !zone.servers.contains(it)));
+    }
+}
+
+pub(crate) fn is_reverse(zone: &str) -> bool {
+    zone.ends_with("in-addr.arpa") || zone.ends_with("ip6.arpa")
+}
+
+/// Extracts the zone name from the comment that Windows writes at the top of a zone file.
+fn zone_name_from_comment(comment: &str) -> Option<String> {
+    match comment.trim_start_matches(';').split_whitespace().collect::<Vec<_>>()[..] {
+        ["Database", "file", .., "in", "zone", name]
+        | ["Database", "file", .., "for", name, "zone."]
+        | ["Zone:", name] => dns_name(name).ok(),
+        _ => None,
+    }
+}
+
+/// Guesses the zone name from the file name (`corp.example.dns`, `db.corp.example`), or else from
+/// the domain of the `primary` server.
+pub(crate) fn guess_zone_name(file: &str, primary: Option<&str>) -> String {
+    let mut stem = file.trim_start_matches("db.");
+    for ending in [".txt", ".bak", ".dns", ".zone", ".db", ".hosts"] {
+        stem = stem.trim_end_matches(ending);
+    }
+    let by_file = Some(stem).filter(|stem| stem.contains('.') || *stem == "globalnames");
+    let by_server = primary.and_then(|name| Some(name.split_once('.')?.1));
+    let mut names = by_file.into_iter().chain(by_server);
+    names.find_map(|name| dns_name(name).ok()).unwrap_or(FALLBACK_ZONE_NAME.to_string())
+}
+
+impl ZoneParser {
+    /// Returns the DNS server that writes `line` into the header of its zone files, if only one
+    /// does. Ordinary records and directives prove nothing.
+    fn software_shown_by(&self, line: &str) -> Option<&'static str> {
+        match line.split_whitespace().take(12).collect::<Vec<_>>()[..] {
+            [";", "Zone", "version:", _] | [";", "Time:", .., "UTC"] => Some("windows"),
+            [";", "Database", "file", _, "for" | "in", _, _] => Some("windows"),
+            [";", "Zone", "dump", "of", _] | [";", "BIND", "version", ..] => Some("bind"),
+            // BIND saves a zone relative to the root, and spells out the TTL in a comment.
+            ["$TTL", _, ";", _, _, ..] if self.origin.as_deref() == Some("") => Some("bind"),
+            _ => None,
+        }
+    }
+
+    fn qualify(&self, name: &str) -> String {
+        match (name.strip_suffix('.'), self.origin.as_deref().unwrap_or_default()) {
+            (Some(full), _) => full.to_string(),
+            (_, origin) if name == "@" => origin.to_string(),
+            (_, "") => name.to_string(),
+            (_, origin) => format!("{name}.{origin}"),
+        }
+    }
+
+    fn read_entry(&mut self, line: ExportLine, words: &[&str], export: &mut Export) -> LineResult {
+        let (owner, rest) = match words {
+            ["$origin", name] => {
+                self.origin =
+                    Some(if *name == "." { String::new() } else { dns_name(&self.qualify(name))? });
+                return Ok(());
+            }
+            ["$ttl", _] => return Err(LineIssue::left_out("TTLs are not imported")),
+            ["$include", ..] => return Err(LineIssue::INCLUDE),
+            [owner, rest @ ..] if !line.is_indented || *owner == "@" => (Some(*owner), rest),
+            _ => (None, words),
+        };
+        let is_age = |word: &str| word.starts_with("[ag");
+        let before = rest.iter().take_while(|w| **w == "in" || is_age(w) || duration(w).is_ok());
+        let [kind, data @ ..] = &rest[before.count()..] else {
+            return Err("the record has no type".into());
+        };
+        let is_soa = *kind == "soa";
+        if self.origin.is_none() {
+            let own = owner.filter(|_| is_soa).and_then(|owner| owner.strip_suffix('.'));
+            self.origin = Some(own.map(str::to_string).unwrap_or_else(|| {
+                let why =
+                    "the zone name is derived from the name of the file or its server, or else a \
+                     placeholder is used";
+                export.warn(line, LineIssue::guessed(why));
+                guess_zone_name(&export.base_name(), data.first().copied().filter(|_| is_soa))
+            }));
+        }
+        let owner =
+            owner.map(|name| self.qualify(name)).or(self.owner.take()).unwrap_or(self.qualify("@"));
+        self.owner = Some(owner.clone());
+        let at = export.cite(line);
+        // A zone transfer ends by repeating its SOA record, which must not start a new zone.
+        if export.zones.last().is_none_or(|zone| is_soa && zone.name != owner) {
+            let name = dns_name(&if is_soa { owner.clone() } else { self.qualify("@") })?;
+            export.zones.push(ZoneFact {
+                at: at.clone(),
+                name,
+                software: self.software,
+                ..Default::default()
+            });
+        }
+        let zone = export.zones.last_mut().expect("the first record adds a zone");
+        zone.dynamic_update |= rest.iter().any(|word| is_age(word));
+        let outcome = self.read_record(at, &owner, kind, data, zone);
+        if zone.dynamic_update || zone.wins.is_some() {
+            zone.software = Some("windows");
+        }
+        outcome
+    }
+
+    pub(crate) fn read_record(
+        &self,
+        at: Citation,
+        owner: &str,
+        kind: &str,
+        data: &[&str],
+        zone: &mut ZoneFact,
+    ) -> LineResult {
+        let is_top = owner == zone.name;
+        let within = owner.strip_suffix(&zone.name).and_then(|within| within.strip_suffix('.'));
+        let within = within
+            .ok_or(LineIssue::left_out("the name is not below the zone's origin"))
+            .and_then(dns_name);
+        match (kind, data) {
+            ("winsr" | "wins-r" | "type65282", _) => {
+                return Err(LineIssue::warning(
+                    "WINS-R is not simulated; reverse lookups query the host itself over NetBIOS, \
+                     not WINS (Q154553)",
+                ));
+            }
+            ("srv", [.., target]) if owner.starts_with(CONTROLLERS) => {
+                zone.controller.get_or_insert(dns_name(&self.qualify(target))?);
+            }
+            _ if is_reverse(&zone.name) && is_among(kind, "soa ns a cname")
+                || is_among(kind, OTHER_TYPES) =>
+            {
+                return Err(UNUSED_TYPE);
+            }
+            _ if owner.starts_with('*') => {
+                return Err(LineIssue::warning("wildcards are not simulated"));
+            }
+            ("soa" | "ns", [server, ..]) if is_top => {
+                let server = dns_name(&self.qualify(server))?;
+                zone.has_apex = true;
+                if !zone.servers.contains(&server) {
+                    zone.servers.push(server);
+                }
+            }
+            ("ns", [_]) => {
+                return Err(LineIssue::left_out("a delegation; the child zone has its own file"));
+            }
+            ("a", [host]) => zone.addresses.push((at, within?, address(host)?)),
+            ("cname", [target]) => {
+                zone.aliases.push((at, within?, dns_name(&self.qualify(target))?))
+            }
+            ("type65281", _) if zone.software == Some("bind") => {
+                return Err(LineIssue::warning(
+                    "BIND ignores this WINS record, but the Windows primary server uses it; import \
+                     the primary's zone file as well",
+                ));
+            }
+            ("wins" | "type65281", _) if is_top => {
+                let record = parse_wins_record(at, data);
+                zone.wins = Some(record.ok_or("the WINS record has no usable servers")?);
+                return Err(LineIssue::notice(
+                    "this zone looks up missing names in WINS, so DNS clients also depend on WINS",
+                ));
+            }
+            ("wins", _) => {
+                return Err(LineIssue::notice("a WINS record takes effect only at the zone root"));
+            }
+            _ => return Err("unknown zone file record".into()),
+        }
+        Ok(())
+    }
+}
+
+/// The bit that stands for `LOCAL` in the flags of a raw WINS record (MS-DNSP, DNS_RPC_RECORD_WINS).
+const WINS_FLAG_LOCAL: u32 = 0x0001_0000;
+
+/// Parses the data of a WINS record: `[LOCAL] L2 C900 address..`, the same form with bare numbers,
+/// or raw bytes (RFC 3597 5). Returns `None` if the data is malformed or lists no server.
+fn parse_wins_record(at: Citation, data: &[&str]) -> Option<WinsLookupFact> {
+    let mut fact = WinsLookupFact::new(at, Vec::new());
+    if let [r"\#", _, digits @ ..] = data {
+        // The layout is flags, two times, a count and the addresses. Each time is read in whichever
+        // byte order gives the smaller value.
+        let bytes = data_encoding::HEXLOWER.decode(digits.concat().as_bytes()).ok()?;
+        let mut bytes = BigEndian::new(&bytes);
+        let time = |n: u32| SimDuration::from_secs(n.min(n.swap_bytes()).into());
+        let flags = bytes.u32().ok()?;
+        fact.is_local = (flags | flags.swap_bytes()) & WINS_FLAG_LOCAL != 0;
+        [fact.timeout, fact.cache, _] = [(); 3].map(|()| bytes.u32().ok().map(time));
+        fact.servers = std::iter::from_fn(|| bytes.ipv4().ok()).collect();
+    } else {
+        fact.is_local = data.contains(&"local");
+        for word in data.iter().filter(|word| **word != "local") {
+            match (address(word), duration(word.trim_start_matches(['l', 'c'])).ok()) {
+                (Ok(server), _) => fact.servers.push(server),
+                (_, time) if word.starts_with('c') || fact.timeout.is_some() => {
+                    fact.cache = Some(time?)
+                }
+                (_, time) => fact.timeout = Some(time?),
+            }
+        }
+    }
+    (!fact.servers.is_empty()).then_some(fact)
+}

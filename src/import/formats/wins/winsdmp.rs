@@ -1,0 +1,95 @@
+//! Reads the output of the Resource Kit tool WINSDMP, which prints one record per line (Q142302,
+//! Q169216).
+//!
+//! ```text
+//! owner,"name",suffix,length,type,state,version high,version low,static,time stamp,count,address,..
+//! ```
+
+use crate::facts::{Export, RecordFact};
+use crate::formats::text::fields;
+use crate::formats::text::fields::{address, number, number_in};
+use crate::formats::text::lines::{ExportLine, LineIssue, LineResult, lines};
+use winstorm_netbios::wins::NameKind;
+use winstorm_wire::Suffix;
+
+/// The value that a WINSDMP line has in its length field if the name has no NetBIOS scope.
+const UNSCOPED_LENGTH: u32 = 17;
+
+pub(crate) fn is_typical(line: &str) -> bool {
+    split(line).is_some_and(|(owner, ..)| address(owner).is_ok())
+}
+
+pub(crate) fn read(text: &str, export: &mut Export) {
+    let radixes = infer_radixes(text, export);
+    export.each_line(text, &['#'], |line, export| read_record(line, radixes, export));
+}
+
+/// Splits a line into the owner, the name and the remaining fields. The name may contain commas and
+/// quotes.
+fn split(line: &str) -> Option<(&str, &str, Vec<&str>)> {
+    let (owner, rest) = line.split_once(',')?;
+    let (name, rest) = rest.trim_start().strip_prefix('"')?.rsplit_once('"')?;
+    Some((owner, name, rest.trim_matches([',', ' ']).split(',').map(str::trim).collect()))
+}
+
+/// The radixes in which a file writes its numbers.
+#[derive(Copy, Clone)]
+struct Radixes {
+    suffixes: u32,
+    versions: u32,
+}
+
+/// Infers the radixes from the file, because they are not documented.
+fn infer_radixes(text: &str, export: &mut Export) -> Radixes {
+    let has_letter =
+        |word: &str| number_in::<u32>(word, 16).is_ok() && word.parse::<u32>().is_err();
+    let (mut decimal, mut hexadecimal, mut matters, mut lettered_version) = (0, 0, false, false);
+    for (_, _, fields) in lines(text).filter_map(|line| split(line.text)) {
+        let [suffix, _, _, _, high, low, ..] = fields[..] else { continue };
+        decimal += usize::from(matches!(suffix.parse::<u8>(), Ok(27..=29 | 32 | 100..)));
+        hexadecimal += usize::from(suffix == "20" || has_letter(suffix));
+        matters |= suffix.len() > 1 || low.len() > 1;
+        lettered_version |= has_letter(high) || has_letter(low);
+    }
+    let is_tie = decimal == hexadecimal;
+    if is_tie && matters && !lettered_version {
+        export.warn_on_file(LineIssue::guessed("suffixes and versions are read as decimal"));
+    }
+    let suffixes = if hexadecimal > decimal || is_tie && lettered_version { 16 } else { 10 };
+    Radixes { suffixes, versions: if lettered_version { 16 } else { suffixes } }
+}
+
+fn read_record(line: ExportLine, radixes: Radixes, export: &mut Export) -> LineResult {
+    let (owner, name, rest) = split(line.text).ok_or("not a WINSDMP record")?;
+    let [suffix, length, kind, state, high, low, fixed, stamp, count, listed @ ..] = &rest[..]
+    else {
+        return Err("fields are missing".into());
+    };
+    let (kind, count) = (NameKind::from_code(fields::two_bits(kind)?), number::<usize>(count)?);
+    let mut addresses = fields::addresses(listed)?;
+    let has_members = matches!(kind, NameKind::InternetGroup | NameKind::Multihomed);
+    if has_members && count > 0 && count.checked_mul(2) == Some(addresses.len()) {
+        addresses = addresses.into_iter().skip(1).step_by(2).collect();
+        export.warn(line, LineIssue::guessed("addresses are read as pairs of owner and member"));
+    } else if addresses.len() < count || addresses.len() > count.max(1) {
+        return Err("the number of addresses does not match the address count".into());
+    }
+    let name = fields::name(export.code_page, name, Suffix(number_in(suffix, radixes.suffixes)?))?;
+    let has_scope = number::<u32>(length)? > UNSCOPED_LENGTH;
+    export.add_record(RecordFact {
+        kind,
+        state: fields::state_by_code(state)?,
+        is_static: number::<u8>(fixed)? != 0,
+        addresses,
+        owner: Some(address(owner)?),
+        version: Some(fields::version(high, low, radixes.versions)?),
+        expires: fields::stamp(stamp.parse().map_err(|_| "expected a timestamp")?),
+        ..RecordFact::new(export.cite(line), name)
+    })?;
+    if has_scope {
+        return Err(LineIssue::warning(
+            "the name length indicates a NetBIOS scope, which the file does not show",
+        ));
+    }
+    Ok(())
+}
