@@ -8,14 +8,14 @@
 
 use super::counters::Counters;
 use super::events::WinsEvent;
-use super::guard::Guard;
 use super::io::{EventSubject, Observation, StoreOp, WinsOutput};
+use super::maintenance::schedule::Schedule;
 use super::names::NameTable;
-use super::policy::ChangeSource;
 use super::profile::WinsProfile;
 use super::record::{NameRecord, Owner, RecordState, VersionId};
-use super::reply::NameRequest;
-use super::schedule::Schedule;
+use super::requests::reply::NameRequest;
+use super::security::guard::Guard;
+use super::security::policy::ChangeSource;
 use super::versions::VersionCounter;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;

@@ -1,12 +1,12 @@
 //! The inputs and outputs of a WINS server.
 
 pub(super) use super::events::WinsEvent;
+use super::maintenance::schedule::Schedule;
 use super::mapping::{StaticError, StaticMapping};
 use super::partners::Partner;
-use super::policy::{ChangeSource, Refusal};
 use super::profile::WinsProfile;
 use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
-use super::schedule::Schedule;
+use super::security::policy::{ChangeSource, Refusal};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Outbox, SimTime};
 use winstorm_wire::name_service::NamePacket;

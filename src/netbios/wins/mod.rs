@@ -16,19 +16,14 @@
 //!
 //! Node status, which the host answers from its own name table, and administration by RPC.
 
-mod backup;
-mod burst;
-mod challenge;
 mod core;
 mod counters;
 mod coverage;
 mod events;
-mod exchanges;
-mod guard;
-mod hardening;
 mod injected_bugs;
 mod io;
 mod lmhosts;
+mod maintenance;
 mod mapping;
 mod masters;
 mod members;
@@ -37,41 +32,33 @@ pub mod model;
 mod names;
 mod operator;
 mod partners;
-mod policy;
 mod profile;
-mod query;
 mod record;
 mod record_bytes;
-mod registration;
-mod release;
 pub mod replication;
-mod reply;
-mod restarts;
-mod scavenge;
-mod schedule;
+mod requests;
+mod security;
 mod server;
 mod statics;
 mod store;
 mod versions;
 
-pub use self::burst::{Admission, BurstGate};
 pub use self::core::{ChallengeOutcome, Core, OwnChanges, ReleaseDemand, ReplicaChallenge};
 pub use crate::wire::lmhosts::{LMHOSTS_LINES_MAX, LmhostsError, LmhostsErrorKind, LmhostsSkip};
 pub use counters::{Counters, KindCounts, LastTimes, OutcomeCounts};
 pub use events::WinsEvent;
-pub(crate) use hardening::LOOPBACK_PORT;
 pub(crate) use injected_bugs::WinsInjectedBug;
 pub use io::{
     BackupReason, EventSubject, Observation, OperatorAction, PutRecord, RequestKind, StoreOp,
     StreamId, WinsInput, WinsOutput,
 };
 pub use lmhosts::{LmhostsEntry, LmhostsWarning, lmhosts_warnings, parse_lmhosts};
+pub use maintenance::schedule::Schedule;
 pub use mapping::{StaticError, StaticMapping, StaticType};
 pub use members::{MEMBERS_MAX, Members};
 pub use names::{NameTable, RecordPool};
 pub(crate) use partners::owner_wanted;
 pub use partners::{PULL_INTERVAL, Partner, PullPartner, PushPartner, ReplicationScope};
-pub use policy::{AccessList, ChangeSource, PeerAccess, Policy, Refusal};
 pub(crate) use profile::MulticastSettings;
 pub use profile::{
     BackupSettings, CommitMode, GroupMask, ProfileError, UPDATE_COUNT, WinsProfile, WinsVersion,
@@ -80,7 +67,9 @@ pub use record::{
     Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId, is_host_address,
 };
 pub use record_bytes::RecordBytesError;
-pub use schedule::Schedule;
+pub use requests::burst::{Admission, BurstGate};
+pub(crate) use security::hardening::LOOPBACK_PORT;
+pub use security::policy::{AccessList, ChangeSource, PeerAccess, Policy, Refusal};
 pub use server::{LoadedStore, WinsConfig, WinsServer};
 pub use statics::mappings_from_lmhosts;
 pub use store::{

@@ -1,25 +1,25 @@
 //! The WINS server state machine, which dispatches each input to the module that handles it.
 
-use super::backup::Backups;
 use super::core::{Core, Ctx};
 use super::counters::Counters;
-use super::exchanges::Challenges;
 use super::injected_bugs::WinsInjectedBug;
 use super::io::{
     BackupReason, EventSubject, Observation, OperatorAction, RequestKind, WinsEvent, WinsInput,
     WinsOutput,
 };
+use super::maintenance::backup::Backups;
+use super::maintenance::scavenge::Scavenger;
+use super::maintenance::schedule::Schedule;
 use super::mapping::StaticMapping;
 use super::masters::DomainMasters;
 use super::names::{NameTable, RecordPool};
 use super::partners::{Partner, list_prevents_start};
-use super::policy::ChangeSource;
 use super::profile::WinsProfile;
 use super::record::{NameRecord, Owner, VersionId, is_host_address};
 use super::replication::Replication;
-use super::reply::{NameRequest, too_many_addresses};
-use super::scavenge::Scavenger;
-use super::schedule::Schedule;
+use super::requests::exchanges::Challenges;
+use super::requests::reply::{NameRequest, too_many_addresses};
+use super::security::policy::ChangeSource;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Machine, Now, Outbox, RngStream, SimTime, TimerPhase, earliest};

@@ -52,8 +52,8 @@ use self::verify::Verification;
 use super::core::{ChallengeOutcome, Core, Ctx, ReplicaChallenge};
 use super::io::{EventSubject, StreamId, WinsEvent, WinsOutput};
 use super::partners::{Partner, ReplicationScope};
-use super::policy::ChangeSource;
 use super::record::{NameRecord, Owner};
+use super::security::policy::ChangeSource;
 use crate::wire::discovery::Announcement;
 use crate::wire::replication::{
     Message, PORT, ReplicationBody, Start, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,

@@ -6,8 +6,8 @@
 use super::apply::{in_scope, to_wire};
 use super::{Ctx, JOBS_MAX, Job, JobKind, Purpose, Replication};
 use crate::wins::io::{EventSubject, Observation, StreamId, WinsEvent, WinsOutput};
-use crate::wins::policy::Refusal;
 use crate::wins::record::{NameRecord, Owner, RecordState, VersionId};
+use crate::wins::security::policy::Refusal;
 use crate::wire::replication::{Message, Notification, OwnerRecord};
 use std::net::Ipv4Addr;
 

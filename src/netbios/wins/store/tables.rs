@@ -9,8 +9,8 @@
 use super::changes::Changes;
 use super::error::{StoreError, damaged, from_redb};
 use super::options::{FORMAT, StoreOptions, VERSION_JUMP};
+use crate::wins::maintenance::schedule::Schedule;
 use crate::wins::record::{NameRecord, Owner, VersionId};
-use crate::wins::schedule::Schedule;
 use crate::wins::server::LoadedStore;
 use redb::{Database, ReadableDatabase, ReadableTable, Table, TableDefinition};
 use std::net::Ipv4Addr;

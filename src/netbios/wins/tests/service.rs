@@ -59,7 +59,7 @@ fn requests_that_wait_for_the_reserve_are_bounded() {
     let mut bench = Bench::stopped(nt40());
     bench.disk_works = false;
     bench.give(WinsInput::Start);
-    for _ in 0..=crate::wins::reply::POSTPONED_MAX {
+    for _ in 0..=crate::wins::requests::reply::POSTPONED_MAX {
         bench.register(1, "A", Unique);
     }
     assert_eq!(bench.server.counters().dropped, 1);

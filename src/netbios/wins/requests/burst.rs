@@ -6,7 +6,7 @@
 //! past the threshold, whether or not it stays queued. Burst mode ends when the queue falls below
 //! the threshold.
 
-use super::profile::WinsProfile;
+use crate::wins::profile::WinsProfile;
 
 /// The decision of a `BurstGate` about a newly arrived registration or refresh.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -17,7 +17,7 @@ pub enum Admission {
     /// server immediately for an early answer.
     Early {
         /// The number of requests ahead of this one, including those answered early, for
-        /// [`super::WinsInput::Overflow`].
+        /// [`crate::wins::WinsInput::Overflow`].
         queued: u32,
         /// Whether the request is also queued, in addition to being answered early. A queued
         /// request is processed normally when its turn comes. This produces a second response,
@@ -70,7 +70,7 @@ impl BurstGate {
 /// Returns the TTL, in seconds, that burst handling grants when it answers a registration ahead of
 /// its turn. `queued` is the number of requests ahead of the registration. Returns `None` if the
 /// registration is not answered early.
-pub(super) fn early_ttl(profile: &WinsProfile, queued: u32) -> Option<u32> {
+pub(crate) fn early_ttl(profile: &WinsProfile, queued: u32) -> Option<u32> {
     if !profile.burst_handling {
         return None;
     }

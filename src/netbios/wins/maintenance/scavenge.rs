@@ -12,11 +12,11 @@
 //!
 //! Guarantee: no record is removed before its interval has elapsed.
 
-use super::core::{Core, Ctx};
-use super::io::{Observation, WinsEvent};
-use super::names::IndexKey;
-use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
-use super::registration::remove_expired_members;
+use crate::wins::core::{Core, Ctx};
+use crate::wins::io::{Observation, WinsEvent};
+use crate::wins::names::IndexKey;
+use crate::wins::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
+use crate::wins::requests::registration::remove_expired_members;
 use std::collections::VecDeque;
 use winstorm_base::{Now, SimDuration, SimTime, SortedMap, TimerPhase, WallTime, earliest};
 use winstorm_wire::{NetbiosName, ScopeId};
@@ -58,7 +58,7 @@ struct Pass {
 
 /// The scheduler of scavenging passes.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Scavenger {
+pub(crate) struct Scavenger {
     next_pass: Option<SimTime>,
     /// The next time at which owners without records are removed.
     next_owner_cleanup: Option<SimTime>,
@@ -89,7 +89,7 @@ impl Scavenger {
     /// Schedules the first scavenging pass and the first removal of owners without records. After
     /// a real start, the first pass runs only after a full scavenging period of uptime (Q138272),
     /// unless the server keeps a schedule.
-    pub(super) fn start(&mut self, ctx: &Ctx<'_>) {
+    pub(crate) fn start(&mut self, ctx: &Ctx<'_>) {
         let Ctx { core, now, .. } = ctx;
         let earlier_service = ctx.elapsed_since(|it| it.in_service);
         let wait = core.timer_phase.first_wait(core.profile.scavenge_period());
@@ -107,24 +107,24 @@ impl Scavenger {
     }
 
     #[inline]
-    pub(super) fn next_deadline(&self) -> Option<SimTime> {
+    pub(crate) fn next_deadline(&self) -> Option<SimTime> {
         let chunk = self.pass.as_ref().map(|pass| pass.next_chunk);
         earliest(&[chunk, self.resume_at, self.next_pass, self.next_owner_cleanup])
     }
 
     /// Brings the next pass forward if the scavenging period has become shorter than the wait.
-    pub(super) fn reschedule(&mut self, core: &Core, now: Now) {
+    pub(crate) fn reschedule(&mut self, core: &Core, now: Now) {
         self.next_pass = self.next_pass.map(|at| at.min(now.time + core.profile.scavenge_period()));
     }
 
     /// Starts a pass at an administrator's request, or queues it if a pass is in progress.
-    pub(super) fn scavenge_now(&mut self, force: bool, ctx: &mut Ctx<'_>) {
+    pub(crate) fn scavenge_now(&mut self, force: bool, ctx: &mut Ctx<'_>) {
         self.request_pass(PassRequest { manual: true, force, verify_only: false }, ctx);
     }
 
     /// Starts or queues a pass that only verifies replicas, at an administrator's request (RAIW
     /// 2.2.2.12).
-    pub(super) fn verify_now(&mut self, ctx: &mut Ctx<'_>) {
+    pub(crate) fn verify_now(&mut self, ctx: &mut Ctx<'_>) {
         self.request_pass(PassRequest { manual: true, force: false, verify_only: true }, ctx);
     }
 
@@ -137,7 +137,7 @@ impl Scavenger {
 
     /// Runs whatever is due: owner cleanup, the start of a pass, or the next chunk of the current
     /// pass.
-    pub(super) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
+    pub(crate) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
         if self.next_owner_cleanup.is_some_and(|at| at <= ctx.now.time) {
             let every = ctx.core.profile.verification_interval;
             self.next_owner_cleanup = (!every.is_zero()).then(|| ctx.now.time + every);

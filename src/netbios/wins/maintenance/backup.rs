@@ -3,9 +3,9 @@
 //! A backup requires a path and logging (Q155040). The interval counts from the end of the previous
 //! backup, so the time of day drifts, as on Windows.
 
-use super::core::{Core, Ctx};
-use super::events::WinsEvent;
-use super::io::{BackupReason, WinsOutput};
+use crate::wins::core::{Core, Ctx};
+use crate::wins::events::WinsEvent;
+use crate::wins::io::{BackupReason, WinsOutput};
 use winstorm_base::{Now, SimDuration, SimTime, TimerPhase};
 
 /// The longest time after which a server that keeps a schedule repeats a failed backup.
@@ -13,7 +13,7 @@ const RETRY: SimDuration = SimDuration::from_mins(5);
 
 /// The backup schedule of a server.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Backups {
+pub(crate) struct Backups {
     next: Option<SimTime>,
     under_way: bool,
 }
@@ -21,7 +21,7 @@ pub(super) struct Backups {
 impl Backups {
     /// Schedules the first backup. It follows a real start by one full period, unless the server
     /// keeps a schedule.
-    pub(super) fn start(&mut self, ctx: &Ctx<'_>) {
+    pub(crate) fn start(&mut self, ctx: &Ctx<'_>) {
         *self = Backups::default();
         self.schedule(ctx.core.timer_phase, ctx.core, ctx.now);
         let elapsed = ctx.elapsed_since(|it| it.backed_up);
@@ -30,7 +30,7 @@ impl Backups {
 
     /// Cancels the scheduled backups because the service is stopping. Requests a final backup if
     /// `may_back_up` is `true` and `DoBackupOnTerm` is set.
-    pub(super) fn stop(&mut self, may_back_up: bool, ctx: &mut Ctx<'_>) {
+    pub(crate) fn stop(&mut self, may_back_up: bool, ctx: &mut Ctx<'_>) {
         *self = Backups::default();
         if may_back_up && ctx.core.profile.backup.is_some_and(|backup| backup.at_stop) {
             match ctx.core.profile.logging {
@@ -41,7 +41,7 @@ impl Backups {
     }
 
     /// Schedules the next backup after the interval has changed.
-    pub(super) fn reschedule(&mut self, core: &Core, now: Now) {
+    pub(crate) fn reschedule(&mut self, core: &Core, now: Now) {
         if !self.under_way {
             self.schedule(TimerPhase::ZERO, core, now);
         }
@@ -54,7 +54,7 @@ impl Backups {
 
     /// Begins a backup, unless one is already in progress. If the profile has no backup settings or
     /// has logging turned off, logs a failed backup instead.
-    pub(super) fn begin(&mut self, reason: BackupReason, ctx: &mut Ctx<'_>) {
+    pub(crate) fn begin(&mut self, reason: BackupReason, ctx: &mut Ctx<'_>) {
         if self.under_way {
             return;
         }
@@ -68,7 +68,7 @@ impl Backups {
     }
 
     /// Handles the end of a backup. `ok` is whether the files were copied.
-    pub(super) fn done(&mut self, ok: bool, ctx: &mut Ctx<'_>) {
+    pub(crate) fn done(&mut self, ok: bool, ctx: &mut Ctx<'_>) {
         // The service may have been restarted since the backup began.
         if !std::mem::take(&mut self.under_way) {
             return;
@@ -85,12 +85,12 @@ impl Backups {
     }
 
     /// Returns when the next backup is due.
-    pub(super) fn next_deadline(&self) -> Option<SimTime> {
+    pub(crate) fn next_deadline(&self) -> Option<SimTime> {
         self.next
     }
 
     /// Begins the periodic backup if it is due.
-    pub(super) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
+    pub(crate) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
         if self.next.is_some_and(|at| at <= ctx.now.time) {
             self.begin(BackupReason::Periodic, ctx);
         }

@@ -1,13 +1,13 @@
 //! The state that a hardened server keeps in order to enforce its [`Policy`].
 
 use super::policy::Policy;
-use super::record::{Owner, VersionId};
+use crate::wins::record::{Owner, VersionId};
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
 
 /// The policy of a hardened server, with its bookkeeping.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Guard {
+pub(crate) struct Guard {
     pub policy: Policy,
     /// Whether the database may hold records that the policy forbids.
     pub purge_due: bool,
@@ -23,7 +23,7 @@ pub(super) struct Guard {
 /// holder. Every sender in the table has at least one record, so [`Policy::max_records`] also
 /// bounds the table, and no sender is ever evicted.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Creators {
+pub(crate) struct Creators {
     /// The creator of the record in each slot of the name table.
     by_slot: Vec<Option<Ipv4Addr>>,
     counts: SortedMap<Ipv4Addr, u32>,
@@ -31,12 +31,12 @@ pub(super) struct Creators {
 
 impl Creators {
     /// Returns the number of existing records that `sender` has created.
-    pub(super) fn count(&self, sender: Ipv4Addr) -> u32 {
+    pub(crate) fn count(&self, sender: Ipv4Addr) -> u32 {
         self.counts.get(&sender).copied().unwrap_or(0)
     }
 
     /// Counts the new record in `slot` against `sender`.
-    pub(super) fn add(&mut self, slot: u32, sender: Ipv4Addr) {
+    pub(crate) fn add(&mut self, slot: u32, sender: Ipv4Addr) {
         let slot = slot as usize;
         if self.by_slot.len() <= slot {
             self.by_slot.resize(slot + 1, None);
@@ -46,7 +46,7 @@ impl Creators {
     }
 
     /// Stops counting the record in `slot`.
-    pub(super) fn remove(&mut self, slot: u32) {
+    pub(crate) fn remove(&mut self, slot: u32) {
         let Some(sender) = self.by_slot.get_mut(slot as usize).and_then(Option::take) else {
             return;
         };

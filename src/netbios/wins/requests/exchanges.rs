@@ -1,15 +1,15 @@
 //! The table of outstanding challenges and release demands, with their deadlines.
 
-use super::core::{ReleaseDemand, ReplicaChallenge};
-use super::record::{Owner, VersionId};
 use super::reply::NameRequest;
+use crate::wins::core::{ReleaseDemand, ReplicaChallenge};
+use crate::wins::record::{Owner, VersionId};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{RngStream, SimTime, SortedMap, SortedSet};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The reason why the server is contacting the holder of a name.
 #[derive(Clone, Debug)]
-pub(super) enum Cause {
+pub(crate) enum Cause {
     Request(NameRequest),
     Replica(ReplicaChallenge),
     Demand(ReleaseDemand),
@@ -17,7 +17,7 @@ pub(super) enum Cause {
 
 impl Cause {
     /// Returns the name and scope about which the holder is contacted.
-    pub(super) fn name(&self) -> (&NetbiosName, &ScopeId) {
+    pub(crate) fn name(&self) -> (&NetbiosName, &ScopeId) {
         match self {
             Cause::Request(request) => (&request.name, &request.scope),
             Cause::Replica(challenge) => (&challenge.incoming.name, &challenge.incoming.scope),
@@ -28,31 +28,31 @@ impl Cause {
 
 /// A challenge or release demand in progress.
 #[derive(Clone, Debug)]
-pub(super) struct Exchange {
-    pub(super) cause: Cause,
+pub(crate) struct Exchange {
+    pub(crate) cause: Cause,
     /// The record's owner and version when the challenge began.
-    pub(super) initial_version: Option<(Owner, VersionId)>,
+    pub(crate) initial_version: Option<(Owner, VersionId)>,
     /// The addresses still to be tried, with the current one last.
-    pub(super) addresses: Vec<Ipv4Addr>,
+    pub(crate) addresses: Vec<Ipv4Addr>,
     /// The addresses that were tried before the current one.
-    pub(super) tried: Vec<Ipv4Addr>,
+    pub(crate) tried: Vec<Ipv4Addr>,
     /// The number of packets sent to the current address.
-    pub(super) tries: u8,
-    pub(super) deadline: SimTime,
+    pub(crate) tries: u8,
+    pub(crate) deadline: SimTime,
 }
 
 /// The challenges and release demands in progress, indexed by transaction ID and by deadline.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Challenges {
-    pub(super) by_id: SortedMap<u16, Exchange>,
-    pub(super) by_deadline: SortedSet<(SimTime, u16)>,
+pub(crate) struct Challenges {
+    pub(crate) by_id: SortedMap<u16, Exchange>,
+    pub(crate) by_deadline: SortedSet<(SimTime, u16)>,
     /// The requests that wait for an outcome, as `(source, transaction ID, opcode)`.
     waiting: SortedSet<(SocketAddrV4, u16, u8)>,
     /// The number of entries in `by_id` that are release demands.
-    pub(super) demands: usize,
+    pub(crate) demands: usize,
     last_id: u16,
     /// The source of transaction IDs in a hardened server. Without it, IDs count up as in Windows.
-    pub(super) random_ids: Option<Box<RngStream>>,
+    pub(crate) random_ids: Option<Box<RngStream>>,
 }
 
 fn waiting_key(request: &NameRequest) -> (SocketAddrV4, u16, u8) {
@@ -62,23 +62,23 @@ fn waiting_key(request: &NameRequest) -> (SocketAddrV4, u16, u8) {
 impl Challenges {
     /// Returns whether the same request is already waiting for a challenge.
     #[inline]
-    pub(super) fn is_waiting(&self, request: &NameRequest) -> bool {
+    pub(crate) fn is_waiting(&self, request: &NameRequest) -> bool {
         !self.waiting.is_empty() && self.waiting.contains(&waiting_key(request))
     }
 
     /// Returns the number of challenges in progress, excluding release demands.
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.by_id.len() - self.demands
     }
 
     /// Returns the earliest deadline.
     #[inline]
-    pub(super) fn next_deadline(&self) -> Option<SimTime> {
+    pub(crate) fn next_deadline(&self) -> Option<SimTime> {
         self.by_deadline.first().map(|&(at, _)| at)
     }
 
     /// Discards all exchanges when the service stops.
-    pub(super) fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         let (last_id, random_ids) = (self.last_id, self.random_ids.take());
         *self = Challenges { last_id, random_ids, ..Challenges::default() };
     }
@@ -87,7 +87,7 @@ impl Challenges {
     ///
     /// Windows accepts any source, since it may be another adapter of the holder. A hardened server
     /// accepts only an address that it has asked (as RFC 5452 section 9.1 requires of DNS).
-    pub(super) fn answered_by(&self, id: u16, source: Ipv4Addr) -> Option<&Exchange> {
+    pub(crate) fn answered_by(&self, id: u16, source: Ipv4Addr) -> Option<&Exchange> {
         self.by_id.get(&id).filter(|exchange| {
             self.random_ids.is_none()
                 || exchange.addresses.last() == Some(&source)
@@ -95,7 +95,7 @@ impl Challenges {
         })
     }
 
-    pub(super) fn insert(&mut self, exchange: Exchange) -> u16 {
+    pub(crate) fn insert(&mut self, exchange: Exchange) -> u16 {
         // The loop ends because the limits `CHALLENGES_MAX` and `DEMANDS_MAX` leave a free ID.
         loop {
             self.last_id = match &mut self.random_ids {
@@ -116,7 +116,7 @@ impl Challenges {
         self.last_id
     }
 
-    pub(super) fn remove(&mut self, id: u16) -> Exchange {
+    pub(crate) fn remove(&mut self, id: u16) -> Exchange {
         let exchange = self.by_id.remove(&id).expect("the exchange is in progress");
         self.by_deadline.remove(&(exchange.deadline, id));
         match &exchange.cause {

@@ -1,6 +1,6 @@
 //! Defenses that a server on a real network needs and that the imitated versions lack.
 //!
-//! They are not part of any [`super::WinsProfile`], so simulated servers are unaffected.
+//! They are not part of any [`crate::wins::WinsProfile`], so simulated servers are unaffected.
 //!
 //! A [`Policy`] sets access lists and record limits. The server's own NetBT client is exempt from
 //! both. A hardened server also reports every change of holder.
@@ -20,13 +20,13 @@
 //! changes during a challenge, it judges the registration by the new record
 //! (`challenge/frozen-record`).
 
-use super::core::{Core, Ctx};
 use super::guard::Creators;
-use super::io::{Observation, RequestKind, WinsOutput};
 use super::policy::{ChangeSource, PeerAccess, Policy, Refusal};
-use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
-use super::reply::NameRequest;
-use super::server::WinsServer;
+use crate::wins::core::{Core, Ctx};
+use crate::wins::io::{Observation, RequestKind, WinsOutput};
+use crate::wins::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
+use crate::wins::requests::reply::NameRequest;
+use crate::wins::server::WinsServer;
 use crate::wire::replication::ReplicaRecord;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Outbox, RngStream, WallTime};
@@ -38,7 +38,7 @@ pub(crate) const LOOPBACK_PORT: u16 = 0;
 
 impl WinsServer {
     /// Protects challenges and release demands against forged responses. Call this before
-    /// [`super::WinsInput::Start`].
+    /// [`crate::wins::WinsInput::Start`].
     ///
     /// The server then takes their transaction IDs from `ids`, and accepts a response only from an
     /// address that was asked.
@@ -49,7 +49,7 @@ impl WinsServer {
     /// Enforces `policy` from the next input on, and enables [`Observation::HolderChanged`] and
     /// [`Observation::RecordChanged`].
     ///
-    /// The first call must precede [`super::WinsInput::Start`]. Later calls replace the policy and
+    /// The first call must precede [`crate::wins::WinsInput::Start`]. Later calls replace the policy and
     /// keep the record counts. Existing records stay, except for dynamic records of static-only
     /// names and the records of names that would change in replication.
     pub fn set_policy(&mut self, mut policy: Policy) {
@@ -92,19 +92,19 @@ impl Core {
     }
 
     /// Returns `true` unless the policy forbids `peer`, which is not a partner, to pull records.
-    pub(super) fn non_partner_may_read(&self, peer: Ipv4Addr) -> bool {
+    pub(crate) fn non_partner_may_read(&self, peer: Ipv4Addr) -> bool {
         self.guard.as_ref().is_none_or(|guard| guard.policy.query.contains(peer))
     }
 
     /// Returns `true` unless the policy forbids `peer`, which is not a partner, to supply records.
-    pub(super) fn non_partner_may_write(&self, peer: Ipv4Addr) -> bool {
+    pub(crate) fn non_partner_may_write(&self, peer: Ipv4Addr) -> bool {
         self.guard.as_ref().is_none_or(|guard| {
             guard.policy.non_partners == PeerAccess::Write && guard.policy.register.contains(peer)
         })
     }
 
     /// Returns the access rule that `request` violates, if any.
-    pub(super) fn access_refusal(&self, request: &NameRequest) -> Option<Refusal> {
+    pub(crate) fn access_refusal(&self, request: &NameRequest) -> Option<Refusal> {
         // A scope that is too long is not stored either, but gets SRV_ERR, as it does from Windows.
         if !self.may_store(&request.name, &request.scope)
             && request.scope.as_bytes().len() <= ScopeId::STORED_MAX
@@ -127,7 +127,7 @@ impl Core {
 
 impl Ctx<'_> {
     /// Responds to `request` with RFS_ERR and reports the reason.
-    pub(super) fn refuse_request(&mut self, request: &NameRequest, reason: Refusal) {
+    pub(crate) fn refuse_request(&mut self, request: &NameRequest, reason: Refusal) {
         let (name, from) = (Some(request.name), *request.from.ip());
         self.observe(Observation::Refused { name, from, reason });
         self.answer(request, Rcode::Refused);
@@ -143,7 +143,7 @@ impl Core {
     }
 
     /// Returns the limit that `request` would exceed, if any. Only a new name can exceed a limit.
-    pub(super) fn limit_refusal(&self, request: &NameRequest) -> Option<Refusal> {
+    pub(crate) fn limit_refusal(&self, request: &NameRequest) -> Option<Refusal> {
         let (policy, from) = (self.policy_for(request.from)?, *request.from.ip());
         let creators = &self.guard.as_ref()?.creators;
         let limit = policy.max_records_per_client;
@@ -161,7 +161,7 @@ impl Core {
     /// Returns `true` if there is no room for `replica`, whose name is new. In that case, also
     /// reports the refusal and arranges for the replica to be pulled again.
     #[inline]
-    pub(super) fn lacks_room_for(
+    pub(crate) fn lacks_room_for(
         &mut self,
         replica: &NameRecord,
         out: &mut Outbox<WinsOutput>,
@@ -180,7 +180,7 @@ impl Core {
     }
 
     /// Records that the versions of `owner` from `version` on must be pulled again.
-    pub(super) fn mark_missed(&mut self, owner: Owner, version: VersionId) {
+    pub(crate) fn mark_missed(&mut self, owner: Owner, version: VersionId) {
         if let Some(guard) = self.guard.as_mut().filter(|_| owner != self.own) {
             let first = guard.missed.entry(owner).or_insert(VersionId(u64::MAX));
             *first = version.max(VersionId::FIRST).min(*first);
@@ -189,33 +189,33 @@ impl Core {
 
     /// Removes the mark set by `mark_missed`, if a pull that starts at version `min` covers it.
     /// Returns whether a mark was removed.
-    pub(super) fn unmark_missed(&mut self, owner: Owner, min: VersionId) -> bool {
+    pub(crate) fn unmark_missed(&mut self, owner: Owner, min: VersionId) -> bool {
         self.first_missed(owner).is_some_and(|first| min <= first)
             && self.guard.as_mut().is_some_and(|guard| guard.missed.remove(&owner).is_some())
     }
 
     /// Returns the lowest version of `owner` that must be pulled again.
-    pub(super) fn first_missed(&self, owner: Owner) -> Option<VersionId> {
+    pub(crate) fn first_missed(&self, owner: Owner) -> Option<VersionId> {
         self.guard.as_ref()?.missed.get(&owner).copied()
     }
 
     /// Returns the version up to which no replica of `owner` was refused for lack of room.
     /// `maximum` is the highest version seen from `owner`.
     #[inline]
-    pub(super) fn complete_up_to(&self, owner: Owner, maximum: VersionId) -> VersionId {
+    pub(crate) fn complete_up_to(&self, owner: Owner, maximum: VersionId) -> VersionId {
         self.first_missed(owner).map_or(maximum, |first| VersionId(first.0 - 1).min(maximum))
     }
 
     /// Returns the version after which the next pull of `owner` starts. Refused replicas are
     /// requested again only when there is room for them.
-    pub(super) fn pulled_up_to(&self, owner: Owner) -> VersionId {
+    pub(crate) fn pulled_up_to(&self, owner: Owner) -> VersionId {
         let maximum = self.names.maximum(owner);
         if self.is_full() { maximum } else { self.complete_up_to(owner, maximum) }
     }
 
     /// Rebuilds the record counts at startup. The database does not store senders, so each dynamic
     /// record of this server counts against its first address.
-    pub(super) fn count_stored_records(&mut self) {
+    pub(crate) fn count_stored_records(&mut self) {
         let Some(guard) = &mut self.guard else { return };
         guard.creators = Creators::default();
         for (slot, record) in self.names.with_slots() {
@@ -229,7 +229,7 @@ impl Core {
     }
 
     /// Stops counting a record that is about to be deleted.
-    pub(super) fn uncount(&mut self, name: &NetbiosName, scope: &ScopeId) {
+    pub(crate) fn uncount(&mut self, name: &NetbiosName, scope: &ScopeId) {
         if let Some(guard) = &mut self.guard
             && let Some(slot) = self.names.slot(name, scope)
         {
@@ -242,7 +242,7 @@ impl Core {
 impl Core {
     /// Counts and reports the change from `old` to `new`, which the name table already reflects.
     /// `None` means that there is no record. Does nothing unless the server has a policy.
-    pub(super) fn audit(
+    pub(crate) fn audit(
         &mut self,
         old: Option<&NameRecord>,
         new: Option<&NameRecord>,
@@ -301,7 +301,7 @@ impl Core {
     /// Returns `true` if the server [may not store](Core::may_store) `name`. In that case, also
     /// reports that a record from `from` was refused.
     #[inline]
-    pub(super) fn refuses_to_store(
+    pub(crate) fn refuses_to_store(
         &self,
         name: NetbiosName,
         scope: &ScopeId,
@@ -351,7 +351,7 @@ impl Core {
     /// Returns `true` if `name` can only have a static mapping. In that case, also reports that an
     /// attempt by `from` to claim the name was blocked.
     #[inline]
-    pub(super) fn blocks(
+    pub(crate) fn blocks(
         &self,
         name: NetbiosName,
         from: Ipv4Addr,
@@ -369,7 +369,7 @@ impl Core {
     /// This scans the whole table, so it runs only once at startup and after the list of static-only
     /// names has gained a name.
     #[inline]
-    pub(super) fn purge_forbidden(&mut self, out: &mut Outbox<WinsOutput>) {
+    pub(crate) fn purge_forbidden(&mut self, out: &mut Outbox<WinsOutput>) {
         if self.guard.as_mut().is_some_and(|guard| std::mem::take(&mut guard.purge_due)) {
             self.source = ChangeSource::Maintenance;
             self.purge_unreplicable(out);

@@ -1,8 +1,8 @@
 //! Maintains a server's [`Schedule`] while it runs, and resumes the schedule after a restart.
 
-use super::core::Ctx;
-use super::io::StoreOp;
 use super::schedule::Schedule;
+use crate::wins::core::Ctx;
+use crate::wins::io::StoreOp;
 use winstorm_base::{SimDuration, WallTime};
 
 /// If a scavenging pass is overdue by more than this at startup, the server has been out of
@@ -11,7 +11,7 @@ const OUTAGE: SimDuration = SimDuration::from_hours(24);
 
 impl Ctx<'_> {
     /// Adjusts the schedule at startup, for an outage or a clock that was set back.
-    pub(super) fn resume_schedule(&mut self) {
+    pub(crate) fn resume_schedule(&mut self) {
         let now = self.now.wall;
         let outage =
             self.elapsed_since(|it| it.scavenged) > self.core.profile.scavenge_period() + OUTAGE;
@@ -24,13 +24,13 @@ impl Ctx<'_> {
     }
 
     /// Returns the time elapsed since an entry of the schedule, or zero if no schedule is kept.
-    pub(super) fn elapsed_since(&self, entry: fn(Schedule) -> WallTime) -> SimDuration {
+    pub(crate) fn elapsed_since(&self, entry: fn(Schedule) -> WallTime) -> SimDuration {
         let since = self.core.schedule.map_or(self.now.wall, entry);
         SimDuration(self.now.wall.0.saturating_sub(since.0))
     }
 
     /// Changes and stores the schedule, if one is kept.
-    pub(super) fn update_schedule(&mut self, change: impl FnOnce(&mut Schedule)) {
+    pub(crate) fn update_schedule(&mut self, change: impl FnOnce(&mut Schedule)) {
         let Some(schedule) = &mut self.core.schedule else { return };
         change(schedule);
         let op = StoreOp::Schedule(*schedule);

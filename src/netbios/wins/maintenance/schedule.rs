@@ -23,7 +23,7 @@ impl Schedule {
         [self.in_service.0, self.scavenged.0, self.backed_up.0]
     }
 
-    pub(super) fn from_numbers(numbers: [u64; 3]) -> Schedule {
+    pub(crate) fn from_numbers(numbers: [u64; 3]) -> Schedule {
         let [in_service, scavenged, backed_up] = numbers.map(WallTime);
         Schedule { in_service, scavenged, backed_up }
     }

@@ -6,13 +6,13 @@
 //! it.
 
 use super::burst::early_ttl;
-use super::core::{ChallengeOutcome, Core, Ctx};
-use super::injected_bugs::WinsInjectedBug;
-use super::io::{EventSubject, Observation, RequestKind, WinsEvent};
-use super::members::Members;
-use super::policy::ChangeSource;
-use super::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
 use super::reply::NameRequest;
+use crate::wins::core::{ChallengeOutcome, Core, Ctx};
+use crate::wins::injected_bugs::WinsInjectedBug;
+use crate::wins::io::{EventSubject, Observation, RequestKind, WinsEvent};
+use crate::wins::members::Members;
+use crate::wins::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
+use crate::wins::security::policy::ChangeSource;
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
 use winstorm_base::WallTime;
@@ -21,7 +21,7 @@ use winstorm_wire::{ScopeId, Suffix};
 
 /// The placeholder address of a normal group. WINS does not record the members of such a group, so
 /// it stores this broadcast address and returns it to queries (Q130232).
-pub(super) const GROUP_ADDRESS: Ipv4Addr = Ipv4Addr::BROADCAST;
+pub(crate) const GROUP_ADDRESS: Ipv4Addr = Ipv4Addr::BROADCAST;
 
 /// The action to take for a registration request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -156,7 +156,7 @@ impl Ctx<'_> {
     ///
     /// Returns `None` if the request has been fully handled. Gives the request back if the name's
     /// current holder must be challenged first.
-    pub(super) fn register(
+    pub(crate) fn register(
         &mut self,
         request: NameRequest,
         is_waiting: bool,
@@ -345,7 +345,7 @@ impl Ctx<'_> {
     }
 
     /// Completes `request` according to the outcome of the challenge that it caused.
-    pub(super) fn challenge_answered(&mut self, request: &NameRequest, outcome: ChallengeOutcome) {
+    pub(crate) fn challenge_answered(&mut self, request: &NameRequest, outcome: ChallengeOutcome) {
         self.core.source = ChangeSource::Client(*request.from.ip());
         let profile = &self.core.profile;
         match outcome {
@@ -420,7 +420,7 @@ impl Ctx<'_> {
     ///
     /// The request is acknowledged with a short TTL without consulting the database, so duplicate
     /// names succeed too (Q184693).
-    pub(super) fn handle_burst_request(&mut self, request: NameRequest, queued: u32) {
+    pub(crate) fn handle_burst_request(&mut self, request: NameRequest, queued: u32) {
         if self.core.blocks(request.name, *request.from.ip(), self.out) {
             return self.answer(&request, Rcode::Refused);
         }
@@ -438,7 +438,7 @@ impl Ctx<'_> {
 }
 
 /// Returns the event to log when the member list of a `kind` record is full.
-pub(super) fn list_full(kind: NameKind) -> WinsEvent {
+pub(crate) fn list_full(kind: NameKind) -> WinsEvent {
     match kind {
         NameKind::Multihomed => WinsEvent::MultihomedListFull,
         _ => WinsEvent::ListFull,
@@ -447,7 +447,7 @@ pub(super) fn list_full(kind: NameKind) -> WinsEvent {
 
 /// Removes the expired members from `record`. A member stays in a group only if that member itself
 /// keeps refreshing its registration (RK35).
-pub(super) fn remove_expired_members(record: &mut NameRecord, own: Owner, wall: WallTime) {
+pub(crate) fn remove_expired_members(record: &mut NameRecord, own: Owner, wall: WallTime) {
     if record.live_members(own, wall).count() < record.members.len() {
         record.members = record.live_members(own, wall).copied().collect();
     }

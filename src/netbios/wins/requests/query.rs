@@ -9,11 +9,11 @@
 //! whereas Microsoft's offers it only by RPC. RPC is not modelled, so every version answers this
 //! query.
 
-use super::io::{Observation, RequestKind, WinsOutput};
-use super::policy::Refusal;
-use super::record::{NameKind, NameRecord};
 use super::registration::GROUP_ADDRESS;
-use super::server::WinsServer;
+use crate::wins::io::{Observation, RequestKind, WinsOutput};
+use crate::wins::record::{NameKind, NameRecord};
+use crate::wins::security::policy::Refusal;
+use crate::wins::server::WinsServer;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Now, Outbox};
 use winstorm_wire::name_service::compose::Responder;
@@ -24,7 +24,7 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// Maximum number of addresses in a query response, which is 25. In a `<1C>` response, this
 /// includes the prepended address of the domain's `<1B>` holder (Q140064).
-const ANSWER_MAX: usize = super::MEMBERS_MAX;
+const ANSWER_MAX: usize = crate::wins::MEMBERS_MAX;
 
 /// The addresses of an answer, stored on the stack.
 struct AnswerAddresses {
@@ -56,7 +56,7 @@ impl AnswerAddresses {
 impl WinsServer {
     /// Answers a name query. Node status requests are ignored, because the host answers them
     /// (Q164176).
-    pub(super) fn query(
+    pub(crate) fn query(
         &mut self,
         packet: &NamePacket<'_>,
         question: &Question,

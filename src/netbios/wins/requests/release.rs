@@ -3,12 +3,12 @@
 //! The decision uses the source address of the datagram, not the address in the request. The
 //! response is positive even if nothing changes; only static groups refuse a release.
 
-use super::core::Ctx;
-use super::injected_bugs::WinsInjectedBug;
-use super::io::{EventSubject, Observation, WinsEvent};
-use super::record::{NameKind, NameRecord, RecordState};
 use super::registration::remove_expired_members;
 use super::reply::NameRequest;
+use crate::wins::core::Ctx;
+use crate::wins::injected_bugs::WinsInjectedBug;
+use crate::wins::io::{EventSubject, Observation, WinsEvent};
+use crate::wins::record::{NameKind, NameRecord, RecordState};
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
 use winstorm_wire::Suffix;
@@ -48,7 +48,7 @@ fn decide(stored: &NameRecord, group: bool, from: Ipv4Addr) -> Decision {
 
 impl Ctx<'_> {
     /// Handles a release request and responds to it.
-    pub(super) fn release(&mut self, request: NameRequest) {
+    pub(crate) fn release(&mut self, request: NameRequest) {
         let own = self.core.own;
         let stored = self.core.names.get(&request.name, &request.scope).map(Cow::into_owned);
         let releasable = stored.filter(|stored| {

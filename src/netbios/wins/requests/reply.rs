@@ -1,10 +1,10 @@
 //! Parsed registration, refresh and release requests, and the responses to them.
 
-use super::core::Ctx;
-use super::injected_bugs::WinsInjectedBug;
-use super::io::{Observation, RequestKind, WinsOutput};
-use super::profile::{CommitMode, WinsProfile};
-use super::record::NameKind;
+use crate::wins::core::Ctx;
+use crate::wins::injected_bugs::WinsInjectedBug;
+use crate::wins::io::{Observation, RequestKind, WinsOutput};
+use crate::wins::profile::{CommitMode, WinsProfile};
+use crate::wins::record::NameKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_wire::name_service::{
     CLASS_IN, Flags, NamePacket, NbEntry, NbFlags, Opcode, Rcode, TYPE_NB, compose,
@@ -17,34 +17,34 @@ const REQUEST_ADDRESSES_MAX: usize = 25;
 
 /// The maximum number of requests that wait for a version ID; further ones are dropped. This equals
 /// the length of the registration queue on Windows (Q154410).
-pub(super) const POSTPONED_MAX: usize = 25_000;
+pub(crate) const POSTPONED_MAX: usize = 25_000;
 
 /// A parsed registration, refresh or release request.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct NameRequest {
-    pub(super) from: SocketAddrV4,
-    pub(super) id: u16,
-    pub(super) flags: Flags,
-    pub(super) request_kind: RequestKind,
-    pub(super) name: NetbiosName,
-    pub(super) scope: ScopeId,
-    pub(super) nb_flags: NbFlags,
-    pub(super) address: Ipv4Addr,
+pub(crate) struct NameRequest {
+    pub(crate) from: SocketAddrV4,
+    pub(crate) id: u16,
+    pub(crate) flags: Flags,
+    pub(crate) request_kind: RequestKind,
+    pub(crate) name: NetbiosName,
+    pub(crate) scope: ScopeId,
+    pub(crate) nb_flags: NbFlags,
+    pub(crate) address: Ipv4Addr,
     /// The requested lifetime, in seconds.
-    pub(super) ttl: u32,
+    pub(crate) ttl: u32,
     /// Whether a challenge for this request has already ended.
-    pub(super) was_challenged: bool,
+    pub(crate) was_challenged: bool,
 }
 
 /// Returns `true` if a registration carries more addresses than a name can hold.
-pub(super) fn too_many_addresses(packet: &NamePacket<'_>) -> bool {
+pub(crate) fn too_many_addresses(packet: &NamePacket<'_>) -> bool {
     packet.additional.as_ref().is_some_and(|record| record.entries().len() > REQUEST_ADDRESSES_MAX)
 }
 
 impl NameRequest {
     /// Extracts the request from `packet`. Returns `None` if parts required by RFC 1002 section
     /// 4.2.2 are missing. Addresses after the first are ignored.
-    pub(super) fn from_packet(packet: &NamePacket<'_>, from: SocketAddrV4) -> Option<NameRequest> {
+    pub(crate) fn from_packet(packet: &NamePacket<'_>, from: SocketAddrV4) -> Option<NameRequest> {
         let request_kind = match packet.flags.opcode() {
             Opcode::Registration | Opcode::MultihomedRegistration => RequestKind::Registration,
             Opcode::Refresh | Opcode::RefreshAlternate => RequestKind::Refresh,
@@ -78,7 +78,7 @@ impl NameRequest {
     }
 
     /// Returns the record type that the request asks for.
-    pub(super) fn kind(&self, profile: &WinsProfile) -> NameKind {
+    pub(crate) fn kind(&self, profile: &WinsProfile) -> NameKind {
         let masked = || {
             let name = self.name.as_bytes();
             profile.special_group_masks.iter().any(|mask| mask.matches(name))
@@ -103,7 +103,7 @@ impl NameRequest {
 impl Ctx<'_> {
     /// Responds to a registration, refresh or release. The TTL of a positive response is the
     /// lifetime of the registration, which on Windows is the renewal interval (Q154409).
-    pub(super) fn answer(&mut self, request: &NameRequest, code: Rcode) {
+    pub(crate) fn answer(&mut self, request: &NameRequest, code: Rcode) {
         let profile = &self.core.profile;
         let ttl = match code {
             Rcode::Ok if profile.echoes_ttl => request.ttl,
@@ -114,7 +114,7 @@ impl Ctx<'_> {
     }
 
     /// Responds to a registration, refresh or release with the given TTL, in seconds.
-    pub(super) fn answer_with_ttl(&mut self, request: &NameRequest, code: Rcode, ttl: u32) {
+    pub(crate) fn answer_with_ttl(&mut self, request: &NameRequest, code: Rcode, ttl: u32) {
         let NameRequest { id, name, scope, .. } = request;
         let bytes = self.out.write(|buf| match request.request_kind {
             RequestKind::Release => {
@@ -137,7 +137,7 @@ impl Ctx<'_> {
     /// Sends a WACK, which asks the client to wait while the server challenges the name's current
     /// holder (RFC 1002 4.2.16). `addresses` is the number of addresses to challenge, which
     /// determines the waiting time.
-    pub(super) fn answer_wack(&mut self, request: &NameRequest, addresses: usize) {
+    pub(crate) fn answer_wack(&mut self, request: &NameRequest, addresses: usize) {
         let profile = &self.core.profile;
         let per_address = profile.wack_ttl_per_address.saturating_mul(addresses as u32);
         let seconds = profile.wack_ttl.saturating_add(per_address);
@@ -147,7 +147,7 @@ impl Ctx<'_> {
     }
 
     /// Queues a request until version IDs are available, or drops it if the queue is full.
-    pub(super) fn postpone_request(&mut self, request: &NameRequest) {
+    pub(crate) fn postpone_request(&mut self, request: &NameRequest) {
         match self.core.postponed.len() < POSTPONED_MAX {
             true => self.core.postponed.push_back(request.clone()),
             false => self.drop_request(request),
@@ -155,7 +155,7 @@ impl Ctx<'_> {
     }
 
     /// Drops a request without responding. The client will retransmit it.
-    pub(super) fn drop_request(&mut self, request: &NameRequest) {
+    pub(crate) fn drop_request(&mut self, request: &NameRequest) {
         self.core.counters.dropped += 1;
         let (request, name) = (request.request_kind, request.name);
         self.observe(Observation::Dropped { request, name });

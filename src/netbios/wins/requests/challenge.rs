@@ -9,13 +9,13 @@
 //! At most `challenges_max` challenges run at a time, and a request that is already waiting is not
 //! accepted twice. A challenge for a replica waits until there is room.
 
-use super::core::{ChallengeOutcome, Ctx, ReplicaChallenge};
 use super::exchanges::{Cause, Exchange};
-use super::io::{EventSubject, Observation, WinsEvent, WinsOutput};
-use super::policy::ChangeSource;
-use super::record::is_host_address;
 use super::reply::NameRequest;
-use super::server::WinsServer;
+use crate::wins::core::{ChallengeOutcome, Ctx, ReplicaChallenge};
+use crate::wins::io::{EventSubject, Observation, WinsEvent, WinsOutput};
+use crate::wins::record::is_host_address;
+use crate::wins::security::policy::ChangeSource;
+use crate::wins::server::WinsServer;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Now, Outbox, SimDuration};
 use winstorm_wire::name_service::{
@@ -39,7 +39,7 @@ impl WinsServer {
     /// Starts asking the current holder of the requested name whether it still uses the name, and
     /// tells the requesting client to wait (WACK). Drops the request if too many challenges are in
     /// progress.
-    pub(super) fn challenge_for(
+    pub(crate) fn challenge_for(
         &mut self,
         request: NameRequest,
         now: Now,
@@ -63,7 +63,7 @@ impl WinsServer {
     ///
     /// The number of each that can be in progress is limited. Excess challenges stay queued,
     /// whereas excess release demands are discarded.
-    pub(super) fn begin_wanted(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
+    pub(crate) fn begin_wanted(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
         if self.core.challenges_wanted.is_empty() && self.core.demands_wanted.is_empty() {
             return;
         }
@@ -145,7 +145,7 @@ impl WinsServer {
 
     /// Handles expired deadlines by retrying, moving to the next address or concluding the
     /// challenge.
-    pub(super) fn challenge_deadlines(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
+    pub(crate) fn challenge_deadlines(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
         while let Some(&(at, id)) = self.challenges.by_deadline.first()
             && at <= now.time
         {
@@ -167,7 +167,7 @@ impl WinsServer {
 
     /// Handles a response, which may belong to a challenge or a release demand. A response that
     /// matches no transaction is logged and discarded.
-    pub(super) fn response(
+    pub(crate) fn response(
         &mut self,
         packet: &NamePacket<'_>,
         from: SocketAddrV4,

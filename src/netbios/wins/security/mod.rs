@@ -1,0 +1,5 @@
+//! The defenses of a server on a real network.
+
+pub(crate) mod guard;
+pub(crate) mod hardening;
+pub(crate) mod policy;
