@@ -7,73 +7,53 @@
 //!
 //! This crate is internal to winstorm and promises no stability.
 
-mod canvas;
-mod causes;
-mod certainty;
-mod chart;
+mod charts;
 mod command;
-mod coverage;
-mod diagnosis;
 mod document;
-mod draw;
-mod focus;
-mod folder;
+pub mod files;
 mod format;
-mod headline;
-mod impact;
-mod json;
 mod limits;
 mod map;
-mod output;
-mod overview;
 mod page;
-mod panels;
-mod parquet;
-pub mod pcapng;
-mod perfetto;
-mod rows;
 mod search;
+mod sections;
 mod share;
 mod shell;
-mod state;
-mod strips;
 mod style;
-mod suite;
-mod summary;
 mod sweep;
-mod ticks;
-mod timeline;
 
-pub use chart::Chart;
+pub use charts::chart::Chart;
+pub use charts::overview::charts;
 pub use command::{
     command_line, failure_command, path_argument, search_command, seed_sweep_command,
     set_program_name, set_repeated_option, share_command, shell_line, sweep_command,
 };
-pub use coverage::{coverage_files, coverage_json, coverage_summary, coverage_violations};
-pub use diagnosis::{
-    diff_json, diff_text, when_files, when_json, when_text, why_json, why_metric_text, why_text,
-};
-pub use folder::{Folder, is_desktop_file, is_results_folder};
-pub use headline::STORM_TITLE;
-pub use json::json;
-pub use output::{FileSet, OutputError, PendingFile, remove, render_all, write_all};
-pub use overview::charts;
+pub use files::folder::{Folder, is_desktop_file, is_results_folder};
+pub use files::json::json;
+pub use files::output::{FileSet, OutputError, PendingFile, remove, render_all, write_all};
+pub use files::perfetto::PerfettoWriter;
 pub use page::{data, page};
-pub use perfetto::PerfettoWriter;
 pub use search::{
     EarlyFailure, OutcomeKind, ReproductionFile, SearchExtras, SearchReport, search_files,
     search_json, search_text,
 };
+pub use sections::coverage::{
+    coverage_files, coverage_json, coverage_summary, coverage_violations,
+};
+pub use sections::diagnosis::{
+    diff_json, diff_text, when_files, when_json, when_text, why_json, why_metric_text, why_text,
+};
+pub use sections::headline::STORM_TITLE;
+pub use sections::state::{history_json, history_text, state_json, state_text};
+pub use sections::suite::{SuiteCase, suite_text};
+pub use sections::summary::{SummaryExtras, impact_text, text};
+pub use sections::timeline::timeline;
 pub use share::{
     Block, BlockClaim, BlockList, BlockStore, MergeGuard, SavedSearch, ShareError, SharedSweep,
 };
 pub use shell::unescape_arguments;
-pub use state::{history_json, history_text, state_json, state_text};
 pub use style::Style;
-pub use suite::{SuiteCase, suite_text};
-pub use summary::{SummaryExtras, impact_text, text};
 pub use sweep::{
     Comparison, ReadError, RowWriter, Threshold, are_parts, compare_sweeps, is_measured,
     printed_name, read_sweep, resume_rows, sweep_files, sweep_json, sweep_text, without_occurrence,
 };
-pub use timeline::timeline;

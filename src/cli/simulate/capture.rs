@@ -4,7 +4,9 @@
 use std::cell::RefCell;
 use std::path::Path;
 use std::rc::Rc;
-use winstorm_report::pcapng::{CaptureError, CaptureInterface, CaptureWriter, CapturedPacket};
+use winstorm_report::files::pcapng::{
+    CaptureError, CaptureInterface, CaptureWriter, CapturedPacket,
+};
 use winstorm_report::{Folder, OutputError, PendingFile};
 use winstorm_scenario::Plan;
 use winstorm_sim::net::{Capture, Frame, FrameLocation, Station};

@@ -1,7 +1,7 @@
 //! Renders a document as a page that works offline and follows the system's light or dark theme.
 
 use super::model::{Block, Column, Document, Row, Text, TextKind};
-use crate::chart::RenderedChart;
+use crate::charts::chart::RenderedChart;
 use crate::format::{capitalize, escape};
 use crate::style::Paint;
 use winstorm_scenario::metrics::definition::slug;

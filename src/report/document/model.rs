@@ -1,6 +1,6 @@
 //! The parts of a document, and the methods that append them.
 
-use crate::chart::{Placement, RenderedChart};
+use crate::charts::chart::{Placement, RenderedChart};
 use crate::format::grouped;
 use crate::style::{Paint, verdict_paint, verdict_word};
 use winstorm_scenario::metrics::Verdict;

@@ -3,9 +3,9 @@
 use super::Map;
 use super::nodes::{Node, SUBNETS_MAX};
 use super::places::{Form, MapLayout, Place};
-use crate::canvas::{Anchor, Colour, Point, Shape, along, segment, text_width};
-use crate::chart::{Chart, Placement, SIZE};
-use crate::draw::{AXIS, INK, MARGIN, PALETTE, SOFT, TEXT, shorten, text};
+use crate::charts::canvas::{Anchor, Colour, Point, Shape, along, segment, text_width};
+use crate::charts::chart::{Chart, Placement, SIZE};
+use crate::charts::draw::{AXIS, INK, MARGIN, PALETTE, SOFT, TEXT, shorten, text};
 use crate::format::pluralize;
 use plotters::style::RGBColor;
 use winstorm_scenario::Plan;

@@ -7,7 +7,7 @@
 //! The code uses only `+ - * /` and square roots, which IEEE 754 defines exactly, so
 //! a graph has the same layout on every platform.
 
-use crate::canvas::Point;
+use crate::charts::canvas::Point;
 use petgraph::graph::UnGraph;
 use petgraph::visit::Dfs;
 use std::ops::RangeInclusive;

@@ -5,7 +5,7 @@
 
 use super::layout::layout;
 use super::nodes::Node;
-use crate::canvas::Point;
+use crate::charts::canvas::Point;
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_base::{SortedSet, unique_in_order};

@@ -11,10 +11,10 @@ pub use crate::sweep::{SweepChart, sweep_charts};
 use super::lanes::{self, Lane, Lanes, LeadChart, MARKS_MAX, Mark, State, micros_of};
 use super::opening::opening;
 use crate::format::{grouped, metric_label_in, title_of, value};
-use crate::headline::{self, Figure};
 use crate::map::{Map, MapLayout, Node, SUBNETS_MAX};
-use crate::summary::{is_key_metric, is_single, maximum};
-use crate::{causes, state};
+use crate::sections::headline::{self, Figure};
+use crate::sections::summary::{is_key_metric, is_single, maximum};
+use crate::sections::{causes, state};
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_base::SimTime;
@@ -164,7 +164,7 @@ pub fn outcome(result: &RunResult) -> Outcome {
         });
     }
     let mut events = Vec::new();
-    for entry in crate::timeline::entries(result) {
+    for entry in crate::sections::timeline::entries(result) {
         events.push(TimedEvent { at: micros_of(entry.at), who: entry.who, what: entry.what });
     }
     let warnings = result.swarm.iter().map(|swarm| swarm.describe()).chain(result.warnings.clone());

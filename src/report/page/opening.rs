@@ -2,9 +2,9 @@
 
 use super::lanes::{Mark, MarkKind, fault_mark, micros_of};
 use super::messages::micros;
-use crate::focus::{Focus, longest_wait};
+use crate::charts::focus::{Focus, longest_wait};
 use crate::format::{clock, duration, pluralize};
-use crate::timeline::{describe_interruptions, entries};
+use crate::sections::timeline::{describe_interruptions, entries};
 use serde::Serialize;
 use std::cmp::Reverse;
 use ts_rs::TS;

@@ -3,10 +3,10 @@
 use super::result::{OutcomeKind, PointCounts, ReproductionFile, SearchReport};
 use super::single_points;
 use super::text::page;
-use crate::chart::{Chart, chart_files};
-use crate::coverage::{coverage_files, coverage_json};
-use crate::json::{OrderedObject, compact, indented};
-use crate::output::FileSet;
+use crate::charts::chart::{Chart, chart_files};
+use crate::files::json::{OrderedObject, compact, indented};
+use crate::files::output::FileSet;
+use crate::sections::coverage::{coverage_files, coverage_json};
 use serde::Serialize;
 use std::path::Path;
 use winstorm_base::csv_row;

@@ -2,8 +2,8 @@
 
 use super::single_points::{caveats, conditions, effects, part};
 use crate::command::{command_line, path_argument};
-use crate::coverage::coverage_violations;
 use crate::format::{grouped, pluralize, sorted_by_key};
+use crate::sections::coverage::coverage_violations;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,12 +1,14 @@
 //! Describes the single points of failure as sentences, as table cells and as a chart.
 
 use super::result::SearchReport;
-use crate::canvas::{Anchor, Shape, text_width};
-use crate::chart::{Chart, Placement, SIZE};
-use crate::draw::{AXIS, FAULT, GRID, INK, MARGIN, PALETTE, SOFT, TEXT, shorten, stroke, text};
+use crate::charts::canvas::{Anchor, Shape, text_width};
+use crate::charts::chart::{Chart, Placement, SIZE};
+use crate::charts::draw::{
+    AXIS, FAULT, GRID, INK, MARGIN, PALETTE, SOFT, TEXT, shorten, stroke, text,
+};
+use crate::charts::ticks;
 use crate::format::{clock, duration, grouped, pluralize, unique_in_order};
-use crate::rows::seconds;
-use crate::ticks;
+use crate::sections::rows::seconds;
 use winstorm_scenario::metrics::single_points::{
     Listed, NameEffect, NameLoss, ServiceLoss, SinglePoint,
 };

@@ -3,13 +3,13 @@
 
 use super::result::{OutcomeKind, ReproductionFile, SearchReport};
 use super::single_points::{self, COLUMNS, NOT_MEASURED, part};
-use crate::chart::{Placement, RenderedChart};
+use crate::charts::chart::{Placement, RenderedChart};
 use crate::command::{command_line, path_argument};
 use crate::document::{Column, Document, Row, Text, TextKind, row};
 use crate::format::grouped;
 use crate::limits::{self, Limits};
+use crate::sections::summary::{SummaryExtras, files};
 use crate::style::{Paint, Style};
-use crate::summary::{SummaryExtras, files};
 use serde::Serialize;
 use std::path::Path;
 
@@ -133,7 +133,12 @@ fn document(
     tried(&mut out, report, limits);
     if limits.verbose || !report.has_only_single_points() {
         out.section("state coverage");
-        crate::coverage::append(&mut out, &report.results.coverage, &report.catalogue, limits);
+        crate::sections::coverage::append(
+            &mut out,
+            &report.results.coverage,
+            &report.catalogue,
+            limits,
+        );
     }
     out.gap();
     out.labelled("runs", report.facts() + &extras.summary.in_wall_time());

@@ -5,9 +5,9 @@
 
 use super::blocks::{Block, BlockList};
 use super::store::{BlockStore, ShareError};
-use crate::folder::{SEARCH_HEAD, blocks_head};
-use crate::json::compact;
-use crate::output::failed;
+use crate::files::folder::{SEARCH_HEAD, blocks_head};
+use crate::files::json::compact;
+use crate::files::output::failed;
 use crate::search::{SAVED_REPORT, SearchReport};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};

@@ -11,11 +11,11 @@
 //! lock serializes the writing of the results.
 
 use super::blocks::{Block, BlockList, wanted_name};
-use crate::folder::{
+use crate::files::folder::{
     BLOCKS, BLOCKS_TEMP_PREFIX, Folder, blocks_head, ensure_no_links, foreign_blocks, is_complete,
     is_replaceable, open_lock,
 };
-use crate::output::{OutputDisk, OutputError, RealDisk, failed, remove};
+use crate::files::output::{OutputDisk, OutputError, RealDisk, failed, remove};
 use std::fs::{File, TryLockError};
 use std::hash::{BuildHasher, RandomState};
 use std::ops::RangeInclusive;

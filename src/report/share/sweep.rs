@@ -2,7 +2,7 @@
 
 use super::blocks::BlockList;
 use super::store::{BlockStore, ShareError};
-use crate::folder::{SWEEP_HEAD, blocks_head};
+use crate::files::folder::{SWEEP_HEAD, blocks_head};
 use crate::sweep::{RowWriter, SweepHeader, resume_rows};
 use std::path::{Path, PathBuf};
 use winstorm_base::hash_bytes;

@@ -3,18 +3,17 @@
 
 use super::contrasts::difference_charts;
 use super::curve::curve;
-use super::losses;
-use super::marks;
 use super::notes::differs_visibly;
 use super::stats::{ComparedMetric, EVERY_SETTING, compared_metrics, is_detail};
 use super::text::SweepReport;
+use super::{losses, marks};
 use crate::Chart;
-use crate::chart::{ChartLine, Placement, finish, with_unique_names};
+use crate::charts::chart::{ChartLine, Placement, finish, with_unique_names};
+use crate::files::output::FileSet;
 use crate::format::{
     ascending, capitalize, duration, metric_label, pluralize, quantile, sorted_by_key,
     unique_in_order,
 };
-use crate::output::FileSet;
 use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
 use winstorm_scenario::metrics::definition::{Better, slug};
 use winstorm_scenario::metrics::sampled::{CELLS, SampledSeries, close_up};

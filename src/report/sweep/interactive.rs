@@ -3,8 +3,8 @@
 use super::curve::{Curves, is_logarithmic};
 use super::key_metrics::key_metrics;
 use super::stats::{ComparedMetric, compared_metrics, informative_metrics, label};
+use crate::charts::ticks::{self, Tick};
 use crate::format::capitalize;
-use crate::ticks::{self, Tick};
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_scenario::metrics::Verdict;

@@ -13,9 +13,9 @@ use super::stats::{
     ComparedMetric, Difference, Spread, Statistic, compared_metrics, failure_rate,
     failure_rate_difference, has_identical_runs, rate, tally,
 };
-use crate::coverage::coverage_json;
-use crate::impact::{self, ImpactLine, ImpactSummary};
-use crate::json::{OrderedObject, compact, indented};
+use crate::files::json::{OrderedObject, compact, indented};
+use crate::sections::coverage::coverage_json;
+use crate::sections::impact::{self, ImpactLine, ImpactSummary};
 use serde::{Deserialize, Serialize};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::Better;

@@ -5,7 +5,7 @@
 //! common. Counts are signed, because users subtract them; only a seed needs all 64 bits.
 
 use super::tables::{describe_failures, verdict_of};
-use crate::parquet::ParquetTable;
+use crate::files::parquet::ParquetTable;
 use crate::style::verdict_name;
 use winstorm_base::SortedMap;
 use winstorm_base::columnar::Cell::{

@@ -5,9 +5,9 @@
 use super::marks;
 use super::stats::{ComparedMetric, EVERY_SETTING, label};
 use crate::Chart;
-use crate::chart::Panel;
+use crate::charts::chart::Panel;
+use crate::charts::panels::BARS_MAX;
 use crate::document::{Column, Document, row};
-use crate::panels::BARS_MAX;
 use winstorm_scenario::metrics::axis_label;
 use winstorm_scenario::metrics::sweep::Sweep;
 

@@ -40,9 +40,9 @@ pub use stats::without_occurrence;
 pub use text::sweep_text;
 pub use threshold::Threshold;
 
-use super::chart::{Chart, RenderedChart, chart_files};
-use super::coverage::coverage_files;
 use super::{FileSet, SummaryExtras};
+use crate::charts::chart::{Chart, RenderedChart, chart_files};
+use crate::sections::coverage::coverage_files;
 use winstorm_base::SimDuration;
 use winstorm_scenario::metrics::sweep::{Combination, CommonFaults, Sweep, VERSION, distinct};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};

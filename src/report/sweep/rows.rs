@@ -8,7 +8,7 @@
 
 use super::json::{StoredFault, SweepHeader};
 use crate::command::sweep_command;
-use crate::json::compact;
+use crate::files::json::compact;
 use serde::{Deserialize, Serialize};
 use std::fmt::{Display, Write};
 use std::path::Path;

@@ -1,10 +1,10 @@
 //! The state coverage of a sweep, in its terminal summary and on its page.
 
 use super::advice::replay_command;
-use crate::coverage::{self, describe_violation};
 use crate::document::{Document, Text, row};
 use crate::format::{grouped, pluralize};
 use crate::limits::Limits;
+use crate::sections::coverage::{self, describe_violation};
 use crate::style::Paint;
 use winstorm_scenario::metrics::sweep::{Row, Sweep};
 use winstorm_scenario::metrics::{Coverage, CoverageCell};

@@ -172,6 +172,6 @@ pub(crate) fn failures_csv(sweep: &Sweep) -> String {
 pub(crate) fn impact_csv(sweep: &Sweep) -> Option<String> {
     let all = Some(sweep.impacts()).filter(|all| !all.is_empty())?;
     let mut out = String::new();
-    crate::impact::cells(&all).into_iter().for_each(|cells| csv_row(&mut out, cells));
+    crate::sections::impact::cells(&all).into_iter().for_each(|cells| csv_row(&mut out, cells));
     Some(out)
 }

@@ -13,13 +13,13 @@ use super::stats::{
     ComparedMetric, compared_metrics, failure_rate, failure_rate_difference, label, tally,
 };
 use super::{contrasts, details, losses, reach, state_coverage};
-use crate::chart::{Placement, RenderedChart};
+use crate::charts::chart::{Placement, RenderedChart};
 use crate::document::{Column, Document, Text, row};
 use crate::format::{grouped, pluralize, sorted_by_key, unique_in_order, value};
-use crate::impact;
 use crate::limits::{Limits, PAGE, fit, select};
+use crate::sections::impact;
+use crate::sections::summary::{SummaryExtras, files, mark};
 use crate::style::{Paint, Style};
-use crate::summary::{SummaryExtras, files, mark};
 use winstorm_base::SortedMap;
 use winstorm_base::text::one_line;
 use winstorm_scenario::metrics::Verdict;

@@ -11,7 +11,9 @@ use winstorm_netbios::wire::replication;
 use winstorm_netbios::wire::replication::{
     Message, ReplicaAddresses, ReplicaRecord, ReplicationBody,
 };
-use winstorm_report::pcapng::{CaptureInterface, CaptureWriter, CapturedPacket, SEGMENT_LEN_MAX};
+use winstorm_report::files::pcapng::{
+    CaptureInterface, CaptureWriter, CapturedPacket, SEGMENT_LEN_MAX,
+};
 use winstorm_scenario::EPOCH_UNIX_S;
 use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
 use winstorm_test_support::golden;

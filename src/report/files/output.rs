@@ -10,12 +10,13 @@
 
 #![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "writes output files")]
 
-use super::chart::chart_files;
 use super::folder::{Folder, MANIFEST, list, part_name};
 use super::json::json_pretty;
-use super::page::page_with;
-use super::sweep::run_files;
-use super::{Chart, timeline};
+use crate::Chart;
+use crate::charts::chart::chart_files;
+use crate::page::page_with;
+use crate::sweep::run_files;
+use crate::timeline;
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -93,7 +94,7 @@ pub fn render_all(
     wall_s: Option<f64>,
     set: FileSet,
 ) -> Vec<(String, Vec<u8>)> {
-    let charts = super::overview::charts_and_diagrams(result, plan, set);
+    let charts = crate::charts::overview::charts_and_diagrams(result, plan, set);
     let charts = Vec::from_iter(charts.iter().map(Chart::render));
     let mut files = vec![
         ("report.html".to_string(), page_with(result, plan, &charts).into_bytes()),
@@ -107,7 +108,7 @@ pub fn render_all(
 
 /// The file system operations needed to write a set of output files. Tests substitute an
 /// implementation that fails.
-pub(super) trait OutputDisk {
+pub(crate) trait OutputDisk {
     fn create_dir(&mut self, path: &Path) -> io::Result<()>;
     fn is_dir(&self, path: &Path) -> bool;
     /// Returns whether another program has the file open in a way that prevents replacing it.
@@ -120,7 +121,7 @@ pub(super) trait OutputDisk {
     fn remove_empty_dir(&mut self, path: &Path);
 }
 
-pub(super) struct RealDisk;
+pub(crate) struct RealDisk;
 
 impl OutputDisk for RealDisk {
     fn create_dir(&mut self, path: &Path) -> io::Result<()> {
@@ -158,7 +159,7 @@ impl OutputDisk for RealDisk {
     }
 }
 
-pub(super) fn failed<'a>(
+pub(crate) fn failed<'a>(
     action: &'static str,
     path: &'a Path,
 ) -> impl Fn(io::Error) -> OutputError + 'a {
@@ -178,7 +179,7 @@ pub fn remove(path: &Path) -> Result<(), OutputError> {
 }
 
 /// Creates a folder and its parents.
-pub(super) fn create_dir(disk: &mut impl OutputDisk, dir: &Path) -> Result<(), OutputError> {
+pub(crate) fn create_dir(disk: &mut impl OutputDisk, dir: &Path) -> Result<(), OutputError> {
     disk.create_dir(dir).map_err(|e| {
         let reason = match e.kind() {
             io::ErrorKind::AlreadyExists | io::ErrorKind::NotADirectory => {
@@ -191,7 +192,7 @@ pub(super) fn create_dir(disk: &mut impl OutputDisk, dir: &Path) -> Result<(), O
 }
 
 /// Fails if another program, typically a spreadsheet, has one of the files `names` in `dir` open.
-pub(super) fn ensure_not_in_use(
+pub(crate) fn ensure_not_in_use(
     disk: &impl OutputDisk,
     dir: &Path,
     names: &[String],
@@ -209,7 +210,7 @@ fn path_in(dir: &Path, name: &str) -> PathBuf {
 }
 
 /// A set of files that are written together.
-pub(super) struct Batch<'a> {
+pub(crate) struct Batch<'a> {
     /// The number that distinguishes this process from other processes writing into the same
     /// folder. Temporary file names include it.
     pub writer: u32,
@@ -226,7 +227,7 @@ pub(super) struct Batch<'a> {
 /// The files are first written under temporary names. Then obsolete files are removed, the manifest
 /// is renamed into place, and the other files follow. This order ensures that the manifest lists
 /// every file in the folder, even if the process is interrupted.
-pub(super) fn write_batch(
+pub(crate) fn write_batch(
     disk: &mut impl OutputDisk,
     dir: &Path,
     mut batch: Batch<'_>,
@@ -304,7 +305,7 @@ pub struct PendingFile {
 }
 
 impl PendingFile {
-    pub(super) fn create(dir: &Path, name: &str, writer: u32) -> Result<PendingFile, OutputError> {
+    pub(crate) fn create(dir: &Path, name: &str, writer: u32) -> Result<PendingFile, OutputError> {
         let path = path_in(dir, name);
         if let Some(folder) = path.parent() {
             create_dir(&mut RealDisk, folder)?;

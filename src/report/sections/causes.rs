@@ -1,9 +1,9 @@
 //! The causes of a failure and its fix, as `why` and `run` print them.
 
-use super::command::shell_line;
-use super::document::{Document, Text, TextKind, row};
-use super::format::{clock, unique_in_order};
-use super::style::Paint;
+use crate::command::shell_line;
+use crate::document::{Document, Text, TextKind, row};
+use crate::format::{clock, unique_in_order};
+use crate::style::Paint;
 use winstorm_scenario::is_replaced;
 use winstorm_scenario::metrics::{Explanation, Hop, Reason, RunResult};
 
@@ -12,7 +12,7 @@ const SHORT_HOPS_MAX: usize = 2;
 
 /// Appends the causes with their settings and paths. Without a cause, appends the most relevant
 /// events and what was ruled out.
-pub(super) fn describe(out: &mut Document, why: &Explanation, is_detailed: bool) {
+pub(crate) fn describe(out: &mut Document, why: &Explanation, is_detailed: bool) {
     let causes = &why.findings.causes;
     // The summary of a run shows events without calling them a cause, so it needs no disclaimer.
     let shows_only_events = !is_detailed && causes.is_empty() && !why.brief.is_empty();
@@ -30,7 +30,7 @@ pub(super) fn describe(out: &mut Document, why: &Explanation, is_detailed: bool)
 }
 
 /// Appends the most relevant events, unless [`describe`] has, and the limits of the analysis.
-pub(super) fn relevant_events(out: &mut Document, why: &Explanation) {
+pub(crate) fn relevant_events(out: &mut Document, why: &Explanation) {
     if !why.findings.causes.is_empty() && !why.brief.is_empty() {
         out.section("most relevant events");
         events(out, &why.brief);
@@ -41,7 +41,7 @@ pub(super) fn relevant_events(out: &mut Document, why: &Explanation) {
 }
 
 /// Appends a list of events, each with its time, its actor and its description.
-pub(super) fn events(out: &mut Document, events: &[Reason]) {
+pub(crate) fn events(out: &mut Document, events: &[Reason]) {
     // Milliseconds are omitted if they are zero in every line.
     let is_whole = events.iter().all(|event| event.at.0 % 1_000_000_000 < 1_000_000);
     let row = |event: &Reason| {
@@ -57,7 +57,7 @@ pub(super) fn events(out: &mut Document, events: &[Reason]) {
 }
 
 /// Returns the statement that no investigator has found the cause, unless one has.
-pub(super) fn missing_mechanism(why: &Explanation) -> Option<&'static str> {
+pub(crate) fn missing_mechanism(why: &Explanation) -> Option<&'static str> {
     let violation = why.failure.violation.as_ref();
     if why.findings.has_mechanism() {
         None
@@ -74,7 +74,7 @@ pub(super) fn missing_mechanism(why: &Explanation) -> Option<&'static str> {
 
 /// Returns the labeled lines that follow the causes: the settings, the loader's warnings, and the
 /// last `hops_max` hops that worked.
-pub(super) fn details(why: &Explanation, hops_max: usize) -> Vec<(&'static str, String)> {
+pub(crate) fn details(why: &Explanation, hops_max: usize) -> Vec<(&'static str, String)> {
     let causes = &why.findings.causes;
     let settings = causes.iter().flat_map(|cause| &cause.settings);
     let mut lines = Vec::from_iter(settings.map(|it| ("setting", it.to_string())));
@@ -90,7 +90,7 @@ pub(super) fn details(why: &Explanation, hops_max: usize) -> Vec<(&'static str, 
 }
 
 /// Appends the confirmed fix, if there is one. The options are the last line.
-pub(super) fn fix(out: &mut Document, result: &RunResult, why: &Explanation) {
+pub(crate) fn fix(out: &mut Document, result: &RunResult, why: &Explanation) {
     if let Some((effect, options)) = fix_lines(result, why) {
         out.paragraph(Paint::Dim.text(effect));
         out.paragraph(Text::code(options));
@@ -98,7 +98,7 @@ pub(super) fn fix(out: &mut Document, result: &RunResult, why: &Explanation) {
 }
 
 /// Returns a sentence that says what the confirmed fix achieves, and the fix as options.
-pub(super) fn fix_lines(result: &RunResult, why: &Explanation) -> Option<(String, String)> {
+pub(crate) fn fix_lines(result: &RunResult, why: &Explanation) -> Option<(String, String)> {
     let options = |overrides: &[String]| {
         shell_line(&Vec::from_iter(overrides.iter().flat_map(|it| ["--set".into(), it.clone()])))
     };

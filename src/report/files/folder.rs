@@ -16,25 +16,25 @@
 use super::output::{
     Batch, OutputError, PendingFile, RealDisk, create_dir, ensure_not_in_use, failed, write_batch,
 };
-use super::sweep::unfinished_sweep_message;
+use crate::sweep::unfinished_sweep_message;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
 /// The name of the manifest, which lists the files that winstorm wrote into a folder.
-pub(super) const MANIFEST: &str = "files.txt";
+pub(crate) const MANIFEST: &str = "files.txt";
 /// The start of the manifest's first line, which is the same in every version.
 const MANIFEST_MARK: &str = "Written by winstorm";
 /// The prefix and suffix of the numbered files that hold the rows of an unfinished sweep.
 const ROWS: (&str, &str) = ("unfinished-", ".jsonl");
 /// The subfolder that holds the rows of a shared sweep or of a search.
-pub(super) const BLOCKS: &str = "blocks";
+pub(crate) const BLOCKS: &str = "blocks";
 /// The prefix of the temporary name that the `blocks` subfolder has while it is being created.
-pub(super) const BLOCKS_TEMP_PREFIX: &str = ".blocks-";
+pub(crate) const BLOCKS_TEMP_PREFIX: &str = ".blocks-";
 /// The name of the file that describes a shared sweep. The file is in the `blocks` subfolder.
-pub(super) const SWEEP_HEAD: &str = "sweep.json";
+pub(crate) const SWEEP_HEAD: &str = "sweep.json";
 /// The name of the file that describes a search. The file is in the `blocks` subfolder.
-pub(super) const SEARCH_HEAD: &str = "search.jsonl";
+pub(crate) const SEARCH_HEAD: &str = "search.jsonl";
 /// The maximum number of processes that can write into one folder.
 const WRITERS_MAX: u32 = 1000;
 
@@ -77,7 +77,7 @@ impl Folder {
 
     /// Opens `dir` for writing the results of its blocks. Unlike [`Folder::open_finished`],
     /// this accepts a folder that already contains blocks.
-    pub(super) fn open_shared(dir: &Path) -> Result<Folder, OutputError> {
+    pub(crate) fn open_shared(dir: &Path) -> Result<Folder, OutputError> {
         Folder::open_beside_blocks(dir)?.without_rows()
     }
 
@@ -132,7 +132,7 @@ impl Folder {
     }
 
     /// Returns whether an earlier command left results in the folder.
-    pub(super) fn has_results(&self) -> bool {
+    pub(crate) fn has_results(&self) -> bool {
         self.found.old.iter().any(|name| name != MANIFEST)
     }
 
@@ -267,23 +267,23 @@ pub fn is_results_folder(dir: &Path) -> bool {
 
 /// Returns whether results can be written into `dir`. May wrongly return `false` while another
 /// process is writing its results there.
-pub(super) fn is_replaceable(dir: &Path) -> bool {
+pub(crate) fn is_replaceable(dir: &Path) -> bool {
     FolderContents::of(dir).is_ok_and(|found| found.unfinished.is_empty())
 }
 
 /// Returns whether `dir` has a manifest and every file that it lists.
-pub(super) fn is_complete(dir: &Path) -> bool {
+pub(crate) fn is_complete(dir: &Path) -> bool {
     let names = listed(dir);
     !names.is_empty() && names.iter().all(|name| dir.join(name).exists())
 }
 
 /// Returns the name of the header of the blocks in `dir`, or `None` if `dir` has no blocks.
-pub(super) fn blocks_head(dir: &Path) -> Option<&'static str> {
+pub(crate) fn blocks_head(dir: &Path) -> Option<&'static str> {
     [SWEEP_HEAD, SEARCH_HEAD].into_iter().find(|head| dir.join(BLOCKS).join(head).exists())
 }
 
 /// Returns the error that refuses `dir` because of its blocks, whose header has the name `head`.
-pub(super) fn foreign_blocks(dir: &Path, head: &str) -> OutputError {
+pub(crate) fn foreign_blocks(dir: &Path, head: &str) -> OutputError {
     let work = match head {
         SWEEP_HEAD => "a sweep that was started with `--share`",
         _ => "the saved progress of a search",
@@ -292,7 +292,7 @@ pub(super) fn foreign_blocks(dir: &Path, head: &str) -> OutputError {
 }
 
 /// Returns the text of a manifest that lists `names`.
-pub(super) fn list(names: &[String]) -> String {
+pub(crate) fn list(names: &[String]) -> String {
     let mut names: Vec<&str> = names.iter().map(String::as_str).collect();
     names.sort_unstable();
     let header =
@@ -310,7 +310,7 @@ fn listed(dir: &Path) -> Vec<String> {
 
 /// Fails if `here`, which is the output folder `dir` or one of its subfolders, contains a symbolic
 /// link, a pipe or a device.
-pub(super) fn ensure_no_links(dir: &Path, here: &Path) -> Result<(), OutputError> {
+pub(crate) fn ensure_no_links(dir: &Path, here: &Path) -> Result<(), OutputError> {
     // The caller reports an unreadable folder when it uses the folder.
     let mut entries = std::fs::read_dir(here).into_iter().flatten().flatten();
     let found = entries.find(|it| it.file_type().is_ok_and(|it| !it.is_file() && !it.is_dir()));
@@ -322,7 +322,7 @@ pub(super) fn ensure_no_links(dir: &Path, here: &Path) -> Result<(), OutputError
 
 /// Opens the lock file at `path`, creating it if necessary. Never creates or changes a file through
 /// a symbolic link, even if the link appears after the folder was checked.
-pub(super) fn open_lock(path: &Path) -> io::Result<File> {
+pub(crate) fn open_lock(path: &Path) -> io::Result<File> {
     loop {
         match File::create_new(path) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
@@ -365,7 +365,7 @@ fn lock_name(writer: u32) -> String {
 }
 
 /// Returns the hidden temporary name for `path`, which includes the writer number.
-pub(super) fn part_name(path: &Path, writer: u32) -> PathBuf {
+pub(crate) fn part_name(path: &Path, writer: u32) -> PathBuf {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     path.with_file_name(format!(".{name}.{writer}.part"))
 }

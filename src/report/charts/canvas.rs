@@ -22,14 +22,14 @@ const LINE_HEIGHT: f64 = 1.24;
 static BLANK: [u8; 4096] = [0xFF; 4096];
 
 /// A position or a size, in pixels.
-pub(super) type Point = (f64, f64);
+pub(crate) type Point = (f64, f64);
 
 /// An RGB colour.
-pub(super) type Colour = RGBColor;
+pub(crate) type Colour = RGBColor;
 
 /// The horizontal alignment of a text relative to its position.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Anchor {
+pub(crate) enum Anchor {
     Start,
     Middle,
     End,
@@ -37,7 +37,7 @@ pub(super) enum Anchor {
 
 /// A drawing primitive. Coordinates are measured from the top left corner.
 #[derive(Clone, Debug)]
-pub(super) enum Shape {
+pub(crate) enum Shape {
     /// A filled rectangle from corner to corner.
     Rect { from: (f64, f64), to: (f64, f64), colour: Colour, alpha: f64 },
     /// A polyline whose segments are horizontal or vertical.
@@ -52,7 +52,7 @@ pub(super) enum Shape {
 
 /// Returns a function that gives the point `back` pixels before `to` and `aside` pixels beside the
 /// line from `from` to `to`.
-pub(super) fn along(from: Point, to: Point) -> impl Fn(f64, f64) -> Point {
+pub(crate) fn along(from: Point, to: Point) -> impl Fn(f64, f64) -> Point {
     let (dx, dy) = (to.0 - from.0, to.1 - from.1);
     let whole = (dx * dx + dy * dy).sqrt().max(1e-9);
     let (x, y) = (dx / whole, dy / whole);
@@ -60,14 +60,14 @@ pub(super) fn along(from: Point, to: Point) -> impl Fn(f64, f64) -> Point {
 }
 
 /// Returns a straight line in any direction.
-pub(super) fn segment(from: Point, to: Point, width: f64, colour: Colour) -> Shape {
+pub(crate) fn segment(from: Point, to: Point, width: f64, colour: Colour) -> Shape {
     let (end, start, half) = (along(from, to), along(to, from), width / 2.0);
     let points = vec![end(0.0, half), end(0.0, -half), start(0.0, half), start(0.0, -half)];
     Shape::Polygon { points, colour, alpha: 1.0 }
 }
 
 /// Returns the width of `text` at the font size `size`, in pixels.
-pub(super) fn text_width(text: &str, size: f64) -> f64 {
+pub(crate) fn text_width(text: &str, size: f64) -> f64 {
     register();
     // Measure at a larger size, because `plotters` rounds to whole units.
     let layout = (FAMILY, size * LINE_HEIGHT * 8.0).into_font().layout_box(text);
@@ -75,13 +75,13 @@ pub(super) fn text_width(text: &str, size: f64) -> f64 {
 }
 
 /// Renders `shapes` as an SVG document, with a title for screen readers.
-pub(super) fn svg(shapes: &[Shape], (width, height): (u32, u32), title: &str) -> String {
+pub(crate) fn svg(shapes: &[Shape], (width, height): (u32, u32), title: &str) -> String {
     let fine = (width * SUPERSAMPLING, height * SUPERSAMPLING);
     let mut body = String::new();
     draw(SVGBackend::with_string(&mut body, fine), shapes, true);
     // The opening tag has the supersampled size. Replace it with one that has the display size.
     let (_, rest) = body.split_once('>').expect("an SVG document opens with a tag");
-    let title = super::format::escape(title);
+    let title = crate::format::escape(title);
     format!(
         "<svg width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {} {}\" role=\"img\" \
          xmlns=\"http://www.w3.org/2000/svg\">\n<title>{title}</title>{rest}",
@@ -91,14 +91,14 @@ pub(super) fn svg(shapes: &[Shape], (width, height): (u32, u32), title: &str) ->
 
 /// Renders PNG files. The buffers, which have several megabytes, are reused.
 #[derive(Default)]
-pub(super) struct PngRenderer {
+pub(crate) struct PngRenderer {
     supersampled: Vec<u8>,
     image: Vec<u8>,
 }
 
 impl PngRenderer {
     /// Renders `shapes` as a PNG file. The first shape must be a white background.
-    pub(super) fn render(&mut self, shapes: &[Shape], (width, height): (u32, u32)) -> Vec<u8> {
+    pub(crate) fn render(&mut self, shapes: &[Shape], (width, height): (u32, u32)) -> Vec<u8> {
         const { assert!(SUPERSAMPLING == 2) };
         let size = (width * SUPERSAMPLING, height * SUPERSAMPLING);
         let is_white = matches!(shapes, [Shape::Rect { colour: WHITE, alpha: 1.0, .. }, ..]);
@@ -135,7 +135,7 @@ fn register() {
 
 #[cfg(not(target_family = "wasm"))]
 fn register() {
-    static FONT: &[u8] = include_bytes!("fonts/DejaVuSans.ttf");
+    static FONT: &[u8] = include_bytes!("../fonts/DejaVuSans.ttf");
     static REGISTER: std::sync::Once = std::sync::Once::new();
     REGISTER.call_once(|| {
         let outcome = plotters::style::register_font(FAMILY, FontStyle::Normal, FONT);

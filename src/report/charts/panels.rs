@@ -14,7 +14,7 @@ use super::strips::{marker, whisker};
 use super::ticks;
 
 /// The maximum number of bars in a panel.
-pub(super) const BARS_MAX: usize = 8;
+pub(crate) const BARS_MAX: usize = 8;
 /// The maximum number of dots per bar. More would merge into a blot.
 const DOTS_MAX: usize = 100;
 const GAP: f64 = 40.0;
@@ -23,7 +23,7 @@ const BOTTOM: f64 = 44.0;
 
 /// Draws the names of the settings, and the panels to their right. The chart must have at least one
 /// panel.
-pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
+pub(crate) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     let lines = chart.panels[0].lines.iter().take(BARS_MAX);
     let names = shorten_all(lines.map(|line| &*line.name), 240.0);
     let slot = (f64::from(SIZE.1) - TOP - BOTTOM) / names.len().max(1) as f64;
@@ -91,7 +91,7 @@ fn one_panel(out: &mut Vec<Shape>, panel: &Panel, (left, right): (f64, f64), slo
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::chart::ChartLine;
+    use crate::charts::chart::ChartLine;
 
     #[test]
     fn every_setting_has_a_bar_of_its_median_and_everything_stays_inside() {

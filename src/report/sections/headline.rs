@@ -1,7 +1,7 @@
 //! States the headline figures of a run.
 
+use super::summary::{brief, maximum};
 use crate::format::{caveat_mark, duration, metric_label_in, pluralize};
-use crate::summary::{brief, maximum};
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_scenario::metrics::{Headline, Metric, RunResult, Subject};
@@ -14,7 +14,7 @@ const SHOWN_MAX: usize = 4;
 
 /// A headline figure, as text.
 #[derive(Serialize, TS)]
-pub(super) struct Figure {
+pub(crate) struct Figure {
     title: String,
     value: String,
     /// Words that follow the value, such as `after the fault ended`.
@@ -22,7 +22,7 @@ pub(super) struct Figure {
 }
 
 /// Returns the headlines with which the report on a run opens: those of its main subject.
-pub(super) fn shown(result: &RunResult) -> Vec<&Headline> {
+pub(crate) fn shown(result: &RunResult) -> Vec<&Headline> {
     let is_shown = |headline: &&Headline| match (result.subject(), headline.subject) {
         // A partition or a storm can also make clients fail over.
         (Some(Subject::Convergence | Subject::Storm), Subject::Failover) => {
@@ -34,12 +34,12 @@ pub(super) fn shown(result: &RunResult) -> Vec<&Headline> {
 }
 
 /// Returns the figures of the [`shown`] headlines.
-pub(super) fn figures(result: &RunResult) -> Vec<Figure> {
+pub(crate) fn figures(result: &RunResult) -> Vec<Figure> {
     shown(result).into_iter().map(|headline| figure(result, headline)).collect()
 }
 
 /// Returns a line such as `Failover time: 4.5 s` for each of the [`figures`].
-pub(super) fn lines(result: &RunResult) -> Vec<String> {
+pub(crate) fn lines(result: &RunResult) -> Vec<String> {
     let line = |Figure { title, value, remark }| match remark {
         Some(remark) => format!("{title}: {value} {remark}"),
         None => format!("{title}: {value}"),
@@ -48,7 +48,7 @@ pub(super) fn lines(result: &RunResult) -> Vec<String> {
 }
 
 /// Returns what the figure of a storm counts, which its title leaves open.
-pub(super) fn explanation(result: &RunResult) -> Option<String> {
+pub(crate) fn explanation(result: &RunResult) -> Option<String> {
     let storm = result.headlines.first().filter(|first| first.subject == Subject::Storm)?;
     Some(format!(
         "Counted for each host from the end of its boot until its own server has stored its computer \

@@ -5,16 +5,16 @@
 //! appearance of a chart is defined in `draw`.
 
 use super::canvas::{PngRenderer, Shape, svg};
-use super::format::{ascending, capitalize, humanize, sorted_by_key, title_of};
-use super::output::FileSet;
 use super::{draw, strips};
+use crate::files::output::FileSet;
+use crate::format::{ascending, capitalize, humanize, sorted_by_key, title_of};
 use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
 use winstorm_scenario::metrics::sampled::close_up;
 use winstorm_scenario::metrics::{Caption, Catalogue, EventOrigin, FaultSpan, RunResult};
 
 /// The width and height of a chart, in pixels. A chart with few strips is shorter.
-pub(super) const SIZE: (u32, u32) = (1200, 600);
+pub(crate) const SIZE: (u32, u32) = (1200, 600);
 /// The maximum number of charts drawn, so that a scenario with a series per host cannot fill the
 /// disk.
 const CHARTS_MAX: usize = 24;
@@ -26,39 +26,39 @@ const NAME_MAX: usize = 80;
 #[derive(Clone, Debug, Default)]
 pub struct Chart {
     /// The name by which a run's series and distributions refer to this chart.
-    pub(super) key: String,
+    pub(crate) key: String,
     name: String,
-    pub(super) title: String,
-    pub(super) subtitle: String,
-    pub(super) kind: ChartKind,
-    pub(super) lines: Vec<ChartLine>,
+    pub(crate) title: String,
+    pub(crate) subtitle: String,
+    pub(crate) kind: ChartKind,
+    pub(crate) lines: Vec<ChartLine>,
     /// Higher-resolution versions of the lines around a fault, or empty if there are none.
-    pub(super) close_up_lines: Vec<ChartLine>,
+    pub(crate) close_up_lines: Vec<ChartLine>,
     /// The index of the fault to show in the close-up.
-    pub(super) close_up_fault: usize,
+    pub(crate) close_up_fault: usize,
     /// The unit of the values: on the vertical axis of a time chart, or the horizontal axis of a
     /// distribution.
-    pub(super) unit: String,
+    pub(crate) unit: String,
     /// The label of the value axis.
-    pub(super) axis_label: String,
-    pub(super) faults: Vec<FaultSpan>,
+    pub(crate) axis_label: String,
+    pub(crate) faults: Vec<FaultSpan>,
     /// The time in seconds and the description of each step.
-    pub(super) steps: Vec<(f64, String)>,
+    pub(crate) steps: Vec<(f64, String)>,
     /// The panels of a panel chart, which has no lines of its own.
-    pub(super) panels: Vec<Panel>,
+    pub(crate) panels: Vec<Panel>,
     /// The palette index of the first strip. A chart that omits the first setting of a sweep starts
     /// at 1, so that each setting has the same color in all charts.
-    pub(super) first_colour: usize,
+    pub(crate) first_colour: usize,
     /// Whether each line of a time chart has its own row, instead of being overlaid on the others.
-    pub(super) has_rows: bool,
+    pub(crate) has_rows: bool,
     /// The shapes of a drawing, without its title.
-    pub(super) shapes: Vec<Shape>,
-    pub(super) placement: Placement,
+    pub(crate) shapes: Vec<Shape>,
+    pub(crate) placement: Placement,
 }
 
 /// The section of a page in which a chart appears.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub(super) enum Placement {
+pub(crate) enum Placement {
     /// At the top of the page.
     Lead,
     Network,
@@ -67,7 +67,7 @@ pub(super) enum Placement {
 }
 
 #[derive(Copy, Clone, PartialEq, Debug, Default)]
-pub(super) enum ChartKind {
+pub(crate) enum ChartKind {
     /// A chart of values over time. The time axis runs from `from` to `until`, both in seconds.
     Time { from: f64, until: f64 },
     /// A cumulative distribution.
@@ -84,42 +84,42 @@ pub(super) enum ChartKind {
 
 /// A single metric in a panel chart.
 #[derive(Clone, Debug)]
-pub(super) struct Panel {
-    pub(super) title: String,
+pub(crate) struct Panel {
+    pub(crate) title: String,
     /// The text under the title.
-    pub(super) subtitle: String,
-    pub(super) unit: String,
+    pub(crate) subtitle: String,
+    pub(crate) unit: String,
     /// The data to plot, with one series for each setting of the sweep. Each point represents one
     /// run: its coordinates are those of a strip, but the points are in seed order.
-    pub(super) lines: Vec<ChartLine>,
+    pub(crate) lines: Vec<ChartLine>,
 }
 
 /// A data series of a chart.
 #[derive(Clone, Debug)]
-pub(super) struct ChartLine {
-    pub(super) name: String,
+pub(crate) struct ChartLine {
+    pub(crate) name: String,
     /// Whether each value holds until the next point. If `false`, each value summarizes the time
     /// window that ends at its point.
-    pub(super) steps: bool,
+    pub(crate) steps: bool,
     /// The data points, whose meaning depends on the kind of chart. A time chart has (time, value)
     /// pairs, and a distribution has (value, cumulative count) pairs. A strip has its values in the
     /// first coordinate, in ascending order. The second is 0 for an exact value, 1 for a lower
     /// bound and -1 for an upper bound.
-    pub(super) points: Vec<(f64, f64)>,
+    pub(crate) points: Vec<(f64, f64)>,
     /// The band in which most values lie, as (start time, low, high).
-    pub(super) band: Vec<(f64, f64, f64)>,
+    pub(crate) band: Vec<(f64, f64, f64)>,
     /// The position of the median of a strip or a bar, if it is known.
-    pub(super) median: Option<f64>,
+    pub(crate) median: Option<f64>,
     /// The ends of the median's confidence interval. Either may be infinite.
-    pub(super) interval: Option<(f64, f64)>,
+    pub(crate) interval: Option<(f64, f64)>,
     /// The lines of text to the right of a strip, most important first, or the label of a bar.
-    pub(super) note: String,
+    pub(crate) note: String,
     /// The number of values measured for a distribution. A point may represent many values.
-    pub(super) count: u64,
+    pub(crate) count: u64,
 }
 
 impl ChartLine {
-    pub(super) fn new(name: String, steps: bool, points: Vec<(f64, f64)>) -> ChartLine {
+    pub(crate) fn new(name: String, steps: bool, points: Vec<(f64, f64)>) -> ChartLine {
         let count = points.len() as u64;
         ChartLine {
             name,
@@ -134,7 +134,7 @@ impl ChartLine {
     }
 
     /// Returns the finite values that a time series has between `from` and `until`.
-    pub(super) fn values_within(&self, from: f64, until: f64) -> impl Iterator<Item = f64> {
+    pub(crate) fn values_within(&self, from: f64, until: f64) -> impl Iterator<Item = f64> {
         // A step extends after its point, and a window before it.
         let [first, last] = [from, until].map(|at| self.points.partition_point(|p| p.0 <= at));
         let (first, last) =
@@ -144,22 +144,22 @@ impl ChartLine {
 
     /// Creates the series of a strip or a bar from exact values.
     #[cfg(test)]
-    pub(super) fn of_values(name: &str, values: &[f64]) -> ChartLine {
-        let median = Some(super::format::quantile(values, 500)).filter(|it| it.is_finite());
+    pub(crate) fn of_values(name: &str, values: &[f64]) -> ChartLine {
+        let median = Some(crate::format::quantile(values, 500)).filter(|it| it.is_finite());
         let points = values.iter().map(|&value| (value, 0.0)).collect();
         ChartLine { median, ..ChartLine::new(name.into(), true, points) }
     }
 }
 
 /// A chart that has been laid out, for use in both a page and the chart's own files.
-pub(super) struct RenderedChart<'a> {
+pub(crate) struct RenderedChart<'a> {
     pub chart: &'a Chart,
     shapes: Vec<Shape>,
     pub svg: String,
 }
 
 /// Returns the files of `charts` for an output folder, as (path, contents).
-pub(super) fn chart_files(charts: Vec<RenderedChart<'_>>, set: FileSet) -> Vec<(String, Vec<u8>)> {
+pub(crate) fn chart_files(charts: Vec<RenderedChart<'_>>, set: FileSet) -> Vec<(String, Vec<u8>)> {
     let (mut renderer, mut files) = (PngRenderer::default(), Vec::new());
     for RenderedChart { chart, shapes, svg } in charts {
         let name = |ending| format!("charts/{}.{ending}", chart.name);
@@ -177,7 +177,7 @@ impl Chart {
     ///
     /// A non-empty `line` names the only data series to show, and is appended to the chart's name
     /// and title.
-    pub(super) fn over_time(
+    pub(crate) fn over_time(
         catalogue: &Catalogue,
         chart: &str,
         line: &str,
@@ -192,18 +192,18 @@ impl Chart {
     }
 
     /// Creates an empty strip chart. `what` is the label of the value axis.
-    pub(super) fn strips(name: &str, title: String, what: String, unit: &str) -> Chart {
+    pub(crate) fn strips(name: &str, title: String, what: String, unit: &str) -> Chart {
         let (key, name, unit) = (name.into(), file_name(name), unit.into());
         Chart { key, name, title, axis_label: what, unit, ..Chart::default() }
     }
 
     /// Creates a panel chart.
-    pub(super) fn panels(name: &str, title: String, panels: Vec<Panel>) -> Chart {
+    pub(crate) fn panels(name: &str, title: String, panels: Vec<Panel>) -> Chart {
         Chart { kind: ChartKind::Panels, panels, ..Chart::strips(name, title, String::new(), "") }
     }
 
     /// Creates a chart from shapes that are already laid out.
-    pub(super) fn drawing(
+    pub(crate) fn drawing(
         name: &str,
         [title, subtitle]: [String; 2],
         placement: Placement,
@@ -215,7 +215,7 @@ impl Chart {
     }
 
     /// Returns whether any line of a time chart, or its band, varies between `from` and `until`.
-    pub(super) fn changes_within(&self, from: f64, until: f64) -> bool {
+    pub(crate) fn changes_within(&self, from: f64, until: f64) -> bool {
         self.lines.iter().any(|line| {
             let band = line.band.iter().filter(|it| (from..=until).contains(&it.0));
             let edges = band.flat_map(|it| [it.1, it.2]).filter(|v| v.is_finite());
@@ -232,12 +232,12 @@ impl Chart {
     }
 
     /// Returns whether each line is drawn in its own lane.
-    pub(super) fn has_lanes(&self) -> bool {
+    pub(crate) fn has_lanes(&self) -> bool {
         self.unit == YES_OR_NO
     }
 
     /// Returns the width and height in pixels.
-    pub(super) fn size(&self) -> (u32, u32) {
+    pub(crate) fn size(&self) -> (u32, u32) {
         match self.kind {
             ChartKind::Drawing(width, height) => (width, height),
             ChartKind::Strips => (SIZE.0, strips::height(self)),
@@ -256,14 +256,14 @@ impl Chart {
     }
 
     /// Lays out the chart and renders its SVG document.
-    pub(super) fn render(&self) -> RenderedChart<'_> {
+    pub(crate) fn render(&self) -> RenderedChart<'_> {
         let shapes = draw::shapes(self);
         let svg = svg(&shapes, self.size(), &format!("{}: {}", self.title, self.subtitle));
         RenderedChart { chart: self, shapes, svg }
     }
 
     /// Adds a strip to a strip chart.
-    pub(super) fn add_strip(&mut self, mut line: ChartLine) {
+    pub(crate) fn add_strip(&mut self, mut line: ChartLine) {
         line.points.sort_by(|a, b| a.0.total_cmp(&b.0));
         self.lines.push(line);
     }
@@ -287,7 +287,7 @@ impl Chart {
 
 /// Returns the charts of a run's series and distributions. The charts that the catalog prioritizes
 /// come first, and the remaining charts follow in the order in which the run recorded them.
-pub(super) fn series_charts(result: &RunResult) -> Vec<Chart> {
+pub(crate) fn series_charts(result: &RunResult) -> Vec<Chart> {
     let mut all = Vec::new();
     let until = result.sim_time.as_secs_f64().max(1e-9);
     for s in result.series.iter().filter(|s| s.points.iter().any(|p| p.1.is_finite())) {
@@ -311,7 +311,7 @@ pub(super) fn series_charts(result: &RunResult) -> Vec<Chart> {
 }
 
 /// Returns the subtitle of a run's charts: the scenario, the seed and the overrides.
-pub(super) fn run_subtitle(result: &RunResult) -> String {
+pub(crate) fn run_subtitle(result: &RunResult) -> String {
     let run = format!("{} · seed {}", title_of(result), result.seed);
     result.overrides.iter().fold(run, |text, set| text + " · " + set)
 }
@@ -358,7 +358,7 @@ fn describe(catalogue: &Catalogue, chart: &str, unit: &str, kind: ChartKind) -> 
 
 /// Puts the charts in display order, and follows each chart with its zoomed-in view of the faults,
 /// if it has one. Returns at most `CHARTS_MAX` charts.
-pub(super) fn finish(all: Vec<Chart>, until: f64) -> Vec<Chart> {
+pub(crate) fn finish(all: Vec<Chart>, until: f64) -> Vec<Chart> {
     let rank = |c: &Chart| FIRST_CHARTS.iter().take_while(|first| first.id != c.key).count();
     let mut out = Vec::new();
     for chart in sorted_by_key(all, rank) {
@@ -372,7 +372,7 @@ pub(super) fn finish(all: Vec<Chart>, until: f64) -> Vec<Chart> {
 
 /// Makes the file names of `charts` unique by numbering duplicates. Names come from the scenario
 /// and are truncated and sanitized, so any two may collide.
-pub(super) fn with_unique_names(mut charts: Vec<Chart>) -> Vec<Chart> {
+pub(crate) fn with_unique_names(mut charts: Vec<Chart>) -> Vec<Chart> {
     let mut taken: SortedSet<String> = charts.iter().map(|chart| chart.name.clone()).collect();
     let mut seen = SortedSet::new();
     for chart in &mut charts {

@@ -6,8 +6,8 @@
 //! that was never measured is `null`. `faults`, `timeline`, `notes`, `warnings`, `why` and `swarm`
 //! are omitted if empty.
 
-use super::impact::{self, ImpactLine, ImpactSummary};
-use super::timeline::{TimelineEntry, entries};
+use crate::sections::impact::{self, ImpactLine, ImpactSummary};
+use crate::sections::timeline::{TimelineEntry, entries};
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 use winstorm_scenario::metrics::{
@@ -82,7 +82,7 @@ struct FaultJson<'a> {
 }
 
 /// A JSON object whose keys keep their order.
-pub(super) struct OrderedObject<T>(pub Vec<(String, T)>);
+pub(crate) struct OrderedObject<T>(pub Vec<(String, T)>);
 
 impl<T: Serialize> Serialize for OrderedObject<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -91,12 +91,12 @@ impl<T: Serialize> Serialize for OrderedObject<T> {
 }
 
 /// Serializes `value` on one line, without a trailing newline.
-pub(super) fn compact(value: &impl Serialize) -> String {
+pub(crate) fn compact(value: &impl Serialize) -> String {
     serde_json::to_string(value).expect("plain data with string keys")
 }
 
 /// Serializes `value` with indentation and a trailing newline.
-pub(super) fn indented(value: &impl Serialize) -> String {
+pub(crate) fn indented(value: &impl Serialize) -> String {
     serde_json::to_string_pretty(value).expect("plain data with string keys") + "\n"
 }
 
@@ -120,7 +120,10 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
     RunSummary {
         version: winstorm_scenario::metrics::sweep::VERSION,
         scenario: &result.scenario,
-        headline: super::headline::shown(result).iter().map(|headline| &*headline.metric).collect(),
+        headline: crate::sections::headline::shown(result)
+            .iter()
+            .map(|headline| &*headline.metric)
+            .collect(),
         seed: result.seed,
         digest: format!("{:016x}", result.digest),
         programs: &result.programs,
@@ -147,6 +150,6 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
     }
 }
 
-pub(super) fn reason_json(reason: &Reason) -> Value {
+pub(crate) fn reason_json(reason: &Reason) -> Value {
     json!({ "time_ns": reason.at.0, "who": reason.who, "says": reason.description })
 }

@@ -24,7 +24,7 @@ const GROUP_ROWS: u32 = 1 << 16;
 const INFALLIBLE: &str = "writing to memory, with cells that match the schema";
 
 /// A Parquet table under construction.
-pub(super) struct ParquetTable {
+pub(crate) struct ParquetTable {
     schema: SchemaDescPtr,
     file: TrackedWrite<Vec<u8>>,
     groups: Vec<RowGroupMetaData>,

@@ -14,9 +14,11 @@ use super::draw::{
     self, AXIS, FAULT, GRID, INK, MARGIN, PALETTE, Plot, SOFT, TEXT, shorten, stroke, text,
 };
 use super::focus::{Focus, longest_wait};
-use super::format::{capitalize, clock, duration, pluralize, title_of};
-use super::timeline::{entries, interruptions, overlapping_faults};
-use super::{FileSet, headline, map, ticks};
+use super::ticks;
+use crate::format::{capitalize, clock, duration, pluralize, title_of};
+use crate::sections::headline;
+use crate::sections::timeline::{entries, interruptions, overlapping_faults};
+use crate::{FileSet, map};
 use plotters::style::RGBColor;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::catalogue::{
@@ -64,7 +66,7 @@ pub fn charts(result: &RunResult) -> Vec<Chart> {
 }
 
 /// Returns the charts of a run and, if `plan` is given, the network diagrams.
-pub(super) fn charts_and_diagrams(
+pub(crate) fn charts_and_diagrams(
     result: &RunResult,
     plan: Option<&Plan>,
     set: FileSet,
@@ -651,7 +653,7 @@ mod tests {
     #[test]
     fn lanes_have_the_colors_of_the_page() {
         use LaneTone::*;
-        let style = include_str!("style.css");
+        let style = include_str!("../style.css");
         for tone in [On, Serving, FailedOver, Diverged, Troubled, Booting, Off] {
             let RGBColor(red, green, blue) = fill(tone);
             assert!(style.contains(&format!("#{red:02x}{green:02x}{blue:02x};")), "{tone:?}");

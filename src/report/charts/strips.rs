@@ -11,13 +11,13 @@ use super::chart::{Chart, ChartLine, SIZE};
 use super::draw::{
     AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, shorten_all, stroke, text,
 };
-use super::format::{pluralize, quantile};
 use super::ticks;
+use crate::format::{pluralize, quantile};
 
 /// The maximum number of dots in a strip, not counting the two extremes.
 const DOTS_MAX: usize = 100;
 /// The maximum number of strips drawn.
-pub(super) const STRIPS_MAX: usize = 14;
+pub(crate) const STRIPS_MAX: usize = 14;
 /// The ratio of the largest to the smallest value at which the axis becomes logarithmic.
 const LOG_FROM: f64 = 100.0;
 const RADIUS: f64 = 5.0;
@@ -36,13 +36,13 @@ fn strip_height(chart: &Chart) -> f64 {
 
 /// Returns the total height of a strip chart, in pixels. A chart with few strips is shorter than
 /// the standard height.
-pub(super) fn height(chart: &Chart) -> u32 {
+pub(crate) fn height(chart: &Chart) -> u32 {
     let strips = chart.lines.len().clamp(1, STRIPS_MAX) as f64;
     (TOP + BELOW + strip_height(chart) * strips) as u32
 }
 
 /// Draws the strips, the axis and the numbers.
-pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
+pub(crate) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     let (width, top) = (f64::from(SIZE.0), TOP);
     let lines = &chart.lines[..chart.lines.len().min(STRIPS_MAX)];
     let widest = |text: fn(&ChartLine) -> &String| {
@@ -165,7 +165,7 @@ fn dots(
 
 /// Returns the marker of one run: a dot if `side` is 0, and otherwise a triangle that points to the
 /// right (1) or to the left (-1).
-pub(super) fn marker((x, y): (f64, f64), side: f64, radius: f64, ink: Colour, alpha: f64) -> Shape {
+pub(crate) fn marker((x, y): (f64, f64), side: f64, radius: f64, ink: Colour, alpha: f64) -> Shape {
     if side == 0.0 {
         return Shape::Dot { at: (x, y), radius, colour: ink, alpha };
     }
@@ -174,7 +174,7 @@ pub(super) fn marker((x, y): (f64, f64), side: f64, radius: f64, ink: Colour, al
 }
 
 /// Draws a confidence interval at the height `y`. An infinite end has no cap.
-pub(super) fn whisker(
+pub(crate) fn whisker(
     out: &mut Vec<Shape>,
     (low, high): (f64, f64),
     x: impl Fn(f64) -> f64,

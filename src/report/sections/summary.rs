@@ -2,16 +2,16 @@
 //! the metrics. The short summary, the full summary and the page differ only in their [`Limits`], and in
 //! the pictures that a page adds.
 
-use super::chart::{Placement, RenderedChart};
-use super::command::{failure_command, replay_command};
-use super::document::{Column, Document, Row, Text, TextKind, row};
-use super::format::{
-    clock, duration, grouped, metric_label_in, pluralize, seconds_per, title_of, value,
-};
-use super::limits::{Limits, fit, lines_shown, select};
-use super::style::{Paint, Style, verdict_name, verdict_paint};
 use super::timeline::{self, describe_cost, fault_figures};
 use super::{causes, headline, impact};
+use crate::charts::chart::{Placement, RenderedChart};
+use crate::command::{failure_command, replay_command};
+use crate::document::{Column, Document, Row, Text, TextKind, row};
+use crate::format::{
+    clock, duration, grouped, metric_label_in, pluralize, seconds_per, title_of, value,
+};
+use crate::limits::{Limits, fit, lines_shown, select};
+use crate::style::{Paint, Style, verdict_name, verdict_paint};
 use std::cmp::Reverse;
 use std::path::PathBuf;
 use winstorm_scenario::metrics::cost::FaultCost;
@@ -19,9 +19,8 @@ use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominenc
 use winstorm_scenario::metrics::faults::{
     FAILED_LOOKUPS, FAILOVER, FAILOVER_TIME, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS,
 };
-use winstorm_scenario::metrics::lookups;
 use winstorm_scenario::metrics::{
-    Catalogue, ExpectationResult, FaultSpan, Metric, Rank, RunResult, Subject, Verdict,
+    Catalogue, ExpectationResult, FaultSpan, Metric, Rank, RunResult, Subject, Verdict, lookups,
 };
 
 /// Information for the summary that is not part of the result.
@@ -43,12 +42,12 @@ pub struct SummaryExtras {
 }
 
 impl SummaryExtras {
-    pub(super) fn render(&self, document: &Document, style: Style) -> String {
+    pub(crate) fn render(&self, document: &Document, style: Style) -> String {
         if self.is_markdown { document.markdown() } else { document.terminal(style) }
     }
 
     /// Returns text such as ` in 3 s`, or nothing if the wall time is not known.
-    pub(super) fn in_wall_time(&self) -> String {
+    pub(crate) fn in_wall_time(&self) -> String {
         self.wall_s.map(|seconds| format!(" in {}", duration(seconds))).unwrap_or_default()
     }
 }
@@ -76,7 +75,7 @@ pub fn impact_text(result: &RunResult, verbose: bool, style: Style) -> String {
 }
 
 /// Returns the sections that the summaries and the page of a run have in common.
-pub(super) fn document(
+pub(crate) fn document(
     result: &RunResult,
     extras: &SummaryExtras,
     charts: &[RenderedChart<'_>],
@@ -203,7 +202,7 @@ fn expectation_row(expectation: &ExpectationResult, limits: Limits) -> Row {
 }
 
 /// Returns text such as `1 failed, 3 passed`.
-pub(super) fn count_verdicts(verdicts: &[Verdict]) -> String {
+pub(crate) fn count_verdicts(verdicts: &[Verdict]) -> String {
     let mut counts = Vec::new();
     for (verdict, word) in [
         (Verdict::Fail, "failed"),
@@ -219,7 +218,7 @@ pub(super) fn count_verdicts(verdicts: &[Verdict]) -> String {
 }
 
 /// Returns a verdict for a list, in which only failures stand out.
-pub(super) fn mark(verdict: Verdict) -> Text {
+pub(crate) fn mark(verdict: Verdict) -> Text {
     if verdict == Verdict::Fail {
         verdict.into()
     } else {
@@ -228,7 +227,7 @@ pub(super) fn mark(verdict: Verdict) -> Text {
 }
 
 /// Returns whether the short summary shows `metric`.
-pub(super) fn is_key_metric(result: &RunResult, metric: &Metric) -> bool {
+pub(crate) fn is_key_metric(result: &RunResult, metric: &Metric) -> bool {
     let is_failover_time =
         metric.name == FAILOVER.name || FAILOVER_TIME.parts(&metric.name).is_some();
     match result.catalogue.prominence(&metric.name) {
@@ -315,13 +314,13 @@ fn steps(out: &mut Document, result: &RunResult, limits: Limits) {
 }
 
 /// Returns the cell for the time `seconds`.
-pub(super) fn time(seconds: f64) -> Text {
+pub(crate) fn time(seconds: f64) -> Text {
     Text::of_kind(TextKind::Time(seconds), clock(seconds))
 }
 
 /// Formats the time of a fault as `09:00:00 to 09:30:00`, `09:00:00 to the end`, or a single time
 /// if it was instantaneous.
-pub(super) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
+pub(crate) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
     match clock(fault.from) {
         from if fault.until <= fault.from => from,
         from if fault.until >= result.sim_time.as_secs_f64() => format!("{from} to the end"),
@@ -330,7 +329,7 @@ pub(super) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
 }
 
 /// Formats a metric briefly: its one or two values, or their median and maximum.
-pub(super) fn brief(m: &Metric) -> String {
+pub(crate) fn brief(m: &Metric) -> String {
     match maximum(m) {
         _ if m.n == 0 => "not measured".to_string(),
         max if is_single(m) => max,
@@ -350,12 +349,12 @@ pub(super) fn brief(m: &Metric) -> String {
 }
 
 /// Formats the largest value of a metric, with "at least" if it is a lower bound.
-pub(super) fn maximum(m: &Metric) -> String {
+pub(crate) fn maximum(m: &Metric) -> String {
     format!("{}{}", if m.is_lower_bound { "at least " } else { "" }, value(m.max, &m.unit))
 }
 
 /// Returns whether a single number fully describes a metric.
-pub(super) fn is_single(m: &Metric) -> bool {
+pub(crate) fn is_single(m: &Metric) -> bool {
     m.n <= 1 || (m.min == m.max && seconds_per(&m.unit).is_none())
 }
 
@@ -436,7 +435,7 @@ fn all_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
 }
 
 /// Appends a line that names the report, and counts the other files that were written.
-pub(super) fn files(out: &mut Document, extras: &SummaryExtras) {
+pub(crate) fn files(out: &mut Document, extras: &SummaryExtras) {
     let Some(report) = extras.files.iter().find(|file| file.ends_with("report.html")) else {
         return;
     };

@@ -1,6 +1,6 @@
 //! Chooses the positions and labels of axis ticks.
 
-use super::format::{duration, number, seconds_per, unique_in_order};
+use crate::format::{duration, number, seconds_per, unique_in_order};
 
 const MINUTE: f64 = 60.0;
 const HOUR: f64 = 3600.0;
@@ -17,7 +17,7 @@ const TIME_STEPS: [(f64, &[f64]); 4] = [
 ];
 
 /// An axis tick: (value, label).
-pub(super) type Tick = (f64, String);
+pub(crate) type Tick = (f64, String);
 
 /// Returns the smallest value of 1, 2 or 5 times a power of ten that is at least `rough`.
 fn round_up(rough: f64) -> f64 {
@@ -53,7 +53,7 @@ fn multiples(from: f64, until: f64, step: f64) -> Vec<f64> {
 
 /// Returns the ticks of a clock axis from `from` to `until` seconds, with at most `count`
 /// intervals. Labels look like `09:00`, `24:00`, or `day 3` at the midnights of a long run.
-pub(super) fn clock(from: f64, until: f64, count: usize) -> Vec<Tick> {
+pub(crate) fn clock(from: f64, until: f64, count: usize) -> Vec<Tick> {
     let step = time_step((until - from).max(1e-9) / count.max(1) as f64);
     multiples(from, until, step).into_iter().map(|t| (t, clock_label(t, step, until))).collect()
 }
@@ -78,7 +78,7 @@ fn clock_label(t: f64, step: f64, until: f64) -> String {
 
 /// Returns the top of a vertical axis that includes `max`, and its ticks from zero. `whole`
 /// restricts the ticks to integers.
-pub(super) fn value(max: f64, unit: &str, whole: bool) -> (f64, Vec<Tick>) {
+pub(crate) fn value(max: f64, unit: &str, whole: bool) -> (f64, Vec<Tick>) {
     if unit == "%" && max <= 100.0 {
         return (100.0, (0..=5).map(|i| (f64::from(i) * 20.0, format!("{} %", i * 20))).collect());
     }
@@ -95,7 +95,7 @@ pub(super) fn value(max: f64, unit: &str, whole: bool) -> (f64, Vec<Tick>) {
 
 /// Returns the ends and ticks of an axis that includes `min..=max`. The axis starts at zero, unless
 /// the values are clustered far from it.
-pub(super) fn span(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Vec<Tick>) {
+pub(crate) fn span(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Vec<Tick>) {
     if min < 0.0 {
         // Negative values are differences, so make the axis symmetric about zero.
         let (top, right) = value(max.max(-min), unit, whole);
@@ -143,7 +143,7 @@ fn near(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Vec<Tick>) {
 ///
 /// Ticks are at 1, 2 and 5 times powers of ten if there is room, and at powers of ten otherwise.
 /// Time axes use conventional durations.
-pub(super) fn log(min: f64, max: f64, unit: &str) -> (f64, f64, Vec<Tick>) {
+pub(crate) fn log(min: f64, max: f64, unit: &str) -> (f64, f64, Vec<Tick>) {
     const ROOM: usize = 12;
     let scale = seconds_per(unit);
     let (low, high) = (min * scale.unwrap_or(1.0), max * scale.unwrap_or(1.0));

@@ -1,13 +1,13 @@
 //! Chooses the part of a run that the overview chart and the pages show first.
 
-use super::format::pluralize;
-use super::timeline::entries;
+use crate::format::pluralize;
+use crate::sections::timeline::entries;
 use winstorm_scenario::metrics::catalogue::HOSTS_FOUND;
 use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
 use winstorm_scenario::metrics::{FaultSpan, RunResult, Subject, ValueLoss};
 
 /// An event, and a period that shows both the event and the recovery from it. Times are in seconds.
-pub(super) struct Focus {
+pub(crate) struct Focus {
     /// A fault of the run, or a storm or step that stands in for one.
     pub cause: FaultSpan,
     /// The index of `cause` in [`RunResult::faults`], unless it is a storm or step.
@@ -21,7 +21,7 @@ pub(super) struct Focus {
 impl Focus {
     /// Returns the focus on the storm that the run is about, or else on the most damaging fault, or else
     /// on the first step. Returns `None` if the run has none of them.
-    pub(super) fn of(result: &RunResult) -> Option<Focus> {
+    pub(crate) fn of(result: &RunResult) -> Option<Focus> {
         if result.subject() == Some(Subject::Storm) {
             return Focus::on_storm(result);
         }
@@ -42,7 +42,7 @@ impl Focus {
     }
 
     /// Returns the focus on the fault `index` of [`RunResult::faults`].
-    pub(super) fn on_fault(result: &RunResult, index: usize) -> Focus {
+    pub(crate) fn on_fault(result: &RunResult, index: usize) -> Focus {
         let (fault, end) = (&result.faults[index], result.sim_time.as_secs_f64());
         let metrics = result.fault_metrics().swap_remove(index);
         let converged =
@@ -79,7 +79,7 @@ impl Focus {
     }
 
     /// Returns the focus on the lost changes, if there are any, or else on all that follows the step `what`.
-    pub(super) fn on_step(result: &RunResult, at: f64, what: String) -> Focus {
+    pub(crate) fn on_step(result: &RunResult, at: f64, what: String) -> Focus {
         let end = result.sim_time.as_secs_f64();
         let cause = FaultSpan { name: what, from: at, until: at, ..FaultSpan::default() };
         let (from, until) = around_loss(result).unwrap_or(((at - (end - at) / 6.0).max(0.0), end));
@@ -121,7 +121,7 @@ impl Focus {
 }
 
 /// Returns the start and the end, in seconds, of the longest wait in a run that is about a storm.
-pub(super) fn longest_wait(result: &RunResult) -> Option<(f64, f64)> {
+pub(crate) fn longest_wait(result: &RunResult) -> Option<(f64, f64)> {
     let period = result.headlines.first().filter(|first| first.subject == Subject::Storm)?.period?;
     let (since, _) = period;
     Some((since.as_secs_f64(), (since + result.length_of(&period)).as_secs_f64()))

@@ -1,8 +1,8 @@
 //! Builds the rows of the impact table, and selects those that a terminal summary shows.
 
 use super::certainty;
-use super::format::{duration, pluralize, unique_in_order};
-use super::limits::select;
+use crate::format::{duration, pluralize, unique_in_order};
+use crate::limits::select;
 use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::impact::{Impact, ImpactKind, NameNeed};
 
@@ -10,7 +10,7 @@ use winstorm_scenario::metrics::impact::{Impact, ImpactKind, NameNeed};
 /// starts rounded down and ends rounded up.
 const MINUTE_NS: u64 = 60_000_000_000;
 
-pub(super) struct Row {
+pub(crate) struct Row {
     pub kind: ImpactKind,
     is_uncertain: bool,
     names: Vec<String>,
@@ -18,11 +18,11 @@ pub(super) struct Row {
     pub cells: [String; 6],
 }
 
-pub(super) fn seconds(nanos: u64) -> f64 {
+pub(crate) fn seconds(nanos: u64) -> f64 {
     nanos as f64 / 1e9
 }
 
-pub(super) fn affected_hosts(need: &NameNeed) -> String {
+pub(crate) fn affected_hosts(need: &NameNeed) -> String {
     match &need.worst {
         Some(worst) if worst.hosts < need.of && worst.named.is_empty() => {
             format!("{} of {}", worst.hosts, need.who)
@@ -33,7 +33,7 @@ pub(super) fn affected_hosts(need: &NameNeed) -> String {
 }
 
 /// Describes how the names of `needs` resolve since the change and, unless `is_brief`, before it.
-pub(super) fn explanation(kind: ImpactKind, needs: &[&NameNeed], is_brief: bool) -> String {
+pub(crate) fn explanation(kind: ImpactKind, needs: &[&NameNeed], is_brief: bool) -> String {
     let now = needs[0].worst.as_ref().map_or("", |worst| &worst.way);
     let found = needs.iter().filter(|it| it.before.missed < it.before.asked);
     let ways = found.map(|it| it.before.way.as_str());
@@ -68,7 +68,7 @@ pub(super) fn explanation(kind: ImpactKind, needs: &[&NameNeed], is_brief: bool)
 }
 
 /// Returns the sentences that follow the [`explanation`] of `needs`, which share a kind of cause.
-pub(super) fn root_cause(needs: &[&NameNeed]) -> String {
+pub(crate) fn root_cause(needs: &[&NameNeed]) -> String {
     let Some(cause) = needs[0].cause() else { return String::new() };
     match needs.iter().all(|need| need.cause().is_some_and(|it| it.summary == cause.summary)) {
         true => format!(". {}", cause.summary),
@@ -78,7 +78,7 @@ pub(super) fn root_cause(needs: &[&NameNeed]) -> String {
 
 /// Joins about `most` items. The omitted items are not counted, because an item may stand for
 /// several hosts.
-pub(super) fn listed(items: Vec<String>, most: usize) -> String {
+pub(crate) fn listed(items: Vec<String>, most: usize) -> String {
     match items.split_at_checked(most) {
         Some((shown, [_, _, ..])) => format!("{} and others", shown.join(", ")),
         _ => items.join(", "),
@@ -89,7 +89,7 @@ pub(super) fn listed(items: Vec<String>, most: usize) -> String {
 ///
 /// Names that the same hosts cannot resolve for the same reason share a row. A brief row omits how
 /// the name was resolved before, and has the investigated cause only if the name is misdirected.
-pub(super) fn all(impact: &Impact, most: usize, is_brief: bool) -> Vec<Row> {
+pub(crate) fn all(impact: &Impact, most: usize, is_brief: bool) -> Vec<Row> {
     let mut places = SortedMap::new();
     let mut joined: Vec<(ImpactKind, Vec<Vec<&NameNeed>>)> = Vec::new();
     for (kind, needs) in impact.findings() {
@@ -162,7 +162,7 @@ fn cells(
 ///
 /// The first row of each effect is shown even if that exceeds `limit`, so that many names that are
 /// not found cannot hide a misdirected or an uncertain one.
-pub(super) fn shown(rows: &[Row], limit: usize, most: usize) -> (Vec<&Row>, Option<String>) {
+pub(crate) fn shown(rows: &[Row], limit: usize, most: usize) -> (Vec<&Row>, Option<String>) {
     let mut counts: SortedMap<_, usize> = SortedMap::new();
     let priorities = Vec::from_iter(rows.iter().map(|&Row { kind, is_uncertain, .. }| {
         let effect = if is_uncertain { kind.min(ImpactKind::Interrupted) } else { kind };

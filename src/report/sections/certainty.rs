@@ -1,14 +1,14 @@
 //! Describes how far an impact analysis can be trusted: the basis of each row, the outcomes that
 //! depend on guesses, unread input, and the health of the network before the change.
 
-use super::format::{grouped, pluralize, unique_in_order};
+use crate::format::{grouped, pluralize, unique_in_order};
 use winstorm_scenario::metrics::impact::{Evidence, Impact, ImpactKind, NameNeed, Uncertainty};
 
 /// The source that shows whether hosts really look up a name.
 const CAPTURE: &str = "a packet capture";
 
 /// Returns the name of an effect in the impact table.
-pub(super) fn effect(kind: ImpactKind) -> &'static str {
+pub(crate) fn effect(kind: ImpactKind) -> &'static str {
     match kind {
         ImpactKind::NotFound => "not found",
         ImpactKind::Elsewhere => "misdirected",
@@ -21,7 +21,7 @@ pub(super) fn effect(kind: ImpactKind) -> &'static str {
 }
 
 /// Returns the basis of a row. An uncertain row rests on a guess even if its lookup was observed.
-pub(super) fn basis(need: &NameNeed) -> &'static str {
+pub(crate) fn basis(need: &NameNeed) -> &'static str {
     match need.evidence {
         Evidence::Observed(_) if need.uncertain.is_empty() => "observed",
         Evidence::Configuration if need.uncertain.is_empty() => "configuration",
@@ -30,12 +30,12 @@ pub(super) fn basis(need: &NameNeed) -> &'static str {
 }
 
 /// Returns the source in which the lookup of a row was observed.
-pub(super) fn observed_in(need: &NameNeed) -> Option<&str> {
+pub(crate) fn observed_in(need: &NameNeed) -> Option<&str> {
     if let Evidence::Observed(source) = &need.evidence { Some(source) } else { None }
 }
 
 /// Returns the files or commands that would settle a row, or `None` if it is observed and certain.
-pub(super) fn settled_by(need: &NameNeed) -> Option<String> {
+pub(crate) fn settled_by(need: &NameNeed) -> Option<String> {
     let sources = unique_in_order(need.uncertain.iter().map(|it| &*it.settled_by));
     match sources.is_empty() {
         true => observed_in(need).is_none().then(|| CAPTURE.into()),
@@ -45,7 +45,7 @@ pub(super) fn settled_by(need: &NameNeed) -> Option<String> {
 
 /// Returns the note that follows the cause of a row: its basis, and what would settle it. A brief
 /// note omits the names of captures, and all alternatives but the worst.
-pub(super) fn note(need: &NameNeed, is_brief: bool) -> String {
+pub(crate) fn note(need: &NameNeed, is_brief: bool) -> String {
     let other = |it: &Uncertainty| format!("{} if {}", effect(it.other), it.condition);
     match (&need.uncertain[..], &need.evidence) {
         ([], Evidence::Observed(_)) if is_brief => "observed".into(),
@@ -64,7 +64,7 @@ pub(super) fn note(need: &NameNeed, is_brief: bool) -> String {
 }
 
 /// Returns the clauses that follow the summary of a setting, each starting with a semicolon.
-pub(super) fn gaps(impact: &Impact) -> String {
+pub(crate) fn gaps(impact: &Impact) -> String {
     let count =
         |n: usize, noun, what| (n > 0).then(|| format!("{} {what}", pluralize(n as u64, noun)));
     let all = [
@@ -77,7 +77,7 @@ pub(super) fn gaps(impact: &Impact) -> String {
 }
 
 /// Returns one line on what is uncertain under any of the settings, apart from what has a warning of its own.
-pub(super) fn of_all_settings(all: &[(String, Impact)]) -> Option<String> {
+pub(crate) fn of_all_settings(all: &[(String, Impact)]) -> Option<String> {
     let impacts = || all.iter().map(|(_, impact)| impact);
     let mut doubts = Vec::new();
     if impacts().any(|impact| impact.is_estimated) {
@@ -96,7 +96,7 @@ pub(super) fn of_all_settings(all: &[(String, Impact)]) -> Option<String> {
 }
 
 /// Returns a warning if the network is unhealthy before the change under any setting.
-pub(super) fn ill_health(all: &[(String, Impact)]) -> Option<String> {
+pub(crate) fn ill_health(all: &[(String, Impact)]) -> Option<String> {
     let unhealthy = all.iter().map(|(_, it)| it.health).filter(|it| !it.is_good());
     let worst = unhealthy.max_by_key(|it| (it.hosts_without_address, it.failing_pairs))?;
     let (hosts, failing) = (worst.hosts_without_address, worst.failing_pairs);
@@ -115,7 +115,7 @@ pub(super) fn ill_health(all: &[(String, Impact)]) -> Option<String> {
 
 /// Returns one line for each distinct unread item and caveat. If one applies to only some of the
 /// settings, its line names those settings.
-pub(super) fn warnings(all: &[(String, Impact)]) -> Vec<String> {
+pub(crate) fn warnings(all: &[(String, Impact)]) -> Vec<String> {
     let of = |impact: &Impact| {
         let unread = impact.unread.iter();
         let unread = unread.map(|it| ("Not checked", format!("{}; {}", it.what, it.remedy)));

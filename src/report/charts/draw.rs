@@ -8,14 +8,14 @@
 
 use super::canvas::{Anchor, Colour, Shape, text_width};
 use super::chart::{Chart, ChartKind, ChartLine, SIZE};
-use super::format::{ascending, pluralize, quantile, value};
 use super::ticks::Tick;
 use super::{panels, strips, ticks};
+use crate::format::{ascending, pluralize, quantile, value};
 use plotters::style::RGBColor;
 use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
 
-pub(super) const PALETTE: [Colour; 7] = [
+pub(crate) const PALETTE: [Colour; 7] = [
     RGBColor(0x00, 0x72, 0xB2),
     RGBColor(0xD5, 0x5E, 0x00),
     RGBColor(0x00, 0x9E, 0x73),
@@ -24,13 +24,13 @@ pub(super) const PALETTE: [Colour; 7] = [
     RGBColor(0x56, 0xB4, 0xE9),
     RGBColor(0x33, 0x33, 0x33),
 ];
-pub(super) const PAPER: Colour = RGBColor(0xFF, 0xFF, 0xFF);
-pub(super) const INK: Colour = RGBColor(0x1C, 0x22, 0x2B);
-pub(super) const SOFT: Colour = RGBColor(0x5A, 0x64, 0x72);
-pub(super) const GRID: Colour = RGBColor(0xE3, 0xE6, 0xEA);
-pub(super) const AXIS: Colour = RGBColor(0x9A, 0xA3, 0xAF);
+pub(crate) const PAPER: Colour = RGBColor(0xFF, 0xFF, 0xFF);
+pub(crate) const INK: Colour = RGBColor(0x1C, 0x22, 0x2B);
+pub(crate) const SOFT: Colour = RGBColor(0x5A, 0x64, 0x72);
+pub(crate) const GRID: Colour = RGBColor(0xE3, 0xE6, 0xEA);
+pub(crate) const AXIS: Colour = RGBColor(0x9A, 0xA3, 0xAF);
 const OTHERS: Colour = RGBColor(0xB4, 0xBA, 0xC2);
-pub(super) const FAULT: Colour = RGBColor(0xC0, 0x39, 0x2B);
+pub(crate) const FAULT: Colour = RGBColor(0xC0, 0x39, 0x2B);
 const STEP: Colour = RGBColor(0x4A, 0x5A, 0x8C);
 
 /// The maximum number of lines with a colour and a legend entry. Further lines are drawn in grey
@@ -46,12 +46,12 @@ const LANES_MAX: usize = 24;
 /// drawing. The lowest and highest point of each column are kept.
 const COLUMNS: f64 = 2.0;
 
-pub(super) const MARGIN: f64 = 28.0;
-pub(super) const ROW: f64 = 22.0;
-pub(super) const TEXT: f64 = 15.0;
+pub(crate) const MARGIN: f64 = 28.0;
+pub(crate) const ROW: f64 = 22.0;
+pub(crate) const TEXT: f64 = 15.0;
 
 /// The position of the plot area and the ranges of its axes.
-pub(super) struct Plot {
+pub(crate) struct Plot {
     pub left: f64,
     pub right: f64,
     pub top: f64,
@@ -64,19 +64,19 @@ pub(super) struct Plot {
 }
 
 impl Plot {
-    pub(super) fn x(&self, v: f64) -> f64 {
+    pub(crate) fn x(&self, v: f64) -> f64 {
         let v = if self.log { v.max(1e-300).ln() } else { v };
         let part = (v - self.x.0) / (self.x.1 - self.x.0);
         self.left + part.clamp(0.0, 1.0) * (self.right - self.left)
     }
 
-    pub(super) fn y(&self, v: f64) -> f64 {
+    pub(crate) fn y(&self, v: f64) -> f64 {
         self.bottom - (v / self.y_top).clamp(0.0, 1.0) * (self.bottom - self.top)
     }
 }
 
 /// Lays out the whole chart.
-pub(super) fn shapes(chart: &Chart) -> Vec<Shape> {
+pub(crate) fn shapes(chart: &Chart) -> Vec<Shape> {
     let (width, height) = (f64::from(chart.size().0), f64::from(chart.size().1));
     let mut out =
         vec![Shape::Rect { from: (0.0, 0.0), to: (width, height), colour: PAPER, alpha: 1.0 }];
@@ -154,7 +154,7 @@ fn line_rows(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     }
 }
 
-pub(super) fn text(
+pub(crate) fn text(
     out: &mut Vec<Shape>,
     at: (f64, f64),
     text: &str,
@@ -168,13 +168,13 @@ pub(super) fn text(
 }
 
 /// Adds a horizontal or vertical line.
-pub(super) fn stroke(out: &mut Vec<Shape>, a: (f64, f64), b: (f64, f64), width: f64, ink: Colour) {
+pub(crate) fn stroke(out: &mut Vec<Shape>, a: (f64, f64), b: (f64, f64), width: f64, ink: Colour) {
     out.push(Shape::Line { points: vec![a, b], width, colour: ink });
 }
 
 /// Returns `text` without control characters, truncated with an ellipsis if it is wider than
 /// `room`.
-pub(super) fn shorten(text: &str, size: f64, room: f64) -> String {
+pub(crate) fn shorten(text: &str, size: f64, room: f64) -> String {
     let text: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
     if text_width(&text, size) <= room {
         return text;
@@ -186,7 +186,7 @@ pub(super) fn shorten(text: &str, size: f64, room: f64) -> String {
 
 /// Shortens each of `names` to `room` pixels, keeping the parts in which the names differ: if any
 /// name is too wide, the words that all names have in common are dropped first.
-pub(super) fn shorten_all<'a>(names: impl Iterator<Item = &'a str>, room: f64) -> Vec<String> {
+pub(crate) fn shorten_all<'a>(names: impl Iterator<Item = &'a str>, room: f64) -> Vec<String> {
     let names =
         Vec::from_iter(names.map(|name| Vec::from_iter(name.split_inclusive([' ', '/', '.']))));
     let fits = names.iter().all(|words| text_width(&words.concat(), TEXT) <= room);
@@ -205,7 +205,7 @@ pub(super) fn shorten_all<'a>(names: impl Iterator<Item = &'a str>, room: f64) -
     names.iter().map(short).collect()
 }
 
-pub(super) fn colour(index: usize) -> Colour {
+pub(crate) fn colour(index: usize) -> Colour {
     if index < LINES_MAX { PALETTE[index % PALETTE.len()] } else { OTHERS }
 }
 
@@ -218,7 +218,7 @@ fn thickness(index: usize, lines: usize) -> f64 {
 
 /// Draws the legend starting at `top`, and returns its bottom edge. A single unnamed line has no
 /// legend.
-pub(super) fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
+pub(crate) fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
     let count = chart.lines.len();
     let names = chart.lines.iter().map(|line| legend_text(chart, line)).zip(0..LINES_MAX);
     let mut items = Vec::from_iter(names.filter(|(name, _)| !name.is_empty()));
@@ -433,12 +433,12 @@ fn faults_and_steps(out: &mut Vec<Shape>, plot: &Plot, rows: &[LabelRow], top: f
 }
 
 /// Returns the left edge of a plot that leaves room for the labels of `y_ticks`.
-pub(super) fn left_edge(y_ticks: &[Tick]) -> f64 {
+pub(crate) fn left_edge(y_ticks: &[Tick]) -> f64 {
     MARGIN + y_ticks.iter().map(|(_, label)| text_width(label, TEXT)).fold(0.0, f64::max) + 10.0
 }
 
 /// Draws the ticks of both axes with their labels and lines.
-pub(super) fn grid(
+pub(crate) fn grid(
     out: &mut Vec<Shape>,
     plot: &Plot,
     x_ticks: &[Tick],
@@ -496,7 +496,7 @@ fn band(out: &mut Vec<Shape>, plot: &Plot, line: &ChartLine, colour: Colour) {
 }
 
 /// Draws `lines` on top of each other, the gray ones first.
-pub(super) fn lines(out: &mut Vec<Shape>, plot: &Plot, kind: ChartKind, lines: &[ChartLine]) {
+pub(crate) fn lines(out: &mut Vec<Shape>, plot: &Plot, kind: ChartKind, lines: &[ChartLine]) {
     let count = lines.len();
     for index in (LINES_MAX.min(count)..count).chain(0..LINES_MAX.min(count)) {
         one_line(out, plot, kind, &lines[index], thickness(index, count), colour(index));

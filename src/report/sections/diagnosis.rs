@@ -1,14 +1,14 @@
 //! The output of `winstorm why`, also with `--diff`, `--onset` and `--metric`.
 
 use super::causes;
-use super::chart::{Chart, ChartLine, chart_files};
-use super::command::failure_command;
-use super::document::{Column, Document, Text, row};
-use super::format::{metric_label_in, title_of};
-use super::json::reason_json;
-use super::output::FileSet;
-use super::style::{Paint, Style};
 use super::summary::brief;
+use crate::charts::chart::{Chart, ChartLine, chart_files};
+use crate::command::failure_command;
+use crate::document::{Column, Document, Text, row};
+use crate::files::json::reason_json;
+use crate::files::output::FileSet;
+use crate::format::{metric_label_in, title_of};
+use crate::style::{Paint, Style};
 use serde_json::{Value, json};
 use winstorm_base::SimTime;
 use winstorm_base::text::columns;
@@ -82,7 +82,7 @@ pub fn why_metric_text(
 }
 
 /// Appends the commands that investigate `failure` further.
-pub(super) fn further_commands(
+pub(crate) fn further_commands(
     out: &mut Document,
     result: &RunResult,
     failure: &ExpectationResult,
@@ -292,7 +292,9 @@ pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8
     chart.faults = result.faults.iter().filter(|fault| fault.from <= last).cloned().collect();
     let points = curve.points.iter().map(share).collect();
     chart.lines = vec![ChartLine::new("re-seeded at this time".into(), true, points)];
-    let numbers =
-        ("when.json".to_string(), super::json::indented(&when_json(result, curve)).into_bytes());
+    let numbers = (
+        "when.json".to_string(),
+        crate::files::json::indented(&when_json(result, curve)).into_bytes(),
+    );
     chart_files(vec![chart.render()], FileSet::Main).into_iter().chain([numbers]).collect()
 }

@@ -1,9 +1,9 @@
 //! The output of the `show` command.
 
-use super::document::{Column, Document, Row, Text};
-use super::format::{clock, pluralize, title_of};
-use super::json::{OrderedObject, compact};
-use super::style::Style;
+use crate::document::{Column, Document, Row, Text};
+use crate::files::json::{OrderedObject, compact};
+use crate::format::{clock, pluralize, title_of};
+use crate::style::Style;
 use serde::Serialize;
 use winstorm_scenario::metrics::{FaultSpan, NameChange, NameChangeKind, RunResult, StateTable};
 
@@ -110,7 +110,7 @@ pub fn history_text(
 }
 
 /// Describes the state of an entry after a change.
-pub(super) fn state_after(NameChange { kind, entry, .. }: &NameChange) -> String {
+pub(crate) fn state_after(NameChange { kind, entry, .. }: &NameChange) -> String {
     match (kind, entry.expires) {
         (NameChangeKind::Set, None) => entry.state.clone(),
         (NameChangeKind::Set, Some(expires)) => format!("{}, until {expires}", entry.state),

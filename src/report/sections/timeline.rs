@@ -1,8 +1,8 @@
 //! The timeline of a run: faults, steps and notable events, one per line, in chronological order.
 //! The text file, the page, the summary and the JSON all use these entries.
 
-use super::format::{clock, date, duration, grouped, pluralize, sorted_by_key};
 use super::summary::brief;
+use crate::format::{clock, date, duration, grouped, pluralize, sorted_by_key};
 use serde::Serialize;
 use std::cmp::Reverse;
 use winstorm_base::text::one_line;
@@ -16,22 +16,22 @@ const INTERRUPTIONS_MAX: usize = 3;
 
 /// An entry of the timeline.
 #[derive(Clone, PartialEq, Debug, Serialize)]
-pub(super) struct TimelineEntry {
+pub(crate) struct TimelineEntry {
     /// Seconds since the start of the run.
     #[serde(rename = "at_s")]
-    pub(super) at: f64,
+    pub(crate) at: f64,
     /// The host, link or fault concerned.
-    pub(super) who: String,
+    pub(crate) who: String,
     /// The description of the event.
-    pub(super) what: String,
+    pub(crate) what: String,
     /// Whether the entry is the start or end of a fault.
-    pub(super) fault: bool,
+    pub(crate) fault: bool,
     /// Whether the entry is an action of an operator or user.
-    pub(super) step: bool,
+    pub(crate) step: bool,
 }
 
 /// Formats the cost of `fault`, with all its `metrics`.
-pub(super) fn fault_figures(
+pub(crate) fn fault_figures(
     result: &RunResult,
     fault: &FaultSpan,
     metrics: &[&Metric],
@@ -43,7 +43,7 @@ pub(super) fn fault_figures(
 
 /// Formats the cost of `fault`: the interruptions that it caused, those of its `metrics` that
 /// `is_shown` accepts, and its packet count.
-pub(super) fn describe_cost(
+pub(crate) fn describe_cost(
     result: &RunResult,
     fault: &FaultSpan,
     metrics: &[&Metric],
@@ -65,7 +65,7 @@ pub(super) fn describe_cost(
         };
         let title = definition.map_or(&*metric.name, |it| it.title);
         figures
-            .push(format!("{title}{}: {figure}", super::format::caveat_mark(result, &metric.name)));
+            .push(format!("{title}{}: {figure}", crate::format::caveat_mark(result, &metric.name)));
     }
     let affected = |hit: PacketsHit| format!("Packets {}: {}", hit.how, grouped(hit.count));
     figures.extend(fault.packets.map(affected));
@@ -79,19 +79,19 @@ pub(super) fn describe_cost(
 }
 
 /// Returns the number of other faults that overlap `fault`.
-pub(super) fn overlapping_faults(result: &RunResult, fault: &FaultSpan) -> u64 {
+pub(crate) fn overlapping_faults(result: &RunResult, fault: &FaultSpan) -> u64 {
     let overlaps = |other: &&FaultSpan| other.from < fault.until && fault.from < other.until;
     let others = result.faults.iter().filter(overlaps).filter(|it| !std::ptr::eq(*it, fault));
     others.filter(|other| !other.had_no_effect).count() as u64
 }
 
 /// Describes the interruptions of the services that were down longest during `fault`, longest first.
-pub(super) fn interruptions(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
+pub(crate) fn interruptions(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
     describe_interruptions(result, &|all| all.caused_by(fault, &result.faults))
 }
 
 /// Like [`interruptions`], for the periods that `select` returns of each service.
-pub(super) fn describe_interruptions(
+pub(crate) fn describe_interruptions(
     result: &RunResult,
     select: &dyn Fn(&Interruptions) -> Vec<Period>,
 ) -> Vec<String> {
@@ -121,7 +121,7 @@ fn packets(fault: &FaultSpan) -> Option<String> {
 
 /// Returns the faults and notable events in chronological order. Simultaneous entries keep the
 /// order of the run, with faults first.
-pub(super) fn entries(result: &RunResult) -> Vec<TimelineEntry> {
+pub(crate) fn entries(result: &RunResult) -> Vec<TimelineEntry> {
     let end = result.sim_time.as_secs_f64();
     let mut all = Vec::with_capacity(result.faults.len() * 2 + result.notable.len());
     for fault in &result.faults {

@@ -1,11 +1,11 @@
 //! The summary of several scenarios that were run by one command.
 
+use super::headline;
+use super::summary::{SummaryExtras, count_verdicts, mark};
 use crate::command::replay_command;
 use crate::document::{Document, Text, row};
 use crate::format::pluralize;
-use crate::headline;
 use crate::style::{Paint, Style};
-use crate::summary::{SummaryExtras, count_verdicts, mark};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// One of the scenarios that a command has run.

@@ -2,11 +2,11 @@
 //! is written to the terminal, the page, CSV and JSON.
 
 use super::certainty::{self, basis, gaps, settled_by};
-use super::document::{Column, Document, row};
-use super::format::{clock, grouped, pluralize, sorted_by_key, unique_in_order};
-use super::limits::Limits;
 use super::rows::{self, Row, affected_hosts, explanation, listed, root_cause, seconds};
-use super::style::Paint;
+use crate::document::{Column, Document, row};
+use crate::format::{clock, grouped, pluralize, sorted_by_key, unique_in_order};
+use crate::limits::Limits;
+use crate::style::Paint;
 use serde::Serialize;
 use std::cmp::Reverse;
 use winstorm_scenario::metrics::impact::{Impact, ImpactCause, ImpactKind, Unread};
@@ -28,12 +28,12 @@ const LEGEND: &str = "Each plan lists its most urgent finding first. \"Starts\" 
 
 /// The impact of a change under each setting of a sweep, paired with the name of the setting. A
 /// single run has one entry, with an empty name.
-pub(super) type Impacts = [(String, Impact)];
+pub(crate) type Impacts = [(String, Impact)];
 
 /// A row of the CSV and JSON output, for one host entry and one name. Times are in seconds, and
 /// instants are relative to the change.
 #[derive(Serialize)]
-pub(super) struct ImpactLine {
+pub(crate) struct ImpactLine {
     plan: String,
     effect: ImpactKind,
     name: String,
@@ -67,7 +67,7 @@ pub(super) struct ImpactLine {
 
 /// Returns the rows of the impact table for CSV and JSON output. The rows are grouped by setting,
 /// and each group starts with its most urgent row.
-pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
+pub(crate) fn lines(all: &Impacts) -> Vec<ImpactLine> {
     let mut lines = Vec::new();
     for (plan, impact) in all {
         let since = |at: u64| seconds(at.saturating_sub(impact.since_ns));
@@ -99,7 +99,7 @@ pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
 
 /// The result of one setting as a whole, for JSON output.
 #[derive(Serialize)]
-pub(super) struct ImpactSummary {
+pub(crate) struct ImpactSummary {
     plan: String,
     summary: String,
     conclusive: bool,
@@ -109,7 +109,7 @@ pub(super) struct ImpactSummary {
 }
 
 /// Returns the result of each setting as a whole.
-pub(super) fn summaries(all: &Impacts) -> Vec<ImpactSummary> {
+pub(crate) fn summaries(all: &Impacts) -> Vec<ImpactSummary> {
     let summary = |(plan, impact): &(String, Impact)| ImpactSummary {
         plan: plan.clone(),
         summary: qualified_outcome(impact, true),
@@ -122,7 +122,7 @@ pub(super) fn summaries(all: &Impacts) -> Vec<ImpactSummary> {
 }
 
 /// Returns the header and all rows as text cells.
-pub(super) fn cells(all: &Impacts) -> Vec<[String; 16]> {
+pub(crate) fn cells(all: &Impacts) -> Vec<[String; 16]> {
     let head = [
         "plan",
         "effect",
@@ -250,14 +250,14 @@ fn worst_first(all: &Impacts) -> Vec<(String, Impact)> {
 
 /// Appends a warning if the network is unhealthy before the change. It belongs at the top of a
 /// summary, because it puts everything else in doubt.
-pub(super) fn health(out: &mut Document, all: &Impacts) {
+pub(crate) fn health(out: &mut Document, all: &Impacts) {
     if let Some(warning) = certainty::ill_health(all) {
         out.paragraph(Paint::Open.text(warning));
     }
 }
 
 /// Appends the impact of each setting, and the caveats, to the report on a run or sweep.
-pub(super) fn sections(out: &mut Document, all: &Impacts, limits: Limits) {
+pub(crate) fn sections(out: &mut Document, all: &Impacts, limits: Limits) {
     let all = &worst_first(all);
     let Some((_, first)) = all.first() else { return };
     let mut title = "what breaks".to_string();

@@ -1,0 +1,10 @@
+//! Selects, lays out and draws charts.
+
+pub(crate) mod canvas;
+pub(crate) mod chart;
+pub(crate) mod draw;
+pub(crate) mod focus;
+pub(crate) mod overview;
+pub(crate) mod panels;
+pub(crate) mod strips;
+pub(crate) mod ticks;

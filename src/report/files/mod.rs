@@ -1,0 +1,8 @@
+//! Output folders, and the file formats that other tools read.
+
+pub(crate) mod folder;
+pub(crate) mod json;
+pub(crate) mod output;
+pub(crate) mod parquet;
+pub mod pcapng;
+pub(crate) mod perfetto;

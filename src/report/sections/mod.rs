@@ -1,0 +1,13 @@
+//! The reports for people on a run and on its diagnosis.
+
+pub(crate) mod causes;
+pub(crate) mod certainty;
+pub(crate) mod coverage;
+pub(crate) mod diagnosis;
+pub(crate) mod headline;
+pub(crate) mod impact;
+pub(crate) mod rows;
+pub(crate) mod state;
+pub(crate) mod suite;
+pub(crate) mod summary;
+pub(crate) mod timeline;
