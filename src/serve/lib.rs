@@ -44,37 +44,20 @@
 #![cfg_attr(windows, allow(dead_code))]
 
 mod access;
-#[cfg(unix)]
-mod backups;
 pub mod client;
 mod clock;
-#[cfg(unix)]
-mod commit;
 pub mod control;
-mod copy;
-#[cfg(unix)]
-mod counters;
-#[cfg(unix)]
-mod disk;
-#[cfg(unix)]
-mod effects;
-#[cfg(unix)]
-mod flood;
+mod database;
 #[cfg(unix)]
 #[doc(hidden)]
 pub mod fuzz;
-#[cfg(unix)]
-mod hook;
 mod input;
-mod interfaces;
-#[cfg(unix)]
-mod listeners;
 #[cfg(unix)]
 mod live;
 #[cfg(unix)]
 mod log;
-#[cfg(unix)]
-mod metrics;
+mod monitoring;
+mod network;
 #[cfg(unix)]
 mod options;
 pub mod partner;
@@ -83,34 +66,21 @@ mod platform;
 mod privileges;
 mod record;
 mod replay;
-mod restore;
-#[cfg(unix)]
-mod scrape;
-#[cfg(unix)]
-mod security_log;
-mod sessions;
 mod settings;
-mod sockets;
 #[cfg(unix)]
 mod startup;
-#[cfg(unix)]
-mod static_files;
-mod store_file;
-mod streams;
 pub mod survey;
-#[cfg(unix)]
-mod systemd;
-#[cfg(unix)]
-mod takeover;
 mod tap;
 
 pub use access::Network;
-#[cfg(unix)]
-pub use backups::backup_generations;
 pub use clock::time_of_day;
 #[doc(hidden)]
 pub use control::fuzz::fuzz_control;
-pub use copy::{DatabaseCopy, copy_database};
+#[cfg(unix)]
+pub use database::backups::backup_generations;
+pub use database::copy::{DatabaseCopy, copy_database};
+pub use database::restore::restore;
+pub use database::store_file::{StoreFile, backup_temp_path, folder_of, journal_path};
 #[cfg(unix)]
 pub use live::serve;
 #[cfg(unix)]
@@ -122,8 +92,6 @@ pub use platform::file_number;
 pub use privileges::drop_privileges;
 pub use record::{Recording, RecordingError, has_recording_magic};
 pub use replay::{ReplayDifference, ReplayReport, ReplayVerdict, replay, replay_tapped};
-pub use restore::restore;
 pub use settings::{CountOrNever, Settings};
 #[cfg(unix)]
 pub use startup::check_options;
-pub use store_file::{StoreFile, backup_temp_path, folder_of, journal_path};

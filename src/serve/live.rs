@@ -12,28 +12,31 @@ mod reload;
 mod storage;
 
 use self::storage::StorageState;
-use super::backups::{check_backup_path, check_not_lost};
 use super::clock::RealClock;
-use super::commit::Committer;
-use super::counters::LiveCounters;
-use super::disk::Disk;
-use super::effects::{DELETIONS_SHOWN, LiveEffects};
-use super::flood::{DEFAULT_RATE, RateLimiter};
-use super::hook::Hook;
 use super::input::{HostInput, served_host};
 use super::log::EventLog;
 use super::options::{LiveOptions, OptionLoader, ServeError};
 use super::record::Recorder;
-use super::scrape::MetricsPort;
-use super::security_log::{SecurityLog, warn_of_open_access};
 use super::settings::Settings;
 use super::startup::{
     NAMES, REPLICATION, SIGNALS, SignalFlags, back_up_restored, create_poll, finish_recording,
     is_imported, open_store, read_statics, survive_file_size_limit,
 };
-use super::static_files::StaticFiles;
-use super::streams::StreamTable;
-use super::{listeners, log, metrics, privileges, takeover};
+use super::{log, privileges};
+use crate::database::backups::{check_backup_path, check_not_lost};
+use crate::database::commit::Committer;
+use crate::database::disk::Disk;
+use crate::database::static_files::StaticFiles;
+use crate::database::takeover;
+use crate::monitoring::counters::LiveCounters;
+use crate::monitoring::hook::Hook;
+use crate::monitoring::metrics;
+use crate::monitoring::scrape::MetricsPort;
+use crate::monitoring::security_log::{SecurityLog, warn_of_open_access};
+use crate::network::effects::{DELETIONS_SHOWN, LiveEffects};
+use crate::network::flood::{DEFAULT_RATE, RateLimiter};
+use crate::network::listeners;
+use crate::network::streams::StreamTable;
 use mio::net::TcpListener;
 use mio::{Events, Poll, Token, Waker};
 use reload::Reloader;

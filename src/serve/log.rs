@@ -9,7 +9,7 @@ pub(super) use limit::BULK;
 pub(super) use queue::dropped_lines;
 pub use queue::{flush, queue_message};
 
-use super::counters::LiveCounters;
+use crate::monitoring::counters::LiveCounters;
 use clap::ValueEnum;
 use limit::{COUNTERS, RateLimit};
 use queue::QueueWriter;

@@ -1,9 +1,9 @@
 //! The startup options of a live server, and the errors that stop it or prevent it from starting.
 
 use super::client::ClientError;
-use super::flood::DEFAULT_RATE;
 use super::log::LogFormat;
 use super::settings::Settings;
+use crate::network::flood::DEFAULT_RATE;
 use clap::Args;
 use std::collections::BTreeMap;
 use std::ffi::OsString;

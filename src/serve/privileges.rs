@@ -4,10 +4,10 @@
 //! bind its ports, and then gives up root permanently. The two steps are separate because
 //! `--take-over` writes a database long before the ports can be bound.
 
-use super::backups::backup_generations;
 use super::options::{LiveOptions, ServeError};
 use super::platform::{mode, set_mode};
-use super::store_file::{backup_temp_path, folder_of, journal_path};
+use crate::database::backups::backup_generations;
+use crate::database::store_file::{backup_temp_path, folder_of, journal_path};
 use nix::sys::stat::{Mode, umask};
 use nix::unistd::{Uid, User, geteuid, getuid, seteuid, setgid, setgroups, setuid};
 use std::fs;

@@ -28,7 +28,7 @@ pub(crate) use reader::RecordingEntry;
 
 use super::input::HostInput;
 use super::settings::Settings;
-use super::store_file::{StoreFile, digest_of};
+use crate::database::store_file::{StoreFile, digest_of};
 use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::io::{self, Write};

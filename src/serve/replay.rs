@@ -6,8 +6,8 @@
 
 use super::input::{HostInput, feed, served_host};
 use super::record::{Recording, RecordingEntry, RecordingError, config_digest, kind};
-use super::store_file::digest_of;
 use super::tap::ReplayTap;
+use crate::database::store_file::digest_of;
 use redb::StorageBackend;
 use std::io::ErrorKind;
 use std::net::SocketAddrV4;

@@ -1,18 +1,20 @@
 //! Opens the resources of a live server: signal handlers, event queue, database, recording and
 //! static mappings.
 
-use super::backups::{check_not_behind, check_same_database, existing_backups, write_backup};
-use super::disk::{Disk, RetryingFile};
-use super::hook::Hook;
-use super::listeners::NameSockets;
 use super::log::BULK;
 use super::options::{LiveOptions, ServeError};
 use super::platform::SignalWaker;
 use super::privileges::find_user;
 use super::record::Recorder;
-use super::restore::{restore, sync_parent_dir, unused_path};
-use super::static_files::is_stored;
-use super::store_file::{StoreFile, journal_path};
+use crate::database::backups::{
+    check_not_behind, check_same_database, existing_backups, write_backup,
+};
+use crate::database::disk::{Disk, RetryingFile};
+use crate::database::restore::{restore, sync_parent_dir, unused_path};
+use crate::database::static_files::is_stored;
+use crate::database::store_file::{StoreFile, journal_path};
+use crate::monitoring::hook::Hook;
+use crate::network::listeners::NameSockets;
 use mio::net::TcpListener;
 use mio::{Interest, Poll, Registry, Token};
 use signal_hook::consts::{SIGINT, SIGTERM, SIGXFSZ};

@@ -2,9 +2,9 @@
 //! replay of recordings.
 
 use super::*;
+use crate::database::store_file::{StoreFile, journal_path};
 use crate::record::{Recorder, Recording, RecordingError};
 use crate::replay::{ReplayVerdict, replay};
-use crate::store_file::{StoreFile, journal_path};
 use std::path::Path;
 use winstorm_base::{Outbox, SimDuration, SimTime, WallTime};
 use winstorm_netbios::nameserver::{RecordTransition, Scratch};

@@ -4,7 +4,7 @@
 
 use super::LiveServer;
 use crate::input::HostInput;
-use crate::streams::SharedLimits;
+use crate::network::streams::SharedLimits;
 use winstorm_base::SimDuration;
 
 /// The connections that all non-partners share. The remaining associations of the WINS server are

@@ -4,13 +4,13 @@
 //! read on a separate thread, and their mappings are entered a few at a time.
 
 use super::LiveServer;
-use crate::flood::{DEFAULT_RATE, RateLimiter};
+use crate::database::static_files::{StaticFiles, is_stored};
 use crate::input::{HostInput, encode_mapping};
+use crate::monitoring::systemd::Notifier;
+use crate::network::flood::{DEFAULT_RATE, RateLimiter};
 use crate::options::{LiveOptions, OptionLoader};
 use crate::platform::reload_flag;
 use crate::startup::read_statics;
-use crate::static_files::{StaticFiles, is_stored};
-use crate::systemd::Notifier;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -5,10 +5,10 @@
 //! host. Nothing accumulates in memory, no name expires, and a recording needs no special entry.
 
 use super::LiveServer;
-use crate::backups::newest_backup_time;
-use crate::disk::Disk;
+use crate::database::backups::newest_backup_time;
+use crate::database::disk::Disk;
 use crate::input::HostInput;
-use crate::metrics::Health;
+use crate::monitoring::metrics::Health;
 use crate::options::{LiveOptions, ServeError};
 use std::io;
 use std::sync::Arc;
@@ -239,7 +239,7 @@ impl LiveServer {
             if let Some(why) = self.effects.suspended.clone() {
                 let loses = !self.options.settings.strict && self.has_unsaved_changes();
                 let outcome = match loses {
-                    _ if why == crate::disk::DELETED => {
+                    _ if why == crate::database::disk::DELETED => {
                         "The changes since the last backup may be lost"
                     }
                     true => "The changes since the last commit are lost (--commit lazy)",

@@ -5,7 +5,7 @@ use super::discovery::SURVEY_CLIENT_NAME;
 use super::findings::{BrowserLists, SurveyedHost};
 use crate::client::duration;
 use crate::clock::RealClock;
-use crate::streams::StreamTable;
+use crate::network::streams::StreamTable;
 use mio::{Events, Poll};
 use std::io;
 use std::net::Ipv4Addr;

@@ -13,7 +13,7 @@ mod findings;
 pub use findings::{SurveyedBrowser, SurveyedServer, Workgroup};
 
 use super::client::ClientError;
-use super::interfaces::local_subnets;
+use crate::network::interfaces::local_subnets;
 use discovery::HostDiscovery;
 use std::io;
 use std::net::Ipv4Addr;

@@ -5,15 +5,16 @@
 //! database that a server has claimed, which this module leaves untouched.
 
 use super::backups::existing_backups;
-use super::client::{ClientError, duration};
-use super::clock::time_of_day;
 use super::copy::{DatabaseCopy, copy_database, put, reserve_above};
-use super::options::{LiveOptions, ServeError};
-use super::partner::{PullOptions, RECORDS_MAX, pull};
-use super::privileges::as_root;
-use super::settings::Settings;
 use super::store_file::{StoreFile, has_content, journal_path};
-use super::{scrape, sockets};
+use crate::client::{ClientError, duration};
+use crate::clock::time_of_day;
+use crate::monitoring::scrape;
+use crate::network::sockets;
+use crate::options::{LiveOptions, ServeError};
+use crate::partner::{PullOptions, RECORDS_MAX, pull};
+use crate::privileges::as_root;
+use crate::settings::Settings;
 use std::cell::Cell;
 use std::fs;
 use std::io::ErrorKind;
@@ -39,7 +40,7 @@ const PARTNER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
 
 /// Copies the database of the server at `old`, and blocks until the database and the address are
 /// ready to be served.
-pub(super) fn prepare(
+pub(crate) fn prepare(
     old: Ipv4Addr,
     options: &LiveOptions,
     profile: &WinsProfile,

@@ -9,8 +9,8 @@
 //! Peers that are not replication partners share a fixed number of streams and a fixed amount of
 //! memory. At either limit, the least recently active of their streams is closed.
 
-use super::input::HostInput;
 use super::sockets;
+use crate::input::HostInput;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 use std::io::{self, ErrorKind, Read, Write};
@@ -19,7 +19,7 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_netbios::wins::StreamId;
 
 /// Maximum number of open streams. The WINS server itself keeps fewer associations.
-pub(super) const STREAMS_MAX: usize = 320;
+pub(crate) const STREAMS_MAX: usize = 320;
 /// Maximum number of accepted streams per partner. Partners use only a few.
 const STREAMS_PER_PARTNER_MAX: usize = 32;
 /// Maximum number of buffered outgoing bytes per stream: twice the longest replication message.
@@ -48,22 +48,22 @@ const LENGTH_LEN: usize = 4;
 
 /// Limits on the streams accepted from peers that are not replication partners.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct SharedLimits {
+pub(crate) struct SharedLimits {
     /// Maximum number of streams from all such peers together.
-    pub(super) total: usize,
+    pub(crate) total: usize,
     /// Maximum number of streams from one address.
-    pub(super) per_peer: usize,
+    pub(crate) per_peer: usize,
 }
 
 /// The reason why an incoming connection was rejected.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum RejectReason {
+pub(crate) enum RejectReason {
     TooManyOfPeer,
     TooMany,
 }
 
 /// The address of a connecting peer, with the new stream or the reason for rejecting it.
-pub(super) type AcceptOutcome = (Ipv4Addr, Result<StreamId, RejectReason>);
+pub(crate) type AcceptOutcome = (Ipv4Addr, Result<StreamId, RejectReason>);
 
 #[derive(Debug)]
 struct PeerStream {
@@ -103,41 +103,41 @@ struct InboundFraming {
 
 /// The table of all open streams.
 #[derive(Debug)]
-pub(super) struct StreamTable {
+pub(crate) struct StreamTable {
     registry: Registry,
     first_token: usize,
     slots: Vec<Option<PeerStream>>,
     by_id: SortedMap<StreamId, usize>,
     accepted: u32,
     /// The number of streams that were closed to enforce a limit. The caller may reset it.
-    pub(super) evicted: u64,
+    pub(crate) evicted: u64,
     /// The stream events that wait to be delivered to the host, such as an established or lost
     /// connection. No event is queued when the host itself closes a stream.
-    pub(super) pending_events: Vec<HostInput<'static>>,
+    pub(crate) pending_events: Vec<HostInput<'static>>,
 }
 
 impl StreamTable {
-    pub(super) fn new(registry: Registry, first_token: usize) -> StreamTable {
+    pub(crate) fn new(registry: Registry, first_token: usize) -> StreamTable {
         let (slots, by_id, pending_events) = Default::default();
         StreamTable { registry, first_token, slots, by_id, accepted: 0, evicted: 0, pending_events }
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.by_id.len()
     }
 
     /// Returns `true` if there are no streams, not even ones that are closing.
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.slots.iter().all(Option::is_none)
     }
 
     /// Returns the slot for `token`, or `None` if the token does not belong to a stream.
-    pub(super) fn slot_of(&self, token: Token) -> Option<usize> {
+    pub(crate) fn slot_of(&self, token: Token) -> Option<usize> {
         token.0.checked_sub(self.first_token).filter(|&slot| slot < self.slots.len())
     }
 
     /// Accepts one connection. Returns `None` if none is pending or the OS cannot accept it now.
-    pub(super) fn accept(
+    pub(crate) fn accept(
         &mut self,
         listener: &TcpListener,
         is_partner: impl FnOnce(Ipv4Addr) -> bool,
@@ -205,7 +205,7 @@ impl StreamTable {
 
     /// Starts an outgoing connection. If the attempt fails immediately, a `StreamRefused` event is
     /// queued in `pending_events`.
-    pub(super) fn connect(&mut self, id: StreamId, own: Ipv4Addr, to: SocketAddrV4, now: SimTime) {
+    pub(crate) fn connect(&mut self, id: StreamId, own: Ipv4Addr, to: SocketAddrV4, now: SimTime) {
         let begun = sockets::connect(own, to)
             .and_then(|socket| self.add(id, socket, *to.ip(), true, false, now));
         if begun.is_err() {
@@ -249,7 +249,7 @@ impl StreamTable {
     }
 
     /// Handles a writable socket: completes a pending connection and sends buffered bytes.
-    pub(super) fn writable(&mut self, slot: usize, now: SimTime) {
+    pub(crate) fn writable(&mut self, slot: usize, now: SimTime) {
         let Some(stream) = self.slots[slot].as_mut() else { return };
         if !stream.connected {
             if stream.socket.take_error().is_ok_and(|error| error.is_some()) {
@@ -270,7 +270,7 @@ impl StreamTable {
     /// A read never continues past the end of a message, and the next message is not read until the
     /// socket has accepted all pending output. A peer that does not read therefore has at most one
     /// response buffered. The stream of a non-partner is closed if it announces a long message.
-    pub(super) fn read_message(
+    pub(crate) fn read_message(
         &mut self,
         slot: usize,
         buffer: &mut [u8],
@@ -294,14 +294,14 @@ impl StreamTable {
     }
 
     /// Limits a stream to a few messages, because its peer may not replicate.
-    pub(super) fn restrict(&mut self, id: StreamId) {
+    pub(crate) fn restrict(&mut self, id: StreamId) {
         if let Some(stream) = self.by_id.get(&id).and_then(|&slot| self.slots[slot].as_mut()) {
             stream.allowance = Some(UNADMITTED_BYTES_MAX);
         }
     }
 
     /// Allows long messages on a stream, because the host has requested records from the peer.
-    pub(super) fn expect_long_message(&mut self, id: StreamId) {
+    pub(crate) fn expect_long_message(&mut self, id: StreamId) {
         if let Some(stream) = self.by_id.get(&id).and_then(|&slot| self.slots[slot].as_mut()) {
             stream.long_message_expected = true;
         }
@@ -309,7 +309,7 @@ impl StreamTable {
 
     /// Reads once from a stream. Returns the stream's ID and the number of bytes read, or `None` if
     /// no data is available.
-    pub(super) fn read(
+    pub(crate) fn read(
         &mut self,
         slot: usize,
         buffer: &mut [u8],
@@ -333,7 +333,7 @@ impl StreamTable {
     }
 
     /// Sends `bytes`, buffering whatever the socket does not accept yet.
-    pub(super) fn send(&mut self, id: StreamId, bytes: &[u8], now: SimTime) {
+    pub(crate) fn send(&mut self, id: StreamId, bytes: &[u8], now: SimTime) {
         // The peer may have closed the stream before the host has learned of it.
         let Some(&slot) = self.by_id.get(&id) else { return };
         if self.slots[slot].as_ref().is_some_and(|stream| !stream.partner) {
@@ -376,7 +376,7 @@ impl StreamTable {
     }
 
     /// Closes a stream on behalf of the host. Pending bytes are still sent.
-    pub(super) fn close(&mut self, id: StreamId, now: SimTime) {
+    pub(crate) fn close(&mut self, id: StreamId, now: SimTime) {
         let Some(slot) = self.by_id.remove(&id) else { return };
         let Some(stream) = self.slots[slot].as_mut() else { return };
         stream.closing = true;
@@ -386,7 +386,7 @@ impl StreamTable {
 
     /// Removes a stream that has ended or is being aborted, and queues an event unless the host
     /// closed it.
-    pub(super) fn end(&mut self, slot: usize) {
+    pub(crate) fn end(&mut self, slot: usize) {
         if let Some(stream) = self.remove(slot)
             && !stream.closing
         {
@@ -411,7 +411,7 @@ impl StreamTable {
     }
 
     /// Closes stalled streams. Returns the peer address and the reason for each.
-    pub(super) fn close_stalled(&mut self, now: SimTime) -> Vec<(Ipv4Addr, &'static str)> {
+    pub(crate) fn close_stalled(&mut self, now: SimTime) -> Vec<(Ipv4Addr, &'static str)> {
         let mut closed = Vec::new();
         for slot in 0..self.slots.len() {
             let Some(stream) = self.slots[slot].as_ref() else { continue };

@@ -8,20 +8,20 @@ use winstorm_netbios::wins::{RecordState, WinsServer};
 
 /// The health of a live server.
 #[derive(Debug)]
-pub(super) struct Health {
+pub(crate) struct Health {
     /// A sentence for each reason why the server is unhealthy.
-    pub(super) problems: Vec<String>,
+    pub(crate) problems: Vec<String>,
     /// Whether changes are suspended because of the disk.
-    pub(super) is_suspended: bool,
+    pub(crate) is_suspended: bool,
     /// The number of failed file operations, including retries.
-    pub(super) disk_errors: u64,
+    pub(crate) disk_errors: u64,
     /// The time of the newest good backup.
-    pub(super) last_backup: Option<WallTime>,
+    pub(crate) last_backup: Option<WallTime>,
 }
 
 /// Returns the complete metrics page. This runs on the event loop, so its cost must not depend on
 /// the number of records.
-pub(super) fn exposition(c: &LiveCounters, health: &Health, wins: &WinsServer, now: Now) -> String {
+pub(crate) fn exposition(c: &LiveCounters, health: &Health, wins: &WinsServer, now: Now) -> String {
     let Now { time: now, wall } = now;
     let mut text = String::new();
     let records = wins.core().names.len() as u64;
@@ -67,7 +67,7 @@ pub(super) fn exposition(c: &LiveCounters, health: &Health, wins: &WinsServer, n
         (
             "log_lines_dropped_total",
             "Log lines lost because standard error was not read or could not be written.",
-            super::log::dropped_lines(),
+            crate::log::dropped_lines(),
         ),
     ] {
         family(&mut text, name, help, [(String::new(), value)]);

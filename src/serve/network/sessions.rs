@@ -1,7 +1,7 @@
 //! Adapts the stream table to NetBIOS sessions on port 139.
 
-use super::input::HostInput;
 use super::streams::StreamTable;
+use crate::input::HostInput;
 use mio::Token;
 use winstorm_base::SimTime;
 use winstorm_browser::fetch::SessionEvent;
@@ -15,7 +15,7 @@ type SessionCallback<'a> = &'a mut dyn FnMut(u32, SessionEvent<'_>);
 
 impl StreamTable {
     /// Handles a ready socket: sends pending bytes and reports all received data to `report`.
-    pub(super) fn handle_ready(&mut self, token: Token, now: SimTime, report: SessionCallback<'_>) {
+    pub(crate) fn handle_ready(&mut self, token: Token, now: SimTime, report: SessionCallback<'_>) {
         let Some(slot) = self.slot_of(token) else { return };
         self.writable(slot, now);
         self.emit_events(report);
@@ -28,7 +28,7 @@ impl StreamTable {
     }
 
     /// Reports the streams that have connected or closed to `report`.
-    pub(super) fn emit_events(&mut self, report: SessionCallback<'_>) {
+    pub(crate) fn emit_events(&mut self, report: SessionCallback<'_>) {
         for event in self.pending_events.drain(..) {
             match event {
                 HostInput::StreamConnected { stream } => report(stream.0, SessionEvent::Connected),

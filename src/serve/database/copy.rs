@@ -1,10 +1,10 @@
 //! Pulls another server's database into a local database file.
 
-use super::client::ClientError;
-use super::clock::time_of_day;
-use super::partner::{PullOptions, pull};
 use super::restore::sync_parent_dir;
 use super::store_file::{StoreFile, append_to_path};
+use crate::client::ClientError;
+use crate::clock::time_of_day;
+use crate::partner::{PullOptions, pull};
 use redb::StorageBackend;
 use std::fmt::Display;
 use std::fs;
@@ -100,7 +100,7 @@ fn write_error(path: &Path, error: impl Display) -> ClientError {
     ClientError::Failed(format!("cannot write {}: {error}", path.display()))
 }
 
-pub(super) fn put(store: &mut WinsStore, record: &NameRecord) {
+pub(crate) fn put(store: &mut WinsStore, record: &NameRecord) {
     let mut out = Outbox::default();
     let record = out.write(|bytes| record.encode(bytes));
     store.apply(&StoreOp::Put { record }, &out);
@@ -111,7 +111,7 @@ pub(super) fn put(store: &mut WinsStore, record: &NameRecord) {
 ///
 /// The original server may have issued any number of later versions, and a server that takes over
 /// the database must not reuse them.
-pub(super) fn reserve_above(store: &mut WinsStore, seen: VersionId) {
+pub(crate) fn reserve_above(store: &mut WinsStore, seen: VersionId) {
     let upto = VersionId(seen.0.saturating_add(VERSION_JUMP));
     store.apply(&StoreOp::ReserveVersions { upto }, &Outbox::default());
 }

@@ -28,7 +28,7 @@ struct Bucket {
 
 /// A per-address request rate limiter.
 #[derive(Debug)]
-pub(super) struct RateLimiter {
+pub(crate) struct RateLimiter {
     rate: u32,
     buckets: Vec<Bucket>,
     loopback_too: bool,
@@ -38,13 +38,13 @@ impl RateLimiter {
     /// Creates a limiter that admits `rate` requests per second from each address, in bursts of up
     /// to twice that number. A rate of zero admits everything. Loopback addresses are limited only
     /// if `loopback_too` is set.
-    pub(super) fn new(rate: u32, loopback_too: bool) -> RateLimiter {
+    pub(crate) fn new(rate: u32, loopback_too: bool) -> RateLimiter {
         let size = if rate == 0 { 0 } else { SOURCES_MAX };
         RateLimiter { rate, buckets: vec![Bucket::default(); size], loopback_too }
     }
 
     /// Returns `true` if a request from `from` may be processed now, and consumes a token.
-    pub(super) fn admits(&mut self, from: Ipv4Addr, now: SimTime) -> bool {
+    pub(crate) fn admits(&mut self, from: Ipv4Addr, now: SimTime) -> bool {
         if self.rate == 0 || (from.is_loopback() && !self.loopback_too) {
             return true;
         }

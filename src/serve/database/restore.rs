@@ -1,7 +1,7 @@
 //! Replaces a damaged database with its backup (Q167806).
 
-use super::platform::sync_folder;
 use super::store_file::{StoreFile, append_to_path, folder_of, has_content, journal_path};
+use crate::platform::sync_folder;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 use winstorm_netbios::wins::{self, StoreError, StoreOptions};
@@ -57,7 +57,7 @@ pub fn restore(
 
 /// Returns `store` with `end` appended, and also a number if that path is in use, so that files
 /// that were set aside earlier are not replaced.
-pub(super) fn unused_path(store: &Path, end: &str) -> PathBuf {
+pub(crate) fn unused_path(store: &Path, end: &str) -> PathBuf {
     let mut names = (1u32..).map(|number| match number {
         1 => append_to_path(store, end),
         _ => append_to_path(store, &format!("{end}-{number}")),

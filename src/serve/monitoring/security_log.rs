@@ -1,7 +1,7 @@
 //! The log lines that tell an administrator who changed a record and who was refused.
 
-use super::log::{BULK, LogLimiter};
-use super::options::LiveOptions;
+use crate::log::{BULK, LogLimiter};
+use crate::options::LiveOptions;
 use std::net::Ipv4Addr;
 use tracing::field::display;
 use winstorm_base::{SimTime, SortedMap};
@@ -9,7 +9,7 @@ use winstorm_netbios::wins::{ChangeSource, Observation, RecordState, Refusal};
 use winstorm_wire::{CodePage, Suffix};
 
 /// Each reason for a refusal, with its label in the metrics and its explanation in the log.
-pub(super) const REFUSALS: [(Refusal, &str, &str); 8] = [
+pub(crate) const REFUSALS: [(Refusal, &str, &str); 8] = [
     (Refusal::Query, "allow_query", "the sender may not query (--allow-query)"),
     (Refusal::Register, "allow_register", "the sender may not change names (--allow-register)"),
     (
@@ -42,7 +42,7 @@ pub(super) const REFUSALS: [(Refusal, &str, &str); 8] = [
 
 /// Writes the log lines, and limits their rate.
 #[derive(Debug, Default)]
-pub(super) struct SecurityLog {
+pub(crate) struct SecurityLog {
     refusals: SortedMap<Refusal, LogLimiter>,
     /// The scope of the record whose changes are being reported.
     scope: Vec<u8>,
@@ -50,12 +50,12 @@ pub(super) struct SecurityLog {
 
 impl SecurityLog {
     /// Sets the scope, which may be empty, of the names in the following changes.
-    pub(super) fn set_scope(&mut self, scope: &[u8]) {
+    pub(crate) fn set_scope(&mut self, scope: &[u8]) {
         scope.clone_into(&mut self.scope);
     }
 
     /// Logs `observation` if it is a refusal or a change. Names are shown in the code page `page`.
-    pub(super) fn write(&mut self, observation: &Observation, page: CodePage, now: SimTime) {
+    pub(crate) fn write(&mut self, observation: &Observation, page: CodePage, now: SimTime) {
         let scope = (!self.scope.is_empty()).then(|| display(self.scope.escape_ascii()));
         match *observation {
             Observation::Refused { name, from, reason } => {
@@ -110,7 +110,7 @@ impl SecurityLog {
 }
 
 /// Logs a warning for each setting that lets any computer change the database.
-pub(super) fn warn_of_open_access(options: &LiveOptions) {
+pub(crate) fn warn_of_open_access(options: &LiveOptions) {
     let settings = &options.settings;
     let mut addresses = [&settings.listen].into_iter().chain(&options.other_addresses);
     if let Some(listen) = addresses.find(|it| !it.is_loopback())

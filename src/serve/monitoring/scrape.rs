@@ -1,7 +1,7 @@
 //! A minimal, non-blocking HTTP server for Prometheus that serves one `GET /metrics` or
 //! `GET /health` per connection.
 
-use super::options::ServeError;
+use crate::options::ServeError;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 use std::collections::VecDeque;
@@ -16,7 +16,7 @@ const REQUEST_LEN_MAX: usize = 8192;
 
 /// The `--metrics` listener and its connections, which all share one poll token.
 #[derive(Debug)]
-pub(super) struct MetricsPort {
+pub(crate) struct MetricsPort {
     listener: TcpListener,
     token: Token,
     scrapes: VecDeque<Scrape>,
@@ -31,7 +31,7 @@ struct Scrape {
 }
 
 impl MetricsPort {
-    pub(super) fn open(
+    pub(crate) fn open(
         at: SocketAddr,
         registry: &Registry,
         token: Token,
@@ -48,7 +48,7 @@ impl MetricsPort {
     /// One call accepts a limited number of connections. Each accepted connection immediately
     /// raises a writable event, which causes another call that accepts any remaining ones.
     /// `problems` are the reasons why the server is unhealthy.
-    pub(super) fn serve_ready(
+    pub(crate) fn serve_ready(
         &mut self,
         registry: &Registry,
         problems: &[String],
@@ -73,7 +73,7 @@ impl MetricsPort {
 ///
 /// `coming` is the IP address that this host is about to take over. If `at` uses that address, the
 /// check passes even if the host does not have the address yet.
-pub(super) fn try_port(at: SocketAddr, coming: Ipv4Addr) -> Result<(), ServeError> {
+pub(crate) fn try_port(at: SocketAddr, coming: Ipv4Addr) -> Result<(), ServeError> {
     match TcpListener::bind(at) {
         Err(error) if error.kind() == ErrorKind::AddrNotAvailable && at.ip() == coming => Ok(()),
         tried => tried.map(drop).map_err(|error| bind_error(at, error)),

@@ -3,7 +3,7 @@
 //! Mappings that are missing from the database are entered. Static records that are in no file are
 //! only logged, because an administrator may have added them with `winstorm admin`.
 
-use super::options::LiveOptions;
+use crate::options::LiveOptions;
 use std::net::Ipv4Addr;
 use std::vec::IntoIter;
 use winstorm_base::WallTime;
@@ -20,9 +20,9 @@ const UNLISTED_SHOWN: usize = 20;
 
 /// A comparison in progress.
 #[derive(Debug)]
-pub(super) struct StaticFiles {
+pub(crate) struct StaticFiles {
     /// The mappings that have not been compared with the database yet, in file order.
-    pub(super) mappings: IntoIter<StaticMapping>,
+    pub(crate) mappings: IntoIter<StaticMapping>,
     /// Every name in the files with each of its addresses, sorted.
     listed: Vec<(NetbiosName, Ipv4Addr)>,
     /// The version at which the search for unlisted records continues.
@@ -32,7 +32,7 @@ pub(super) struct StaticFiles {
 
 impl StaticFiles {
     /// Parses the contents of files that have already been validated.
-    pub(super) fn parse(texts: &[Vec<u8>], page: CodePage, version: WinsVersion) -> StaticFiles {
+    pub(crate) fn parse(texts: &[Vec<u8>], page: CodePage, version: WinsVersion) -> StaticFiles {
         let files = texts.iter().filter_map(|text| parse_lmhosts(text, page).ok());
         let mappings = Vec::from_iter(files.flat_map(|(lines, _)| mappings_from_lmhosts(&lines)));
         let mut listed = Vec::new();
@@ -48,7 +48,7 @@ impl StaticFiles {
 
     /// Examines the next few records of this server, and logs the static ones that the files do not
     /// list. Returns `true` when all records have been examined.
-    pub(super) fn log_unlisted(&mut self, server: &WinsServer, options: &LiveOptions) -> bool {
+    pub(crate) fn log_unlisted(&mut self, server: &WinsServer, options: &LiveOptions) -> bool {
         let core = server.core();
         let mut records = core.names.of_owner(core.own, self.next_version..=VersionId(u64::MAX));
         for record in records.by_ref().take(RECORDS_PER_STEP) {
@@ -92,7 +92,7 @@ impl StaticFiles {
 }
 
 /// Returns `true` if the database already contains `mapping`.
-pub(super) fn is_stored(mapping: &StaticMapping, server: &WinsServer) -> bool {
+pub(crate) fn is_stored(mapping: &StaticMapping, server: &WinsServer) -> bool {
     let core = server.core();
     // If the list exceeds a record's capacity, only the newest addresses are stored.
     let kept = || mapping.addresses.iter().rev().take(core.profile.members_max.max(1));

@@ -3,7 +3,7 @@
 //! The socket is non-blocking, unlike that of `sd_notify::notify`, so that a busy service manager
 //! cannot stop the event loop.
 
-use super::platform::local_address;
+use crate::platform::local_address;
 use sd_notify::NotifyState;
 use socket2::{Domain, SockAddr, Socket, Type};
 use std::io;
@@ -14,7 +14,7 @@ const REPORT_INTERVAL: SimDuration = SimDuration::from_secs(1);
 
 /// The connection to the service manager.
 #[derive(Debug)]
-pub(super) struct Notifier {
+pub(crate) struct Notifier {
     socket: Socket,
     address: SockAddr,
     interval: SimDuration,
@@ -23,7 +23,7 @@ pub(super) struct Notifier {
 
 impl Notifier {
     /// Returns a notifier, or `None` if no service manager expects notifications.
-    pub(super) fn from_environment() -> io::Result<Option<Notifier>> {
+    pub(crate) fn from_environment() -> io::Result<Option<Notifier>> {
         let Some(name) = std::env::var_os("NOTIFY_SOCKET") else { return Ok(None) };
         let address = local_address(name)?;
         let socket = Socket::new(Domain::UNIX, Type::DGRAM, None)?;
@@ -34,13 +34,13 @@ impl Notifier {
     }
 
     /// Returns the time at which [`Notifier::report`] is due.
-    pub(super) fn next_report(&self) -> SimTime {
+    pub(crate) fn next_report(&self) -> SimTime {
         self.next_report
     }
 
     /// Resets the watchdog and sets the status, of which systemd shows one line. Every report
     /// repeats `READY=1`, in case an earlier report was dropped.
-    pub(super) fn report(&mut self, status: &str, is_ready: bool, now: SimTime) {
+    pub(crate) fn report(&mut self, status: &str, is_ready: bool, now: SimTime) {
         self.next_report = now + self.interval;
         let status = status.replace(char::is_control, " ");
         let mut states = vec![NotifyState::Watchdog, NotifyState::Status(&status)];
@@ -49,14 +49,14 @@ impl Notifier {
     }
 
     /// Announces a reload, which lasts until the next report that the server is ready.
-    pub(super) fn reloading(&self) {
+    pub(crate) fn reloading(&self) {
         let mut states = vec![NotifyState::Reloading];
         states.extend(NotifyState::monotonic_usec_now().ok());
         self.send(&states);
     }
 
     /// Announces a graceful shutdown.
-    pub(super) fn stopping(&self) {
+    pub(crate) fn stopping(&self) {
         self.send(&[NotifyState::Stopping, NotifyState::Status("stopping")]);
     }
 

@@ -13,7 +13,7 @@
 //! waits for it. Changes that do not fit into the queue are counted and dropped. Each instance
 //! has its own process group, which is killed if the instance times out or the server stops.
 
-use super::platform::is_executable;
+use crate::platform::is_executable;
 use mio::unix::pipe;
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
@@ -52,13 +52,13 @@ const POLL_INTERVAL_MAX: Duration = Duration::from_millis(20);
 
 /// The arguments for one invocation of the `--on-change` program.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct HookCall {
+pub(crate) struct HookCall {
     arguments: Vec<String>,
 }
 
 /// A handle to the thread that runs the program. Dropping the handle kills the program.
 #[derive(Debug)]
-pub(super) struct Hook {
+pub(crate) struct Hook {
     /// The queue of changes, or `None` once the server is stopping.
     queue: Option<SyncSender<HookCall>>,
     /// Disconnects when the thread ends.
@@ -82,7 +82,7 @@ impl Hook {
     ///
     /// Returns an error if the program does not exist or is not executable, or if the thread cannot
     /// be spawned.
-    pub(super) fn start(program: &Path) -> io::Result<Hook> {
+    pub(crate) fn start(program: &Path) -> io::Result<Hook> {
         if !program.is_file() {
             return Err(io::Error::new(io::ErrorKind::NotFound, "no such program"));
         }
@@ -114,7 +114,7 @@ impl Hook {
     }
 
     /// Queues a change. Returns `false` if the change was dropped.
-    pub(super) fn enqueue(&self, change: HookCall) -> bool {
+    pub(crate) fn enqueue(&self, change: HookCall) -> bool {
         let queued = self.queue.as_ref().is_some_and(|queue| queue.try_send(change).is_ok());
         self.progress.unfinished.fetch_add(queued.into(), Ordering::Relaxed);
         queued
@@ -122,7 +122,7 @@ impl Hook {
 
     /// Waits up to `STOP_MAX` for the queued changes to be processed, then kills the program.
     /// Returns the number of changes that were not processed to the end.
-    pub(super) fn finish(mut self) -> u64 {
+    pub(crate) fn finish(mut self) -> u64 {
         self.queue = None;
         let _ = self.ended.recv_timeout(STOP_MAX);
         self.progress.unfinished.load(Ordering::Relaxed)
@@ -142,7 +142,7 @@ impl HookCall {
     /// `None` if the program should not run for this change.
     ///
     /// `change` holds the record's old and new state, or is `None` if the state did not change.
-    pub(super) fn stored(
+    pub(crate) fn stored(
         record: &NameRecord,
         change: Option<RecordTransition>,
         wall: WallTime,
@@ -169,7 +169,7 @@ impl HookCall {
 
     /// Returns the invocation for a deleted record, or `None` if the record was not active or its
     /// name is unsafe.
-    pub(super) fn deleted(
+    pub(crate) fn deleted(
         name: &NetbiosName,
         change: Option<RecordTransition>,
     ) -> Option<HookCall> {

@@ -21,11 +21,11 @@ use winstorm_base::Outbox;
 use winstorm_netbios::wins::{StoreCheckpoint, StoreError, StoreOp, WinsOutput, WinsStore};
 
 /// The store operations of one commit, with their data.
-pub(super) type CommitBatch = Outbox<WinsOutput>;
+pub(crate) type CommitBatch = Outbox<WinsOutput>;
 
 /// The result of a commit. On success, the value is `true` if the store started a checkpoint after
 /// the commit.
-pub(super) type CommitOutcome = Result<bool, StoreError>;
+pub(crate) type CommitOutcome = Result<bool, StoreError>;
 
 /// The maximum number of operations that may be committed while a checkpoint is running. Their
 /// changes stay in memory until the next checkpoint.
@@ -48,11 +48,11 @@ enum StoreCommand {
 }
 
 /// The result of a backup: the number of records written, or an error message.
-pub(super) type BackupResult = Result<usize, String>;
+pub(crate) type BackupResult = Result<usize, String>;
 
 /// A handle to the database thread and the batches in flight.
 #[derive(Debug)]
-pub(super) struct Committer {
+pub(crate) struct Committer {
     /// Holds at most one commit, [`BACKUPS_MAX`] backups and the request to close.
     work: Sender<StoreCommand>,
     done: Receiver<(CommitBatch, CommitOutcome)>,
@@ -84,7 +84,7 @@ impl Committer {
     /// # Errors
     ///
     /// Returns an error if the thread cannot be spawned.
-    pub(super) fn start(
+    pub(crate) fn start(
         store: WinsStore,
         disk: Arc<Disk>,
         waker: Arc<Waker>,
@@ -119,14 +119,14 @@ impl Committer {
     }
 
     /// Adds a change to the next commit.
-    pub(super) fn gather(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
+    pub(crate) fn gather(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         let op = op.copied(out, &mut self.gathering);
         self.gathering.push(WinsOutput::Store(op));
     }
 
     /// Sends the accumulated changes to the database thread. Must not be called while a commit is
     /// in progress.
-    pub(super) fn begin(&mut self) {
+    pub(crate) fn begin(&mut self) {
         let batch = std::mem::replace(&mut self.gathering, std::mem::take(&mut self.spare));
         // Sending fails only if the thread has ended, which `take_commit_outcome` reports.
         let _ = self.work.send(StoreCommand::Commit(batch));
@@ -134,7 +134,7 @@ impl Committer {
 
     /// Requests a backup of everything passed to [`Committer::begin`] so far. Returns `false` if a
     /// backup cannot be started now.
-    pub(super) fn back_up(&mut self, path: PathBuf) -> bool {
+    pub(crate) fn back_up(&mut self, path: PathBuf) -> bool {
         let begun = self.pending_backups < BACKUPS_MAX
             && self.work.send(StoreCommand::Backup(path)).is_ok();
         self.pending_backups += usize::from(begun);
@@ -142,19 +142,19 @@ impl Committer {
     }
 
     /// Returns the result of the next finished backup, if any.
-    pub(super) fn take_backup_result(&mut self) -> Option<BackupResult> {
+    pub(crate) fn take_backup_result(&mut self) -> Option<BackupResult> {
         let result = self.backup_results.try_recv().ok();
         self.pending_backups -= usize::from(result.is_some());
         result
     }
 
     /// Returns whether the result of a backup is outstanding.
-    pub(super) fn is_backing_up(&self) -> bool {
+    pub(crate) fn is_backing_up(&self) -> bool {
         self.pending_backups > 0
     }
 
     /// Returns the outcome of the commit in progress, or `None` if it has not finished.
-    pub(super) fn take_commit_outcome(&mut self) -> Option<CommitOutcome> {
+    pub(crate) fn take_commit_outcome(&mut self) -> Option<CommitOutcome> {
         Some(receive(&self.done, false)?.and_then(|(batch, outcome)| {
             self.spare = batch;
             outcome
@@ -162,13 +162,13 @@ impl Committer {
     }
 
     /// Asks the thread to close the database, leaving a file that is complete without its journal.
-    pub(super) fn begin_close(&mut self) {
+    pub(crate) fn begin_close(&mut self) {
         // Sending fails only if the thread has ended, which `take_close_outcome` reports.
         let _ = self.work.send(StoreCommand::Close);
     }
 
     /// Returns the outcome of closing the database, or `None` if the thread is still running.
-    pub(super) fn take_close_outcome(&mut self) -> Option<Result<(), StoreError>> {
+    pub(crate) fn take_close_outcome(&mut self) -> Option<Result<(), StoreError>> {
         let thread = self.thread.take_if(|thread| thread.is_finished())?;
         Some(thread.join().unwrap_or_else(|_| Err(thread_ended_error())))
     }
@@ -248,7 +248,7 @@ fn receive<T>(from: &Receiver<T>, wait: bool) -> Option<Result<T, StoreError>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store_file::{StoreFile, backup_temp_path};
+    use crate::database::store_file::{StoreFile, backup_temp_path};
     use mio::{Poll, Token};
     use redb::StorageBackend;
     use std::net::Ipv4Addr;

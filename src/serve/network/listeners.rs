@@ -4,8 +4,8 @@
 //! where each request arrived, so that the response leaves from the same address. The server's own
 //! requests, such as challenges, leave from the first address.
 
-use super::options::{LiveOptions, ServeError};
 use super::sockets;
+use crate::options::{LiveOptions, ServeError};
 use mio::net::{TcpListener, UdpSocket};
 use mio::{Interest, Registry, Token};
 use std::collections::BTreeMap;
@@ -25,7 +25,7 @@ type Transaction = (SocketAddr, [u8; 2]);
 
 /// The UDP sockets of all listen addresses, used like a single socket.
 #[derive(Debug, Default)]
-pub(super) struct NameSockets {
+pub(crate) struct NameSockets {
     sockets: Vec<UdpSocket>,
     /// The addresses of `sockets`.
     addresses: Vec<SocketAddr>,
@@ -37,7 +37,7 @@ pub(super) struct NameSockets {
 }
 
 /// Binds the name service port and the replication port of every listen address.
-pub(super) fn bind(options: &LiveOptions) -> Result<(NameSockets, Vec<TcpListener>), ServeError> {
+pub(crate) fn bind(options: &LiveOptions) -> Result<(NameSockets, Vec<TcpListener>), ServeError> {
     let (mut names, mut listeners) = (NameSockets::default(), Vec::new());
     let settings = &options.settings;
     for &address in [settings.listen].iter().chain(&options.other_addresses) {
@@ -52,13 +52,13 @@ pub(super) fn bind(options: &LiveOptions) -> Result<(NameSockets, Vec<TcpListene
 
 impl NameSockets {
     /// Registers all sockets under the same `token`.
-    pub(super) fn register(&mut self, registry: &Registry, token: Token) -> io::Result<()> {
+    pub(crate) fn register(&mut self, registry: &Registry, token: Token) -> io::Result<()> {
         self.sockets.iter_mut().try_for_each(|it| registry.register(it, token, Interest::READABLE))
     }
 
     /// Receives a datagram, taking the sockets in turn. Fails with [`ErrorKind::WouldBlock`] only
     /// if all sockets are empty.
-    pub(super) fn recv_from(&mut self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
+    pub(crate) fn recv_from(&mut self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
         if let [only] = &self.sockets[..] {
             return only.recv_from(buffer);
         }
@@ -79,7 +79,7 @@ impl NameSockets {
     ///
     /// A request to one of the server's own sockets is discarded. The server would otherwise answer
     /// its own challenge from the database, and so defend any name registered for that address.
-    pub(super) fn send_to(&self, bytes: &[u8], to: SocketAddr) -> io::Result<usize> {
+    pub(crate) fn send_to(&self, bytes: &[u8], to: SocketAddr) -> io::Result<usize> {
         let index = match *bytes {
             _ if self.sockets.len() == 1 => 0,
             _ if is_request(bytes) && self.addresses.contains(&to) => return Ok(bytes.len()),

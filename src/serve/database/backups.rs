@@ -17,13 +17,13 @@ pub fn backup_generations(backup: &Path) -> [PathBuf; 3] {
 }
 
 /// Returns the generations of `backup` that exist and are not empty, newest first.
-pub(super) fn existing_backups(backup: Option<&Path>) -> Vec<PathBuf> {
+pub(crate) fn existing_backups(backup: Option<&Path>) -> Vec<PathBuf> {
     let paths = backup.into_iter().flat_map(backup_generations);
     paths.filter(|path| has_content(path)).collect()
 }
 
 /// Returns the time at which the newest generation of `backup` was written.
-pub(super) fn newest_backup_time(backup: Option<&Path>) -> Option<WallTime> {
+pub(crate) fn newest_backup_time(backup: Option<&Path>) -> Option<WallTime> {
     let seconds = existing_backups(backup).first()?.metadata().ok()?.mtime();
     Some(WallTime(u64::try_from(seconds).ok()?.checked_mul(SimDuration::from_secs(1).0)?))
 }
@@ -33,7 +33,7 @@ pub(super) fn newest_backup_time(backup: Option<&Path>) -> Option<WallTime> {
 /// The check is made in advance because the first backup may not be due for a day, and a failure
 /// could go unnoticed until the backup is needed. A full disk passes, because it must not keep the
 /// server from starting.
-pub(super) fn check_backup_path(path: &Path) -> io::Result<()> {
+pub(crate) fn check_backup_path(path: &Path) -> io::Result<()> {
     if backup_generations(path).iter().any(|path| path.is_dir()) {
         return Err(io::ErrorKind::IsADirectory.into());
     }
@@ -52,7 +52,7 @@ pub(super) fn check_backup_path(path: &Path) -> io::Result<()> {
 /// The check fails if every generation of the backup is empty. It also fails if `store` does not
 /// exist and `restored` is `false`, because the path may be mistyped. Restoring to a mistyped path
 /// would create a second database with the same ID.
-pub(super) fn check_not_lost(store: &Path, backup: &Path, restored: bool) -> Result<(), String> {
+pub(crate) fn check_not_lost(store: &Path, backup: &Path, restored: bool) -> Result<(), String> {
     let existing = backup_generations(backup).into_iter().find(|path| path.exists());
     let Some(existing) = existing.filter(|_| !has_content(store)) else { return Ok(()) };
     let is_absent = !store.exists() && !journal_path(store).exists();
@@ -80,7 +80,7 @@ fn identity(path: &Path) -> Option<StoreIdentity> {
 ///
 /// A backup is accepted if it is too damaged to identify. An intact backup without an ID is
 /// refused, because it may be the only copy of another database.
-pub(super) fn check_same_database(store: &Path, backups: &[PathBuf]) -> Result<(), String> {
+pub(crate) fn check_same_database(store: &Path, backups: &[PathBuf]) -> Result<(), String> {
     if backups.is_empty() {
         return Ok(());
     }
@@ -101,7 +101,7 @@ pub(super) fn check_same_database(store: &Path, backups: &[PathBuf]) -> Result<(
 }
 
 /// Fails if the newest readable one of `backups` has commits that `store` lacks.
-pub(super) fn check_not_behind(store: &Path, backups: &[PathBuf]) -> Result<(), String> {
+pub(crate) fn check_not_behind(store: &Path, backups: &[PathBuf]) -> Result<(), String> {
     let last = |path: &Path| {
         let journal = StoreFile::read_or_empty(&journal_path(path)).ok()?;
         last_commit(&StoreFile::read_only(path).ok()?, &journal).ok()?
@@ -117,7 +117,7 @@ pub(super) fn check_not_behind(store: &Path, backups: &[PathBuf]) -> Result<(), 
 
 /// Writes `backup` to a temporary file, reads it back, and then makes it the newest generation of
 /// `path`. Returns the number of records.
-pub(super) fn write_backup(backup: Backup, path: &Path) -> Result<usize, String> {
+pub(crate) fn write_backup(backup: Backup, path: &Path) -> Result<usize, String> {
     let beside = backup_temp_path(path);
     let file = StoreFile::replace(&beside).map_err(|error| error.to_string())?;
     let written = backup.write(file).map_err(|error| error.to_string()).and_then(|written| {

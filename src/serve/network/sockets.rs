@@ -33,7 +33,7 @@ const EINPROGRESS: i32 = if cfg!(target_os = "linux") { 115 } else { 36 };
 /// # Errors
 ///
 /// Returns a message with the cause and how to proceed if the socket cannot be opened.
-pub(super) fn name_socket(at: SocketAddrV4) -> Result<UdpSocket, String> {
+pub(crate) fn name_socket(at: SocketAddrV4) -> Result<UdpSocket, String> {
     let hint =
         " (if it is nmbd or samba, `interfaces` in smb.conf can restrict nmbd to other addresses)";
     udp(at, true).map_err(|error| explain("UDP port", at, hint, "--name-port", error))
@@ -41,7 +41,7 @@ pub(super) fn name_socket(at: SocketAddrV4) -> Result<UdpSocket, String> {
 
 /// Opens a non-blocking UDP socket. If `exclusive` is set, fails when another socket is bound to
 /// the same address and port.
-pub(super) fn udp(at: SocketAddrV4, exclusive: bool) -> io::Result<UdpSocket> {
+pub(crate) fn udp(at: SocketAddrV4, exclusive: bool) -> io::Result<UdpSocket> {
     let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
     // Ignore failures: smaller buffers only mean that more of a storm is dropped.
     let _ = socket.set_recv_buffer_size(RECEIVE_BUFFER_BYTES);
@@ -81,13 +81,13 @@ fn count_sockets(list: &str, at: SocketAddrV4) -> usize {
 /// # Errors
 ///
 /// Returns a message with the cause and how to proceed if the socket cannot be opened.
-pub(super) fn replication_socket(at: SocketAddrV4) -> Result<TcpListener, String> {
+pub(crate) fn replication_socket(at: SocketAddrV4) -> Result<TcpListener, String> {
     let hint = " (possibly samba)";
     tcp(at).map_err(|error| explain("TCP port", at, hint, "--replication-port", error))
 }
 
 /// Opens a non-blocking TCP listener.
-pub(super) fn tcp(at: SocketAddrV4) -> io::Result<TcpListener> {
+pub(crate) fn tcp(at: SocketAddrV4) -> io::Result<TcpListener> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP))?;
     // Keep lingering connections of an earlier run from blocking the port.
     socket.set_reuse_address(true)?;
@@ -102,7 +102,7 @@ pub(super) fn tcp(at: SocketAddrV4) -> io::Result<TcpListener> {
 /// # Errors
 ///
 /// Returns an error if the OS rejects the attempt immediately.
-pub(super) fn connect(from: Ipv4Addr, to: SocketAddrV4) -> io::Result<TcpStream> {
+pub(crate) fn connect(from: Ipv4Addr, to: SocketAddrV4) -> io::Result<TcpStream> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP))?;
     socket.bind(&SocketAddrV4::new(from, 0).into())?;
     socket.set_nonblocking(true)?;
@@ -117,7 +117,7 @@ pub(super) fn connect(from: Ipv4Addr, to: SocketAddrV4) -> io::Result<TcpStream>
 
 /// Sets the socket options of a replication stream. Failures are ignored, because the stream works
 /// without them.
-pub(super) fn prepare(socket: &Socket) {
+pub(crate) fn prepare(socket: &Socket) {
     let _ = socket.set_tcp_nodelay(true);
     let _ = socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE));
 }

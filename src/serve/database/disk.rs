@@ -21,12 +21,12 @@ use winstorm_netbios::wins::Overlay;
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The error for a database that has been deleted or replaced.
-pub(super) const DELETED: &str = "the database or its journal was deleted or replaced; save the \
+pub(crate) const DELETED: &str = "the database or its journal was deleted or replaced; save the \
                                   records with `winstorm admin export` before you stop the server";
 
 /// The state of the disk that holds a database and its journal, shared by all threads.
 #[derive(Debug, Default)]
-pub(super) struct Disk {
+pub(crate) struct Disk {
     /// Whether startup is over, so that operations may wait for the disk.
     may_wait: AtomicBool,
     /// The writes that startup could not perform, in order. Their size is bounded by that of the
@@ -45,7 +45,7 @@ pub(super) struct Disk {
 
 /// A database or journal file on a [`Disk`]. Clones share the file.
 #[derive(Clone, Debug)]
-pub(super) struct RetryingFile(Arc<FileState>);
+pub(crate) struct RetryingFile(Arc<FileState>);
 
 #[derive(Debug)]
 struct FileState {
@@ -77,7 +77,7 @@ enum Change<D> {
 
 impl Disk {
     /// Returns the latest error if an operation is waiting to be retried.
-    pub(super) fn error(&self) -> Option<String> {
+    pub(crate) fn error(&self) -> Option<String> {
         (self.failing.load(SeqCst) > 0).then(|| lock(&self.last_error).clone())
     }
 
@@ -88,19 +88,19 @@ impl Disk {
     }
 
     /// Returns the number of failed attempts so far.
-    pub(super) fn errors(&self) -> u64 {
+    pub(crate) fn errors(&self) -> u64 {
         self.errors.load(SeqCst)
     }
 
     /// Returns the number of operations that have ended, or `None` if none is in progress. The disk
     /// hangs if this number stays the same.
-    pub(super) fn progress(&self) -> Option<u64> {
+    pub(crate) fn progress(&self) -> Option<u64> {
         let ended = self.ended.load(SeqCst);
         (self.begun.load(SeqCst) > ended).then_some(ended)
     }
 
     /// Ends startup, and blocks until the writes that startup could not perform are done.
-    pub(super) fn write_backlog(&self) {
+    pub(crate) fn write_backlog(&self) {
         self.may_wait.store(true, SeqCst);
         let backlog = std::mem::take(&mut *lock(&self.backlog));
         for (RetryingFile(state), change) in &backlog {
@@ -135,7 +135,7 @@ impl Disk {
 }
 
 impl RetryingFile {
-    pub(super) fn new(file: StoreFile, disk: &Arc<Disk>) -> RetryingFile {
+    pub(crate) fn new(file: StoreFile, disk: &Arc<Disk>) -> RetryingFile {
         let (overlay, unsynced) = Default::default();
         let state = Arc::new(FileState { file, disk: disk.clone(), overlay, unsynced });
         lock(&disk.files).push(Arc::downgrade(&state));

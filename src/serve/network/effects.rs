@@ -1,15 +1,15 @@
 //! Performs the outputs of a served host: sends datagrams, opens and closes streams, batches
 //! changes for the disk, and updates the counters and the log.
 
-use super::commit::Committer;
-use super::counters::LiveCounters;
-use super::hook::{Hook, HookCall};
-use super::input::{HostInput, feed};
 use super::listeners::NameSockets;
-use super::log::{BULK, EventLog};
-use super::record::Recorder;
-use super::security_log::SecurityLog;
 use super::streams::StreamTable;
+use crate::database::commit::Committer;
+use crate::input::{HostInput, feed};
+use crate::log::{BULK, EventLog};
+use crate::monitoring::counters::LiveCounters;
+use crate::monitoring::hook::{Hook, HookCall};
+use crate::monitoring::security_log::SecurityLog;
+use crate::record::Recorder;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use winstorm_base::{Now, Outbox};
 use winstorm_netbios::nameserver::{Effects, NameHost, RecordTransition, Scratch, is_request};
@@ -21,7 +21,7 @@ use winstorm_wire::name_service::{NamePacket, Opcode, PORT};
 use winstorm_wire::{CodePage, NetbiosName};
 
 /// Maximum number of records logged as deleted at startup. Further records are only counted.
-pub(super) const DELETIONS_SHOWN: usize = 20;
+pub(crate) const DELETIONS_SHOWN: usize = 20;
 /// An upper bound on the length of a name records request, in bytes. Longer messages need not be
 /// decoded to tell that they are something else.
 const RECORDS_REQUEST_LEN_MAX: usize = 64;
@@ -30,41 +30,41 @@ const SCOPE_OFFSET: usize = 17;
 
 /// The I/O resources through which a served host acts.
 #[derive(Debug)]
-pub(super) struct LiveEffects {
+pub(crate) struct LiveEffects {
     /// The code page in which names are logged.
-    pub(super) code_page: CodePage,
-    pub(super) socket: NameSockets,
-    pub(super) address: Ipv4Addr,
+    pub(crate) code_page: CodePage,
+    pub(crate) socket: NameSockets,
+    pub(crate) address: Ipv4Addr,
     /// The name service port used by this server and its partners.
-    pub(super) name_port: u16,
-    pub(super) replication_port: u16,
-    pub(super) scratch: Scratch,
-    pub(super) streams: StreamTable,
-    pub(super) committer: Committer,
-    pub(super) recorder: Option<Recorder>,
-    pub(super) counters: LiveCounters,
-    pub(super) events: EventLog,
+    pub(crate) name_port: u16,
+    pub(crate) replication_port: u16,
+    pub(crate) scratch: Scratch,
+    pub(crate) streams: StreamTable,
+    pub(crate) committer: Committer,
+    pub(crate) recorder: Option<Recorder>,
+    pub(crate) counters: LiveCounters,
+    pub(crate) events: EventLog,
     /// Whether a backup should start as soon as everything stored so far is durable.
-    pub(super) backup_due: bool,
+    pub(crate) backup_due: bool,
     /// The reason why changes are suspended, if the disk has failed or hangs.
-    pub(super) suspended: Option<String>,
+    pub(crate) suspended: Option<String>,
     /// Whether the disk has stalled, but not yet for long enough to suspend changes.
-    pub(super) disk_is_slow: bool,
+    pub(crate) disk_is_slow: bool,
     /// The `--on-change` program.
-    pub(super) hook: Option<Hook>,
-    pub(super) security_log: SecurityLog,
+    pub(crate) hook: Option<Hook>,
+    pub(crate) security_log: SecurityLog,
     /// The number of dynamic records deleted during startup because of `--static-only`. Becomes
     /// `None` once startup is complete.
-    pub(super) deleted_at_start: Option<usize>,
+    pub(crate) deleted_at_start: Option<usize>,
     /// The reason why a static mapping was last refused, for the control socket.
-    pub(super) static_refusal: Option<StaticError>,
+    pub(crate) static_refusal: Option<StaticError>,
     /// The time of the input being processed.
-    pub(super) now: Now,
+    pub(crate) now: Now,
 }
 
 impl LiveEffects {
     /// Delivers an input to the host and records it, if a recording is active.
-    pub(super) fn deliver(&mut self, host: &mut NameHost, input: HostInput<'_>) {
+    pub(crate) fn deliver(&mut self, host: &mut NameHost, input: HostInput<'_>) {
         let Some(input) = self.screen(host, input) else { return };
         feed(host, input, self.now, self);
         if let Some(recorder) = &mut self.recorder {

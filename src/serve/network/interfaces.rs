@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::Prefix;
 
 /// Returns each local address that supports broadcast, with its subnet.
-pub(super) fn local_subnets() -> io::Result<Vec<(Ipv4Addr, Prefix)>> {
+pub(crate) fn local_subnets() -> io::Result<Vec<(Ipv4Addr, Prefix)>> {
     let place = |interface: if_addrs::Interface| match interface.addr {
         IfAddr::V4(own) if !own.is_loopback() && !interface.is_p2p && own.prefixlen <= 30 => {
             Some((own.ip, Prefix::new(own.ip & own.netmask, own.prefixlen)?))

@@ -1,7 +1,7 @@
 //! The database file and its journal. Both stay locked while open, because two servers would
 //! corrupt a shared store.
 
-use super::platform::{EMPTY_FILE, read_exact_at, write_all_at};
+use crate::platform::{EMPTY_FILE, read_exact_at, write_all_at};
 use redb::StorageBackend;
 use std::ffi::OsString;
 use std::fs::{File, OpenOptions, TryLockError};
@@ -31,12 +31,12 @@ pub fn backup_temp_path(backup: &Path) -> PathBuf {
 }
 
 /// Returns `path` with `end` appended to its file name.
-pub(super) fn append_to_path(path: &Path, end: &str) -> PathBuf {
+pub(crate) fn append_to_path(path: &Path, end: &str) -> PathBuf {
     [path.as_os_str(), end.as_ref()].into_iter().collect::<OsString>().into()
 }
 
 /// Returns `true` if `path` exists and is not empty.
-pub(super) fn has_content(path: &Path) -> bool {
+pub(crate) fn has_content(path: &Path) -> bool {
     path.metadata().is_ok_and(|it| it.len() > 0)
 }
 
@@ -65,8 +65,8 @@ impl StoreFile {
 
     /// Returns `true` if the file no longer has a name in any directory.
     #[cfg(unix)]
-    pub(super) fn is_deleted(&self) -> bool {
-        self.file.metadata().is_ok_and(|it| super::platform::link_count(&it) == 0)
+    pub(crate) fn is_deleted(&self) -> bool {
+        self.file.metadata().is_ok_and(|it| crate::platform::link_count(&it) == 0)
     }
 
     /// Opens and locks an existing file.
@@ -158,7 +158,7 @@ impl StoreFile {
 }
 
 /// Returns the digest that a file containing `bytes` would have.
-pub(super) fn digest_of(bytes: &[u8]) -> u64 {
+pub(crate) fn digest_of(bytes: &[u8]) -> u64 {
     let mut digest = Digest::default();
     bytes.chunks(CHUNK_BYTES).for_each(|chunk| digest.fold_bytes(chunk));
     digest.value()

@@ -1,0 +1,12 @@
+//! The sockets and streams of a live server.
+
+#[cfg(unix)]
+pub(crate) mod effects;
+#[cfg(unix)]
+pub(crate) mod flood;
+pub(crate) mod interfaces;
+#[cfg(unix)]
+pub(crate) mod listeners;
+pub(crate) mod sessions;
+pub(crate) mod sockets;
+pub(crate) mod streams;
